@@ -101,21 +101,17 @@ function(edgelog_fuzzer name)
   endif()
 endfunction()
 
-# edgelog_script(e2e.short LABEL e2e COMMAND python3 ...): exit code 77 counts as skipped. Those of label e2e get a
-# network of their own, so that they can run side by side; the longest start first. THROUGH names a command that
-# runs the test after it has downloaded what the test needs.
+# edgelog_script(lint.bans LABEL lint COMMAND python3 ...): a test that is a command. Exit code 77 counts as skipped, and
+# the longest start first.
 function(edgelog_script name)
-  cmake_parse_arguments(ARG "" "LABEL;TIMEOUT" "COMMAND;THROUGH" ${ARGN})
+  cmake_parse_arguments(ARG "" "LABEL;TIMEOUT" "COMMAND" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
   if(EDGELOG_SANITIZE)  # The programs are several times slower then.
     math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 4")
   endif()
-  if(ARG_LABEL STREQUAL e2e)
-    list(PREPEND ARG_COMMAND ${CMAKE_SOURCE_DIR}/tests/alone.sh)
-  endif()
-  add_test(NAME ${name} COMMAND ${ARG_THROUGH} ${ARG_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME ${name} COMMAND ${ARG_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES LABELS ${ARG_LABEL} SKIP_RETURN_CODE 77 TIMEOUT ${ARG_TIMEOUT}
     COST ${ARG_TIMEOUT})
 endfunction()

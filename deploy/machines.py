@@ -41,7 +41,7 @@ def enter() -> None:
     if entered():
         return
     inside = 'export EDGELOG_NAMESPACE=$(readlink /proc/self/ns/net); exec "$@"'
-    os.execvp('unshare', ['unshare', *_own(), 'bash', '-c', inside, 'bash', sys.executable, *sys.argv])
+    os.execvp('unshare', ['unshare', *_own(), 'bash', '-c', inside, 'bash', *sys.orig_argv])
 
 
 def small_disk(at: Path, mib: int) -> None:

@@ -321,7 +321,7 @@ def has_librdkafka():
     for python in (Path(sys.executable), debians):
         if python.exists() and not subprocess.run([python, '-c', 'import confluent_kafka'], stderr=subprocess.DEVNULL).returncode:
             if python != Path(sys.executable):
-                os.execv(python, [str(python), *sys.argv])
+                os.execv(python, [str(python), *sys.orig_argv[1:]])
             return True
     return False
 

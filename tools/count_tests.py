@@ -42,7 +42,7 @@ def main():
         skipped = skipped or len(reasons)  # a script that left out one of its parts
         for reason in reasons:
             print(f'  {name}: {reason.strip()}', file=sys.stderr)
-        unlisted = skipped - sum(output.count(reason) for reason in ALLOWED_SKIPS.get(name, []))
+        unlisted = skipped - sum(output.count(reason) for reason in ALLOWED_SKIPS.get(name.partition(':')[0], []))
         if os.environ.get('CI') == 'true' and unlisted > 0:
             print(f'  {name}: FAILED: {unlisted} skipped for a reason that tests/skips.toml does not list', file=sys.stderr)
             failed, skipped = failed + unlisted, skipped - unlisted

@@ -21,7 +21,7 @@ done
 ./run packages base test deb chroot boot
 
 # The trials come after hours of compiling, so what they need is checked now.
-PYTHONPATH=tests/debian /usr/bin/python3 -c 'import sys, systems; sys.exit(not systems.possible())' ||
+PYTHONPATH=.:deploy /usr/bin/python3 -c 'from tests.debian import systems; exit(not systems.possible())' ||
   refuse "it boots Debians, which needs a writable cgroup2 hierarchy and network namespaces" 3
 taken=$(ss -Hltn | grep -oE ':(8083|809[01]|8181|8443|8883|909[2-4]|9192|9292|9392|9443) ' | sort -u | tr -d ':\n' || true)
 [ -z "$taken" ] || refuse "it tries the demo and a server in containers; stop what listens on these ports: $taken" 3
@@ -32,8 +32,8 @@ mkdir -p "$out.untried"
 for debian in 12 13; do
   native=$(./run package --debian $debian)
   arm64=$(./run package --debian $debian --arch arm64)
-  /usr/bin/python3 tests/debian/packages_test.py quick-start --packages "$native" >&2
-  /usr/bin/python3 tests/debian/packages_test.py arm64 --packages "$native" --arm64 "$arm64" >&2
+  PYTHONPATH=.:deploy /usr/bin/python3 -m tests.debian.packages quick-start --packages "$native" >&2
+  PYTHONPATH=.:deploy /usr/bin/python3 -m tests.debian.packages arm64 --packages "$native" --arm64 "$arm64" >&2
   cp "$native"/*.deb "$arm64"/*.deb "$out.untried"
 done
 /usr/bin/python3 tests/deploy/containers_test.py >&2

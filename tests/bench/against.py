@@ -17,18 +17,17 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say
+
+from tests.bench.against_agent import agent_round
+from tests.bench.broker import Broker
+from tests.bench.clusters import KafkaCluster, Load, Ours, cpu_seconds
+from tests.bench.disk import drop_from_cache
+from tests.bench.rounds import Figure
+from tests.compat.raw import Connection
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path.append(str(ROOT / 'tests' / 'compat'))  # after this folder: both have a run.py
-from against_agent import agent_round  # noqa: E402
-from broker import Broker  # noqa: E402
-from clusters import KafkaCluster, Load, Ours, cpu_seconds  # noqa: E402
-from disk import drop_from_cache  # noqa: E402
-from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say  # noqa: E402
-from raw import Connection  # noqa: E402
-from rounds import Figure  # noqa: E402
 
 RECORD_BYTES = {'1 KiB': 1024, '100 B': 100}
 MEGABYTES_OF_A_LIFE = 1000  # then both start again, empty, since a process may be lucky in where its memory lies

@@ -7,7 +7,8 @@ import time
 from pathlib import Path
 
 from procs import Process, Stack, Trouble, get, port_answers, wait_until
-from run import Bench
+
+from tests.bench.run import Bench
 
 LINES = 600_000
 MESSAGES = 60_000

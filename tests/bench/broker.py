@@ -25,7 +25,6 @@ import os
 import shutil
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -33,15 +32,7 @@ from collections import deque
 from contextlib import contextmanager
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-ROOT = harness.ROOT
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
-import kafka  # noqa: E402
-from batches import batch  # noqa: E402
-from disk import bare_mb_per_s, drop_from_cache  # noqa: E402
-from procs import (  # noqa: E402
+from procs import (
     Process,
     Stopped,
     Trouble,
@@ -53,10 +44,17 @@ from procs import (  # noqa: E402
     say,
     wait_until,
 )
-from raw import SCHEMAS, Connection, Writer  # noqa: E402
-from rounds import Figure, measure  # noqa: E402
-from sealed import sealed_mb_per_s  # noqa: E402
-from secured import SecuredBroker, SecuredKafka  # noqa: E402
+
+from tests.bench.disk import bare_mb_per_s, drop_from_cache
+from tests.bench.rounds import Figure, measure
+from tests.bench.sealed import sealed_mb_per_s
+from tests.compat import kafka
+from tests.compat.batches import batch
+from tests.compat.raw import SCHEMAS, Connection, Writer
+from tests.compat.secured import SecuredBroker, SecuredKafka
+from tests.support import harness
+
+ROOT = harness.ROOT
 
 PARTS = ('partitions', 'producer')
 AGAINST_ROUNDS = 40

@@ -13,9 +13,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+from procs import Stopped, json_line, raise_when_stopped, say
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'deploy'))
-from procs import Stopped, json_line, raise_when_stopped, say  # noqa: E402
 
 
 def seconds_of_children() -> float:

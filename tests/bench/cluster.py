@@ -33,7 +33,6 @@ import argparse
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 from collections import defaultdict
@@ -41,19 +40,15 @@ from dataclasses import replace
 from pathlib import Path
 from statistics import median
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat'), str(ROOT / 'tests' / 'support')]
-import groups  # noqa: E402
-import harness  # noqa: E402
-import idle_cluster  # noqa: E402
-import kafka  # noqa: E402
-import stalls  # noqa: E402
-import transactions  # noqa: E402
-from clusters import NODES, Apache, ApacheSynced, Load, Ours, cpu_seconds, idle_seconds, memory_mb  # noqa: E402
-from disk import Activity, activity, await_quiet, bare_mb_per_s  # noqa: E402
-from natscluster import Nats, NatsSynced  # noqa: E402
-from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say  # noqa: E402
-from rounds import Figure, warm_up  # noqa: E402
+from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say
+
+from tests.bench import groups, idle_cluster, stalls, transactions
+from tests.bench.clusters import NODES, Apache, ApacheSynced, Load, Ours, cpu_seconds, idle_seconds, memory_mb
+from tests.bench.disk import Activity, activity, await_quiet, bare_mb_per_s
+from tests.bench.natscluster import Nats, NatsSynced
+from tests.bench.rounds import Figure, warm_up
+from tests.compat import kafka
+from tests.support import harness
 
 LOGS = {'ours': Ours, 'kafka': Apache, 'kafka-synced': ApacheSynced, 'nats': Nats, 'nats-synced': NatsSynced}
 PARTS = ('loads', 'transactions', 'stalls', 'idle', 'groups')

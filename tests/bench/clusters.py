@@ -13,10 +13,11 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
-import kafka
 from brokers import Brokers
 from procs import Trouble
-from raw import Connection
+
+from tests.compat import kafka
+from tests.compat.raw import Connection
 
 NODES = 3
 TICKS = os.sysconf('SC_CLK_TCK')

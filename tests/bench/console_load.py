@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The console and `edgelog watch` in front of a large fleet: the time of each list, the events a second that watch
 follows, the time from a smoke detector to a webhook meanwhile, and the peak of their memory.
 
@@ -15,21 +14,15 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from confluent_kafka.admin import AdminClient, NewTopic
-from rounds import Figure
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'cli'))
-from world import BASE, now_ms, report, until, world
-
-# isort: split
-from alerting import Webhook
 from console import Watch
 from procs import Stack, metrics, programs
 from sites import Site
+
+from tests.bench.rounds import Figure
+from tests.cli.world import BASE, now_ms, report, until, world
+from tests.support import harness
+from tests.support.alerting import Webhook
 
 PATHS = [*(f'api/v1/{path}' for path in (
     'overview', 'agents?sort=-urgency', 'agents?sort=-backlog&limit=500', 'agents?text=99&show=backlog',

@@ -10,10 +10,8 @@ import statistics
 import subprocess
 import sys
 import time
-from pathlib import Path
 from typing import IO, Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
 from procs import Stack, Trouble, metrics, ready, say, wait_until
 from sites import agent_config
 
@@ -72,7 +70,7 @@ class Doors:
 def one_round(doors: Doors, pipe: IO[bytes], chatty_admin: str) -> dict[str, float]:
     quiet = doors.phase(DOORS_A_SECOND * QUIET_SECONDS)
     give_backlog(pipe)
-    with subprocess.Popen([sys.executable, __file__, doors.stack.brokers]) as reader:
+    with subprocess.Popen([sys.executable, '-m', 'tests.bench.fairness', doors.stack.brokers]) as reader:
         try:
             time.sleep(WARM_SECONDS - 0.5)
             loaded = doors.phase(DOORS_A_SECOND * LOADED_SECONDS)

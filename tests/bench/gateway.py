@@ -17,12 +17,12 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'e2e'))
-from enrolled_server import EnrolledServer
-from fairness import fair
-from far import FarLink
 from procs import Process, Trouble, ready, say, wait_until
-from real_agents import RealAgents
+
+from tests.bench.fairness import fair
+from tests.bench.far import FarLink
+from tests.bench.real_agents import RealAgents
+from tests.enrol.enrolled_server import EnrolledServer
 
 TICKS = os.sysconf('SC_CLK_TCK')
 

@@ -7,13 +7,11 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable
-from pathlib import Path
 
 from confluent_kafka import Consumer, TopicPartition
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'compat'))
-from batches import batch
-from raw import Connection
+from tests.compat.batches import batch
+from tests.compat.raw import Connection
 
 WRITE_INTERVAL, POLL_INTERVAL = 0.25, 0.02
 PATIENCE = 90

@@ -14,9 +14,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-import packages
 from procs import Trouble, json_line, say
-from rounds import Figure
+
+from tests.bench.rounds import Figure
+from tests.compat import packages
 
 LOGS = ('ours', 'kafka')
 MEMBERS, PARTITIONS = 100, 1000

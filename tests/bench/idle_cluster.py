@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Processor time of each of three idle brokers with many partitions, in per cent of a core: median and range of 3 rounds.
 
   tests/bench/idle_cluster.py --bin build/release/bin
@@ -7,18 +6,15 @@ from __future__ import annotations
 
 import json
 import os
-import sys
 import tempfile
 import time
 from pathlib import Path
 from statistics import median
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from brokers import Brokers
 from procs import metrics, programs, wait_until
+
+from tests.support import harness
 
 SETTLING_SECONDS = 20  # until the preferred replicas lead
 

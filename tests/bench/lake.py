@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The lake beside a warm Kafka Connect with Apache Iceberg's own sink: the same broker, topic and disk, in turn.
 
   ./run bench lake            warms the peer until it stops improving, then measures 5 rounds
@@ -20,18 +19,14 @@ from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-sys.path.insert(0, str(harness.ROOT / 'tests/connect'))
-# isort: split
-import house
-import lake_price
-import lake_readers
-from kafka_connect import VERSION, KafkaConnect, Unavailable
 from procs import Process, Trouble, has_librdkafka, json_line, programs, raise_when_stopped, say
-from rounds import Figure, warm_up
-from world import World
+
+from tests.bench import lake_price
+from tests.bench.rounds import Figure, warm_up
+from tests.connect import house
+from tests.connect.kafka_connect import VERSION, KafkaConnect, Unavailable
+from tests.connect.world import World
+from tests.support import harness, lake_readers
 
 NUMBERS = itertools.count()  # each round has a consumer group and a table of its own
 HADOOP = '3.4.2'

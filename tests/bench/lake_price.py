@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Counts the requests of a lake of ten tables, idle and at one event a second, and gives their price for a month.
 
 The lake commits every two seconds instead of every minute, and all that follows from that runs thirty times as fast.
@@ -6,18 +5,13 @@ Its hourly sweeps do not, so they are added. No agent sends heartbeats, so the t
 import collections
 import itertools
 import json
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-sys.path.insert(0, str(harness.ROOT / 'tests/connect'))
-# isort: split
 from procs import programs, say
-from quirky_s3 import QuirkyS3
-from world import World
+
+from tests.connect.world import World
+from tests.support import harness
+from tests.support.quirky_s3 import QuirkyS3
 
 TABLES, SPEED, MONTH_SECONDS = 10, 30, 30 * 86_400
 DOLLARS_A_MILLION = {'LIST': 5, 'PUT': 5, 'POST': 5, 'GET': 0.4, 'HEAD': 0.4, 'DELETE': 0}  # Amazon's in us-east-1

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What one site costs on its link and its disk, beside a Mosquitto bridge and a NATS leaf node. It needs root.
 
   ./run bench link                  about 10 minutes, nearly all of them idle
@@ -21,16 +20,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ('../deploy', 'compat', 'e2e', 'connect'))
-import house
-import link_thin
-import natscluster
-from link_sites import SERVER, BridgeServer, BridgeSite, EdgelogServer, EdgelogSite, NatsServer, NatsSite, run
 from procs import Trouble, programs, say
-from shaped_link import enter_own_network
+
+from tests.bench import link_thin, natscluster
+from tests.bench.link_sites import SERVER, BridgeServer, BridgeSite, EdgelogServer, EdgelogSite, NatsServer, NatsSite, run
+from tests.connect import house
+from tests.support import harness
+from tests.support.shaped_link import enter_own_network
 
 DAY, MONTH = 86_400, 30 * 86_400
 ETHERNET_HEADER = 14

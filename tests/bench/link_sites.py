@@ -6,11 +6,12 @@ import os
 import socket
 import subprocess
 
-import mqtt_wire
-import natscluster
-from enrolled_server import EnrolledServer
 from procs import Process, Trouble, find_mosquitto, metrics, port_answers, ready, wait_until, write_text
-from shaped_link import SERVER
+
+from tests.agent import mqtt_wire
+from tests.bench import natscluster
+from tests.enrol.enrolled_server import EnrolledServer
+from tests.support.shaped_link import SERVER
 
 SITE_PORT, SITE_ADMIN = 1883, 8080  # on each site's own loopback
 PATIENCE = 180

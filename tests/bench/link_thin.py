@@ -6,10 +6,11 @@ import random
 import threading
 import time
 
-import mqtt_wire
-from link_sites import SITE_PORT, BridgeServer, BridgeSite, EdgelogServer, EdgelogSite, NatsServer, NatsSite, run
 from procs import Trouble, metrics, say
-from shaped_link import BROADBAND, TWO_G, Shape, ShapedLink
+
+from tests.agent import mqtt_wire
+from tests.bench.link_sites import SITE_PORT, BridgeServer, BridgeSite, EdgelogServer, EdgelogSite, NatsServer, NatsSite, run
+from tests.support.shaped_link import BROADBAND, TWO_G, Shape, ShapedLink
 
 LINKS = {'2G': TWO_G,
          '2G, reset every 30 s': dataclasses.replace(TWO_G, life=30),

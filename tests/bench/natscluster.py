@@ -8,8 +8,9 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from clusters import NODES, Load
 from procs import Process, Trouble, get, say, wait_until, write_text
+
+from tests.bench.clusters import NODES, Load
 
 VERSION = '2.15.3'
 ROOT = Path(__file__).resolve().parents[2]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """How long the last wave of `edgelog fleet apply` takes to reach its sites.
 
 The command, the signer, the broker, the gateway and Mosquitto are real, and run on this machine. The sites are
@@ -13,19 +12,15 @@ import socket
 import statistics
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'e2e'))
-import harness
-
-# isort: split
-from mqtt_wire import PUBLISH, packet, short, sized, text
 from procs import Process, find_mosquitto, port_answers, programs, ready, say
+
+from tests.agent.mqtt_wire import PUBLISH, packet, short, sized, text
+from tests.support import harness
 
 CALL, REPORT_REQUEST, REPORT, ORDER = 3, 4, 5, 6
 HEARTBEAT = b'\1' + text('0.4.0')

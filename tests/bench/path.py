@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The whole path as users install it, from devices to a consumer, beside a Mosquitto bridge and NATS.
 
 Eight devices publish JSON, each with at most 20 messages that are not acknowledged. A round ends when the consumer has
@@ -18,13 +17,11 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ('compat', 'e2e'))
-import rounds
-from path_systems import Bridge, Edgelog, Nats, SyncingNats
 from procs import Trouble, programs, say
+
+from tests.bench import rounds
+from tests.bench.path_systems import Bridge, Edgelog, Nats, SyncingNats
+from tests.support import harness
 
 SYSTEMS = {'edgelog': Edgelog, 'bridge': Bridge, 'nats': Nats, 'nats-syncing': SyncingNats}
 DEVICES, WINDOW, PACED_RATE, STALL_SECONDS = 8, 20, 1000, 60

@@ -5,13 +5,14 @@ import socket
 import subprocess
 import time
 
-import mqtt_wire
-import natscluster
 from brokers import Brokers
-from enrolled_server import EnrolledServer
-from link_sites import NatsClient, Owner, run
 from procs import Trouble, port_answers, ready, write_text
 from security import Security
+
+from tests.agent import mqtt_wire
+from tests.bench import natscluster
+from tests.bench.link_sites import NatsClient, Owner, run
+from tests.enrol.enrolled_server import EnrolledServer
 
 
 class System(Owner):

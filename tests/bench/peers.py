@@ -12,12 +12,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from procs import dies_with, programs, say
+
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path.insert(0, str(ROOT / 'deploy'))
-from procs import dies_with, programs, say  # noqa: E402
 
 PARTS = (
     'broker --only producer --kafka --records 300000',
@@ -32,7 +31,7 @@ PARTS = (
 
 def succeeds(part: str, bin_dir: Path) -> bool:
     say(f'== ./run bench {part}')
-    command = [sys.executable, str(Path(__file__).with_name('run.py')), *part.split(), '--bin', str(bin_dir)]
+    command = [sys.executable, '-m', 'tests.bench.run', *part.split(), '--bin', str(bin_dir)]
     return subprocess.run(command, preexec_fn=dies_with(os.getpid(), signal.SIGTERM)).returncode == 0
 
 

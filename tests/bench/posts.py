@@ -12,7 +12,8 @@ from pathlib import Path
 
 from mosquitto import set_packet_size
 from procs import Process, Stack, Trouble, metrics, ready, say, wait_until
-from rounds import Figure, measure
+
+from tests.bench.rounds import Figure, measure
 
 AGENT = 'bench-1'
 WRK_SCRIPT = '''

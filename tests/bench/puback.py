@@ -1,15 +1,13 @@
 """The rate of a device that waits for each PUBACK, at a bare Mosquitto and through the agent's proxy.
 
 The device sleeps for the round trip after each answer, which costs it the same time as a network would."""
-import sys
 import time
-from pathlib import Path
 from typing import Any
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'e2e'))
-from mqtt_wire import CONNACK, DISCONNECT, PUBACK, Client, Message
 from procs import Trouble, ready, say, wait_until
-from rounds import measure
+
+from tests.agent.mqtt_wire import CONNACK, DISCONNECT, PUBACK, Client, Message
+from tests.bench.rounds import measure
 
 ROUND_TRIP_S = 0.010
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Figures of the edge and of the gateway, measured on this machine with the real programs.
 
   ./run bench edge                 all of it; a backlog taken at 1,000/s takes 17 minutes
@@ -37,16 +36,14 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'deploy'))
-import gateway  # noqa: E402  (beside this file)
-import mosquitto  # noqa: E402
-import posts  # noqa: E402
-import puback  # noqa: E402
-from procs import (Process, Stack, Trouble, find_mosquitto, get, json_line, metrics, port_answers, programs,  # noqa: E402
+from tests.bench import gateway
+import mosquitto
+from tests.bench import posts
+from tests.bench import puback
+from procs import (Process, Stack, Trouble, find_mosquitto, get, json_line, metrics, port_answers, programs,
                    ready, say, wait_until)
-from sites import agent_config  # noqa: E402
+from sites import agent_config
+
 
 AGENT = 'bench-1'
 
@@ -285,28 +282,27 @@ class Bench:
                 agent.stop()
                 site.stop()
 
-
 PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'inputs', 'wire', 'latency', 'backlog')},
          'gateway': gateway.PARTS}
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
-SCRIPTS = {'path': 'bench/path.py', 'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
-           'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
-           'orders': 'bench/orders.py',
-           'console': 'bench/console_load.py', 'viewer': 'bench/viewer_load.py',
-           'stalls': 'bench/stalls.py', 'against': 'bench/against.py',
-           'tiered': 'bench/tiered.py', 'link': 'bench/link.py', 'lake': 'bench/lake.py'}
+SCRIPTS = {'path': 'bench.path', 'peers': 'bench.peers', 'build': 'bench.build_time',
+           'connect': 'connect.bench', 'streams': 'streams.bench', 'transactions': 'bench.transactions',
+           'orders': 'bench.orders',
+           'console': 'bench.console_load', 'viewer': 'bench.viewer_load',
+           'stalls': 'bench.stalls', 'against': 'bench.against',
+           'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}
 
 
 def main():
     if script := SCRIPTS.get(''.join(sys.argv[1:2])):
-        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests' / script), *sys.argv[2:]])
+        os.execv(sys.executable, [sys.executable, '-m', f'tests.{script}', *sys.argv[2:]])
     if sys.argv[1:2] == ['broker']:
-        import broker
+        from tests.bench import broker
         return broker.main(sys.argv[2:])
     if sys.argv[1:2] == ['cluster']:
-        import cluster
+        from tests.bench import cluster
         return cluster.main(sys.argv[2:])
     parser = argparse.ArgumentParser(prog='./run bench', description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

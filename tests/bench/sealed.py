@@ -4,9 +4,10 @@ Over TLS, librdkafka writes two TLS records for most messages of 1 KiB, and so f
 import struct
 import time
 
-from batches import batch
 from procs import Trouble
-from raw import SCHEMAS, Connection, Writer
+
+from tests.compat.batches import batch
+from tests.compat.raw import SCHEMAS, Connection, Writer
 
 RECORD_BYTES, BATCH_RECORDS = 1024, 950  # about librdkafka's batch.size of 1 MB
 IN_FLIGHT, VERSION, CORRELATION = 5, 7, 1

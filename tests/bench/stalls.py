@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What other work costs a producer of 5,000 records/s on three brokers: its latency when quiet, and during each of
 
 delete   a topic of 3,000 partitions with one record each is deleted, after a checkpoint has saved them
@@ -23,16 +22,15 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from procs import Trouble, json_line, programs, say, wait_until
+
+from tests.bench.clusters import NODES, Load, Ours
+from tests.bench.disk import await_quiet, drop_from_cache
+from tests.compat.batches import batch
+from tests.compat.raw import Connection
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
-from batches import batch  # noqa: E402
-from clusters import NODES, Load, Ours  # noqa: E402
-from disk import await_quiet, drop_from_cache  # noqa: E402
-from procs import Trouble, json_line, programs, say, wait_until  # noqa: E402
-from raw import Connection  # noqa: E402
 
 RATE, LARGE_BYTES = 5_000, 30 << 20
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A tiered topic on three brokers, with 50 ms added to each request to a real S3 server on loopback.
 
 cold      MB/s of kcat over the whole history, beside four parallel GETs of the same objects through the same relay
@@ -23,15 +22,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import buckets
-import harness
-
-sys.path.append(str(harness.ROOT / 'tests/compat'))
 from brokers import Brokers
-from clusters import NODES, Load, Ours, memory_mb
 from procs import Trouble, has_librdkafka, json_line, metrics, programs, say, wait_until
-from rounds import Figure
+
+from tests.bench.clusters import NODES, Load, Ours, memory_mb
+from tests.bench.rounds import Figure
+from tests.support import buckets, harness
 
 RECORD_BYTES, RATE, DELAY = 100_000, 5_000, 0.05
 TAIL_BYTES = 4 << 20

@@ -14,15 +14,14 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from confluent_kafka import Producer
+from procs import json_line, programs, raise_when_stopped, say
+
+from tests.bench.clusters import NODES, Apache, ApacheSynced, Ours
+from tests.bench.rounds import measure
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
-from clusters import NODES, Apache, ApacheSynced, Ours  # noqa: E402
-from confluent_kafka import Producer  # noqa: E402
-from procs import json_line, programs, raise_when_stopped, say  # noqa: E402
-from rounds import measure  # noqa: E402
 
 LOGS = {'ours': Ours, 'kafka': Apache, 'kafka-synced': ApacheSynced}
 TOPIC, RECORDS, VALUE = 'transactions', 100, bytes(100)

@@ -1,14 +1,11 @@
-#!/usr/bin/env python3
 """The time of a viewer's lists in front of a large fleet, also of the first request after each refresh."""
 import json
 import statistics
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'cli'))
-from estate import estate, harness, until
-from world import now_ms, report
+from tests.cli.estate import estate, until
+from tests.cli.world import now_ms, report
+from tests.support import harness
 
 
 def produce(topic: str, records: list[tuple[str, str]]) -> None:

@@ -1,18 +1,17 @@
-#!/usr/bin/env python3
 """Alarms of devices and queries, their commands and their API, in front of a real log."""
 import json
 import subprocess
-import sys
 import unittest
 import urllib.error
 import urllib.request
-from pathlib import Path
 
-from building import Sites, event, tell_health
-from world import BASE, ROOT, main, now_ms, ready, until, world, write_text
+import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-from alerting import Webhook, start_watch
+from tests.cli.building import Sites, event, tell_health
+from tests.cli.world import BASE, ROOT, now_ms, ready, until, world, write_text
+from tests.support.alerting import Webhook, start_watch
+
+pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]
 
 
 class Alarms(unittest.TestCase):
@@ -125,7 +124,3 @@ class Alarms(unittest.TestCase):
         self.assertEqual(get('alerts?values=1', 'state'), '403')
         self.assertIn('ams/boiler', get('alarms?values=1', 'events'))
         self.assertEqual([row['name'] for row in json.loads(get('agents?text=WEST&show=alarms', 'state'))['agents']], ['ams'])
-
-
-if __name__ == '__main__':
-    main(__doc__)

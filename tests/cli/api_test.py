@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The console's API against a real log."""
 import contextlib
 import http.client
@@ -7,10 +6,15 @@ import random
 import ssl
 import unittest
 
-from world import BASE, ROOT, SECONDS, main, now_ms, report, until, world
+import pytest
+
+from tests.cli.world import BASE, ROOT, SECONDS, now_ms, report, until, world
+
+pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]
 
 
-def setUpModule():
+@pytest.fixture(scope='module', autouse=True)
+def events(opened_world):  # noqa: ARG001
     world.topic('climate', [{'key': 'ams/room', 'value': '{"c":21}'}, {'value': 'no JSON'}])
     workers = f'{world.start_connect("climate")},127.0.0.1:{BASE + 9}'
     world.start_console('--refresh', '200ms', '--workers', workers)
@@ -130,7 +134,3 @@ class Outage(unittest.TestCase):
         self.assertEqual(world.page('metrics')[1].splitlines()[2:], ['edgelog_log_up 0'])
         world.log.start()
         until(lambda: world.page('readyz')[0] == 200, 'it recovers')
-
-
-if __name__ == '__main__':
-    main(__doc__)

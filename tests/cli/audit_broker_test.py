@@ -1,12 +1,15 @@
-#!/usr/bin/env python3
 """One broker's part of the audit trail: with an open port, on a full disk, and after a restore."""
 import json
 import os
 import shutil
 import subprocess
-import sys
 
-from estate import BASE, LOGS, harness, until
+import pytest
+
+from tests.cli.estate import BASE, LOGS, until
+from tests.support import harness
+
+pytestmark = pytest.mark.full
 
 
 class Broker(harness.TestCase):
@@ -70,7 +73,3 @@ class Broker(harness.TestCase):
             self.edgelog('topic', 'delete', 'bulk', '--yes')
             until(lambda: self.actions('--topic', 'bulk') == ['create-topic', 'read', 'delete-topic'], self.actions)
             self.assertNotIn(b'"kind":"audit"', self.command('status', '--json').stdout)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

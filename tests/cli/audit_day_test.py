@@ -1,10 +1,15 @@
-#!/usr/bin/env python3
 """A day of reads and changes on three brokers, of which some are killed. `edgelog audit` lists each of them."""
 import json
 import unittest
 
-from estate import BASE, basic, bearer, estate, main, until
-from world import ready, write_text
+import pytest
+
+from tests.cli.estate import BASE, basic, bearer, estate, until
+from tests.cli.world import ready, write_text
+from tests.support import harness
+from tests.support.apache_kafka import require_log
+
+pytestmark = pytest.mark.full
 
 TOKEN = 'token-of-the-energy-team'
 
@@ -110,5 +115,8 @@ class Day(unittest.TestCase):
         until(lambda: estate.request('/api/v1/topics/climate/messages', basic('caretaker'))[0] == 200, 'events are shown')
 
 
-if __name__ == '__main__':
-    main(__doc__, nodes=3, furnished=False)
+@pytest.fixture(scope='module', autouse=True)
+def three_brokers():
+    require_log()
+    with estate.opened(harness.options.bin, harness.options.log, nodes=3):
+        yield

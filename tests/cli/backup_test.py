@@ -1,17 +1,13 @@
-#!/usr/bin/env python3
 """The file of `edgelog backup`, and what `edgelog restore` refuses, keeps and reports."""
 import gzip
 import json
 import os
-import sys
 import tarfile
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
+import pytest
 from procs import Process, ready, write_text
+
+from tests.support import harness
 
 
 def snapshot(folder):
@@ -139,6 +135,7 @@ class Backup(harness.TestCase):
         self.assertEqual((done.returncode, self.file.read_bytes(), other.read_text()), (1, earlier, 'mine'))
         self.assertFalse(list(self.folder.glob('*.partial')))
 
+    @pytest.mark.full
     def test_compacted_and_expired_topics_keep_their_offsets(self):
         self.edgelog('topic', 'create', 'states', '--compact', 'segment.bytes=300', 'min.cleanable.dirty.ratio=0.01')
         self.edgelog('topic', 'create', 'short', 'segment.bytes=300', 'retention.bytes=600')
@@ -156,7 +153,3 @@ class Backup(harness.TestCase):
         self.start_broker()
         self.assertEqual([lines[-2:] for lines in contents()], [lines[-2:] for lines in before])
         self.assertTrue(all(len(lines) < 12 for lines in contents()))
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

@@ -2,10 +2,16 @@
 import os
 import shutil
 
-from selenium import webdriver
-from selenium.webdriver.chrome.service import Service
-from selenium.webdriver.common.keys import Keys
-from world import SECONDS, until
+from tests.cli.world import SECONDS, until
+from tests.compat import kafka, packages
+from tests.support import harness
+
+try:
+    from selenium import webdriver
+    from selenium.webdriver.chrome.service import Service
+    from selenium.webdriver.common.keys import Keys
+except ImportError:  # Only ./run test --full installs it, but every run discovers these tests.
+    webdriver = Service = Keys = None
 
 FLAGS = ('--headless', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
          '--disable-component-update', '--disable-sync', '--disable-dev-shm-usage')
@@ -13,12 +19,19 @@ AXE = 'axe-core@4.10.3'
 
 
 def axe_source():
-    import packages
-
     def install(folder):
         folder.mkdir()
         packages.run('axe-core', 'npm', 'install', '--no-audit', '--no-fund', '--prefix', str(folder), AXE)
     return (packages.made(AXE, install) / 'node_modules/axe-core/axe.min.js').read_text()
+
+
+def require_browser():
+    if not shutil.which('chromedriver') or not webdriver:
+        harness.skip('install chromium-driver and python3-selenium')
+    try:
+        axe_source()
+    except kafka.Unavailable as why:
+        harness.skip(str(why))
 
 
 class Browser:

@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
 """The console in Chromium, in front of real sites. With SCREENSHOTS=DIR it saves a picture of every view."""
 import csv
-import importlib.util
 import json
 import os
 import re
-import shutil
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+import pytest
 
-# isort: split
-from building import MARKUP, Sites, event, furnish, tell_health
-from world import BASE, kafka, main, now_ms, report, until, world, write_text
+from tests.cli.browser import Browser, Keys, require_browser
+from tests.cli.building import MARKUP, Sites, event, furnish, tell_health
+from tests.cli.world import BASE, now_ms, report, until, world, write_text
+
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 
 VIEWS = {  # and a text that shows that it has loaded
     '': 'Pipeline', 'agents': 'house-2', 'agents/depot': 'oldest events dropped', 'losses': 'Dead letters',
@@ -235,12 +231,5 @@ class Page(InBrowser):
         page.shows('^(?![^]*does not answer)')
 
 
-if __name__ == '__main__':
-    try:
-        if not shutil.which('chromedriver') or not importlib.util.find_spec('selenium'):
-            raise kafka.Unavailable('install chromium-driver and python3-selenium')
-        from browser import Browser, Keys, axe_source
-        axe_source()
-    except kafka.Unavailable as why:
-        harness.skip(str(why))
-    main(__doc__)
+def setup_module():
+    require_browser()

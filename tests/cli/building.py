@@ -3,7 +3,7 @@ import json
 import math
 import threading
 
-from world import now_ms, report, until, world
+from tests.cli.world import now_ms, report, until, world
 
 MINUTE, HOUR = 60_000, 3_600_000
 ORIGIN = {'edgelog.origin': bytes(16)}  # marks an event as an agent's

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The edgelog command against a real log. librdkafka writes what it reads, and reads what it writes."""
 import json
 import os
@@ -9,9 +8,14 @@ import subprocess
 import sys
 import unittest
 
+import pytest
 from confluent_kafka import Producer, TopicPartition
-from relay import FETCH, LIST_GROUPS, LIST_OFFSETS, relay
-from world import BASE, ROOT, SECONDS, kafka, main, now_ms, report, until, world
+
+from tests.cli.relay import FETCH, LIST_GROUPS, LIST_OFFSETS, relay
+from tests.cli.world import BASE, ROOT, SECONDS, now_ms, report, until, world
+from tests.compat import kafka
+
+pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]
 
 FENCE = {'headers': {'edgelog.fence': b'\x40\xff' * 4}}
 DOOR = {'key': 'ams/front', 'value': '{"open":true}',
@@ -280,7 +284,3 @@ class Fleet(unittest.TestCase):
         world.run('agent', 'forget', 'fine', '--yes', code=1)
         world.run('agent', 'forget', 'gone', '--yes')
         self.assertEqual(world.rows('agent', 'list', '--show', 'offline'), [])
-
-
-if __name__ == '__main__':
-    main(__doc__)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """edgelog consume --csv against a real log, read back by Python's csv module."""
 import csv
 import io
@@ -6,7 +5,11 @@ import json
 import re
 import unittest
 
-from world import main, until, world
+import pytest
+
+from tests.cli.world import until, world
+
+pytestmark = pytest.mark.usefixtures('opened_world')
 
 NOON = 1_782_907_200_000  # 2026-07-01 13:00 in the tests' time zone
 FORMULAS = ['=1+1', '+1+1', '-1+1', '@SUM(A1)', ' =1+1', '\t=1+1', '\r=1+1', '\uff1d1+1', 'a;=1+1', 'a,=1+1', 'a\n=1+1',
@@ -90,7 +93,3 @@ class Csv(unittest.TestCase):
         until(lambda: 'device,a,other' in output.read_text(), 'the header')
         world.produce('followed', [{'value': '{"a":2,"b":3}'}])
         until(lambda: ',2,"{""b"":3}"' in output.read_text(), 'the row')
-
-
-if __name__ == '__main__':
-    main(__doc__)

@@ -4,23 +4,16 @@ import contextlib
 import json
 import os
 import subprocess
-import sys
 import tempfile
-import unittest
 import urllib.error
 import urllib.parse
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-from world import SECONDS, Console, Process, Stack, kafka, until, write_text
-
-# isort: split
 from procs import DIRECT
-from secured import LOGS, password_of, scram_upsertion
+
+from tests.cli.world import SECONDS, Console, Process, Stack, until, write_text
+from tests.compat.secured import LOGS, password_of, scram_upsertion
 
 BASE = 24_100
 EVENTS_TOKEN, STATE_TOKEN, PROXY_SECRET = 'token-for-all-events', 'token-for-the-state', 'secret-of-the-proxy'
@@ -160,14 +153,3 @@ class Estate:
 estate = Estate()
 
 
-def main(description, nodes=1, furnished=True):
-    parser = harness.parser(description)
-    parser.add_argument('--log', choices=LOGS, default='cloud-broker')
-    args, rest = parser.parse_known_args()
-    try:
-        with estate.opened(args.bin, args.log, nodes):
-            if furnished:
-                estate.furnish()
-            unittest.main(argv=[sys.argv[0], *rest], warnings='ignore')
-    except kafka.Unavailable as why:
-        harness.skip(str(why))

@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """The console's page of the lake in Chromium. With SCREENSHOTS=DIR it saves pictures of it."""
-import importlib.util
 import json
-import shutil
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 import certificates
-from browser_test import InBrowser
-from building import MARKUP
-from world import BASE, kafka, main, now_ms, report, world, write_text
+import pytest
+
+from tests.cli.browser import Browser, require_browser
+from tests.cli.browser_test import InBrowser
+from tests.cli.building import MARKUP
+from tests.cli.world import BASE, now_ms, report, world, write_text
+
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 
 
 def heartbeat(agent, site, **more):
@@ -55,12 +51,5 @@ ca_file = "{folder}/ca.pem"
         self.examine('lake')
 
 
-if __name__ == '__main__':
-    try:
-        if not shutil.which('chromedriver') or not importlib.util.find_spec('selenium'):
-            raise kafka.Unavailable('install chromium-driver and python3-selenium')
-        from browser import Browser, axe_source
-        axe_source()
-    except kafka.Unavailable as why:
-        harness.skip(str(why))
-    main(__doc__)
+def setup_module():
+    require_browser()

@@ -1,20 +1,18 @@
-#!/usr/bin/env python3
 """Prometheus scrapes a running stack with the files of deploy/monitoring."""
 import json
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 import urllib.parse
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
+import pytest
 import yaml
-from world import BASE, ROOT, SECONDS, get, main, now_ms, report, until, world, write_text
+
+from tests.cli.world import BASE, ROOT, SECONDS, get, now_ms, report, until, world, write_text
+from tests.support import harness
+
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 
 FILES = ROOT / 'deploy/monitoring'
 PROMETHEUS = f'127.0.0.1:{BASE + 820}'
@@ -80,7 +78,6 @@ class Monitoring(unittest.TestCase):
         until(lambda: not firing('EdgelogSiteOffline'), 'the alert ends', 2 * SECONDS)
 
 
-if __name__ == '__main__':
+def setup_module():
     if not shutil.which('prometheus') or not shutil.which('promtool'):
         harness.skip('install prometheus')
-    main(__doc__)

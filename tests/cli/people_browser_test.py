@@ -1,18 +1,17 @@
-#!/usr/bin/env python3
-"""Personal logins in Chromium: with a password, and through oauth2-proxy with an OpenID provider on loopback.
-
-With --install, it only fetches those two."""
+"""Personal logins in Chromium: with a password, and through oauth2-proxy with an OpenID provider on loopback."""
 import os
 import sys
 import unittest
 
-from estate import BASE, PROXY_SECRET, SOUTH, basic, bearer, estate, harness, main, password_of, until, write_text
-
-# isort: split
-import buckets
-import packages
-from browser import Browser, Keys
+import pytest
 from procs import port_answers
+
+from tests.cli.browser import Browser, Keys, require_browser
+from tests.cli.estate import BASE, PROXY_SECRET, SOUTH, basic, bearer, estate, password_of, until, write_text
+from tests.compat import packages
+from tests.support import buckets, harness
+
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('furnished_estate')]
 
 PROVIDER = 'oidc-provider@9.16.1'
 PROXY_PORT, PROVIDER_PORT, FOREIGN_PORT = BASE + 820, BASE + 821, BASE + 822
@@ -42,7 +41,9 @@ def install():
         harness.skip(f'no oauth2-proxy: {why}')
 
 
-def setUpModule():
+@pytest.fixture(scope='module', autouse=True)
+def foreign_site(furnished_estate):  # noqa: ARG001
+    require_browser()
     write_text(estate.folder / 'foreign/index.html', FOREIGN_PAGE)
     estate.start('foreign', sys.executable, '-m', 'http.server', '--bind', '127.0.0.1', '-d', estate.folder / 'foreign',
                  FOREIGN_PORT)
@@ -151,10 +152,3 @@ api_routes = ["^/api/"]
         self.assertEqual(len(estate.await_entry(user='ada@example.org', action='login', detail='through the proxy')), 1)
         estate.edgelog('user', 'remove', 'ada@example.org', '--yes')
         self.browser.shows('no role in the console')
-
-
-if __name__ == '__main__':
-    if sys.argv[1:] == ['--install']:
-        install()
-    else:
-        main(__doc__)

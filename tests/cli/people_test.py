@@ -1,11 +1,14 @@
-#!/usr/bin/env python3
 """People log in to the console as themselves, a viewer sees only its sites, and the audit trail has every look."""
 import csv
 import io
 import json
 import unittest
 
-from estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, main, password_of, until
+import pytest
+
+from tests.cli.estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, password_of, until
+
+pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('furnished_estate')]
 
 OWN, REFUSED = 'shows the own site', 'is refused'
 # What a viewer gets from each route: the names for its *, and a text that the first answer must hold.
@@ -233,7 +236,3 @@ class Trail(unittest.TestCase):
             self.assertIn('audit', [alert['kind'] for alert in json.loads(estate.status())['alerts']])
         for console in (released, strict):
             console.stop()
-
-
-if __name__ == '__main__':
-    main(__doc__)

@@ -5,7 +5,7 @@ import struct
 import threading
 from socket import create_connection
 
-from world import BASE
+from tests.cli.world import BASE
 
 FETCH, LIST_OFFSETS, LIST_GROUPS = 1, 2, 16
 

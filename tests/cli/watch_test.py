@@ -1,22 +1,19 @@
-#!/usr/bin/env python3
 """edgelog watch in front of a real log, a real mail server and a webhook."""
 import csv
 import io
 import json
 import subprocess
-import sys
 import unittest
-from pathlib import Path
 
-from building import Sites, event, furnish, tell_health
-from world import main, now_ms, until, world, write_text
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-from alerting import MailServer, Webhook, start_watch
-
-# isort: split
 import certificates
+import pytest
 from procs import get, metrics
+
+from tests.cli.building import Sites, event, furnish, tell_health
+from tests.cli.world import now_ms, until, world, write_text
+from tests.support.alerting import MailServer, Webhook, start_watch
+
+pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]
 
 
 class Case(unittest.TestCase):
@@ -98,6 +95,7 @@ class Alerts(Case):
         until(lambda: titles(hook) and hook.pings, 'the alert and a ping arrive')
 
 
+@pytest.mark.full
 class Failures(Case):
     def test_one_of_two_instances_sends_and_the_other_takes_over(self):
         hook, sites = self.enterContext(Webhook()), self.enterContext(Sites('ams'))
@@ -259,7 +257,3 @@ class Devices(Case):
         world.run('device', 'list', '--site', 'absent', code=1)
         world.run('device', 'forget', 'ams/', '--yes')
         self.assertEqual(self.states(), {})
-
-
-if __name__ == '__main__':
-    main(__doc__)

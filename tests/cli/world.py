@@ -3,26 +3,20 @@ import contextlib
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import time
-import unittest
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from confluent_kafka import Consumer, Producer, TopicPartition
+from console import Console
+from procs import Process, Stack, get, ready, write_text
+from sites import Site
+
+from tests.e2e.logs import LOGS
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path += [str(ROOT / 'deploy'), str(ROOT / 'tests/e2e'), str(ROOT / 'tests/compat')]
-import kafka  # noqa: E402
-from console import Console  # noqa: E402
-from logs import LOGS  # noqa: E402
-from procs import Process, Stack, get, ready, write_text  # noqa: E402
-from sites import Site  # noqa: E402
 
 BASE = 23_100
 SECONDS = 90  # for anything to happen on a busy machine
@@ -148,12 +142,3 @@ class World:
 world = World()
 
 
-def main(description):
-    parser = harness.parser(description)
-    parser.add_argument('--log', choices=LOGS, default='cloud-broker')
-    args, rest = parser.parse_known_args()
-    try:
-        with world.opened(args.bin, args.log):
-            unittest.main(argv=[sys.argv[0], *rest], warnings='ignore')
-    except kafka.Unavailable as why:
-        harness.skip(str(why))

@@ -16,14 +16,3 @@ edgelog_script(compat.gateway LABEL compat TIMEOUT 600
   COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin --gtest_filter=-*SleepersHands*)
 edgelog_script(compat.gateway.sleeper LABEL full TIMEOUT 600
   COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin --gtest_filter=*SleepersHands*)
-
-# Transactional clients while brokers are killed.
-find_program(PYTHON3 python3 HINTS /usr/bin REQUIRED)
-set(transactions ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --transactions)
-edgelog_script(compat.transactions LABEL compat TIMEOUT 600 COMMAND ${CMAKE_SOURCE_DIR}/tests/alone.sh ${transactions} --nodes 3)
-foreach(nodes 1 3)
-  edgelog_script(compat.transactions.all_on_${nodes} LABEL full TIMEOUT 3600 COMMAND ${transactions} --nodes ${nodes} --full)
-endforeach()
-foreach(name flink feature_gate)
-  edgelog_script(e2e.${name} LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/e2e/${name}.py --bin ${CMAKE_BINARY_DIR}/bin)
-endforeach()

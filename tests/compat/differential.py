@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The same random requests, valid and slightly bent, to cloud-broker and to Apache Kafka 4.3.0; where the answers
 differ, the call and both answers are printed.
 
@@ -8,11 +7,10 @@ differ, the call and both answers are printed.
 What is meant to differ (docs/protocol.md) is not asked for. Ends with the count of calls and of differences."""
 import argparse, os, random, re, sys, time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from batches import batch
-from raw import Closed, Connection
-from scenarios import poll, shape
-from scenarios_data import message_set
+from tests.compat.batches import batch
+from tests.compat.raw import Closed, Connection
+from tests.compat.scenarios import poll, shape
+from tests.compat.scenarios_data import message_set
 
 CONFIGS = [('retention.ms', ('-1', '0', '100000', '-2', 'x', '9223372036854775807')), ('cleanup.policy', ('delete', 'compact', 'compact,delete', '', 'none')),
            ('max.message.bytes', ('0', '300', '1048588', '-1')), ('message.timestamp.type', ('CreateTime', 'LogAppendTime', 'x')), ('min.insync.replicas', ('1', '0', '2')),
@@ -266,7 +264,7 @@ def main():
     try:
         if args.ports: ports = [int(p) for p in args.ports.split(',')]
         else:
-            import targets
+            from tests.compat import targets
             for make in (targets.Apache, lambda: targets.Edgelog(args.bin)):
                 started.append(make())
                 if started[-1].name == 'edgelog':
@@ -278,7 +276,7 @@ def main():
             poll(lambda: side.call('FindCoordinator', 1, key='differential')['error'] == 0)
             poll(lambda: side.call('Heartbeat', 3, group='differential', generation=1, member='m')['error'] == 25)
         offers = [{a['key']: (a['first'], a['last']) for a in side.call('ApiVersions', 0)['apis']} for side in sides]
-        from raw import SCHEMAS
+        from tests.compat.raw import SCHEMAS
         versions = {name: (max(o[key][0] for o in offers), min(o[key][1] for o in offers)) for name, (key, *_) in SCHEMAS.items()
                     if all(key in o for o in offers)}
         calls = differences = 0

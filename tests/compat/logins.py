@@ -1,21 +1,15 @@
-#!/usr/bin/env python3
 """Clients that we did not write log in at three brokers with each mechanism, write, and read in a group.
 
 kcat; with --full also kafkajs, franz-go, Java's client, kafka-acls and kafka-configs."""
 import json
 import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import kafka
-import packages
-from secured import LOGS, MECHANISMS, password_of, wait_until, write_text
+from tests.compat import kafka, packages
+from tests.compat.secured import LOGS, MECHANISMS, password_of, wait_until, write_text
+from tests.support import harness
 
 COUNT = 30
 JAVA = ['java', '-Xmx128m', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp']

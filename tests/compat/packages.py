@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
 """Clients that come from npm, PyPI and the Go module proxy, kept in .cache like Apache Kafka's jars.
-
-    packages.py          fetches and builds them all, so that the tests can run where there is no network
-    packages.py NAME COMMAND...   fetches one, such as confluent_kafka, if it can, and then runs the command
 
 Who cannot reach a registry gets kafka.Unavailable, and decides."""
 import os
@@ -14,7 +10,7 @@ import tomllib
 import zlib
 from pathlib import Path
 
-import kafka
+from tests.compat import kafka
 
 KAFKAJS = 'kafkajs@2.2.4'
 FRANZ_GO = 'github.com/twmb/franz-go@v1.22.3'
@@ -147,19 +143,5 @@ def confluent_kafka():
 
 
 def old_kafka_python():
-    """A PYTHONPATH with the kafka-python of Debian 12. Debian's own package would hide kafka.py from many tests."""
+    """A PYTHONPATH with the kafka-python of Debian 12."""
     return f'{from_pypi(OLD_KAFKA_PYTHON)}:{from_pypi(SIX)}'
-
-
-if __name__ == '__main__':
-    try:
-        for get in (kafkajs, franz_go, kafka_go, confluent_kafka, old_kafka_python, kafka.jars, kafka_streams, artemis,
-                    bacnet_stacks, modbus_tools):
-            if sys.argv[1:2] in ([], [get.__name__]):
-                print(get(), flush=True)
-    except kafka.Unavailable as why:
-        if not sys.argv[2:]:
-            sys.exit(str(why))
-        print(why, file=sys.stderr)
-    if sys.argv[2:]:
-        os.execvp(sys.argv[2], sys.argv[2:])

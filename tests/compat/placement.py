@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Four brokers and topics with 1, 2 and 3 replicas, so that every broker lacks some partitions.
 
     placement.py --bin build/dev/bin [-k NAME]"""
@@ -7,16 +6,12 @@ import tempfile
 from pathlib import Path
 from types import SimpleNamespace
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import run
-import suite_librdkafka
-import targets
-from batches import batch
 from confluent_kafka.admin import NewTopic
-from raw import Connection
+
+from tests.compat import run, suite_librdkafka, targets
+from tests.compat.batches import batch
+from tests.compat.raw import Connection
+from tests.support import harness
 
 NODES, PARTITIONS = 4, 8
 UNKNOWN_PARTITION, NOT_LEADER = 3, 6

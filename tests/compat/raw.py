@@ -6,7 +6,7 @@ the answers are compared as dictionaries. A message is one line of a small langu
     name:one[fields]                a struct, and with `maybe` one that may be null; only in answers
 """
 import re, socket, struct
-from batches import parse
+from tests.compat.batches import parse
 
 SCHEMAS = {}  # name -> (key, flexible, request fields, response fields)
 TEXT = '''

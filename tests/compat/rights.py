@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Users with partial rights get Apache Kafka's answers.
 
 Each profile is a user with a few ACLs on a topic, a group and a transactional id of its own. It sends every kind of request,
@@ -11,13 +10,10 @@ import time
 from collections import defaultdict
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import kafka
-from batches import batch
-from secured import LOGS, scram_upsertion
+from tests.compat import kafka
+from tests.compat.batches import batch
+from tests.compat.secured import LOGS, scram_upsertion
+from tests.support import harness
 
 EXPECTED = Path(__file__).parent / 'expected/rights.json'
 RESOURCES = {'topic': 2, 'group': 3, 'cluster': 4, 'transaction': 5}

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The same calls, by clients that we did not write and by hand, against cloud-broker and against Apache Kafka, with
 the same expectations; then kill -9, and all of it again on the same data.
 
@@ -13,13 +12,10 @@ the same expectations; then kill -9, and all of it again on the same data.
 Ends with "N passed, N failed, N skipped". What cannot be had is skipped by name, and with CI=true a failure."""
 import argparse, os, shutil, sys, time, traceback, unittest
 
-if __name__ == '__main__':  # Debian's own Python has Debian's python3-confluent-kafka
-    try: import confluent_kafka
-    except ImportError:
-        if sys.executable != '/usr/bin/python3' and os.path.exists('/usr/bin/python3'):
-            os.execv('/usr/bin/python3', ['/usr/bin/python3', *sys.argv])
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import kafka, suite_hostile, suite_raw, targets
+from tests.compat import kafka
+from tests.compat import suite_hostile
+from tests.compat import suite_raw
+from tests.compat import targets
 
 CI = os.environ.get('CI') == 'true'
 
@@ -67,23 +63,23 @@ def suites(java, target):
     found, missing = [suite_raw.Raw], []
     if target == 'edgelog': found.append(suite_hostile.Hostile)
     try:
-        import suite_librdkafka
+        from tests.compat import suite_librdkafka
         found.append(suite_librdkafka.Librdkafka)
         found.append(suite_librdkafka.Survivors)
     except ImportError as why: missing.append(f'librdkafka: {why} (python3-confluent-kafka)')
     if shutil.which('kcat'):
-        import suite_kcat
+        from tests.compat import suite_kcat
         found.append(suite_kcat.Kcat)
     else: missing.append('kcat: not installed')
     if java:
-        import suite_java
+        from tests.compat import suite_java
         found.append(suite_java.Java)
     return found, missing
 
 
 def run_cluster(args, totals):
     """Clients of a cluster whose brokers are killed."""
-    import suite_kills
+    from tests.compat import suite_kills
     target = targets.Cluster(args.bin)
     try:
         target.start()
@@ -99,7 +95,7 @@ def run_cluster(args, totals):
 
 
 def run_transactions(args, totals):
-    import suite_transactions
+    from tests.compat import suite_transactions
     target = targets.Cluster(args.bin) if args.nodes == 3 else targets.Edgelog(args.bin)
     try:
         target.start()
@@ -111,7 +107,7 @@ def run_transactions(args, totals):
 
 
 def run_consumers(args, totals):
-    import suite_consumers
+    from tests.compat import suite_consumers
     for kind in suite_consumers.suites(args.full, args.target):
         target = targets.Apache() if kind.on_apache else targets.Cluster(args.bin)
         try:

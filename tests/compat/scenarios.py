@@ -2,8 +2,8 @@
 name what came back; what differs from run to run (ids, epochs, hosts) is replaced by a word. The answers of
 Apache Kafka 4.3.0 lie in expected/; OURS lists where cloud-broker means to differ, and why."""
 import json, struct, time
-from batches import batch
-from raw import Closed, Connection, SCHEMAS
+from tests.compat.batches import batch
+from tests.compat.raw import Closed, Connection, SCHEMAS
 
 OURS = {
     # An agent's producer id (high bits 01) that the log does not know must begin at sequence 0.

@@ -1,7 +1,7 @@
 """Raw scenarios of administration, every version of its calls. See scenarios.py."""
-from batches import batch
-from raw import SCHEMAS
-from scenarios import poll, scenario, shape
+from tests.compat.batches import batch
+from tests.compat.raw import SCHEMAS
+from tests.compat.scenarios import poll, scenario, shape
 
 TOPIC, BROKER = 2, 4
 

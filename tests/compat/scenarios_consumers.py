@@ -2,8 +2,8 @@
 
 Apache Kafka may compute an assignment some heartbeats later, and numbers its epochs in its own way. So members repeat
 their heartbeats until something happens, and epochs are only compared with each other."""
-from scenarios import OURS, poll, scenario
-from scenarios_transactions import Producer, first, retried
+from tests.compat.scenarios import OURS, poll, scenario
+from tests.compat.scenarios_transactions import Producer, first, retried
 
 JOIN, LEAVE, PAUSE = 0, -1, -2
 OURS |= {

@@ -1,8 +1,8 @@
 """Raw scenarios of records: what is refused, and what is given back. See scenarios.py."""
 import struct, zlib
-from batches import batch, crc32c, varint
-from raw import Closed, Connection
-from scenarios import poll, scenario, shape
+from tests.compat.batches import batch, crc32c, varint
+from tests.compat.raw import Closed, Connection
+from tests.compat.scenarios import poll, scenario, shape
 
 NOBODY = 'nobody-made-this-'
 

@@ -1,7 +1,7 @@
 """Raw scenarios of groups and of administration. See scenarios.py."""
-from batches import batch
-from raw import Connection
-from scenarios import poll, scenario
+from tests.compat.batches import batch
+from tests.compat.raw import Connection
+from tests.compat.scenarios import poll, scenario
 
 
 @scenario

@@ -1,7 +1,7 @@
 """Raw scenarios of groups' members and offsets, every version of their calls. See scenarios.py."""
 import struct
-from raw import Connection
-from scenarios import poll, scenario, shape
+from tests.compat.raw import Connection
+from tests.compat.scenarios import poll, scenario, shape
 
 
 def alone(p, name, **more):

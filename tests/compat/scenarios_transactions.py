@@ -1,9 +1,9 @@
 """Transactions, request by request, and what admin tools ask at start."""
 import time
 
-from batches import batch
-from raw import Connection
-from scenarios import OURS, poll, scenario
+from tests.compat.batches import batch
+from tests.compat.raw import Connection
+from tests.compat.scenarios import OURS, poll, scenario
 
 RETRIABLE = (14, 15, 16, 51)
 TRANSACTIONAL = 16

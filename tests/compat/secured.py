@@ -5,15 +5,12 @@ import hashlib
 import os
 import ssl
 import subprocess
-import sys
-from pathlib import Path
 
-import kafka
-from raw import Connection
-
-sys.path.insert(0, str(Path(kafka.ROOT) / 'deploy'))
 from brokers import Brokers
 from procs import Trouble, wait_until, write_text
+
+from tests.compat import kafka
+from tests.compat.raw import Connection
 
 OFFSETS = {'sasl_ssl': 10, 'ssl': 20, 'sasl_plaintext': 30}
 MECHANISMS = ('SCRAM-SHA-256', 'SCRAM-SHA-512', 'PLAIN')

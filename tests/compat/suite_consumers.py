@@ -7,13 +7,13 @@ import sys
 from itertools import count
 from pathlib import Path
 
-import kafka
-import packages
 from confluent_kafka import Producer
-from raw import Connection
-from scenarios_transactions import retried
-from suite_kills import JAVA, Client
-from suite_transactions import CLIENTS, PARTITIONS, TransactionCase
+
+from tests.compat import kafka, packages
+from tests.compat.raw import Connection
+from tests.compat.scenarios_transactions import retried
+from tests.compat.suite_kills import JAVA, Client
+from tests.compat.suite_transactions import CLIENTS, PARTITIONS, TransactionCase
 
 RECORDS_PER_STEP = 30
 

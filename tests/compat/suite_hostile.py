@@ -1,9 +1,9 @@
 """Small requests that ask for much, and clients that behave badly, on a live broker: each is answered with an error
 or closed, its memory stays bounded, and others are served. Of cloud-broker only."""
 import socket, struct, unittest, urllib.request
-from batches import batch
-from cases import Case
-from raw import Closed, Connection, uvarint
+from tests.compat.batches import batch
+from tests.compat.cases import Case
+from tests.compat.raw import Closed, Connection, uvarint
 
 MEMORY_MAX = 1 << 30  # bytes that the broker may ever have held; each attack alone asked for many GiB before
 

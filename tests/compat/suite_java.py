@@ -1,10 +1,10 @@
 """Apache Kafka's own command line tools and Java clients: topics, configs, groups, offsets, console producer and
 consumer, the performance tools."""
 import os, unittest
-import kafka
-from batches import batch, lz4
-from cases import Case
-from raw import Connection
+from tests.compat import kafka
+from tests.compat.batches import batch, lz4
+from tests.compat.cases import Case
+from tests.compat.raw import Connection
 
 
 class Java(Case):

@@ -1,5 +1,5 @@
 """kcat, as people use it at the shell."""
-from cases import Case
+from tests.compat.cases import Case
 
 
 class Kcat(Case):

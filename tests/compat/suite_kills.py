@@ -10,11 +10,11 @@ from collections import defaultdict
 from itertools import pairwise
 from pathlib import Path
 
-import kafka
-import packages
-from cases import Case
 from confluent_kafka.admin import AdminClient, NewTopic
-from raw import Connection
+
+from tests.compat import kafka, packages
+from tests.compat.cases import Case
+from tests.compat.raw import Connection
 
 PARTITIONS = 3
 ELECTION_NOT_NEEDED = 84

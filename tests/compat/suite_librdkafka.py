@@ -2,9 +2,9 @@
 import os, subprocess, threading, time
 from confluent_kafka import Consumer, KafkaError, KafkaException, OFFSET_BEGINNING, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
-from batches import batch
-from cases import Case
-from raw import Connection
+from tests.compat.batches import batch
+from tests.compat.cases import Case
+from tests.compat.raw import Connection
 
 
 class Base(Case):

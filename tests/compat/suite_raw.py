@@ -1,8 +1,13 @@
 """The raw scenarios, each compared with what Apache Kafka 4.3.0 answered (expected/)."""
 import json, os
-import scenarios_admin, scenarios_consumers, scenarios_data, scenarios_groups, scenarios_members, scenarios_transactions  # register their scenarios
-from cases import Case
-from scenarios import OURS, Probe, SCENARIOS
+from tests.compat import scenarios_admin
+from tests.compat import scenarios_consumers
+from tests.compat import scenarios_data
+from tests.compat import scenarios_groups
+from tests.compat import scenarios_members
+from tests.compat import scenarios_transactions
+from tests.compat.cases import Case
+from tests.compat.scenarios import OURS, Probe, SCENARIOS
 
 FOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'expected')
 RECORD = False  # run.py --record: write the files instead

@@ -7,12 +7,12 @@ import time
 from collections import defaultdict
 from pathlib import Path
 
-import kafka
-import packages
-from cases import Case
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from suite_kills import JAVA, Client
+
+from tests.compat import kafka, packages
+from tests.compat.cases import Case
+from tests.compat.suite_kills import JAVA, Client
 
 PARTITIONS = 3
 CLIENTS = Path(__file__).parent / 'clients'

@@ -1,10 +1,9 @@
 """What the suites run against: a log that speaks Kafka, which can be started, killed with -9, and started again
 on the same data."""
-import os, shutil, socket, subprocess, sys, tempfile, threading, time, urllib.request
+import os, shutil, socket, subprocess, tempfile, threading, time, urllib.request
 from pathlib import Path
-import kafka
+from tests.compat import kafka
 
-sys.path.insert(0, os.path.join(kafka.ROOT, 'deploy'))
 from brokers import Brokers
 from procs import Trouble
 

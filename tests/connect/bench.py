@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """edgelog-connect beside Apache Kafka's Connect with a JDBC sink: same broker, topic and PostgreSQL, in turn.
 
   ./run bench connect                     appends and upserts, 3 rounds of 300,000 records
@@ -15,22 +14,15 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'bench'))
-from procs import Process, Trouble, has_librdkafka, json_line, programs, raise_when_stopped, say
-
-if not has_librdkafka():
-    sys.exit('install python3-confluent-kafka')
-
 import psycopg2
-from databases import Postgres
-from house import generated
-from kafka_connect import COLUMNS, KafkaConnect, Unavailable, jars
-from rounds import Figure, warm_up
-from world import World, free_port
+from procs import Process, Trouble, json_line, programs, raise_when_stopped, say
+
+from tests.bench.rounds import Figure, warm_up
+from tests.connect.databases import Postgres
+from tests.connect.house import generated
+from tests.connect.kafka_connect import COLUMNS, KafkaConnect, Unavailable, jars
+from tests.connect.world import World, free_port
+from tests.support import harness
 
 GOALS = {'appended': 2, 'latest': 3}  # times Kafka Connect
 NUMBERS = itertools.count()  # each run is a consumer group of its own

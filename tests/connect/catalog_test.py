@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The lake's catalog, its table of sites and its page in the console, with a real broker and real readers."""
 import contextlib
 import http.client
@@ -7,21 +6,18 @@ import os
 import re
 import shutil
 import ssl
-import sys
 import time
 from datetime import UTC, datetime
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import buckets
 import certificates
-import lake_readers
-from lake_readers import Catalog
+import pytest
 from procs import get
-from world import World, free_port
+
+from tests.connect.world import World, free_port
+from tests.support import buckets, harness, lake_readers
+from tests.support.lake_readers import Catalog
+
+pytestmark = pytest.mark.needs('lake_readers')
 
 ALL, CLIMATE = 'token-for-all-tables', 'token-for-climate-only'
 NOON = 1_782_907_200_000
@@ -268,6 +264,5 @@ class Completeness(Lake):
             self.worker.process.stop()
 
 
-if __name__ == '__main__':
+def setup_module():
     lake_readers.require()
-    sys.exit(harness.main())

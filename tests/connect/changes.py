@@ -1,9 +1,9 @@
 """A table into a topic by PostgreSQL's own log of changes: mode = "changes"."""
 import json
 
-from databases import Postgres, as_user
-from sources import ROOMS, equal, latest, source, until_topic
-from world import World, until
+from tests.connect.databases import Postgres, as_user
+from tests.connect.sources import ROOMS, equal, latest, source, until_topic
+from tests.connect.world import World, until
 
 # What rows look like at their edges: JSON has to be the same, whether it was compared or streamed.
 TYPES = """CREATE TYPE colour AS ENUM ('red', 'green'); CREATE DOMAIN percent AS integer CHECK (VALUE BETWEEN 0 AND 100);

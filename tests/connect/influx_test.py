@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """The sink for the line protocol against Debian's InfluxDB and VictoriaMetrics, both on loopback."""
 import json
 import shutil
-import sys
 import urllib.parse
 import urllib.request
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import results
+import pytest
 from procs import get
-from world import World, free_port
+
+from tests.connect import results
+from tests.connect.world import World, free_port
+from tests.support import harness
 
 NOON = 1_782_907_200_000
 AT_NOON = {'edgelog.time': str(NOON), 'edgelog.clock': 'ok'}
@@ -22,6 +18,8 @@ AT_NOON = {'edgelog.time': str(NOON), 'edgelog.clock': 'ok'}
 class WithLog(harness.TestCase):
     def setUp(self):
         super().setUp()
+        if not shutil.which(self.server):
+            harness.skip('install the packages influxdb and victoria-metrics')
         self.world = self.enterContext(World(self.bin))
         self.url = f'http://127.0.0.1:{free_port()}'
 
@@ -30,6 +28,8 @@ class WithLog(harness.TestCase):
 
 
 class Influx(WithLog):
+    server = 'influxd'
+
     def setUp(self):
         super().setUp()
         (self.folder / 'influx.conf').write_text(f'''reporting-disabled = true
@@ -163,7 +163,10 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         self.world.wait(lambda: self.query('SELECT * FROM doors'), 'the point')
 
 
+@pytest.mark.full
 class Victoria(WithLog):
+    server = 'victoria-metrics'
+
     def test_numbers_arrive_and_text_does_not_become_zero(self):
         self.start('victoria', 'victoria-metrics', f'-storageDataPath={self.folder}/data', '-retentionPeriod=1200',
                    f'-httpListenAddr={self.url.removeprefix("http://")}')
@@ -180,9 +183,3 @@ class Victoria(WithLog):
             ].splitlines()
             return {one['metric']['__name__']: sorted(one['values']) for one in map(json.loads, lines)}
         self.world.expect(stored, {'rooms_t': [21.5, 22.5], 'rooms_no_fields': [1]})
-
-
-if __name__ == '__main__':
-    if not shutil.which('victoria-metrics' if 'Victoria' in sys.argv else 'influxd'):
-        harness.skip('install the packages influxdb and victoria-metrics')
-    sys.exit(harness.main())

@@ -3,11 +3,12 @@ import json
 import urllib.request
 from pathlib import Path
 
-from databases import Postgres
-from kafka_connect import COLUMNS, ROOT, Unavailable, jars
 from procs import Process, get, say
-from sinks import count
-from world import World, free_port
+
+from tests.connect.databases import Postgres
+from tests.connect.kafka_connect import COLUMNS, ROOT, Unavailable, jars
+from tests.connect.sinks import count
+from tests.connect.world import World, free_port
 
 
 def the_java_worker_runs_on_our_log(world: World, postgres: Postgres) -> None:

@@ -7,17 +7,16 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import urllib.request
 from pathlib import Path
 
+from procs import Process, get, wait_until
+
+from tests.compat.kafka import CACHE, VERSION, Unavailable
+from tests.connect.world import free_port
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'tests/compat'))
-sys.path.insert(0, str(ROOT / 'deploy'))
-from kafka import CACHE, VERSION, Unavailable  # noqa: E402
-from procs import Process, get, wait_until  # noqa: E402
-from world import free_port  # noqa: E402
 
 SOURCE = Path(__file__).with_name('java') / 'JdbcSink.java'
 COLUMNS = 'at timestamptz NOT NULL, n float8, temperature_c float8, humidity float8, heating boolean, name text'  # that it writes

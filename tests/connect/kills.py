@@ -4,11 +4,12 @@ import random
 from collections import Counter
 from itertools import islice
 
-from databases import Postgres
-from house import house
 from procs import say
-from sinks import count, sink
-from world import World
+
+from tests.connect.databases import Postgres
+from tests.connect.house import house
+from tests.connect.sinks import count, sink
+from tests.connect.world import World
 
 
 def house_is_copied_once_whoever_is_killed(world: World, postgres: Postgres) -> None:

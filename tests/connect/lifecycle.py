@@ -2,11 +2,12 @@
 import signal
 import time
 
-from databases import Postgres
 from procs import get, ready, say
-from sinks import count, sink
-from sources import latest, source
-from world import Worker, World
+
+from tests.connect.databases import Postgres
+from tests.connect.sinks import count, sink
+from tests.connect.sources import latest, source
+from tests.connect.world import Worker, World
 
 
 def pipeline(world: World, postgres: Postgres) -> str:

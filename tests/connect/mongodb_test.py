@@ -1,26 +1,22 @@
-#!/usr/bin/env python3
 """The example of docs/kafka-connect.md, as it is written there: Apache Kafka's Connect copies a topic to MongoDB."""
 import shutil
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import buckets
-import kafka_connect
-import lake_readers
+import pytest
 from procs import get, port_answers
-from world import World, free_port
+
+from tests.connect import kafka_connect
+from tests.connect.world import World, free_port
+from tests.support import buckets, harness, lake_readers
+
+pytestmark = pytest.mark.full
 
 
 def fetch():
     """Returns MongoDB's server, the jars of its connector, and those of Kafka Connect."""
     buckets.PACKAGES['mongod'] = ('mongodb', '8.0.23')
     try:
-        sys.path.append(str(lake_readers.packages.from_pypi('pymongo==4.10.1')))
+        harness.make_importable(lake_readers.packages.from_pypi('pymongo==4.10.1'))
         return (
             buckets.install('mongod'),
             lake_readers.from_maven('mongodb-connect-2.0.1', 'org.mongodb.kafka:mongo-kafka-connect:2.0.1'),
@@ -81,6 +77,6 @@ class Example(harness.TestCase):
         self.assertIn('RUNNING', get(f'http://{rest}/connectors/climate/status')[1])
 
 
-if __name__ == '__main__':
+def setup_module():
+    global MONGOD, CONNECTOR, CONNECT
     MONGOD, CONNECTOR, CONNECT = fetch()
-    sys.exit(0 if sys.argv[1:] == ['--fetch'] else harness.main())

@@ -3,20 +3,16 @@ import json
 import shutil
 import signal
 import ssl
-import sys
 from contextlib import closing
-from pathlib import Path
 
-from databases import Postgres
-from sink_tables import OURS, file_sink, fill, in_file, written
-from sinks import count, sink
-from source_tables import LARGE, copied, follow, same
-from sources import latest, source
-from world import World, free_port
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'compat'))
-from raw import Connection
-from secured import Authority
+from tests.compat.raw import Connection
+from tests.compat.secured import Authority
+from tests.connect.databases import Postgres
+from tests.connect.sink_tables import OURS, file_sink, fill, in_file, written
+from tests.connect.sinks import count, sink
+from tests.connect.source_tables import LARGE, copied, follow, same
+from tests.connect.sources import latest, source
+from tests.connect.world import World, free_port
 
 
 def a_sink_respects_views_rules_and_rights(world: World, postgres: Postgres) -> None:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Random schemas, writes, DDL and kills against a real PostgreSQL: table -> topic -> second table.
 
   tests/connect/property.py --bin build/quick/bin                  16 schemas
@@ -25,22 +24,19 @@ from collections import Counter
 from functools import partial
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
+import psycopg2
 from procs import has_librdkafka, raise_when_stopped, say
+
+from tests.connect.databases import Postgres, find_postgres
+from tests.connect.schemas import SHARED_TYPES, Schema
+from tests.connect.sinks import sink
+from tests.connect.sources import source
+from tests.connect.world import Worker, World
+from tests.support import harness
 
 if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
     say('SKIPPED: no python3-confluent-kafka or python3-psycopg2')
     sys.exit(77)
-
-import psycopg2
-from databases import Postgres, find_postgres
-from schemas import SHARED_TYPES, Schema
-from sinks import sink
-from sources import source
-from world import Worker, World
 
 ROUND, STEPS = 8, 8  # schemas that share a worker, and steps of each
 TOTALS: Counter[str] = Counter()

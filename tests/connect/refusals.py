@@ -1,10 +1,10 @@
 """Whose fault it is when a database refuses a row. Each scenario runs many sinks in one worker."""
 import random
 
-from databases import Postgres
-from sink_tables import OURS, file_sink, fill, in_file, written
-from sinks import count, sink
-from world import World
+from tests.connect.databases import Postgres
+from tests.connect.sink_tables import OURS, file_sink, fill, in_file, written
+from tests.connect.sinks import count, sink
+from tests.connect.world import World
 
 
 def trigger(table: str, body: str) -> str:

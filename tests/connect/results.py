@@ -5,10 +5,10 @@ import subprocess
 import threading
 from collections.abc import Callable
 
-from databases import Postgres
-from sinks import count, sink
-from webhooks import Hook
-from world import World
+from tests.connect.databases import Postgres
+from tests.connect.sinks import count, sink
+from tests.connect.webhooks import Hook
+from tests.connect.world import World
 
 HOUR = 3_600_000
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """edgelog-connect with a real broker and a real PostgreSQL, both killed where the scenario says so.
 
   tests/connect/run.py --bin build/quick/bin                        every scenario, the short house
@@ -14,32 +13,31 @@ import traceback
 from functools import partial
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from procs import has_librdkafka, raise_when_stopped, say
+
+from tests.connect import (
+    changes,
+    house,
+    java_worker,
+    kills,
+    lifecycle,
+    neighbours,
+    refusals,
+    results,
+    sink_tables,
+    sink_values,
+    sinks,
+    source_tables,
+    sources,
+    webhooks,
+)
+from tests.connect.databases import Postgres, find_postgres
+from tests.connect.world import World, free_port
+from tests.support import harness
 
 if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
     say('SKIPPED: no python3-confluent-kafka or python3-psycopg2')
     sys.exit(77)
-
-import changes
-import house
-import java_worker
-import kills
-import lifecycle
-import neighbours
-import refusals
-import results
-import sink_tables
-import sink_values
-import sinks
-import source_tables
-import sources
-import webhooks
-from databases import Postgres, find_postgres
-from world import World, free_port
 
 SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *sink_tables.ALL, *source_tables.ALL, *lifecycle.ALL,
              *refusals.ALL, *sink_values.ALL, *neighbours.ALL, *results.ALL, *kills.ALL]

@@ -3,9 +3,9 @@ import sqlite3
 from contextlib import closing
 from functools import partial
 
-from databases import Postgres
-from sinks import count, sink
-from world import Worker, World
+from tests.connect.databases import Postgres
+from tests.connect.sinks import count, sink
+from tests.connect.world import Worker, World
 
 OURS = 'at timestamptz, misfits jsonb'
 

@@ -1,10 +1,10 @@
 """A database changes some values without an error. The sink lets none of that pass unnoticed."""
 import json
 
-from databases import Postgres
-from sink_tables import file_sink, fill, in_file, written
-from sinks import sink
-from world import World
+from tests.connect.databases import Postgres
+from tests.connect.sink_tables import file_sink, fill, in_file, written
+from tests.connect.sinks import sink
+from tests.connect.world import World
 
 
 def what_postgres_would_round_or_cut_is_kept(world: World, postgres: Postgres) -> None:

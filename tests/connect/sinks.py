@@ -3,8 +3,8 @@ import json
 import os
 import threading
 
-from databases import Postgres
-from world import World, until
+from tests.connect.databases import Postgres
+from tests.connect.world import World, until
 
 
 def sink(postgres: Postgres, topics: str = 'climate', name: str = 'climate', **settings: object) -> str:

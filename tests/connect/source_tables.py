@@ -5,9 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import partial
 
-from databases import Postgres
-from sources import latest, source, table
-from world import Worker, World
+from tests.connect.databases import Postgres
+from tests.connect.sources import latest, source, table
+from tests.connect.world import Worker, World
 
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 400) n)"  # stored out of line
 HUGE = LARGE.replace('400', '60000')  # more than a record may have

@@ -3,9 +3,9 @@ import json
 import sqlite3
 import threading
 
-from databases import Postgres
-from sinks import sink
-from world import Worker, World, until
+from tests.connect.databases import Postgres
+from tests.connect.sinks import sink
+from tests.connect.world import Worker, World, until
 
 
 def source(database: str, name: str = 'rooms', **settings: object) -> str:

@@ -6,9 +6,10 @@ from contextlib import contextmanager
 from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from databases import Postgres
 from procs import get
-from world import World
+
+from tests.connect.databases import Postgres
+from tests.connect.world import World
 
 
 class Hook(ThreadingHTTPServer):

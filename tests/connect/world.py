@@ -9,7 +9,6 @@ import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
 from procs import Process, Trouble, get, metrics, ready, wait_until
 
 RESERVED: list[socket.socket] = []

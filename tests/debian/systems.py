@@ -12,12 +12,10 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 import machines
 from procs import Process
+
+from tests.support import harness
 
 ROOT = harness.ROOT
 SECONDS = int(os.environ.get('EDGELOG_PATIENCE', '300'))  # for anything to happen on a busy machine

@@ -8,10 +8,8 @@ import sys
 import tempfile
 import tomllib
 
-from systems import ROOT
-
-sys.path.insert(0, str(ROOT / 'tests/compat'))
-import packages
+from tests.compat import packages
+from tests.debian.systems import ROOT
 
 FAHRENHEIT = 64
 
@@ -36,7 +34,7 @@ def beside(site):
     site.write('/etc/pip.conf', '[global]\nno-index = true\nfind-links = /var/cache/wheels\n')
     # The site reaches it by a second address of its only interface, as many do.
     site.network.on(site.index, 'ip', 'address', 'add', '10.57.0.1/24', 'broadcast', '+', 'dev', 'eth0')
-    with subprocess.Popen([sys.executable, ROOT / 'tests/e2e/bacnet_building.py'], stdin=subprocess.PIPE, text=True,
+    with subprocess.Popen([sys.executable, ROOT / 'tests/agent/bacnet_building.py'], stdin=subprocess.PIPE, text=True,
                           stdout=subprocess.PIPE, env={**os.environ, 'PYTHONPATH': str(stack)}) as building:
         try:
             assert building.stdout.readline(), 'the thermostat has not started'

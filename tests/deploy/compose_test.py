@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """compose_test.py [--bin DIR]: docker-compose.yml is well formed, and its commands work: without containers, each
 service's own command and health check run here, with names and ports translated to loopback and volumes to a folder.
 All become healthy within their limits of memory, and events of all three agents stand in the log; then all are stopped
@@ -20,12 +19,15 @@ import tempfile
 import time
 from pathlib import Path
 
+import pytest
+
+from tests.support.harness import scenario
+from tests.compat import kafka
+import mosquitto
+from tests.support.harness import free_port
+from procs import wait_until
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / 'tests/compat'), str(ROOT / 'tests/support'), str(ROOT / 'deploy')]
-import kafka  # noqa: E402
-import mosquitto  # noqa: E402
-from harness import free_port  # noqa: E402
-from procs import wait_until  # noqa: E402
 SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
@@ -432,6 +434,12 @@ def main():
         print('\n'.join(bad) or f'{len(SERVICES) - len(APACHE)} services ran twice, events of all agents arrived'
               f'{"" if measured else "; memory not measured: built with a sanitizer"}')
         return bool(bad)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize('words', [[], ['--profile', 'kafka']], ids=['our_broker', 'apache_kafka'])
+def test_compose(words):
+    scenario(__name__, *words)
 
 
 if __name__ == '__main__':

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The image on a real Docker engine: the demo, a server that a site joins and that is restored, and a test container.
 
 It builds the image from the Dockerfile, which takes long. `--image local` puts the programs of --bin into the
@@ -15,9 +14,12 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-from harness import ROOT, until
+import pytest
+
+from tests.support import harness
+from tests.support.harness import ROOT, until
+
+pytestmark = pytest.mark.full
 
 TESTCONTAINERS = 'testcontainers==4.13.2'
 DEMO = {'COMPOSE_FILE': 'docker-compose.yml', 'EDGELOG_LOG': ''}  # whatever the checkout's .env says
@@ -212,8 +214,3 @@ class Testcontainers(harness.TestCase):
                               text=True, timeout=120, check=False)
         self.assertIn('read {"open":true}', done.stdout, done.stderr)
         print(done.stdout)
-
-
-if __name__ == '__main__':
-    IMAGES = ('dockerfile', 'local', 'present')
-    sys.exit(harness.main(lambda parser: parser.add_argument('--image', choices=IMAGES, default=IMAGES[0])))

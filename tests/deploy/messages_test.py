@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """messages_test.py --bin DIR: what the programs say about an operator's ordinary mistakes: what is wrong, where, and the
 remedy, word for word. Most are about the cloud's MQTT server, against a real Mosquitto on loopback with the certificates
 of deploy/mosquitto.py. Exit code 77 where the programs or Mosquitto are not there."""
@@ -7,21 +6,18 @@ import re
 import shutil
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 import certificates
 import mosquitto
-from mosquitto_test import Server, free_port
 from procs import get, wait_until
+
+from tests.deploy.mosquitto_test import Server, free_port
+from tests.support import harness
 
 SECONDS = 60
 
@@ -251,7 +247,6 @@ class Messages(unittest.TestCase):
         wait_until(lambda: 'uplink' not in json.loads(get(agent.ready())[1])['reasons'], 'its readiness', SECONDS)
 
 
-if __name__ == '__main__':
+def setup_module():
     if not shutil.which('mosquitto'):
         harness.skip('mosquitto is not installed')
-    sys.exit(harness.main())

@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 """deploy/mosquitto_check.py refuses files that Mosquitto would load, but that would leave sites unrestricted."""
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 import mosquitto
 import mosquitto_check
+
+from tests.support import harness
 
 
 class Check(harness.TestCase):
@@ -32,7 +28,3 @@ class Check(harness.TestCase):
                              f'listener 1883 127.0.0.1\nacl_file {self.folder}/acl\nlistener 1884 127.0.0.1\n')
         with self.assertRaisesRegex(ValueError, 'acl_file for port 1884'):
             mosquitto_check.check(self.conf)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Starts the Mosquittos that deploy/mosquitto.py configures and tries what each user may and may not do.
 Exit code 77 (skipped) without mosquitto-clients."""
 import shutil
@@ -8,12 +7,11 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+import mosquitto
+from tests.support.harness import free_port
+from procs import find_mosquitto
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/support')]
-import mosquitto  # noqa: E402
-from harness import free_port  # noqa: E402
-from procs import find_mosquitto  # noqa: E402
 
 
 class Server:
@@ -278,8 +276,6 @@ class Site(Case):
             self.assertEqual(self.heard(server, 'agent', ['site/#'], [('devices', 'site/d', 'x')]), ['site/d x'])
 
 
-if __name__ == '__main__':
+def setup_module():
     if not shutil.which('mosquitto_sub'):
-        print('SKIPPED: mosquitto-clients is not installed')
-        sys.exit(77)
-    unittest.main()
+        raise unittest.SkipTest('mosquitto-clients is not installed')

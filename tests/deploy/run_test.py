@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """./run itself: its help, its refusals, what it says where it may not install packages, and that it ends when told."""
 import fcntl
 import os
@@ -10,6 +9,9 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+import pytest
+
+pytestmark = pytest.mark.network
 
 ROOT = Path(__file__).resolve().parents[2]
 COMMANDS = ('demo', 'up', 'build', 'package', 'test', 'check', 'sim', 'e2e', 'bench', 'lint', 'fmt')
@@ -233,7 +235,3 @@ class Faked(unittest.TestCase):
             while any(Path(f'/proc/{pid}').exists() for pid in pids.read_text().split()):
                 self.assertLess(time.monotonic(), until)
             pids.unlink()
-
-
-if __name__ == '__main__':
-    unittest.main()

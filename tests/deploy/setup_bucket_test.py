@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`edgelog setup --bucket` against a real S3 server. Its files are in a temporary folder, and systemd is a stand-in."""
 import argparse
 import contextlib
@@ -6,18 +5,15 @@ import io
 import json
 import os
 import subprocess
-import sys
-from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import buckets
-import harness
-
-sys.path.insert(0, str(harness.ROOT / 'deploy/setup'))
-# isort: split
 import bucket
 import machine
+import pytest
+
+from tests.support import buckets, harness
+
+pytestmark = pytest.mark.needs('buckets')
 
 
 class Setup(harness.TestCase):
@@ -96,7 +92,3 @@ class SetupFolder(Setup):
         self.assertEqual(bucket.present(), {'url': str(folder)})
         checked = self.call('edgelog-broker', '--config', bucket.BROKER, '--check-config')
         self.assertEqual(checked.returncode, 0, checked.stderr)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

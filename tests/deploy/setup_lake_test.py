@@ -1,22 +1,14 @@
-#!/usr/bin/env python3
 """`edgelog setup --lake` with a real broker and a real worker. Its files are in a temporary folder, and systemd is a
 stand-in that starts the worker with the settings that setup wrote."""
 import contextlib
 import io
 import json
 import ssl
-import sys
 import tomllib
 import urllib.request
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-sys.path.insert(0, str(harness.ROOT / 'deploy/setup'))
-sys.path.insert(0, str(harness.ROOT / 'tests/connect'))
-# isort: split
 import certificates
 import lake
 import machine
@@ -24,7 +16,9 @@ import server
 import texts
 import workers
 from procs import Process, ready
-from world import World, free_port
+
+from tests.connect.world import World, free_port
+from tests.support import harness
 
 
 class SetupLake(harness.TestCase):
@@ -93,7 +87,3 @@ class SetupLake(harness.TestCase):
         self.assertEqual(
             tomllib.loads((self.folder / 'connect.toml').read_text())['lake']['server-1']['topics'], ['doors', 'climate']
         )
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

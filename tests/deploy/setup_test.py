@@ -1,24 +1,19 @@
-#!/usr/bin/env python3
 """The decisions of `edgelog setup` on a machine that it has set up before. Its files are in a temporary folder, and
 systemd is a stand-in; tests/debian/packages_test.py runs the whole command."""
 import contextlib
 import io
 import socket
-import sys
 import tomllib
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-sys.path.insert(0, str(harness.ROOT / 'deploy/setup'))
-# isort: split
 import machine
 import server
 import texts
 import workers
 from texts import Place
+
+from tests.support import harness
 
 ADDRESS, NAME = '192.0.2.7', 'log.example.org'
 
@@ -115,7 +110,3 @@ class Setup(harness.TestCase):
         self.assertFalse(server.has_lost_kafka_ca())
         (server.BROKER_DATA / 'doors-0').mkdir(parents=True)
         self.assertTrue(server.has_lost_kafka_ca())
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

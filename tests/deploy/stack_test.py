@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """stack_test.py --bin DIR: what deploy/up.py and deploy/demo.py promise, as real processes: one line on stdout, two
 side by side, a directory that is continued, ports in use named, and nothing left behind, however they end. Exit code
 77 where the programs, Mosquitto or confluent_kafka are not there."""
@@ -16,12 +15,12 @@ import time
 import unittest
 from pathlib import Path
 from unittest import mock
+from account import Account
+from demo_tools import Tools
+from tests.support import harness
+from procs import Trouble, find_mosquitto, get, port_is_free, ready, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'deploy'))
-from account import Account  # noqa: E402
-from demo_tools import Tools  # noqa: E402
-from procs import Trouble, find_mosquitto, get, has_librdkafka, port_is_free, ready, wait_until  # noqa: E402
 
 BIN = None
 SECONDS = 60  # for anything to happen on a busy machine
@@ -325,20 +324,10 @@ class Demo(unittest.TestCase):
         self.assertEqual((demo.end(), demo.left_behind()), (1, []))
 
 
-if __name__ == '__main__':
-    if not has_librdkafka():
-        print('SKIPPED: python3-confluent-kafka is not installed')
-        sys.exit(77)
-    at = sys.argv.index('--bin') if '--bin' in sys.argv else sys.exit(__doc__)
-    BIN = Path(sys.argv[at + 1]).absolute()
-    del sys.argv[at:at + 2]
+def setup_module():
+    global BIN
+    BIN = harness.options.bin
     try:
         find_mosquitto()
-    except Trouble as trouble:
-        print(f'SKIPPED: {trouble}')
-        sys.exit(77)
-    names = ('edgelog', 'edgelog-broker', 'edgelog-gateway', 'edgelog-agent', 'edgelog-firmware-sim', 'overheating')
-    if missing := [name for name in names if not (BIN / name).exists()]:
-        print(f'SKIPPED: not built: {", ".join(missing)}')
-        sys.exit(77)
-    unittest.main()
+    except Trouble as error:
+        harness.skip(str(error))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """./run on a machine that has a past: other libraries, conflicting packages, a dead apt source and busy ports."""
 import os
 import re
@@ -7,14 +6,11 @@ import socket
 import subprocess
 import sys
 import sysconfig
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 import base_port
 from procs import Trouble
+
+from tests.support import harness
 
 TEST_LIBRARIES = ('GTest', 'benchmark', 'rapidcheck')
 PACKAGES = ' '.join(re.findall(r'^packages_\w+="([^"]*)"', (harness.ROOT / 'run').read_text(), re.M)).split()
@@ -201,7 +197,3 @@ class Ports(harness.TestCase):
             self.assertEqual(refused.returncode, 1)
             self.assertIn(f'in use already: port {port}', refused.stderr)
             self.assertNotIn('building', refused.stderr)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

@@ -1,16 +1,11 @@
-#!/usr/bin/env python3
 """Programs and heartbeats report the version that CMakeLists.txt gives the project, from which packages take theirs."""
 import re
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 import base_port
 from procs import Stack, wait_until
 from sites import agent_config
+
+from tests.support import harness
 
 VERSION = re.search(r'^project\(edgelog VERSION (\S+)', (harness.ROOT / 'CMakeLists.txt').read_text(), re.M)[1]
 
@@ -28,7 +23,3 @@ class Version(harness.TestCase):
             listing = ('edgelog', 'agent', 'list', '--json', '--brokers', stack.brokers)
             wait_until(lambda: f'"{VERSION}"' in self.call(*listing).stdout,
                        'the list of agents has the version', 120, [agent])
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

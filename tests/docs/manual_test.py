@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every link of the manual leads somewhere, and the commands of the README and of the first hour work as they stand."""
 import ast
 import functools
@@ -8,11 +7,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from procs import port_is_free, wait_until
+
+from tests.support import harness
 
 BLOCK = re.compile(r'^```(\w*)\n(.*?)^```$', re.M | re.S)
 SECONDS = 240
@@ -116,7 +113,3 @@ class FirstHour(Checkout):
         for line in ''.join(text for kind, text in blocks if kind == 'text').splitlines():
             pattern = '.*'.join(re.escape(part.strip()) for part in line.split('...'))
             self.assertTrue(any(re.fullmatch(pattern, each) for each in printed), f'{line} is not in:\n{done.stdout}')
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

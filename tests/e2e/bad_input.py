@@ -11,7 +11,7 @@ import time
 
 from procs import Stack, Trouble, metrics, ready, say, wait_until
 from sites import Site
-from verify import parse, read_topic
+from tests.e2e.verify import parse, read_topic
 
 AGENT = 'fault-1'
 TOPIC = 'doors'

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A failed fsync is final, and what was acknowledged before it is there: broker and agent as real processes, in which
 one chosen fsync or fdatasync fails once with EIO (tests/e2e/sync_shim.cc, preloaded). The process must end with
 code 70, start again without the shim, and have everything that was acknowledged, once and in order.
@@ -17,11 +16,10 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from faults import AGENT, Faults  # noqa: E402
-from numbered import Writer, check, read_numbers  # noqa: E402
-from procs import Process, Stack, Trouble, find_mosquitto, port_answers, say, wait_until  # noqa: E402
-from sites import agent_config, socket_input  # noqa: E402
+from tests.e2e.faults import AGENT, Faults
+from tests.e2e.numbered import Writer, check, read_numbers
+from procs import Process, Stack, Trouble, find_mosquitto, port_answers, say, wait_until
+from sites import agent_config, socket_input
 
 EXIT_SYNC_FAILED = 70
 # End of the path, and which call on it fails. Of the agent's folder the third: SQLite makes the first two and does not

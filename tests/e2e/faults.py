@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What bad input and full disks get, with the real programs.
 
   faults.py --bin DIR                       all of it
@@ -29,15 +28,13 @@ import time
 from pathlib import Path
 
 from confluent_kafka import KafkaException
+from tests.e2e import bad_input
+from tests.e2e import few_descriptors
+from tests.e2e import full_disk
+from tests.e2e.full_disk import AGENT, Skipped
+from tests.e2e.numbered import Writer, check
+from procs import Process, Trouble, port_answers, port_is_free, ready, say, wait_until, write_text
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
-import bad_input  # noqa: E402
-import few_descriptors  # noqa: E402
-import full_disk  # noqa: E402
-from full_disk import AGENT, Skipped  # noqa: E402
-from numbered import Writer, check  # noqa: E402
-from procs import Process, Trouble, port_answers, port_is_free, ready, say, wait_until, write_text  # noqa: E402
 
 
 class Faults:
@@ -139,7 +136,6 @@ class Faults:
                       f'{program} names file, line and key: {ended.stderr}')
             helped = subprocess.run([str(self.bin / program), '--help'], capture_output=True, text=True, timeout=20)
             check(helped.returncode == 0 and '--config' in helped.stdout, f'{program} --help')
-
 
 SCENES = ('bad_config', 'bad_input', 'garbage', 'few_descriptors', 'second_process', 'broker_disk_full', 'agent_disk_full')
 

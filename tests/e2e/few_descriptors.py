@@ -1,14 +1,12 @@
 """The broker where the system allows it 1,024 file descriptors."""
 import resource
-import sys
-from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'compat'))
-from batches import batch
-from full_disk import Skipped
-from numbered import check
 from procs import Process, ready, wait_until
-from raw import Closed, Connection
+
+from tests.compat.batches import batch
+from tests.compat.raw import Closed, Connection
+from tests.e2e.full_disk import Skipped
+from tests.e2e.numbered import check
 
 PARTITIONS = CONNECTIONS = 2000
 OF_A_REQUEST = 100

@@ -2,15 +2,11 @@
 import json
 import sqlite3
 import subprocess
-import sys
 import threading
 from contextlib import closing
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
-from procs import Process, Stack, get, metrics, port_answers, wait_until, write_text  # noqa: E402
-from sites import Link, agent_config  # noqa: E402
+from procs import Process, Stack, get, metrics, port_answers, wait_until, write_text
+from sites import Link, agent_config
 
 SECONDS = 180
 ROLES = {'gateway': ['gateway', '--topics', 'doors'], 'sink': ['sink', '--topics', 'doors'],

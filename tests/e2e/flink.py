@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """examples/flink averages the events of two agents on three brokers. Flink is killed inside a transaction and restored
 from its checkpoint while a broker is down. Each window must be written once, with the right average."""
 import json
@@ -11,15 +10,14 @@ from contextlib import ExitStack, closing
 from datetime import UTC, datetime
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from brokers import Brokers
+from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
+from procs import Process, Stack, raise_when_stopped, ready, wait_until
+from sites import agent_config, socket_input
+
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path.insert(0, str(ROOT / 'deploy'))
-from brokers import Brokers  # noqa: E402
-from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition  # noqa: E402
-from procs import Process, Stack, raise_when_stopped, ready, wait_until  # noqa: E402
-from sites import agent_config, socket_input  # noqa: E402
 
 EXAMPLE = ROOT / 'examples/flink/run.py'
 BASE_PORT, AGENTS, ROOMS, READINGS = 27_600, ('house-1', 'house-2'), 5, 5

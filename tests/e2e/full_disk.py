@@ -10,7 +10,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
-from numbered import Writer, check, read_numbers
+from tests.e2e.numbered import Writer, check, read_numbers
 from procs import Process, Stack, get, metrics, port_answers, ready, say, wait_until
 from sites import Link, agent_config, socket_input
 

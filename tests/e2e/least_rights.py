@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The pipeline on a log with TLS, logins and ACLs, each program with only the rights of its role.
 
   users      `edgelog user` adds, changes and removes
@@ -11,23 +10,18 @@ import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-from fleet import ROLES, SECONDS, Fleet, events, records
-
-# isort: split
-import kafka
 from procs import get, metrics, raise_when_stopped, wait_until, write_text
-from secured import LOGS, Authority, SecuredBroker
+
+from tests.compat import kafka
+from tests.compat.secured import LOGS, Authority, SecuredBroker
+from tests.e2e.fleet import ROLES, SECONDS, Fleet, events, records
+from tests.support import harness
 
 LOG_PORT, FORMER_PORT, FLEET_PORT, ROOMS = 28_000, 28_400, 29_000, 50
 

@@ -4,14 +4,11 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
+from tests.compat import kafka
+from procs import Process, Trouble, metrics, ready, wait_until
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
-import kafka  # noqa: E402
-from procs import Process, Trouble, metrics, ready, wait_until  # noqa: E402
 
 # A process under this sees a wall clock that is AHEAD_S seconds ahead; its monotonic clocks are the true ones.
 AHEAD = '''#define _GNU_SOURCE
@@ -166,7 +163,6 @@ class ApacheKafkaCluster:
                 server.process.terminate()
         for server in self.servers:
             server.stop()
-
 
 LOGS = {log.name: log for log in (CloudBroker, ApacheKafka)}
 

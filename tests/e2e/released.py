@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Data directories that released versions left open whole with these programs, and end with every event once.
 
   released.py --bin DIR [FILE...]     the archives FILE, or all of tests/released
@@ -20,13 +19,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-DIRECTORY = Path(__file__).resolve().parent
-ROOT = DIRECTORY.parents[1]
-sys.path[:0] = [str(ROOT / 'deploy'), str(DIRECTORY)]
-from procs import (  # noqa: E402
+from procs import (
     Process,
     Stack,
     Trouble,
@@ -38,7 +31,12 @@ from procs import (  # noqa: E402
     wait_until,
     write_text,
 )
-from sites import agent_config  # noqa: E402
+from sites import agent_config
+
+from tests.support import harness
+
+DIRECTORY = Path(__file__).resolve().parent
+ROOT = DIRECTORY.parents[1]
 
 SKIPPED = 77
 STREAM_ROW = 2  # docs/internals/formats.md, "The agent's log", table `state`
@@ -73,7 +71,7 @@ def unpack(archive: Path, to: Path) -> tuple[Path, list[Left]]:
 
 def count_events(kafka: str, topics: list[str]) -> 'collections.Counter[tuple[str, int, int]]':
     """How often each event stands in the log: by topic, the agent's bits of its id, and index."""
-    from verify import Indices, read_topic
+    from tests.e2e.verify import Indices, read_topic
     counts: collections.Counter[tuple[str, int, int]] = collections.Counter()
     for topic in topics:
         indices = Indices()

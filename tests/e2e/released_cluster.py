@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a whole installation of release 096dc84 stored opens with these programs, and the pipeline continues.
 
 tests/released/cluster/096dc84.tar.zst has three brokers that were killed with -9. They hold 3,000 events in `doors`, all
@@ -7,21 +6,19 @@ has written the first 3,000 to sink.db."""
 import json
 import sqlite3
 import subprocess
-import sys
 import tempfile
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from brokers import Brokers
+from confluent_kafka import Consumer, TopicPartition
+from procs import Process, Stack, raise_when_stopped, wait_until, write_text
+from sites import agent_config
+
+from tests.e2e.verify import read_topic
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path.insert(0, str(ROOT / 'deploy'))
-from brokers import Brokers  # noqa: E402
-from confluent_kafka import Consumer, TopicPartition  # noqa: E402
-from procs import Process, Stack, raise_when_stopped, wait_until, write_text  # noqa: E402
-from sites import agent_config  # noqa: E402
-from verify import read_topic  # noqa: E402
 
 BASE_PORT = 26851  # gives the ports between brokers that the archive was made with
 STORED, ALL = list(range(1, 3001)), list(range(1, 5001))

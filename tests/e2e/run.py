@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Real processes, recorded houses, kill -9: what comes out of the log is compared with the files row by row.
 
   ./run e2e                 all scenarios, with the recordings of --recordings
@@ -25,13 +24,12 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from procs import (Process, Stopped, Trouble, has_librdkafka, port_is_free, programs, raise_when_stopped,
+                   say)
+from tests.e2e.scene import Scene
 
 DIRECTORY = Path(__file__).resolve().parent
 ROOT = DIRECTORY.parent.parent
-sys.path[:0] = [str(ROOT / 'deploy'), str(DIRECTORY)]
-from procs import (Process, Stopped, Trouble, has_librdkafka, port_is_free, programs, raise_when_stopped,  # noqa: E402
-                   say)
-from scene import Scene  # noqa: E402
 
 HOUSE_TOPICS = ['door-motion', 'climate', 'house']
 SKIPPED = 77
@@ -128,7 +126,7 @@ def make_topic(kafka, name):
 
 def alarms(scene):
     """What the service over climate must have said, worked out again from the same topic."""
-    from verify import parse, read_topic  # once main() knows that this Python has librdkafka
+    from tests.e2e.verify import parse, read_topic  # once main() knows that this Python has librdkafka
     hot, expected = {}, set()
     for _, _, key, value, headers in read_topic(scene.stack.brokers, 'climate'):
         if 'edgelog.fence' in headers:
@@ -181,7 +179,6 @@ def short(args):
         return 'house', lambda a: house(a, limit=40_000, rounds=2, least=1)
     say(f'no recordings in {args.recordings}: the devices\' model is played instead')
     return 'model', lambda a: model(a, seconds=90)
-
 
 SCENARIOS = {'house': house, 'bounds': bounds, 'thermostats': thermostats, 'door': door, 'model': model}
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Named scenarios with real processes: logs that forget or go back, images of agents that are put back, sleepers.
 
   scenarios.py --bin DIR                                  all of them, on cloud-broker
@@ -30,13 +29,12 @@ import sys
 import tempfile
 import time
 from pathlib import Path
+from tests.e2e.logs import LOGS, copy, freeze, thaw
+from tests.compat import kafka
+from procs import Process, Stack, Trouble, metrics, port_is_free, ready, say, wait_until
+from sites import Link, Site, agent_config, socket_input
+from tests.e2e.verify import parse, read_topic
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
-from logs import LOGS, copy, freeze, kafka, thaw  # noqa: E402
-from procs import Process, Stack, Trouble, metrics, port_is_free, ready, say, wait_until  # noqa: E402
-from sites import Link, Site, agent_config, socket_input  # noqa: E402
-from verify import parse, read_topic  # noqa: E402
 
 TOPIC = 'events-of-scenarios'
 PARTITIONS = 3
@@ -427,7 +425,6 @@ def rings_account(world, ledger, code):
     result['good'] = (code == 0 and bool(named) and not result['missing_unnamed'] and not result['never_said']
                       and result['repeated_most_of_a_device'] <= 32 and set(result['gaps']) == {'confirmed_before'})
     return result
-
 
 SCENARIOS = {one.__name__: one for one in (log_forgets, more_partitions, image_takes_more, image_after_overflow,
                                            two_from_one_image, image_with_rings, log_goes_back, gateway_sleeps)}

@@ -11,7 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from logs import ApacheKafka, ApacheKafkaCluster
+from tests.e2e.logs import ApacheKafka, ApacheKafkaCluster
 from procs import Stack, Trouble, metrics, ready, say, wait_until
 from sites import Site
 
@@ -205,7 +205,7 @@ class Scene:
             raise Trouble(f'{site.devices.name} ended with {site.devices.child.returncode}:\n{site.devices.tail()}')
 
     def verify(self, topics, site, *what):
-        command = [sys.executable, Path(__file__).resolve().parent / 'verify.py', '--kafka', self.stack.brokers, '--topics', ','.join(topics),
+        command = [sys.executable, '-m', 'tests.e2e.verify', '--kafka', self.stack.brokers, '--topics', ','.join(topics),
                    '--site', site, *what]
         answer = subprocess.run([str(part) for part in command], stdout=subprocess.PIPE, text=True)
         if not answer.stdout.strip():

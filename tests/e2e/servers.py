@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Three whole servers, each with Mosquitto, broker and gateway in a network namespace, and ten sites with TLS and default
 settings. Each server in turn is killed, frozen and cut off, and stays so until all sites deliver again. Then only a
 gateway is killed, only a broker frozen, and two brokers are killed, which gateways and agents must report.
@@ -25,15 +24,12 @@ from collections import defaultdict
 from itertools import pairwise
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+import foreground
+import machines
+from procs import Trouble, has_librdkafka, json_line, metrics, programs, ready, say, wait_until
 
-DIRECTORY = Path(__file__).resolve().parent
-sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY)]
-import foreground  # noqa: E402
-import machines  # noqa: E402
-from procs import Trouble, has_librdkafka, json_line, metrics, programs, ready, say, wait_until  # noqa: E402
-from whole_servers import BOOTSTRAP, PARTITIONS, TOPIC, Server, Site, reasons, set_up  # noqa: E402
+from tests.e2e.whole_servers import BOOTSTRAP, PARTITIONS, TOPIC, Server, Site, reasons, set_up
+from tests.support import harness
 
 EVENTS_A_SECOND = 4  # of each site
 PATIENCE = 120
@@ -173,7 +169,7 @@ def main() -> int:
         say('skipped: it needs python3-confluent-kafka')
         return 77
     bin_dir = programs(args.bin)
-    sys.argv += ['--bin', str(bin_dir)]
+    sys.orig_argv += ['--bin', str(bin_dir)]
     args.faults = args.faults or [*FAULTS, NO_MAJORITY]
     if machines.possible():
         machines.enter()

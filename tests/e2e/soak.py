@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """One pipeline under a steady load for a long time, while its processes are killed with -9, its gateways are
 stopped, and its links are cut at random (seeded) moments; every event counted in and out.
 
@@ -30,13 +29,11 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from tests.e2e.growth import Sampler, program_log_bytes
+from procs import Stack, Trouble, metrics, port_is_free, say, wait_until
+from sites import Site
+from tests.e2e.verify import LedgerFiles, Seen
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
-from growth import Sampler, program_log_bytes  # noqa: E402
-from procs import Stack, Trouble, metrics, port_is_free, say, wait_until  # noqa: E402
-from sites import Site  # noqa: E402
-from verify import LedgerFiles, Seen  # noqa: E402
 
 AGENTS = ['soak-1', 'soak-2', 'soak-3']
 TOPICS = ['doors', 'climate']

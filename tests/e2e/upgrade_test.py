@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Upgrades a whole installation of 0.3 or 0.4 to this version under traffic, one program at a time, as docs/upgrade.md says.
 
 Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
@@ -12,23 +11,20 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterable
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import buckets
-import harness
-import lake_readers
-
-# isort: split
+import pytest
 from procs import Process, ready, say, wait_until, write_text
 from sites import Site
-from tiered import remote_flags, tier_metric
-from upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation
-from upgrading import build_release, stop_for_upgrade
+
+from tests.broker.tiered_test import remote_flags, tier_metric
+from tests.broker.upgrading import build_release, stop_for_upgrade
+from tests.e2e.upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation
+from tests.support import buckets, harness, lake_readers
+
+pytestmark = pytest.mark.full
 
 PROGRAMS = ('edgelog', 'edgelog-agent', 'edgelog-broker', 'edgelog-connect', 'edgelog-gateway', 'edgelog-streams')
 PAGE = (harness.ROOT / 'docs/upgrade.md').read_text()
@@ -264,7 +260,3 @@ class From03(Upgrade):
 
     def test_every_event_arrives_once(self) -> None:
         self.run_upgrade()
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(lambda parser: parser.add_argument('--old', type=Path, help="the folder of the release's programs")))

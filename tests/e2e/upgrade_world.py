@@ -8,27 +8,21 @@ import http.client
 import itertools
 import json
 import subprocess
-import sys
 import threading
 import time
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import buckets
-import harness
-
-# isort: split
-import logins
-import mqtt_wire
 from brokers import Brokers
 from procs import DIRECT, Process, Stack, Trouble, get, ready, wait_until, write_text
 from security import Security
 from sites import Site
-from tiered import TIERED, remote_flags
 
-sys.path.append(str(harness.ROOT / 'tests/connect'))
-from databases import Postgres
+from tests.agent import mqtt_wire
+from tests.broker.tiered_test import TIERED, remote_flags
+from tests.compat import logins
+from tests.connect.databases import Postgres
+from tests.support import buckets, harness
 
 BASE_PORT, TIMEOUT = 23_800, 300
 TOPIC, SITES = 'doors', ('site-1', 'site-2', 'site-3')

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A query with a condition finds the same rows in each reader, whichever files and statistics it may skip.
 
     filter_test.py [--spark]
@@ -6,10 +5,13 @@
 
 import json
 import operator
-import sys
 from datetime import UTC, datetime
 
-from lakes import LakeTest, harness, lake_readers
+import pytest
+
+from tests.lake.lakes import LakeTest, lake_readers
+
+pytestmark = [pytest.mark.again('spark', '--spark'), pytest.mark.needs('lake_readers')]
 
 TIMES = [
     datetime.fromisoformat(text).replace(tzinfo=UTC)
@@ -74,7 +76,3 @@ class Filters(LakeTest):
             self.await_rows('doors', number * len(TIMES))
         self.assertEqual([row['event_time'] for row in self.rows('doors')], TIMES * 4)
         self.check(self.args.spark)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(lambda parser: parser.add_argument('--spark', action='store_true')))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The lake over the years: copies, repairs, tables without a topic, gaps, and erased people who must not return."""
 
 import csv
@@ -6,12 +5,14 @@ import io
 import json
 import re
 import shutil
-import sys
 
-from lakes import LakeTest, harness, lake_readers, numbered
-
-# isort: split
+import pytest
 from procs import metrics
+
+from tests.lake.lakes import LakeTest, lake_readers, numbered
+from tests.support import harness
+
+pytestmark = pytest.mark.needs('lake_readers')
 
 
 class Keeping(LakeTest):
@@ -92,6 +93,7 @@ class Keeping(LakeTest):
         self.await_rows('doors', 7)
         self.assertEqual(self.values('doors'), [0, 2, 3, 4, 5, 9, 10])
 
+    @pytest.mark.full
     def test_a_preview_lists_the_rows_and_several_tables_are_erased_without_their_topics(self):
         for topic in ('doors', 'visits'):
             self.world.create(topic)
@@ -118,6 +120,7 @@ class Keeping(LakeTest):
         self.await_rows('doors', 0)
         self.assertEqual(self.total('visits'), 3, 'it keeps its own retention')
 
+    @pytest.mark.full
     def test_a_request_survives_a_restore_and_spares_a_later_topic(self):
         worker = self.begin(numbered([1, 7]))
         backup = self.folder / 'backup'
@@ -159,6 +162,7 @@ class Keeping(LakeTest):
         self.assertEqual(restored.returncode, 0, restored.stderr)
         self.world.start_broker()
 
+    @pytest.mark.full
     def test_an_undeleted_topic_obeys_requests_from_before_and_after_its_deletion(self):
         bucket = self.folder / 'tier'
         self.world.broker.stop()
@@ -194,6 +198,7 @@ class Keeping(LakeTest):
             self.world.wait(lambda topic=topic: 'next_holder' in json.dumps(self.metadata(topic)), f'the table {topic}')
             self.assertEqual([(row['n'], row['next_holder']) for row in self.rows(topic)], [(1, None), (8, True)], topic)
 
+    @pytest.mark.full
     def test_a_request_applies_to_an_earlier_topic_that_a_restore_brings_back(self):
         worker, backup = self.begin(numbered([1, 7])), self.folder / 'backup'
         (self.folder / 'etc/edgelog').mkdir(parents=True)
@@ -209,6 +214,7 @@ class Keeping(LakeTest):
         self.world.wait(lambda: self.total('doors') > 0, 'the rebuilt table')
         self.assertEqual(self.values('doors'), [1])
 
+    @pytest.mark.full
     def test_a_later_topic_keeps_the_next_holder_after_an_emptied_topic_and_a_repair(self):
         worker = self.begin(numbered([1, 2, 7]))
         self.assertEqual(self.edgelog('topic', 'set', 'doors', '--retention', '1s', '--yes').returncode, 0)
@@ -225,6 +231,7 @@ class Keeping(LakeTest):
             manifest.unlink()
         self.assertIn('regains 3 rows from other files. No row is lost', self.lake_command(worker, 'repair', 'doors', '--yes'))
 
+    @pytest.mark.full
     def test_a_copy_is_private_and_takes_no_erased_row_back(self):
         worker, copy = self.begin(numbered([1, 7])), self.folder / 'copy'
         (self.folder / 'link').symlink_to(self.lake)
@@ -271,7 +278,3 @@ class Keeping(LakeTest):
         self.world.wait(lambda: 'device_time' in json.dumps(self.metadata('doors')), 'the new columns')
         self.assertEqual(set(self.rows('doors')[0]), names | {'device_time', 'kafka_headers'})
         self.assertIn(f'doors: {rows} rows', self.lake_command(worker, 'copy', self.folder / 'copy'))
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

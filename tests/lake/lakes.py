@@ -2,18 +2,11 @@
 
 import json
 import subprocess
-import sys
 from collections.abc import Iterable
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'connect'))
-import harness
-import lake_readers
-
-# isort: split
-from world import Worker, World
+from tests.connect.world import Worker, World
+from tests.support import harness, lake_readers
 
 Record = dict[str, Any]  # the arguments of the Python client's produce()
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Random records with changing types and awkward names read back equal, before and after their files are merged, and
 an erasure takes the rows that a reference picks.
 
@@ -13,10 +12,14 @@ import json
 import random
 import re
 import struct
-import sys
 from decimal import Decimal
 
-from lakes import LakeTest, harness, lake_readers
+import pytest
+
+from tests.lake.lakes import LakeTest, lake_readers
+
+pytestmark = [pytest.mark.check('--seeds', '1'), pytest.mark.again('long', '--seeds', '30', '--spark'),
+              pytest.mark.needs('lake_readers')]
 
 NAMES = [
     'a',
@@ -314,13 +317,3 @@ class RandomRecords(LakeTest):
 def present(row):
     """An erasure drops an empty column whose name has the value."""
     return {name: cell for name, cell in row.items() if cell is not None}
-
-
-def add_arguments(parser):
-    parser.add_argument('--seeds', type=int, default=2)
-    parser.add_argument('--first-seed', type=int, default=1)
-    parser.add_argument('--spark', action='store_true')
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(add_arguments))

@@ -1,18 +1,13 @@
-#!/usr/bin/env python3
 """The manual's view of a query's results in the lake applies their corrections and retractions."""
 import re
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-import lake_readers
+import pytest
 
-# isort: split
-from lakes import LakeTest
+from tests.connect import results
+from tests.lake.lakes import LakeTest
+from tests.support import harness, lake_readers
 
-# isort: split
-import results
+pytestmark = pytest.mark.needs('lake_readers')
 
 
 class Results(LakeTest):
@@ -28,7 +23,3 @@ class Results(LakeTest):
         current = view[1].replace('lake.topics.hourly', '{table}')
         rows = lake_readers.duckdb_rows(self.place('hourly'), f'SELECT kwh FROM ({current}) WHERE kwh NOTNULL ORDER BY 1')
         self.assertEqual([row['kwh'] for row in rows], [6, 7, 8, 9, 11])
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

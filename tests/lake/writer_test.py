@@ -1,20 +1,20 @@
-#!/usr/bin/env python3
 """The lake's writer as an operator meets it: workers that die, topics and stores that change, and erasing."""
 
 import json
 import shutil
 import signal
-import sys
 import urllib.parse
 
-from lakes import LakeTest, harness, lake_readers, numbered
+import pytest
 
-# isort: split
-import buckets
-import quirky_s3
+from tests.lake.lakes import LakeTest, lake_readers, numbered
+from tests.support import buckets, quirky_s3
+
+pytestmark = pytest.mark.needs('lake_readers')
 
 
 class Copying(LakeTest):
+    @pytest.mark.full
     def test_new_topics_partitions_and_transactions(self):
         from confluent_kafka import Producer
 
@@ -41,6 +41,7 @@ class Copying(LakeTest):
         self.world.expect(lambda: worker.metric('records_total', 'test'), 52)
         self.assertIn('2 of 2 tables exist, with 52 rows', worker.check()[1])
 
+    @pytest.mark.full
     def test_a_frozen_and_a_killed_worker_repeat_nothing(self):
         self.world.create('climate', 3)
         workers = [self.worker('climate'), self.worker('climate')]
@@ -57,6 +58,7 @@ class Copying(LakeTest):
         self.await_rows('climate', 4000)
         self.assertEqual(self.values('climate'), list(range(4000)))
 
+    @pytest.mark.full
     def test_a_recreated_topic_waits_for_a_person(self):
         self.world.create('doors')
         worker = self.worker('doors')
@@ -255,6 +257,7 @@ class Erasing(LakeTest):
         self.world.wait(lambda: self.total('doors') > 0, 'the other rows')
         self.assertEqual(self.values('doors'), [8])
 
+    @pytest.mark.full
     def test_a_stopped_lake_obeys_later_and_the_command_says_so(self):
         self.world.create('doors')
         worker = self.worker('doors', more='commit_every = "1h"')
@@ -270,6 +273,7 @@ class Erasing(LakeTest):
         self.assertEqual(self.values('doors'), [n for n in range(30) if n % 3 != 1 and n != 3])
 
 
+@pytest.mark.full
 class Buckets(LakeTest):
     def test_lost_answers_wrong_keys_and_a_missing_bucket(self):
         store = self.enterContext(buckets.SeaweedFS(self.folder / 's3'))
@@ -339,7 +343,3 @@ class Buckets(LakeTest):
         self.world.create('doors')
         self.await_state(self.worker('doors', store=store.toml('lake')), 'waiting', 'use a folder, or a store that honours')
         self.assertEqual(store.objects('lake/topics'), {})
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

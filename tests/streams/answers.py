@@ -11,7 +11,7 @@ from collections import defaultdict
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from recordings import DAY, HOUR, MINUTE, SECOND
+from tests.streams.recordings import DAY, HOUR, MINUTE, SECOND
 
 ZONE = ZoneInfo('Europe/Amsterdam')
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`edgelog query` answers a question from the log in one command, and writes nothing to it."""
 
 import contextlib
@@ -8,15 +7,11 @@ import json
 import os
 import pty
 import subprocess
-import sys
-from pathlib import Path
 
-import live
-from buildings import DAY, HOUR
-from stage import eventually, now
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.stage import eventually, now
+from tests.support import harness
 
 TOP = 'SELECT key, max(temperature_c) AS top FROM climate GROUP BY key ORDER BY top DESC LIMIT 10'
 MIDNIGHT = now() // DAY * DAY - 3 * DAY
@@ -178,7 +173,3 @@ class Reader(harness.TestCase):
         done = self.call('edgelog', 'query', 'SELECT count(*) FROM doors', *self.login('analyst', outside))
         self.assertEqual((done.returncode, done.stdout), (1, ''))
         self.assertRegex(done.stderr, 'doors.*(?i:authori|right)')
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(live.add_log_argument))

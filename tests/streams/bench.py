@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """edgelog-streams beside a warm Java Kafka Streams: exactly once, one processing thread each, on the same broker.
 
 Queries: a filter that passes a tenth, a join with 10,000 rooms, a one-minute average for each of 10,000 devices, and an
@@ -28,19 +27,14 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from confluent_kafka import Consumer, Producer, TopicPartition
-from stage import ROOT, Stage, eventually, now
-
-sys.path.insert(0, str(ROOT / 'tests/bench'))
-import lake_readers
-import logs
-import packages
-import rounds
 from procs import json_line, programs, say
+
+from tests.bench import rounds
+from tests.compat import packages
+from tests.e2e import logs
+from tests.streams.stage import Stage, eventually, now
+from tests.support import harness, lake_readers
 
 DEVICES, MINUTES = 10_000, 5
 QUERIES = {

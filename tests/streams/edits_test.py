@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A query's results stay true through edits, renames, retention, chains and a database sink, or the query says why not.
 
 edits_test.py --bin DIR Scenarios                      one story for each rule, side by side
@@ -12,16 +11,16 @@ import re
 import shutil
 import sqlite3
 import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-import live
-from buildings import DAY, HOUR
-from stage import ROOT, eventually, now
+import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.stage import ROOT, eventually, now
+from tests.support import harness
+
+pytestmark = pytest.mark.again('apache_kafka', '--log', 'apache-kafka', '--seed', '2')
 
 NOON = now() // DAY * DAY - 3 * DAY + 12 * HOUR
 ZONE = 'zone = "Europe/Amsterdam"'
@@ -198,6 +197,7 @@ class Scenarios(live.TestCase):
                 run.result()
 
 
+@pytest.mark.full('--steps', '30')
 class Property(live.TestCase):
     """Hours with several rows for a key, days computed from them, and a sink for both."""
 
@@ -205,7 +205,7 @@ class Property(live.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.chance, self.stage = random.Random(self.args.seed), self.open_stage(self.open_log())
+        self.chance, self.stage = random.Random(self.args.seed or 1), self.open_stage(self.open_log())
         self.sent = []  # the index is the offset
         self.stage.topic('meters')
         self.write_hours()
@@ -305,13 +305,3 @@ class Property(live.TestCase):
         self.instance.await_ready()
         results = self.stage.results('hours')
         eventually(lambda: any(value.get('retracted') for _, value in results.all()))
-
-
-def add_arguments(parser):
-    live.add_log_argument(parser)
-    parser.add_argument('--seed', type=int, default=1)
-    parser.add_argument('--steps', type=int, default=6)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(add_arguments))

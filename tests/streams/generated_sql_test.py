@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Generated SELECTs with joins, subqueries and groups give plain SQLite's answer over cleanly typed data.
 
 The generator avoids only the differences that docs/sql.md lists. A SELECT may be refused before it starts, one in twenty
@@ -11,11 +10,12 @@ import json
 import math
 import random
 import sqlite3
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+import pytest
+
+from tests.support import harness
+
+pytestmark = pytest.mark.again('long', '--seed', '2', '--selects', '5000')
 
 START = 1767225600000
 KEYS = [f'{site}/m{n}' for site in ('ams', 'oslo', 'rome') for n in range(3)]
@@ -192,7 +192,7 @@ class Generated(harness.TestCase):
         return database
 
     def test_each_select_equals_plain_sqlite(self):
-        chance = random.Random(self.args.seed)
+        chance = random.Random(self.args.seed or 1)
         data, refused, answered = make_data(chance), [], 0
         database, path = self.plain_sqlite(data), self.folder / 'q.toml'
         with (self.folder / 'rooms.csv').open('w', newline='') as file:
@@ -216,12 +216,3 @@ class Generated(harness.TestCase):
         print(f'{self.args.selects} SELECTs: {len(refused)} refused, {answered} with rows')
         self.assertLessEqual(len(refused), self.args.selects / 20, '\n'.join(refused[:5]))
         self.assertGreater(answered, self.args.selects / 3)
-
-
-def add_arguments(parser):
-    parser.add_argument('--seed', type=int, default=1)
-    parser.add_argument('--selects', type=int, default=200)
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(add_arguments))

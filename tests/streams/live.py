@@ -1,16 +1,11 @@
 """A test with a broker of its own, and a consumer that applies corrections as the manual describes."""
 
 import json
-import sys
-from pathlib import Path
 
-from stage import Results, Stage
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import logs
+from tests.e2e import logs
+from tests.streams.stage import Results, Stage
+from tests.support import harness
+from tests.support.apache_kafka import require_log
 
 
 class Current(Results):
@@ -37,21 +32,9 @@ class Current(Results):
             rows.append(fields)
 
 
-def log_name(name):
-    if name == 'apache-kafka':
-        try:
-            logs.kafka.jars()
-        except logs.kafka.Unavailable as why:
-            harness.skip(str(why))
-    return name
-
-
-def add_log_argument(parser):
-    parser.add_argument('--log', type=log_name, choices=logs.LOGS, default='cloud-broker')
-
-
 class TestCase(harness.TestCase):
     def open_log(self):
+        require_log()
         log = logs.LOGS[self.args.log](self.bin, self.folder / 'log', harness.free_port(), harness.free_port())
         self.addCleanup(log.stop)
         log.start()

@@ -4,10 +4,11 @@ import contextlib
 import re
 import sqlite3
 
-from buildings import DAY, HOUR
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import ConfigResource
-from stage import eventually, now, raw
+
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.stage import eventually, now, raw
 
 
 def complaint(instance, pattern):

@@ -6,10 +6,11 @@ import sqlite3
 import subprocess
 import time
 
-from buildings import DAY, HOUR
 from confluent_kafka import Producer
 from confluent_kafka.admin import NewPartitions
-from stage import eventually, now
+
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.stage import eventually, now
 
 
 def bad_queries_do_not_stop_good_ones(stage):

@@ -5,9 +5,9 @@ import shutil
 import signal
 import time
 
-import buildings
-from buildings import DAY, HOUR, differences
-from stage import ROOT, eventually, now
+from tests.streams import buildings
+from tests.streams.buildings import DAY, HOUR, differences
+from tests.streams.stage import ROOT, eventually, now
 
 
 def send_events(stage, events, prefix=''):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The queries in examples/queries/questions equal an independent computation: in `try`, and in the service with a
 site that returns after a week and with kill -9.
 
@@ -14,16 +13,17 @@ import sys
 import time
 import tomllib
 import zlib
-from pathlib import Path
 
-import live
-import recordings
-from answers import QUESTIONS, differences, hours
-from recordings import DAY
-from stage import eventually
+import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from tests.streams import live, recordings
+from tests.streams.answers import QUESTIONS, differences, hours
+from tests.streams.recordings import DAY
+from tests.streams.stage import eventually
+from tests.support import harness
+
+pytestmark = [pytest.mark.check('--short'), pytest.mark.again('generated', '--seed', '1', tier='check'),
+              pytest.mark.again('long'), pytest.mark.again('apache_kafka', '--seed', '2', '--log', 'apache-kafka')]
 
 FILES = harness.ROOT / 'examples/queries/questions'
 # These go on until now in the service, and until the last record in `try`.
@@ -119,13 +119,6 @@ class Questions(live.TestCase):
         self.assertNotIn('edgelog.dead-letters', stage.admin.list_topics(timeout=60).topics)
 
 
-def add_arguments(parser):
-    live.add_log_argument(parser)
-    parser.add_argument('--short', action='store_true', help='two weeks of each recording')
-    parser.add_argument('--seed', type=int, default=0)
-
-
-if __name__ == '__main__':
-    if '--seed' not in sys.argv and not (harness.SHARED_DATA / 'nordwijk').is_dir():
+def setup_module():
+    if not harness.options.seed and not (harness.SHARED_DATA / 'nordwijk').is_dir():
         harness.skip(f'no recordings in {harness.SHARED_DATA}')
-    sys.exit(harness.main(add_arguments))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """edgelog-streams with real processes and a real log.
 
 tests/streams/run.py --bin DIR                                        all scenarios that leave the log alone, side by side
@@ -14,18 +13,12 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import mishaps
-import operation
-import promises
-from stage import Stage
-
-# isort: split
-import logs
 from brokers import Brokers
+
+from tests.e2e import logs
+from tests.streams import mishaps, operation, promises
+from tests.streams.stage import Stage
+from tests.support import harness
 
 GENTLE = [
     promises.a_site_returns_after_a_week,

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A query gives the answer that its author means, or is refused with the remedy, whatever SQLite's habits are."""
 
 import contextlib
@@ -9,12 +8,9 @@ import shutil
 import sqlite3
 import statistics
 import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from tests.support import harness
 
 START, HOUR = 1767225600000, 3_600_000  # 2026-01-01
 WINDOW = 'window = "1d"\n'
@@ -960,7 +956,3 @@ class OtherDialects(Queries):
             self.FIELDS,
             WINDOW,
         )
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

@@ -2,21 +2,16 @@
 
 import json
 import signal
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from procs import Process, get
+
+from tests.compat import raw
+from tests.support import harness
 
 ROOT = harness.ROOT
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/e2e'), str(ROOT / 'tests/compat')]
-import raw  # noqa: E402
-from procs import Process, get  # noqa: E402
 
 
 def now():

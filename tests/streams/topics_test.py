@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 """How edgelog-streams treats topics: those that are replaced under it, those that it creates, and their backlogs."""
 
 import json
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-from confluent_kafka.admin import ConfigResource
-from stage import Stage, eventually
-
-# isort: split
-import logs
-import raw
 from brokers import Brokers
+from confluent_kafka.admin import ConfigResource
+
+from tests.compat import raw
+from tests.e2e import logs
+from tests.streams.stage import Stage, eventually
+from tests.support import harness
 
 
 class Cluster:
@@ -101,7 +96,3 @@ class Topics(harness.TestCase):
         topic = ConfigResource('topic', 'out')
         setting = stage.admin.describe_configs([topic])[topic].result(60)['min.insync.replicas']
         self.assertEqual((setting.value, setting.source), ('2', 1))  # 1: the topic's own setting
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main())

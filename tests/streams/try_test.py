@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """try_test.py --bin DIR [TEST...]: `edgelog-streams try` with good and bad queries, records and tables."""
 
 import json
@@ -6,16 +5,12 @@ import re
 import shutil
 import sqlite3
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
-
-# isort: split
-import buildings
+from tests.streams import buildings
+from tests.support import harness
 
 ROOT = harness.ROOT
 WINDOW = 'window = "1s"\n'
@@ -36,7 +31,8 @@ class Try(unittest.TestCase):
 
     def run_file(self, name, lines, *flags, code=0):
         done = subprocess.run(
-            [PROGRAM, 'try', self.dir / name, *flags], input=lines, capture_output=True, timeout=120, check=False
+            [harness.options.bin / 'edgelog-streams', 'try', self.dir / name, *flags],
+            input=lines, capture_output=True, timeout=120, check=False
         )
         self.stderr = done.stderr.decode(errors='replace')
         self.assertEqual(done.returncode, code, self.stderr)
@@ -311,10 +307,3 @@ class Try(unittest.TestCase):
         ]:
             (self.dir / 'e').write_bytes(content)
             self.run_file('q.toml', b'{"key":"a","time_ms":1500,"n":1}', '--expect', self.dir / 'e', code=code)
-
-
-if __name__ == '__main__':
-    parser = harness.parser(__doc__)
-    args, rest = parser.parse_known_args()
-    PROGRAM = args.bin / 'edgelog-streams'
-    unittest.main(argv=[sys.argv[0], *rest])

@@ -1,19 +1,16 @@
-#!/usr/bin/env python3
 """windows_test.py --bin DIR [TEST...]: margins, sessions, calendars, early results and chains of queries."""
 
 import json
 import re
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
-from pathlib import Path
 
-import live
-from recordings import DAY, HOUR, MINUTE
-from stage import Stage, eventually, now
+import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-import harness
+from tests.streams import live
+from tests.streams.recordings import DAY, HOUR, MINUTE
+from tests.streams.stage import Stage, eventually, now
+from tests.support import harness
 
 T = 'from.t = { n = "integer" }'
 COUNT = 'SELECT key, count(*) AS n FROM t GROUP BY key'
@@ -339,6 +336,7 @@ def a_topic_that_forgets_too_soon_is_reported(stage):
         eventually(lambda pattern=pattern: bool(re.search(pattern, instance.get('/readyz')[1])))
 
 
+@pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
 class Live(live.TestCase):
     def test_scenarios(self):
         scenarios = [
@@ -358,7 +356,3 @@ class Live(live.TestCase):
                 if run.exception():
                     print(*(instance.tail(20) for instance in stage.instances), sep='\n')
                 run.result()
-
-
-if __name__ == '__main__':
-    sys.exit(harness.main(live.add_log_argument))

@@ -17,10 +17,9 @@ from pathlib import Path
 
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
-from harness import free_port
-
-# isort: split
 from procs import Process, ready, wait_until
+
+from tests.support.harness import free_port
 
 
 class MailServer:

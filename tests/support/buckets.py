@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Real S3 servers on loopback for tests, and a relay that makes them slow or unreliable.
 
     with buckets.SeaweedFS(folder) as store, buckets.Relay(store, delay=0.05) as relay:
@@ -24,7 +23,6 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import threading
 import time
 import urllib.parse
@@ -32,10 +30,9 @@ from pathlib import Path
 from typing import Self
 from xml.etree import ElementTree
 
-import harness
+from procs import Process, port_answers
 
-# isort: split
-from procs import Process, port_answers, say
+from tests.support import harness
 
 CACHE = Path(os.environ.get('EDGELOG_CACHE', harness.ROOT / '.cache'))
 PACKAGES = {'weed': ('seaweedfs', '4.18'), 'garage': ('garage', '2.2.0'), 'minio': ('minio-server', '2025.01.20.14.49.07'),
@@ -391,13 +388,3 @@ class Relay(Endpoint):
             while (size := server.recv_into(buffer)) and (not losing.is_set() or buffer[:12] == b'HTTP/1.1 100'):
                 client.sendall(buffer[:size])
         self.close(client)
-
-
-if __name__ == '__main__':
-    for wanted in PACKAGES:
-        try:
-            install(wanted)
-        except Unavailable as reason:
-            say(str(reason))
-    if sys.argv[1:]:
-        os.execvp(sys.argv[1], sys.argv[1:])

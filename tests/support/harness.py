@@ -1,42 +1,46 @@
-"""What the Python tests share: the programs' folder, free ports, waiting, skipping and clean-up.
+"""What the Python tests share: the options, free ports, waiting, skipping and clean-up.
 
-A test file in tests/FOLDER begins with these lines, which also make the modules of deploy/ importable:
-
-    sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-    import harness
-
-    # isort: split
-    from procs import Stack
-
-It derives its classes from harness.TestCase and ends with `sys.exit(harness.main())`.
-"""
+A test file is named NAME_test.py, and pytest finds it by that name. Its classes derive from harness.TestCase."""
 import argparse
 import os
+import re
+import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
-import traceback
 import unittest
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import NoReturn, TypeVar
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / 'deploy'))
-from procs import Process, wait_until  # noqa: E402
+from procs import Process, dies_with, wait_until
 
-__all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'skip', 'until', 'wait_until']
+__all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'options', 'parser', 'scenario', 'skip', 'until', 'wait_until']
+
+ROOT = Path(__file__).resolve().parents[2]
+# For Pythons that a test starts. Debian's packages come before any that pip has installed beside them.
+PYTHONPATH = f'{ROOT}:{ROOT}/deploy:/usr/lib/python3/dist-packages'
 
 Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
 LATEST_PORTS: deque[int] = deque(maxlen=1000)
 # Recorded buildings; docs/internals/testing.md says where to get them. A test that needs them skips if they are absent.
 SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
+
+options = argparse.Namespace()  # those of tests/conftest.py; empty in a scenario program or a benchmark
+selected_files: set[Path] = set()
+cases_of_programs: Counter[str] = Counter()
+
+
+def use_options(given: argparse.Namespace) -> None:
+    vars(options).update(vars(given))
+    TestCase.args, TestCase.bin = options, options.bin
 
 
 def parser(description: str | None = None, prog: str | None = None, builds: bool = False) -> argparse.ArgumentParser:
@@ -57,11 +61,40 @@ def until(probe: Callable[[], Found], what: object, seconds: float = 120, pause:
 
 
 def skip(reason: str) -> NoReturn:
-    """Ends the running test as skipped, or else the whole script. In CI, tests/skips.toml must list the reason."""
+    """Ends the running test or file as skipped, or else the whole program. In CI, tests/skips.toml must list the reason."""
+    if vars(options):
+        raise unittest.SkipTest(reason)
     print(f'SKIPPED: {reason}', flush=True)
-    if any(frame.f_globals['__name__'].startswith('unittest.') for frame, _ in traceback.walk_stack(None)):
-        raise unittest.SkipTest(reason)  # unittest would count an exit as an error
     sys.exit(SKIPPED)
+
+
+def make_importable(folder: Path) -> None:
+    """Lets this process import the packages that a test has downloaded, in preference to Debian's."""
+    if str(folder) not in sys.path:
+        sys.path.insert(0, str(folder))
+
+
+def restart_under(*command: str) -> NoReturn:
+    """Starts this run of pytest again under a command, such as unshare, that only one file needs."""
+    assert len(selected_files) == 1, f'this file must run alone, because it starts again under {" ".join(command)}'
+    sys.stdout.flush()
+    os.execvp(command[0], [*command, *sys.orig_argv])
+
+
+def scenario(module: str, *words: object, programs: bool = True) -> None:
+    """Runs a scenario program, which has a command line of its own, as the current test. `programs` gives it --bin."""
+    command = [sys.executable, '-u', '-m', module, *map(str, words), *(['--bin', str(options.bin)] if programs else [])]
+    counts, reasons = None, []
+    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors='replace',
+                          preexec_fn=dies_with(os.getpid(), signal.SIGTERM)) as program:  # noqa: PLW1509
+        for line in program.stdout or ():
+            print(line, end='', flush=True)
+            counts = re.fullmatch(r'(\d+) passed, 0 failed(?:, (\d+) skipped)?\n', line) or counts
+            reasons += re.findall(r'(?:SKIPPED|SKIP|skipped):? (.+)', line) if re.search('SKIP|skipped:', line) else []
+    if program.returncode == SKIPPED:
+        skip(reasons[-1] if reasons else f'{module} gave no reason')
+    assert program.returncode == 0, f'{shlex.join(command)} exited with {program.returncode}'
+    cases_of_programs.update(passed=int(counts[1]) if counts else 1, skipped=int((counts and counts[2]) or len(reasons)))
 
 
 def segment_stats(data: Path) -> list[os.stat_result]:
@@ -104,13 +137,3 @@ class TestCase(unittest.TestCase):
         """Runs one of our programs to its end."""
         return subprocess.run([self.bin / program, *map(str, words)], input=stdin, capture_output=True, text=True,
                               timeout=seconds, check=False)
-
-
-def main(add_arguments: Callable[[argparse.ArgumentParser], object] | None = None) -> int:
-    """Runs the tests of the calling script. Arguments that the parser does not know go to unittest."""
-    own = parser(sys.modules['__main__'].__doc__)
-    if add_arguments:
-        add_arguments(own)
-    TestCase.args, rest = own.parse_known_args()
-    TestCase.bin = TestCase.args.bin
-    return 0 if unittest.main(argv=[sys.argv[0], *rest], exit=False).result.wasSuccessful() else 1

@@ -1,9 +1,6 @@
-#!/usr/bin/env python3
 """The programs with which analysts read the lake: PyIceberg, DuckDB and Spark. They are kept in .cache.
 
-    lake_readers.py [--spark] [COMMAND...]   fetches them if it can, then runs the command
-
-A test in a network namespace cannot download, so it is registered with `THROUGH ${PYTHON3} tests/support/lake_readers.py`.
+A test in a network namespace cannot download, so it has the mark `needs('lake_readers')`.
 
 A table is named by its place, and each reader takes each kind of place:
 
@@ -22,11 +19,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import harness
-
-sys.path.append(str(harness.ROOT / 'tests/compat'))
-import kafka
-import packages
+from tests.compat import kafka, packages
+from tests.support import harness
 
 PYICEBERG = '0.12.0'
 DUCKDB = '1.5.5'
@@ -105,15 +99,14 @@ def spark_jars() -> str:
 
 
 def require(spark: bool = False) -> None:
-    """Makes pyiceberg, pyarrow and duckdb importable, or ends the script as skipped."""
+    """Makes pyiceberg, pyarrow and duckdb importable, or ends the test as skipped."""
     try:
-        folder = str(python_packages())
+        folder = python_packages()
         if spark:
             spark_jars()
     except kafka.Unavailable as why:
         harness.skip(f'no readers for the lake: {why}')
-    if folder not in sys.path:
-        sys.path.insert(0, folder)
+    harness.make_importable(folder)
     os.environ['AWS_EC2_METADATA_DISABLED'] = 'true'
 
 
@@ -260,15 +253,3 @@ def spark_rows(*questions: tuple[Place, str]) -> list[list[Row]]:
             raise RuntimeError(f'Spark failed:\n{said[-3000:]}')
         answers = ((work / f'{number}.jsonl').read_text() for number in range(len(questions)))
         return [[json.loads(line) for line in answer.split('\n') if line] for answer in answers]
-
-
-if __name__ == '__main__':
-    try:
-        print(python_packages())
-        if '--spark' in sys.argv[1:2]:
-            print(spark_jars())
-    except kafka.Unavailable as why:
-        print(why, file=sys.stderr)
-    if rest := sys.argv[2:] if '--spark' in sys.argv[1:2] else sys.argv[1:]:
-        sys.stdout.flush()
-        os.execvp(rest[0], rest)

@@ -30,7 +30,7 @@ from typing import Any, Self
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
-import buckets
+from tests.support import buckets
 
 Answer = tuple[int, bytes | str, dict[str, str]]
 RULE = ('<LifecycleConfiguration><Rule><Filter><Prefix></Prefix></Filter><Status>Enabled</Status><NoncurrentVersionExpiration>'

@@ -1,0 +1,274 @@
+"""edgelog-bacnet without a building: the file of points, units and faults, devices that refuse groups, and the outbox."""
+import asyncio
+import gzip
+import itertools
+import json
+import socket
+import unittest
+from unittest import mock
+
+from tests.compat import kafka, packages
+from tests.support import harness
+
+try:
+    harness.make_importable(packages.bacnet_stacks()[0])
+except kafka.Unavailable as why:
+    harness.skip(f'no BACnet stacks: {why}')
+
+import pytest
+from edgelog_bacnet import discover, model, network, outbox, reader
+from edgelog_bacnet.network import NoAnswer, shortest_float32
+from edgelog_bacnet.points import BadFile, Device, ObjectId, Point, as_csv, read_points
+from edgelog_bacnet.poller import Poller
+from edgelog_bacnet.readings import Refused, Sample, reading_of
+
+pytestmark = pytest.mark.needs('bacnet_stacks')
+
+INPUT = ObjectId('analog-input', 1)
+FILE = 'device,point,field,unit,device_id,address,object\nBüro,Temp,temperature_c,°F,1001,10.0.0.5:47808,analog-input:1\n'
+DEVICES = [Device('Büro', 1001, '10.0.0.5:47808', [Point('Temp', INPUT, 'temperature_c', unit='degrees-fahrenheit')])]
+
+
+class Files(unittest.TestCase):
+    def test_a_file_reads_the_same_however_it_was_saved(self):
+        for data in (FILE.encode(), FILE.encode('utf-8-sig'), FILE.replace(',', '\t').encode('utf-16'),
+                     FILE.replace('ü', 'u\u0308').encode(),
+                     ('sep=;\nEast wing;;\n\n' + FILE.replace(',', ' ; ') + ';;;\nchecked in May\n').encode('cp1252'),
+                     FILE.replace('\n', '\r').replace('device_id', 'Device ID').replace('1001', '"1,001"').encode(),
+                     FILE.replace('1001', '1001.0').replace(':47808', '').replace('analog-input:1', 'AI 1').encode()):
+            self.assertEqual(read_points(data), DEVICES, data)
+
+    def test_each_mistake_names_its_line(self):
+        row = FILE.splitlines(keepends=True)[1]
+        rows = [row, row.replace('temperature_c', 'temperature'), row.replace('1001', '1002'), row.replace('analog', 'binary'),
+                row.replace('10.0.0.5:47808', '10005'), row.replace('Temp,', 'online,')]
+        with self.assertRaises(BadFile) as raised:
+            read_points((FILE + ''.join(rows)).encode())
+        for line, expected in zip(str(raised.exception).splitlines(), (
+                'line 3: line 2 already has the key', 'line 4: .*expected temperature_c', 'line 5: .* is already device 1001',
+                'line 6: .* needs a number', 'line 7: expected an address', 'line 8: the point "online"'), strict=True):
+            self.assertRegex(line, expected)
+
+    def test_a_name_is_no_formula_and_comes_back_unchanged(self):
+        data = as_csv([{'device': '=1+1', 'point': '-5, "cold"', 'value': -5.0, 'device_id': 1, 'object': INPUT}])
+        self.assertIn(b'\n\'=1+1,"\'-5, ""cold""",,-5.0,', data)
+        self.assertEqual(read_points(data), [Device('=1+1', 1, '', [Point('-5, "cold"', INPUT)])])
+
+
+class Readings(unittest.TestCase):
+    def reading(self, value, unit, name='Temp', flags=None, **point):
+        reading = reading_of(Point(name, INPUT, **point), Sample(value, flags, unit))
+        return {key: one for key, one in reading.items() if key != 'stream'}
+
+    def test_units_become_those_of_the_model(self):
+        self.assertEqual(self.reading(-40, 'degrees-fahrenheit'), {'temperature_c': -40})
+        self.assertEqual(self.reading(72, 'degrees-fahrenheit', 'ZoneTempSP'), {'setpoint_c': 22.222})
+        self.assertEqual(self.reading(1.5, 'kilowatts'), {'power_w': 1500})
+        self.assertEqual(self.reading(12.5, 'pascals'), {'pressure_hpa': 0.125})
+        self.assertEqual(shortest_float32(21.299999237060547), 21.3)
+
+    def test_a_difference_or_a_foreign_unit_never_becomes_a_temperature(self):
+        for name, unit in (('Deadband', 'degrees-fahrenheit'), ('Temp', 'delta-degrees-fahrenheit')):
+            self.assertEqual(self.reading(2, unit, name), {'value': 2, 'unit': unit})
+        self.assertEqual(self.reading(2, 'percent', field='temperature_c'), {'fault': 'wrong-unit: percent'})
+
+    def test_the_many_names_of_a_difference_are_not_converted(self):
+        for name in ('Temp Error', 'SetptAdj', 'DAT_Rise', 'Throttling Range', 'Night Setback', 'Regelabweichung'):
+            self.assertEqual(model.likely_field(name, 'degrees-fahrenheit'), 'value', name)
+        self.assertEqual(model.likely_field('Orangery Temp', 'degrees-fahrenheit'), 'temperature_c')
+
+    def test_the_unit_of_the_device_counts_unless_it_has_none_or_is_overruled(self):
+        def celsius(of_device, **more):
+            point = Point('Temp', INPUT, 'temperature_c', unit='degrees-fahrenheit', **more)
+            return reading_of(point, Sample(50, None, of_device))['temperature_c']
+        self.assertEqual([celsius('degrees-celsius'), celsius('no-units'), celsius('degrees-celsius', unit_overrules=True)],
+                         [50, 10, 10])
+
+    def test_a_point_in_fault_is_no_reading(self):
+        for value, flags, fault in ((1, [0, 1, 0, 0], 'fault'), (1, [0, 0, 0, 1], 'out-of-service'),
+                                    (float('nan'), None, 'not-a-number'), (Refused('unknown-object'), None, 'unknown-object')):
+            self.assertEqual(self.reading(value, 'degrees-celsius', flags=flags), {'fault': fault})
+
+    def test_the_mapping_knows_every_field(self):
+        mapping = (harness.ROOT / 'edge-agent/mappings/bacnet.toml').read_text()
+        self.assertEqual([field for field in model.FIELDS if f'\n{field} = ' not in mapping], [])
+
+
+class Controller:
+    """Stands in for the network. `refusal` says what becomes of a group: None, Refused, or NoAnswer."""
+
+    def __init__(self, refusal=lambda _group: None):
+        self.refusal, self.refused, self.id, self.value, self.unit = refusal, 0, 1, 68.0, 64
+        self.ignores, self.flags = lambda _wanted: False, [0] * 4
+
+    async def read(self, _address, wanted):
+        if self.ignores(wanted):
+            raise NoAnswer
+        if wanted.name == 'object-list':
+            return ObjectId('analog-input', wanted.position) if wanted.position else 2
+        if wanted.object.instance == 99 or (wanted.object.type == 'device' and wanted.object.instance != self.id):
+            return Refused('unknown-object')
+        return {'present-value': self.value, 'units': self.unit, 'status-flags': self.flags}.get(wanted.name, 480)
+
+    async def read_multiple(self, address, group):
+        refusal = self.refusal(group)
+        self.refused += refusal is not None
+        if refusal is NoAnswer:
+            raise NoAnswer
+        return refusal or {one: await self.read(address, one) for one in group}
+
+
+def messages(box):
+    requests = [box.remove(0) for _ in range(len(box.waiting))]
+    return [json.loads(line) for request in requests for line in gzip.decompress(request.body).splitlines()]
+
+
+@mock.patch.object(reader, 'PAUSE_SECONDS', 0)
+class Polling(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.enterContext(mock.patch('logging.Logger.isEnabledFor', return_value=False))
+
+    def poller(self, controller, instances=range(30)):
+        device = Device('d', 1, 'a', [Point(f'Temp {i}', ObjectId('analog-input', i)) for i in instances])
+        return Poller(device, reader.Reader(controller, 1, 'a'), outbox.Outbox('http://127.0.0.1', ''), may_move=False)
+
+    async def poll(self, poller, whole=False):
+        await poller.poll(whole)
+        return [one.get('temperature_c', one.get('fault', 'online')) for one in messages(poller.outbox)]
+
+    async def test_a_device_that_refuses_groups_is_read_whole_and_not_asked_so_again(self):
+        for refusal in (lambda _: Refused('unrecognized-service'), lambda _: NoAnswer,
+                        lambda _: Refused('service-request-denied'),
+                        lambda group: Refused('segmentation-not-supported') if len(group) > 6 else None,
+                        lambda group: Refused('unknown-object') if any(one.object.instance == 99 for one in group) else None):
+            controller = Controller(refusal)
+            poller = self.poller(controller, [*range(30), 99])
+            self.assertEqual(await self.poll(poller), [20] * 30 + ['unknown-object', 'online'])
+            controller.refused = 0
+            self.assertEqual((await self.poll(poller), controller.refused), ([], 0))
+
+    async def test_a_request_that_a_device_ignores_costs_only_that_point(self):
+        for name in ('present-value', 'status-flags', 'units'):
+            controller = Controller()
+            poller = self.poller(controller, [1, 2])
+            controller.ignores = network.Property(INPUT, name).__eq__
+            self.assertEqual(await self.poll(poller), ['no-answer', 20, 'online'])
+            controller.ignores = lambda _wanted: False
+            self.assertEqual(await self.poll(poller), [20])
+            controller.ignores = lambda _wanted: True
+            await poller.poll(whole=False)
+            self.assertEqual([(one['point'], one['online']) for one in messages(poller.outbox)], [('online', False)])
+
+    async def test_a_device_that_ignores_the_request_for_its_whole_list_is_listed(self):
+        controller = Controller()
+        controller.ignores = lambda wanted: wanted.name == 'object-list' and wanted.position is None
+        self.assertEqual(await discover.list_objects(reader.Reader(controller, 1, 'a')), [INPUT, ObjectId('analog-input', 2)])
+
+    async def test_groups_grow_again_after_a_busy_moment(self):
+        controller = Controller(lambda _: Refused('out-of-resources'))
+        poller = self.poller(controller)
+        await self.poll(poller)
+        self.assertEqual(poller.reader.group_size, 1)
+        controller.refusal = lambda _: None
+        for _ in range(6):
+            await self.poll(poller, whole=True)
+        self.assertEqual(poller.reader.group_size, 480 // reader.RESULT_BYTES)
+
+    def connect_to_a_device(self):
+        """Returns a client, and the address of a device on loopback that answers each request with a Japanese name."""
+        loop, device = asyncio.get_running_loop(), self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+        device.bind(('127.0.0.1', 0))
+        device.setblocking(False)
+        name = b'\x01' + (932).to_bytes(2) + '室温'.encode('cp932')
+
+        def answer():
+            request, sender = device.recvfrom(2048)
+            routed = request[5] & 0x20
+            apdu = request[11:] if routed else request[6:]
+            npdu = (b'\x01\x08' + request[6:10] if routed else b'\x01\x00') + b'\x30' + apdu[2:]
+            npdu += b'\x3e\x75\x07' + name + b'\x3f'
+            device.sendto(b'\x81\x0a' + (len(npdu) + 4).to_bytes(2) + npdu, sender)
+
+        loop.add_reader(device, answer)
+        self.addCleanup(loop.remove_reader, device)
+        with mock.patch.object(network, 'BACNET_PORT', 0):
+            client = network.Network('')
+        self.addCleanup(client.port.socket.close)
+        return client, f'127.0.0.1:{device.getsockname()[1]}'
+
+    async def test_a_device_on_another_port_is_read_with_its_code_page(self):
+        client, address = self.connect_to_a_device()
+        for router in ('', '2001:5@'):
+            self.assertEqual(await client.read(router + address, network.Property(INPUT, 'object-name')), '室温')
+
+    async def test_a_stop_ends_a_request_at_every_moment(self):
+        client, address = self.connect_to_a_device()
+        errors = []
+        asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+        for turns in itertools.count():
+            reading = asyncio.create_task(client.read(address, network.Property(INPUT, 'object-name')))
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            if not reading.cancel():
+                break
+            await asyncio.wait([reading])
+            self.assertTrue(reading.cancelled(), f'a stop after {turns} turns of the event loop was ignored')
+            await client.read(address, network.Property(INPUT, 'object-name'))  # the late answer has come by then
+        self.assertEqual(reading.result(), '室温')
+        self.assertEqual(errors, [])
+
+    async def test_only_changes_are_sent_until_a_full_reading(self):
+        controller = Controller()
+        poller = self.poller(controller, [1])
+        await self.poll(poller)
+        controller.value = 69.8
+        self.assertEqual([await self.poll(poller, whole) for whole in (False, False, True)], [[21], [], [21, 'online']])
+
+    async def test_the_value_of_a_broken_sensor_does_not_get_the_flags_of_the_repaired_one(self):
+        controller = Controller(lambda _: Refused('unrecognized-service'))
+        controller.value, controller.flags = -40.0, [0, 1, 0, 0]
+        poller = self.poller(controller, [1])
+        self.assertEqual(await self.poll(poller), ['fault', 'online'])
+
+        def repair_before_the_flags(wanted):
+            if wanted.name == 'status-flags':
+                controller.value, controller.flags = 68.0, [0] * 4
+        controller.ignores = repair_before_the_flags
+        self.assertEqual(await self.poll(poller), [20])
+
+    async def test_the_value_of_a_sensor_with_a_loose_wire_is_not_taken_for_good(self):
+        for first_flags in ([0, 1, 0, 0], reader.UNANSWERED):
+            controller = Controller(lambda _: Refused('unrecognized-service'))
+            poller = self.poller(controller, [1])
+            await self.poll(poller)
+            poller.samples[ObjectId('analog-input', 1)].flags = first_flags
+            controller.value, controller.flags = -40.0, [0, 1, 0, 0]
+
+            def flap_before_the_flags(wanted, controller=controller):
+                if wanted.name == 'status-flags':
+                    controller.value, controller.flags = (68.0, [0] * 4) if controller.value < 0 else (-40.0, [0, 1, 0, 0])
+            controller.ignores = flap_before_the_flags
+            self.assertEqual(await self.poll(poller), ['fault'])
+
+    async def test_a_switch_to_celsius_is_seen_at_once(self):
+        controller = Controller()
+        poller = self.poller(controller, [1])
+        await self.poll(poller)
+        controller.value, controller.unit = 20.5, 62
+        self.assertEqual(await self.poll(poller), [20.5])
+
+    async def test_another_device_at_the_address_is_not_read(self):
+        controller = Controller()
+        controller.id = 2
+        self.assertEqual(await self.poll(self.poller(controller)), ['other-device-at-its-address'])
+
+    async def test_a_full_outbox_drops_the_oldest_and_counts_them(self):
+        box, posted = outbox.Outbox('http://127.0.0.1', '', bytes_max=1100), []
+        for i in range(10):
+            box.add([{'i': i}])
+        box.post = lambda request: (posted.append(json.loads(gzip.decompress(request.body))), (200, '{"stored":1}'))[1]
+        sending = asyncio.create_task(box.send_forever())
+        while box.waiting:
+            await asyncio.sleep(0.01)
+        sending.cancel()
+        self.assertEqual([one.get('i', {'dropped': one.get('count')}) for one in posted], [0, 8, 9, {'dropped': 7}])

@@ -1,0 +1,121 @@
+"""A site that asks for its topics, with real processes. With --released DIR, also beside the programs of a release."""
+import json
+import subprocess
+
+from procs import Stack, metrics, port_is_free, ready
+
+from tests.support import harness
+
+AGENT, PATIENCE = 'site-1', 90
+
+
+class World(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        base = next(base for base in range(14_040, 32_000, 1_000) if all(port_is_free(base + n) for n in (0, 100, 200, 300)))
+        self.stack = Stack(self.bin, self.folder / 'cloud', base, [AGENT])
+        self.addCleanup(self.stack.stop)
+        self.admin = f'127.0.0.1:{harness.free_port()}'
+
+    def start_agent(self, programs, *flags):
+        with (self.folder / 'agent.log').open('ab') as log:
+            self.agent = subprocess.Popen(
+                [programs / 'edgelog-agent', '--id', AGENT, '--data', self.folder / 'agent', '--admin', self.admin, '--stdin',
+                 'json', '--uplink-port', str(self.stack.ports.mqtt), '--uplink-password-file', self.stack.passwords[AGENT],
+                 *flags], stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0)
+        self.addCleanup(self.agent.communicate)
+        self.addCleanup(self.agent.kill)
+        self.until(lambda: ready(f'http://{self.admin}'), 'the agent is ready')
+
+    def until(self, condition, what):
+        harness.wait_until(condition, what, PATIENCE)
+
+    def of_agent(self, name):
+        return metrics(f'http://{self.admin}').get(f'edgelog_agent_{name}', 0)
+
+    def of_gateway(self, name):
+        return metrics(self.stack.admins()[1]).get(f'edgelog_gateway_{name}', 0)
+
+    def write(self, stream):
+        self.agent.stdin.write(json.dumps({'stream': stream, 'device': 'hall', 'open': True}).encode() + b'\n')
+
+    def deliver(self, stream):
+        before = self.of_agent('events_acknowledged_total')
+        self.write(stream)
+        self.until(lambda: self.of_agent('events_acknowledged_total') > before, f'the log has the event of {stream}')
+
+    def last_record(self):
+        from tests.e2e.verify import read_topic
+        values = [value for _, _, _, value, _ in read_topic(self.stack.brokers, 'edgelog.fleet')]
+        return json.loads(values[-1]) if values else {}
+
+    def reported(self, stream, **fields):
+        return any(each['topic'] == stream and fields.items() <= each.items() for each in self.last_record().get('streams', []))
+
+    def restart_gateway(self, programs):
+        gateway = self.stack.gateways[0]
+        gateway.stop()
+        gateway.command[0] = str(programs / 'edgelog-gateway')
+        gateway.start()
+        self.until(lambda: ready(self.stack.admins()[1]), 'the gateway is ready')
+
+    def agent_log(self):
+        return (self.folder / 'agent.log').read_text()
+
+
+class QuietSite(World):
+    def test_a_new_gateway_and_a_new_leader_call_an_idle_site(self):
+        self.stack.start()
+        self.start_agent(self.bin)
+        self.deliver('doors')
+        self.restart_gateway(self.bin)
+        self.until(lambda: self.of_gateway('site_lists_total') > 0, 'the new gateway has called, and was asked')
+        calls = self.of_gateway('site_calls_total')
+        self.assertGreater(calls, 0)
+        self.stack.broker.stop()
+        self.stack.broker.start()
+        self.until(lambda: self.of_gateway('site_calls_total') > calls, 'the site is called for the new leader epoch')
+        self.deliver('doors')
+        self.assertEqual(self.last_record()['pulse_ms'], 900_000)
+        self.assertEqual(self.of_agent('fences_total'), 0)
+
+    def test_on_a_metered_link_a_door_overtakes_a_reading(self):
+        self.stack.start()
+        self.start_agent(self.bin, '--link', 'metered')
+        self.write('climate')
+        self.deliver('doors')
+        self.until(lambda: self.reported('doors', acknowledged=1), 'the fleet shows the door')
+        self.assertTrue(self.reported('climate', backlog=1, oldest_ms=-1), self.last_record())
+        self.assertEqual(self.last_record()['pulse_ms'], 3_600_000)
+
+
+class BesideARelease(World):
+    def test_a_released_agent_gets_new_topics_from_a_new_gateway(self):
+        self.stack.start()
+        self.start_agent(self.args.released)
+        self.deliver('doors')
+        self.until(lambda: self.of_gateway('heartbeats_total') > 4, 'the broadcast has only named topics by now')
+        self.deliver('climate')
+        self.deliver('doors')
+        self.assertNotIn('pulse_ms', self.last_record())
+        self.assertEqual(self.of_gateway('site_lists_total'), 0)
+
+    def test_a_new_agent_follows_gateways_through_an_upgrade_and_back(self):
+        self.stack.gateways[0].command[0] = str(self.args.released / 'edgelog-gateway')
+        self.stack.start()
+        self.start_agent(self.bin)
+        self.deliver('doors')
+        self.assertEqual(self.agent_log().count('listening for the list'), 1)
+        self.restart_gateway(self.bin)
+        self.until(lambda: self.of_gateway('site_lists_total') > 0, 'the agent has a list of its own')
+        self.deliver('climate')
+        self.restart_gateway(self.args.released)
+        self.deliver('energy')
+        self.assertEqual(self.agent_log().count('listening for the list'), 2)
+
+
+def load_tests(loader, _tests, _pattern):
+    tests = loader.loadTestsFromTestCase(QuietSite)
+    if harness.TestCase.args.released:
+        tests.addTests(loader.loadTestsFromTestCase(BesideARelease))
+    return tests

@@ -1,0 +1,11 @@
+"""Runs tests/broker/cluster.py, which says what it checks."""
+import pytest
+
+from tests.support.harness import scenario
+
+PROGRAM = 'tests.broker.cluster'
+
+
+@pytest.mark.needs('confluent_kafka')
+def test_a_minute_of_faults():
+    scenario(PROGRAM, '--seconds', '60')

@@ -1,0 +1,15 @@
+"""Runs tests/connect/run.py, which says what it checks."""
+import pytest
+
+from tests.support.harness import scenario
+
+PROGRAM = 'tests.connect.run'
+
+
+def test_short_scenarios():
+    scenario(PROGRAM)
+
+
+@pytest.mark.full
+def test_the_house_and_the_java_worker():
+    scenario(PROGRAM, '--full', 'house_is_copied_once_whoever_is_killed', 'the_java_worker_runs_on_our_log')

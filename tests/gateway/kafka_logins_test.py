@@ -1,0 +1,11 @@
+"""Runs tests/gateway/kafka_logins.py, which says what it checks."""
+import pytest
+
+from tests.support.harness import scenario
+
+PROGRAM = 'tests.gateway.kafka_logins'
+
+
+@pytest.mark.full
+def test_each_login():
+    scenario(PROGRAM)

@@ -1,5 +1,0 @@
-foreach(scenario quick-start cluster upgrade arm64 bacnet)
-  edgelog_script(packages.${scenario} LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/debian/packages_test.py ${scenario})
-  set_tests_properties(packages.${scenario} PROPERTIES RESOURCE_LOCK packages)
-endforeach()
-edgelog_script(deploy.containers LABEL full TIMEOUT 5400 COMMAND ${PYTHON3} tests/deploy/containers_test.py)

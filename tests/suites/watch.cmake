@@ -1,6 +1,0 @@
-edgelog_test(cli/devices)
-edgelog_test(cli/watch/alerts)
-set(suite ${PYTHON3} tests/cli/watch_test.py --bin ${CMAKE_BINARY_DIR}/bin)
-edgelog_script(cli.watch LABEL e2e COMMAND ${suite} Alerts Destinations Devices Health)
-edgelog_script(cli.watch.failures LABEL full TIMEOUT 600 COMMAND ${suite} Failures)
-edgelog_script(cli.watch.apache_kafka LABEL full TIMEOUT 900 COMMAND ${suite} --log apache-kafka)

@@ -1,0 +1,86 @@
+"""Groups the discovered tests into suites, which ctest runs side by side. A suite is the tests of one file that share a
+tier and options. Each gets a process of its own and, unless it needs the machine's, a network of its own."""
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from tests.support.harness import ROOT
+
+TIERS = 'first', 'check', 'full'
+# These limits only end a suite that hangs.
+MINUTES = {'first': 30, 'check': 30, 'full': 120}
+
+
+@dataclass(frozen=True)
+class Suite:
+    name: str
+    path: Path
+    tier: str
+    options: tuple[str, ...] = ()
+
+
+def name_of(path):
+    """tests/cli/backup_test.py is cli.backup."""
+    return '.'.join(path.relative_to(ROOT / 'tests').parts).removesuffix('_test.py')
+
+
+def of(item):
+    """The suites that run this test. The mark that is nearest to it decides its tier."""
+    name = name_of(item.path)
+    tier, options = next(((mark.name, mark.args) for mark in item.iter_markers() if mark.name in TIERS), ('check', ()))
+    tag = '.'.join(word.lstrip('-') for word in ([] if tier == 'check' else [tier]) + list(options))
+    yield Suite(f'{name}:{tag}' if tag else name, item.path, tier, options)
+    for mark in item.iter_markers('again'):
+        yield Suite(f'{name}:{mark.args[0]}', item.path, mark.kwargs.get('tier', 'full'), mark.args[1:])
+
+
+def arguments(mark, items):
+    return sorted({word for item in items for found in item.iter_markers(mark) for word in found.args})
+
+
+class Writer:
+    """A plugin for pytest that writes the suites as ctest's tests. Their labels are the tier and the folder."""
+
+    def __init__(self, folder, programs):
+        self.folder, self.programs, self.suites = folder, programs, {}
+
+    def pytest_collectreport(self, report):
+        if report.skipped:  # The file skips as a whole. It must do so again where that is counted.
+            path = ROOT / report.nodeid
+            self.suites[Suite(name_of(path), path, 'check')] = []
+
+    def command(self, suite, items):
+        command = [sys.executable, '-m', 'pytest', '-q', suite.path, f'--bin={self.programs}', f'--suite={suite.name}',
+                   *suite.options]
+        if suite.tier != 'full' and not any(item.get_closest_marker('network') for item in items):
+            command.insert(0, ROOT / 'tests/alone.sh')
+        if needs := arguments('needs', items):
+            command[:0] = [sys.executable, '-m', 'tests.support.downloads', *needs, '--']
+        return command
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtestloop(self, session):
+        if session.testsfailed:
+            raise session.Failed('a test file cannot be imported')
+        for item in session.items:
+            for suite in of(item):
+                self.suites.setdefault(suite, []).append(item)
+        names = [suite.name for suite in self.suites]
+        if twice := {name for name in names if names.count(name) > 1}:
+            raise pytest.UsageError(f'suites with the same name have different options: {", ".join(twice)}')
+        lines = []
+        for suite, items in self.suites.items():
+            properties = {
+                'LABELS': f'{suite.tier};{suite.name.partition(".")[0]}',
+                'TIMEOUT': MINUTES[suite.tier] * 60,
+                'WORKING_DIRECTORY': ROOT,
+                'RESOURCE_LOCK': ';'.join(arguments('lock', items)),
+            }
+            lines.append(f'add_test({" ".join(f"[=[{word}]=]" for word in [suite.name, *self.command(suite, items)])})')
+            given = ' '.join(f'{name} [=[{value}]=]' for name, value in properties.items() if value)
+            lines.append(f'set_tests_properties([=[{suite.name}]=] PROPERTIES {given})')
+        self.folder.mkdir(parents=True, exist_ok=True)
+        (self.folder / 'CTestTestfile.cmake').write_text('\n'.join(lines) + '\n')
+        return True
