@@ -2,6 +2,7 @@
 add_custom_target(programs)
 add_custom_target(demo)  # the programs that ./run demo starts
 add_custom_target(pipeline)  # those of them that its first event needs
+add_custom_target(test_helpers)  # what Python tests start or preload besides the programs
 add_custom_target(simulators)
 add_custom_target(fuzzers)
 add_custom_target(benchmarks)

@@ -6,7 +6,8 @@ cluster of three brokers, and SQL queries and two services that derive new topic
 until the agent confirms it. Those of house-2 and house-3 are as most devices: they send an event until MQTT
 acknowledges it, and never again. The demo cuts the link of house-2, then kills with -9 and restarts: the gateway, the
 broker that leads a topic, and the agent of house-3. Watch it in the console, whose address it prints.
-The last line counts: sent N, received N, lost 0, duplicated 0. Takes less than 3 minutes and leaves nothing behind.
+The last line counts: sent N, received N, lost 0, duplicated 0. It leaves nothing behind.
+The first run compiles for some minutes, and its devices send until everything is built. Later runs take under 3 minutes.
 
 Exit code 0: nothing was lost or duplicated; 1: something was, or a program could not be started; 130: stopped by Ctrl-C
 or SIGTERM before the events were counted.
@@ -38,7 +39,10 @@ SITES = ['house-1', 'house-2', 'house-3']
 KEEPS = 'house-1'      # its devices keep an event until the agent confirms it
 COLUMN = 9             # characters; the table of progress has 11
 SECONDS = 75           # of events
+ENCORE = 10            # seconds more of events, as often as the build of the console and the queries needs
 LIMIT = 75             # at most, from the devices' end until everything has arrived
+
+Sent = collections.namedtuple('Sent', 'made dropped')
 
 
 class Demo:
@@ -64,6 +68,7 @@ class Demo:
         self.begin = time.monotonic()
         self.story = collections.deque(maxlen=8)
         self.figures = {}
+        self.earlier = Sent(0, 0)  # by devices that have ended and were started again
         self.live = sys.stdout.isatty()
 
     # ---- telling
@@ -93,7 +98,7 @@ class Demo:
             backlog[site.agent_id] = (int(agent['edgelog_agent_backlog_events'])
                                       if 'edgelog_agent_backlog_events' in agent else 'down')
         made, durable = (sum(column) for column in zip(*self.figures.values())) if self.figures else (0, 0)
-        return made, durable, backlog
+        return made + self.earlier.made, durable + self.earlier.made, backlog
 
     def show(self):
         made, durable, backlog = self.look()
@@ -143,10 +148,12 @@ class Demo:
             service.start()
         self.reader.start()
         self.start_tools()
+        if self.recorded:  # A recording cannot be played for longer.
+            self.await_tools()
         if not self.tools.started:
             self.tell('the console and the queries are still being built, and start later')
         for site in self.sites:
-            self.play(site)
+            self.play(site, 10_000_000 if self.args.keep else self.args.seconds)
         self.tell(f'devices of {len(self.sites)} sites start; only those of {KEEPS} can send an event again later')
 
     def start_tools(self):
@@ -160,14 +167,13 @@ class Demo:
             self.start_tools()
             time.sleep(0.1)
 
-    def play(self, site):
+    def play(self, site, seconds):
         kind = (['--resend', '1s', '--resend-most', '4s'] if site.agent_id == KEEPS else
                 ['--kind', 'numbered', '--quirks-reboot-per-million', '0'])  # a reboot loses what is in their memory
         if self.recorded:
             site.play('nordwijk', '--part', f'{site.k}/3', '--rate', '1200', '--rows', '200000', *kind,
                       *(part for file in self.args.data for part in ('--input', file)))
         else:
-            seconds = 10_000_000 if self.args.keep else self.args.seconds
             site.play('office', '--seed', str(site.k + 1), '--duration', f'{seconds}s', *kind)
 
     def make_topics(self, names):
@@ -202,12 +208,16 @@ class Demo:
     def run(self):
         first = time.monotonic()
         plan, shown = self.troubles(), 0
-        while time.monotonic() - self.begin < self.args.seconds + LIMIT or self.args.keep:
+        deadline = first + self.args.seconds + LIMIT
+        while time.monotonic() < deadline or self.args.keep:
             while plan and time.monotonic() - first >= plan[0][0]:
                 _, text, act = plan.pop(0)
                 self.tell(text)
                 act()
             self.start_tools()
+            if not self.tools.started and not any(site.devices.running() for site in self.sites):
+                self.play_on()
+                deadline = time.monotonic() + ENCORE + LIMIT
             if not plan and self.args.keep:
                 first, plan = time.monotonic(), self.troubles()
             if time.monotonic() - shown >= (1 if self.live else 5):
@@ -218,6 +228,13 @@ class Demo:
             time.sleep(0.1)
         self.show()
 
+    def play_on(self):
+        if not self.earlier.made:
+            self.tell('the devices keep sending until the console and the queries are built')
+        self.earlier, self.figures = self.sent(), {}
+        for site in self.sites:
+            self.play(site, ENCORE)
+
     def all_done(self):
         if any(site.devices.running() for site in self.sites):
             return False
@@ -226,13 +243,13 @@ class Demo:
 
     def sent(self):
         """What the devices report when they end: events made, and how many of them were dropped."""
-        made = lost = 0
+        made, lost = self.earlier
         for site in self.sites:
             if site.devices.running():
                 site.devices.stop()
             if last := self.report(site):  # what a stopped device still holds was not sent
                 made, lost = made + last['made'] - last['open'], lost + last['lost']
-        return made, lost
+        return Sent(made, lost)
 
     @staticmethod
     def report(site):
@@ -319,7 +336,7 @@ def main():
     def work(folder, started):
         base_port.choose(args.base_port, port_offsets(args))  # A busy port is named before the build.
         must_build = not args.bin and (ROOT / 'run').exists()
-        args.bin = programs(args.bin, group='pipeline')
+        args.bin = programs(args.bin, group='pipeline', preset='quick')
         args.base_port = base_port.choose(args.base_port, port_offsets(args))
         demo = Demo(args, folder, must_build)
         started.callback(demo.stop)

@@ -20,7 +20,7 @@ class Tools:
         self.watch = Watch(bin_dir, brokers, base_port + WATCH_PORT, logs)
         self.console = Console(bin_dir, brokers, base_port + CONSOLE_PORT, logs, workers=[self.queries.address])
         self.ports = [base_port + offset for offset in PORT_OFFSETS]
-        self.build = Process('the build', ['nice', ROOT / 'run', 'build', 'release', 'demo'], logs / 'build.log')
+        self.build = Process('the build', ['nice', ROOT / 'run', 'build', 'quick', 'demo'], logs / 'build.log')
         self.must_build = must_build
         self.started = False
 

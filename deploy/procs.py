@@ -69,14 +69,14 @@ def dies_with(parent, number=signal.SIGKILL):
     return in_child
 
 
-def programs(bin_dir, *more, group='programs'):
+def programs(bin_dir, *more, group='programs', preset='release'):
     """The directory of the programs: `bin_dir`, in an installed copy its own, or where ./run builds them now, with
     the targets `group` and `more`."""
     if bin_dir:
         return Path(bin_dir).absolute()
     if not (ROOT / 'run').exists():
         return ROOT.parent.parent / 'bin'  # PREFIX/share/edgelog is ROOT
-    command = [ROOT / 'run', 'build', 'release', group, *more]
+    command = [ROOT / 'run', 'build', preset, group, *more]
     child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=sys.stderr, start_new_session=True,
                              preexec_fn=dies_with(os.getpid(), signal.SIGTERM))
     try:
@@ -87,7 +87,7 @@ def programs(bin_dir, *more, group='programs'):
         raise
     if code:
         sys.exit(code)
-    return ROOT / 'build' / 'release' / 'bin'
+    return ROOT / 'build' / preset / 'bin'
 
 
 class Process:

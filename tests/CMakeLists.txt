@@ -1,5 +1,5 @@
-# The tests in C++. ./run picks them by label: unit, sim, decoders, seeds, lint and compat; fuzz and full take long.
-# pytest finds those in Python.
+# The tests in C++. ./run picks them by label: unit and sim; slow, seeds, decoders, lint and compat in
+# ./run check; fuzz and full take long. pytest finds those in Python.
 edgelog_library(tests/support DEPENDS common_port cloud-broker_partition)  # what tests and simulators share: the simulated disk
 if(EDGELOG_FUZZ)
   add_subdirectory(fuzz)
@@ -19,6 +19,7 @@ add_subdirectory(compat)
 
 # Preloaded into programs whose disk is to fail; without sanitizers, which must be loaded first.
 add_library(sync_shim MODULE e2e/sync_shim.cc)
+add_dependencies(test_helpers sync_shim)
 target_compile_features(sync_shim PRIVATE cxx_std_20)
 target_link_libraries(sync_shim PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(sync_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -36,7 +36,7 @@ for debian in 12 13; do
   PYTHONPATH=.:deploy /usr/bin/python3 -m tests.debian.packages arm64 --packages "$native" --arm64 "$arm64" >&2
   cp "$native"/*.deb "$arm64"/*.deb "$out.untried"
 done
-/usr/bin/python3 tests/deploy/containers_test.py >&2
+/usr/bin/python3 -m pytest tests/deploy/containers_test.py >&2
 docker tag edgelog "edgelog:$version"
 docker save edgelog:latest "edgelog:$version" | gzip >"$out.untried/edgelog-$version-image.tar.gz"
 (cd "$out.untried" && sha256sum -- * >SHA256SUMS && sha256sum --check --quiet SHA256SUMS)

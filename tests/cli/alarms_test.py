@@ -14,6 +14,7 @@ from tests.support.alerting import Webhook, start_watch
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]
 
 
+@pytest.mark.first
 class Alarms(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

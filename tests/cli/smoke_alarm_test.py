@@ -4,7 +4,7 @@ import json
 import shutil
 
 import pytest
-from procs import get, metrics, port_answers, programs, say
+from procs import get, metrics, port_answers, say
 
 from tests.cli.managed_world import ManagedWorld
 from tests.support import buckets, harness
@@ -21,7 +21,6 @@ receivers: [{{name: pager, webhook_configs: [{{url: "{url}", send_resolved: true
 class Smoke(ManagedWorld):
     @classmethod
     def setUpClass(cls):
-        cls.bin = programs(cls.args.bin)
         if not shutil.which('prometheus-alertmanager'):
             harness.skip('install prometheus-alertmanager')
         try:

@@ -6,6 +6,11 @@ from tests.support.harness import scenario
 PROGRAM = 'tests.connect.run'
 
 
+@pytest.mark.first
+def test_the_house_is_copied_once_through_kills():
+    scenario(PROGRAM, 'house_is_copied_once_whoever_is_killed')
+
+
 def test_short_scenarios():
     scenario(PROGRAM)
 

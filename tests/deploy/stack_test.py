@@ -258,6 +258,20 @@ class Demo(unittest.TestCase):
             tools.build.child.wait(SECONDS)
             self.assertRaisesRegex(Trouble, 'no compiler', tools.start_if_built)
 
+    def test_its_devices_send_until_the_build_has_ended(self):
+        slow = ("import sys, demo, demo_tools; "
+                "demo_tools.Tools.begin_build = lambda tools: setattr(tools.build, 'command', ['sh', '-c', WAIT]) or tools.build.start(); "
+                "play_on = demo.Demo.play_on; "
+                "demo.Demo.play_on = lambda self: (play_on(self), open(GO, 'w').close()); "
+                "sys.exit(demo.main())")
+        with tempfile.TemporaryDirectory() as folder:
+            given = f'GO = "{folder}/go"; WAIT = f"until [ -e {{GO}} ]; do sleep 0.1; done"; '
+            done = subprocess.run([sys.executable, '-c', given + slow, '--bin', BIN, '--seconds', '5', '--base-port',
+                                   str(base_port())], capture_output=True, text=True, timeout=600)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn('the devices keep sending', done.stdout)
+        self.assertNotIn('waiting for the build', done.stdout)
+
     def test_it_holds_through_all_kills(self):
         demo = self.demo('--seconds', 10)
         demo.wait_for(demo.out, 'devices of 3 sites start')

@@ -210,6 +210,7 @@ class Case(unittest.TestCase):
 
 
 class OneServer(Case):
+    @pytest.mark.first
     def test_a_site_enrols_sends_and_is_revoked_while_connected(self):
         server = self.first_server(gateway=True)
         command = server.run('invite', 'ams-1', '--site', 'west').split()

@@ -8,6 +8,8 @@ import os
 import pty
 import subprocess
 
+import pytest
+
 from tests.streams import live
 from tests.streams.buildings import DAY, HOUR
 from tests.streams.stage import eventually, now
@@ -145,6 +147,7 @@ class Ask(live.TestCase):
         self.assertRegex(shown.decode(), r'(?s)Read \d of 4 events.*key  top\r\na    30\r\n')
 
 
+@pytest.mark.first
 class Reader(harness.TestCase):
     def login(self, user, address):
         path = self.folder / f'{user}.toml'

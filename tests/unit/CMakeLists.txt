@@ -54,3 +54,4 @@ edgelog_script(lake.two_writers LABEL full TIMEOUT 1800
   COMMAND env EDGELOG_LAKE_SEEDS=2000 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=TwoWriters.*)
 edgelog_script(lake.year LABEL full TIMEOUT 3600
   COMMAND env EDGELOG_LAKE_COMMIT_MINUTES=1 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=*AYear*)
+add_dependencies(test_helpers test_common_bucket)
