@@ -19,6 +19,7 @@ void DeviceMirror::run(const ClusterOptions& options) {
   const Reader::Visit take = [&](const EventView& record) {
     const std::lock_guard lock(mutex_);
     if (Device* device = read_device_row(registry_, reader, record)) device->written_ms = record.time_ms;
+    registry_.detectors().read(reader, record);
     return !stopping_;
   };
   while (!stopping_) {
@@ -41,6 +42,7 @@ Result<DevicePage> DeviceMirror::page(const std::vector<SiteDevices>& sites, con
   DevicePage page{{}, listing->matching, std::move(listing->counts), problem_};
   for (std::size_t i = begin; i < listing->entries.size(); ++i)
     page.rows.push_back(row_of(registry_, sites, listing->entries[i]));
+  if (query.list.show == detectors_filter && query.site.empty()) page.idle_rules = idle_rules(registry_.detectors());
   return page;
 }
 

@@ -13,7 +13,8 @@ struct DevicePage {
   std::vector<DeviceRow> rows;
   std::int64_t matching = 0;
   std::vector<std::pair<std::string_view, std::int64_t>> counts;
-  std::string problem;  // why the list is incomplete or old
+  std::string problem;                      // why the list is incomplete or old
+  std::vector<DeviceRule> idle_rules = {};  // with the detectors of all sites
 };
 
 class DeviceMirror {

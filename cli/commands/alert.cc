@@ -5,11 +5,14 @@
 #include <set>
 
 #include "cli/commands/call.h"
+#include "cli/commands/device.h"
 #include "cli/fleet/signer.h"
 #include "cli/kafka/readings.h"
 #include "cli/kafka/table_writer.h"
+#include "cli/model/alarm_kinds.h"
 #include "cli/model/alerts.h"
 #include "common/config/quantity.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -47,10 +50,12 @@ Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
   const std::string state = notice.open                   ? "Open"
                             : notice.ended_by == "ack"    ? "Acknowledged"
                             : notice.ended_by == "repeat" ? "Repeated"
+                            : notice.ended_by == "rule"   ? "Rule changed"
                                                           : "Over";
   std::string detail = notice.is_alarm() ? notice.note : Finding{"", notice.subject, notice.note}.text();
   if (notice.is_alarm() && notice.event)
     detail = notice.event->key.value_or("") + ' ' + notice.event->value.value_or("").substr(0, 120);
+  if (!notice.is_alarm() && notice.event) detail = Finding{"", notice.event->key.value_or(""), notice.note}.text();
   return {notice.is_alarm() ? notice.cause : "-",
           label(notice.level_name()),
           notice.title(),
@@ -76,6 +81,7 @@ Status alert_list(Call& call) {
   const Notices rows = list(snapshot->notices, query)->rows;
   std::vector<Notice> notices = copies_of(rows, 0, limit);
   const Status fetched = fetch_alarm_events(call.cluster(), notices);
+  name_unusable_devices(call, notices);
   std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL"}};
   for (const Notice& notice : notices) {
     if (call.has("json")) TRY(print_json([&](Document& out) { describe(out, notice); }));
@@ -94,7 +100,7 @@ Status alert_list(Call& call) {
 // A door controller may never say that a door has closed again.
 bool is_still_on(const Notice& alarm) {
   return alarm.alarm.ends_itself && alarm.alarm.off_ms < 0 &&
-         (alarm.alarm.from_query || alarm.subject != "Door held open");
+         (alarm.alarm.from_query || alarm.subject != held_open_title);
 }
 
 Status await_ends(Call& call, const std::set<std::string>& ids) {
@@ -119,7 +125,7 @@ Status alert_ack(Call& call) {
   std::int64_t still_on = 0;
   for (const auto& alarm : snapshot->alarms) {
     if (alarm->cause != name && alarm->site != name && alarm->subject != name &&
-        alarm->alarm.key_hash != alarm_key_hash(name))
+        alarm->alarm.key_hash != alarm_key_hash(name) && alarm->alarm.source_hash() != alarm_key_hash(name))
       continue;
     if (is_still_on(*alarm) && !call.has("force"))
       ++still_on;
@@ -143,8 +149,54 @@ Status alert_ack(Call& call) {
   TRY(writer.flush());
   TRY(await_ends(call, ids));
   if (still_on > 0) tell(left);
+  if (call.has("force"))
+    tell(
+        "A device that is stuck raises its alarm again; `edgelog alert mute SITE/DEVICE --alarm KIND` keeps that "
+        "quiet.");
   return call.done("Acknowledged " + plural(std::ssize(ids), "alarm"),
                    {{"alarms", std::ssize(ids)}, {"still_on", still_on}});
+}
+
+// Takes the field or the title of a kind. Other texts are the title of a query's alarm or the field of a limit.
+std::string alarm_title_of(const std::string& given) {
+  std::string word = text::lower_case(given);
+  std::ranges::replace(word, '-', '_');
+  for (const AlarmKind& kind : alarm_kinds)
+    if (word == kind.field || word == text::lower_case(kind.title)) return std::string(kind.title);
+  return std::string(word == "forced" ? forced_title : word == "held_open" ? held_open_title : given);
+}
+
+// Gives the mute its site, keys and title. The key of a query's alarm is in no list, so that must be open.
+Status aim_at_device(Call& call, const Snapshot& snapshot, Mute& mute) {
+  const std::string& name = call.words[0];
+  if (call.has("alarms") || name.ends_with('/') || call.text("alarm").empty())
+    return Error{Code::invalid, "expected SITE/DEVICE with --alarm KIND, or SITE with --alarms for all of a site"};
+  mute.alarm = alarm_title_of(call.text("alarm"));
+  mute.keys = {alarm_key_hash(name)};
+  std::set<std::string> known;
+  for (const auto& alarm : snapshot.alarms) {
+    if (alarm->alarm.source_hash() != mute.keys[0] || alarm->site.empty()) continue;
+    mute.site = alarm->site;
+    known.insert(alarm->subject);
+  }
+  const auto devices = choose_devices(call, name);
+  if (mute.site.empty()) TRY(devices);
+  if (devices) {
+    mute.site = devices->front().site;
+    std::set<std::int64_t> others;
+    for (const std::string& key : devices->front().keys)
+      others.insert({alarm_key_hash(key), alarm_key_hash(detector_key(key))});
+    std::ranges::remove_copy(others, std::back_inserter(mute.keys), alarm_key_hash(name));
+    for (const DetectorRow& one : devices->front().detectors) known.insert(one.detector.title);
+  }
+  const auto is_covered = [&](const std::string& title) { return mute.has_title(title); };
+  const bool is_kind = std::ranges::count(alarm_kinds, mute.alarm, &AlarmKind::title) > 0;
+  if (is_kind || mute.alarm == forced_title || mute.alarm == held_open_title || std::ranges::any_of(known, is_covered))
+    return Ok{};
+  return Error{Code::invalid,
+               fmt::format("--alarm: expected a kind such as tamper, the field of a limit, or the title of one of this "
+                           "device's alarms{}, got \"{}\"",
+                           known.empty() ? "" : " (" + joined({known.begin(), known.end()}) + ")", mute.alarm)};
 }
 
 Status alert_mute(Call& call) {
@@ -156,29 +208,55 @@ Status alert_mute(Call& call) {
     return Error{Code::invalid, "--why: expected a reason of up to 200 bytes, which others see in `edgelog status`"};
   const auto snapshot = survey_alerts(call, false);
   TRY(snapshot);
-  const auto site = site_named(*snapshot, call.words[0]);
-  TRY(site);
-  const Mute mute{*site, call.text("why"), author_name(), io::wall_now().value() + to_millis(*time),
-                  call.has("alarms")};
+  Mute mute{"", call.text("why"), author_name(), io::wall_now().value() + to_millis(*time), call.has("alarms")};
+  if (call.has("alarm")) {
+    TRY(aim_at_device(call, *snapshot, mute));
+  } else if (const auto site = site_named(*snapshot, call.words[0])) {
+    mute.site = *site;
+  } else if (call.words[0].find('/') != std::string::npos) {
+    return Error{Code::not_found, site.error().what + ". A device needs --alarm KIND, such as --alarm tamper"};
+  } else {
+    return site.error();
+  }
   TableWriter writer(call.cluster(), alerts_topic);
-  writer.put(std::string(mute_prefix) + mute.site, encode(mute));
+  writer.put(mute_key(mute), encode(mute));
   TRY(writer.flush());
-  return call.done(fmt::format("Muted {} until {}. {}", mute.site, minute_text(mute.until_ms),
-                               mute.alarms ? "Its alarms reach nobody until then." : "Its alarms are still sent."),
-                   {{"until_ms", mute.until_ms}});
+  const std::string until = minute_text(mute.until_ms);
+  return call.done(
+      !mute.of_site()
+          ? fmt::format("Muted {} at {} until {}. Its other alarms are still sent.", mute.alarm, call.words[0], until)
+          : fmt::format("Muted {} until {}. {}", mute.site, until,
+                        mute.alarms ? "Its alarms reach nobody until then." : "Its alarms are still sent."),
+      {{"until_ms", mute.until_ms}});
 }
 
+// It also ends what caretakers have muted.
 Status alert_unmute(Call& call) {
   const auto snapshot = survey_alerts(call, false);
   TRY(snapshot);
   const Agent* agent = find_named(snapshot->agents, call.words[0]);
-  const std::string& site = agent ? agent->site() : call.words[0];
-  if (std::ranges::count(snapshot->mutes, site, &Mute::site) == 0)
-    return Error{Code::not_found, fmt::format("\"{}\" is not muted; `edgelog status` shows the sites that are", site)};
+  const std::string& name = agent ? agent->site() : call.words[0];
+  const std::string title = alarm_title_of(call.text("alarm"));
   TableWriter writer(call.cluster(), alerts_topic);
-  writer.put(std::string(mute_prefix) + site, std::nullopt);
+  std::int64_t ended = 0;
+  std::set<std::string> left;
+  for (const Mute& mute : snapshot->mutes) {
+    if (mute.site != name && std::ranges::count(mute.keys, alarm_key_hash(name)) == 0) continue;
+    if (mute.alarm == title) {
+      writer.put(mute_key(mute), std::nullopt);
+      ++ended;
+    } else if (!mute.of_site()) {
+      left.insert(mute.alarm);
+    }
+  }
+  const std::string rest =
+      fmt::format("--alarm ends the mutes of single devices: {}", joined({left.begin(), left.end()}));
+  if (ended == 0)
+    return Error{Code::not_found, fmt::format("\"{}\" is not muted{}; {}", name, title.empty() ? "" : " for " + title,
+                                              left.empty() ? "`edgelog status` shows the sites that are" : rest)};
   TRY(writer.flush());
-  return call.done("Unmuted " + site);
+  if (!left.empty()) tell(printable(rest));
+  return call.done(title.empty() ? "Unmuted " + name : fmt::format("Unmuted {} at {}", title, name));
 }
 
 }  // namespace
@@ -199,10 +277,11 @@ void print_coverage(const Snapshot& snapshot) {
   constexpr std::size_t mutes_max = 20;
   for (const Mute& mute : std::span(snapshot.mutes).first(std::min(snapshot.mutes.size(), mutes_max)))
     print_line(
-        printable(fmt::format("Muted     {}{} until {} by {}: {}", mute.site, mute.alarms ? " and its alarms" : "",
-                              minute_text(mute.until_ms), mute.by, mute.why)));
+        printable(fmt::format("Muted     {}{} until {} by {}: {}",
+                              mute.of_site() ? mute.site : fmt::format("{} of one device at {}", mute.alarm, mute.site),
+                              mute.alarms ? " and its alarms" : "", minute_text(mute.until_ms), mute.by, mute.why)));
   if (snapshot.mutes.size() > mutes_max)
-    print_line(fmt::format("Muted     {} more sites", snapshot.mutes.size() - mutes_max));
+    print_line(fmt::format("Muted     {} more", snapshot.mutes.size() - mutes_max));
   const WatchState& watch = snapshot.watch;
   if (watch.destinations == 0)
     return print_line("Alerts    go to nobody; add a [[notify]] table to the settings of edgelog watch");
@@ -224,11 +303,15 @@ std::vector<Command> alert_commands() {
     {"alert ack", "ALARM", "End the alarms with this id, site, device or title, such as a forced door", alert_ack,
      {{"force", "", "also those that a device or query still reports as on"}},
      {"3f9c01d27be4", "ams-0042/back-door", "ams-0042"}},
-    {"alert mute", "SITE", "Send no faults of a site for some time, such as during maintenance", alert_mute,
+    {"alert mute", "SITE[/DEVICE]", "Send no faults of a site, or one kind of alarm of a device, for some time", alert_mute,
      {{"for", "DURATION", "how long, up to 30d; required"}, {"why", "TEXT", "the reason, which others see; required"},
-      {"alarms", "", "send none of its alarms either"}},
-     {"ams-0042 --for 4h --why 'new switch'", "ams-0042 --for 30m --why 'testing the detectors' --alarms"}},
-    {"alert unmute", "SITE", "End a mute early", alert_unmute, {}, {"ams-0042"}},
+      {"alarms", "", "send none of the site's alarms either"},
+      {"alarm", "KIND", "of a device: a kind such as tamper, the field of a limit, or an alarm's title"}},
+     {"ams-0042 --for 4h --why 'new switch'", "ams-0042 --for 30m --why 'testing the detectors' --alarms",
+      "ams-0042/hall --alarm tamper --for 7d --why 'its lid is broken'"}},
+    {"alert unmute", "SITE[/DEVICE]", "End a mute early", alert_unmute,
+     {{"alarm", "KIND", "the mute of this kind of alarm, at one device or at each of a site"}},
+     {"ams-0042", "ams-0042/hall --alarm tamper"}},
   };
 }
 // clang-format on

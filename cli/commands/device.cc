@@ -14,23 +14,6 @@
 namespace edgelog::cli {
 namespace {
 
-// Only the devices whose keys begin with `prefix`.
-Status read_devices(Call& call, const std::string& prefix, Registry& registry) {
-  TRY(call.cluster().refresh());
-  if (!call.cluster().topic(devices_topic))
-    return Error{Code::not_found,
-                 fmt::format("there is no topic {}, or this login may not see it; `edgelog watch` keeps the list of "
-                             "devices there, so start that",
-                             devices_topic)};
-  json::Reader reader;
-  return Follower(call.cluster(), devices_topic).read_on([&](const EventView& record) {
-    if (record.offset % 10'000 == 0) show_progress("Reading " + plural(std::ssize(registry), "device"));
-    if (!record.key().starts_with(prefix) && !record.key().starts_with(interval_prefix)) return true;
-    if (Device* device = read_device_row(registry, reader, record)) device->written_ms = record.time_ms;
-    return true;
-  });
-}
-
 Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
   const Device& device = row.device;
   std::string battery = device.battery_percent >= 0 ? fmt::format("{} %", device.battery_percent) : "";
@@ -88,7 +71,9 @@ Status device_list(Call& call) {
   if (int{call.has("csv")} + int{call.has("json")} + int{call.has("names")} > 1)
     return Error{Code::invalid, "expected only one of --csv, --json and --names"};
   if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
-  const DeviceQuery query{{call.text("show"), call.text("text"), call.text("sort", "-urgency")}, call.text("site")};
+  const bool detectors = call.text("show") == detectors_filter;
+  const DeviceQuery query{{call.text("show"), call.text("text"), call.text("sort", detectors ? "name" : "-urgency")},
+                          call.text("site")};
   Registry registry;
   if (const auto tried = list(registry, {}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
   const auto snapshot = call.survey({.fleet = true});
@@ -97,44 +82,22 @@ Status device_list(Call& call) {
   if (!query.site.empty() && !registry.sites().contains(query.site) &&
       !presence_of(snapshot->agents).contains(query.site))
     return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", query.site)};
-  TRY(print_devices(call, registry, *snapshot, *list(registry, snapshot->sites, query)));
+  if (detectors && !call.has("json") && !call.has("names"))
+    print_detectors(call, registry, *snapshot, query);
+  else
+    TRY(print_devices(call, registry, *snapshot, *list(registry, snapshot->sites, query)));
   if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
   return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
                                      duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
 }
 
-// A device as the list shows it, with the keys of its rows.
-struct ChosenDevice {
-  std::string site, name;
-  std::vector<std::string> keys;
-  bool has_interval = false;
-};
-
-// `name` is SITE/DEVICE, one of a device's keys, or SITE/ for all of a site.
-Result<std::vector<ChosenDevice>> choose_devices(Call& call, const std::string& name) {
-  TRY(call.connect());
-  Registry registry;
-  TRY(read_devices(call, name.substr(0, name.find('/')), registry));
-  std::vector<ChosenDevice> chosen;
-  for (const auto& entry : registry.sites())
-    for_each_device(entry.second, [&](const WholeDevice& device) {
-      ChosenDevice one{entry.first, fmt::format("{}/{}", entry.first, device.name), {}, device.interval_ms >= 0};
-      for (const Device* key : device.keys) one.keys.push_back(entry.first + '/' + key->name);
-      const bool whole = one.name == name || (name.ends_with('/') && one.name.starts_with(name));
-      if (!whole && std::ranges::count(one.keys, name) == 0) return;
-      if (!whole) one.keys = {name};
-      one.has_interval = one.has_interval && whole;
-      chosen.push_back(std::move(one));
-    });
-  if (!chosen.empty()) return chosen;
-  return Error{Code::not_found, fmt::format("there is no device \"{}\"; expected SITE/DEVICE as `edgelog device "
-                                            "list` shows it, or SITE/ for all of a site",
-                                            name)};
-}
-
 Status device_set(Call& call) {
-  if (int{call.has("interval")} + int{call.has("exempt")} + int{call.has("learn")} != 1)
-    return Error{Code::invalid, "expected one of --interval, --exempt and --learn"};
+  constexpr std::array rule_flags{"field", "alarm", "when", "above", "below", "for", "remove"};
+  const bool is_rule = std::ranges::any_of(rule_flags, [&](const char* flag) { return call.has(flag); });
+  if (int{call.has("interval")} + int{call.has("exempt")} + int{call.has("learn")} + int{is_rule} != 1)
+    return Error{Code::invalid,
+                 "expected one of --interval, --exempt and --learn, or --field with an alarm or a limit"};
+  if (is_rule) return set_device_rule(call);
   const auto interval = config::parse_duration(call.text("interval", "1s"));
   if (!interval || *interval < seconds(1) || *interval > seconds(366 * 86'400))
     return Error{Code::invalid,
@@ -175,22 +138,71 @@ Status misplaced_watch(Call&) { return Error{Code::invalid, "flags go after the 
 
 }  // namespace
 
+Status read_devices(Call& call, const std::string& prefix, Registry& registry) {
+  TRY(call.cluster().refresh());
+  if (!call.cluster().topic(devices_topic))
+    return Error{Code::not_found,
+                 fmt::format("there is no topic {}, or this login may not see it; `edgelog watch` keeps the list of "
+                             "devices there, so start that",
+                             devices_topic)};
+  json::Reader reader;
+  const std::string detectors_start = std::string(detectors_prefix) + prefix;
+  return Follower(call.cluster(), devices_topic).read_on([&](const EventView& record) {
+    if (record.offset % 10'000 == 0) show_progress("Reading " + plural(std::ssize(registry), "device"));
+    if (record.key().starts_with(rule_prefix) || record.key().starts_with(detectors_start))
+      registry.detectors().read(reader, record);
+    if (!record.key().starts_with(prefix) && !record.key().starts_with(interval_prefix)) return true;
+    if (Device* device = read_device_row(registry, reader, record)) device->written_ms = record.time_ms;
+    return true;
+  });
+}
+
+Result<std::vector<ChosenDevice>> choose_devices(Call& call, const std::string& name) {
+  TRY(call.connect());
+  Registry registry;
+  TRY(read_devices(call, name.substr(0, name.find('/')), registry));
+  std::vector<ChosenDevice> chosen;
+  for (const auto& entry : registry.sites())
+    for_each_device(entry.second, [&](const WholeDevice& device) {
+      ChosenDevice one{entry.first, fmt::format("{}/{}", entry.first, device.name), {}, device.interval_ms >= 0};
+      for (const Device* key : device.keys) one.keys.push_back(entry.first + '/' + key->name);
+      const bool whole = one.name == name || (name.ends_with('/') && one.name.starts_with(name));
+      if (!whole && std::ranges::count(one.keys, name) == 0) return;
+      if (!whole) one.keys = {name};
+      one.has_interval = one.has_interval && whole;
+      for (const std::string& key : one.keys) add_detector_rows(registry.detectors(), key, one.detectors);
+      chosen.push_back(std::move(one));
+    });
+  if (!chosen.empty()) return chosen;
+  return Error{Code::not_found, fmt::format("there is no device \"{}\"; expected SITE/DEVICE as `edgelog device "
+                                            "list` shows it, or SITE/ for all of a site",
+                                            name)};
+}
+
 // clang-format off
 std::vector<Command> device_commands() {
   return {
     {"watch", "", "Keep the list of devices, and send alarms and faults to people", misplaced_watch, {}, {"--help"}},
     {"alert test", "", "Send a test message to each destination of alerts", misplaced_watch, {}, {"--help"}},
     {"device list", "", "List devices with their state, battery and latest values", device_list,
-     {{"show", "all|attention|silent|battery|learning|site_silent|site_away", "which ones; default: the first"},
+     {{"show", "all|attention|silent|battery|learning|site_silent|site_away|detectors", "which ones; default: the first"},
       {"sort", "name|urgency|seen|battery", "smallest first; --sort=-FIGURE: largest first"},
       {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in site/device"},
       {"names", "", "print only the names"}, {"csv", "", "print a spreadsheet with a column for each field"},
       {"semicolons", "", "with --csv: semicolons and decimal commas"}},
-     {"--site ams-0042", "--show battery --sort battery", "--show silent --csv > silent.csv"}},
-    {"device set", "SITE/DEVICE", "Say how often a device reports, or that it may stay quiet", device_set,
-     {{"interval", "DURATION", "it reports this often, and is silent after three times as long"},
+     {"--site ams-0042", "--show detectors", "--show battery --sort battery", "--show silent --csv > silent.csv"}},
+    {"device set", "SITE/DEVICE", "Set an alarm or a limit on a device's field, or say how often it reports", device_set,
+     {{"field", "NAME", "the field of an alarm or limit; SITE/DEVICE may then have * for any text"},
+      {"alarm", "KIND", "smoke, gas, carbon_monoxide, water_leak, tamper or duress; none: the field is no alarm"},
+      {"when", "VALUE", "this value raises the alarm, and others end it; may be repeated; default: true, 1 or on"},
+      {"above", "NUMBER", "a greater value raises an alarm"}, {"below", "NUMBER", "a smaller value raises an alarm"},
+      {"for", "DURATION", "only once the value has lasted this long"},
+      {"remove", "", "remove the alarms and limits that were set for this name or pattern"},
+      {"interval", "DURATION", "it reports this often, and is silent after three times as long"},
       {"exempt", "", "it is never called silent or offline"}, {"learn", "", "go by the rhythm that it shows, as by default"}},
-     {"ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt"}},
+     {"ams-0042/cellar --alarm water_leak --field decoded.leakage_status --when leak",
+      "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --remove",
+      "ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt"}},
     {"device forget", "SITE/[DEVICE]", "Remove a device, or all of a site, from the list", device_forget,
      {{"yes", "", "do not ask"}}, {"ams-0042/old-sensor", "ams-0042/"}},
   };

@@ -6,6 +6,7 @@
 #include "cli/commands/alert.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/device.h"
 #include "cli/kafka/options.h"
 #include "cli/kafka/table_writer.h"
 #include "cli/kafka/topics.h"
@@ -160,6 +161,7 @@ Status status(Call& call) {
   if (!snapshot->alerts.empty() || snapshot->alarms.empty()) print_alerts(snapshot->alerts);
   print_totals(*snapshot);
   print_coverage(*snapshot);
+  print_unusable_fields(call, *snapshot);
   return Ok{};
 }
 

@@ -39,6 +39,8 @@ const RecordedCommand* find_recorded(const Command& command) {
 std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, Call& call) {
   audit::Entry entry{.source = "command", .action = call.has("dry-run") ? "dry-run" : kind.action};
   entry.site = joined(kind.words == RecordedWords::site ? call.words : call.texts("label"));
+  if (kind.words == RecordedWords::site && call.has("alarm"))  // The word is SITE/DEVICE.
+    entry.site = entry.site.substr(0, entry.site.find('/'));
   if (kind.words != RecordedWords::topics) return {entry};
   std::vector<audit::Entry> entries;
   for (const std::string& word : call.words)

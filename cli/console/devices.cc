@@ -56,6 +56,13 @@ Status write_devices(Document& out, Visit& visit) {
   out.put("matching", page->matching);
   out.put("next", begin + limit < page->matching ? begin + limit : unknown);
   out.put_rows("devices", page->rows);
+  // A pattern may name any site, so viewers see none.
+  constexpr std::size_t idle_rules_max = 100;
+  page->idle_rules.resize(visit.is_viewer() ? 0 : std::min(page->idle_rules.size(), idle_rules_max));
+  out.put_rows("idle_rules", page->idle_rules, [&](const DeviceRule& rule) {
+    out.put("devices", rule.devices);
+    out.put("condition", rule.condition());
+  });
   return Ok{};
 }
 
@@ -69,6 +76,12 @@ Status write_device_sheet(Document& out, Visit& visit) {
     return Error{Code::invalid, fmt::format("A download holds at most {} devices. Narrow the list, or run: edgelog "
                                             "device list --csv",
                                             count_text(rows_max))};
+  if (visit.request.parameter("show") == detectors_filter) {
+    DetectorSheet detectors(time_writer(visit.request), separator_of(visit.request));
+    for (const DeviceRow& row : page->rows) detectors.add(row);
+    out.put("csv", detectors.take());
+    return Ok{};
+  }
   TRY(fetch_values(visit, page->rows, seconds(20)));
   DeviceSheet sheet(time_writer(visit.request), separator_of(visit.request));
   for (const DeviceRow& row : page->rows) sheet.add(row);

@@ -9,8 +9,8 @@
 namespace edgelog::cli {
 namespace {
 
-constexpr std::array<std::string_view, 7> device_filters{"all",      "attention",   "silent",   "battery",
-                                                         "learning", "site_silent", "site_away"};
+constexpr std::array<std::string_view, 8> device_filters{"all",      "attention",   "silent",    "battery",
+                                                         "learning", "site_silent", "site_away", detectors_filter};
 constexpr std::array<std::string_view, 4> device_figures{"name", "urgency", "seen", "battery"};
 
 template <std::size_t size>
@@ -32,8 +32,16 @@ DeviceState device_state(const SiteDevices* site, const WholeDevice& device) {
   return learning ? DeviceState::learning : DeviceState::ok;
 }
 
+std::vector<DetectorRow> detectors_of(const Registry& registry, const std::string& site, const WholeDevice& device) {
+  std::set<std::string> keys;
+  for (const Device* key : device.keys) keys.emplace(detector_key(*keys.insert(site + '/' + key->name).first));
+  std::vector<DetectorRow> rows;
+  for (const std::string& key : keys) add_detector_rows(registry.detectors(), key, rows);
+  return rows;
+}
+
 // In the order of device_filters.
-std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state) {
+std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state, bool has_detectors) {
   const bool low = device.low_battery();
   return {true,
           low || state >= DeviceState::site_silent,
@@ -41,7 +49,8 @@ std::array<bool, device_filters.size()> passes(const WholeDevice& device, Device
           low,
           state == DeviceState::learning,
           state == DeviceState::site_silent,
-          state == DeviceState::site_away};
+          state == DeviceState::site_away,
+          has_detectors};
 }
 
 // In the order of device_figures.
@@ -168,6 +177,7 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
   Shortlist shortlist(query.rows_max);
   std::array<std::int64_t, device_filters.size()> counts{};
   const std::size_t shown = *filter, sorted_by = *figure;
+  const bool wants_detectors = device_filters[shown] == detectors_filter;
   const std::int64_t sign = descending ? -1 : 1, order_sign = sorted_by == 0 ? sign : 1;
   const auto is_foreign = [&](const Device* key) { return key->sender != 0 && !query.senders->contains(key->sender); };
   for (const auto& site : registry.sites()) {
@@ -181,7 +191,7 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
       if (!search.finds_any(device.keys)) return;
       if (query.senders && std::ranges::any_of(device.keys, is_foreign)) return;
       const DeviceState state = device_state(summary, device);
-      const auto passed = passes(device, state);
+      const auto passed = passes(device, state, wants_detectors && !detectors_of(registry, site.first, device).empty());
       for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
       if (passed[shown])
         shortlist.add({sign * figure_of(device, state, sorted_by), order_sign * counts[0], &site, device.name,
@@ -191,6 +201,7 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
   }
   DeviceListing listing{shortlist.take(), counts[shown]};
   for (std::size_t i = 0; i < counts.size(); ++i) listing.counts.emplace_back(device_filters[i], counts[i]);
+  if (!wants_detectors) listing.counts.pop_back();
   return listing;
 }
 
@@ -204,6 +215,7 @@ DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites
   row.device.name = device.name;
   row.device.battery_percent = device.battery_percent();
   row.device.latest.clear();
+  row.detectors = detectors_of(registry, row.site, device);
   // The newest key comes last, and is never left out.
   std::vector<const Device*> keys = entry.keys;
   std::ranges::stable_partition(keys, [newest = &device.newest()](const Device* key) { return key != newest; });
@@ -265,6 +277,7 @@ void describe(Document& out, const DeviceRow& row) {
   out.put("topic", row.sources.empty() ? "" : row.sources.back().topic);
   out.put("last_key", row.keys.empty() ? row.key() : row.keys.back());
   out.put("row_ms", device.written_ms);
+  out.put_rows("detectors", row.detectors);
   out.put_rows("values", row.readings, [&](const Reading& reading) {
     out.put("name", reading.name);
     if (reading.kind == json::Kind::string)

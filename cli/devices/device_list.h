@@ -32,10 +32,14 @@ struct DeviceRow {
   std::int64_t silent_after_ms = unknown, interval_ms = unknown;  // see WholeDevice
   std::vector<std::string> silent_keys;                           // of a device that has several
   std::vector<Reading> readings;  // empty until they are fetched, and once retention has deleted the events
+  std::vector<DetectorRow> detectors = {};
 
   std::string key() const { return site + '/' + device.name; }
   std::string_view state_name() const { return device_state_names[static_cast<std::size_t>(state)]; }
 };
+
+// The filter that is counted only when it is shown, since it costs a search for each key.
+inline constexpr std::string_view detectors_filter = "detectors";
 
 struct DeviceQuery {
   ListQuery list;    // its text is a part of the key

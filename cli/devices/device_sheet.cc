@@ -1,7 +1,5 @@
 #include "cli/devices/device_sheet.h"
 
-#include "common/csv/writer.h"
-
 namespace edgelog::cli {
 namespace {
 
@@ -56,6 +54,23 @@ void DeviceSheet::write(const std::function<void(std::string_view)>& line) const
   line(csv::byte_order_mark + header.take());
   const std::size_t width = fields_.size() + (has_other_ ? 1 : 0);
   for (const auto& [text, fields] : lines_) line(text + std::string(width - fields, separator_) + "\r\n");
+}
+
+DetectorSheet::DetectorSheet(std::function<std::string(std::int64_t ms)> time_text, char separator)
+    : time_text_(std::move(time_text)), out_(separator) {
+  for (const char* name : {"site", "device", "status", "key", "kind", "state", "last_went_off", "field", "rule"})
+    out_.text(name);
+  out_.end_row();
+}
+
+void DetectorSheet::add(const DeviceRow& row) {
+  for (const DetectorRow& one : row.detectors) {
+    const Detector& detector = one.detector;
+    out_.text(row.site).text(row.device.name).text(row.state_name()).text(one.key);
+    out_.text(detector.title).text(detector.state_name());
+    out_.text(detector.went_off_ms < 0 ? "" : time_text_(detector.went_off_ms));
+    out_.text(detector.field).text(one.condition).end_row();
+  }
 }
 
 }  // namespace edgelog::cli

@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "cli/devices/device_list.h"
+#include "common/csv/writer.h"
 
 namespace edgelog::cli {
 
@@ -28,6 +29,19 @@ class DeviceSheet {
   std::vector<std::string> fields_;
   bool has_other_ = false;
   std::vector<Line> lines_;
+};
+
+// Detectors as CSV, one in each row.
+class DetectorSheet {
+ public:
+  DetectorSheet(std::function<std::string(std::int64_t ms)> time_text, char separator);
+
+  void add(const DeviceRow& row);
+  std::string take() { return csv::byte_order_mark + out_.take(); }
+
+ private:
+  const std::function<std::string(std::int64_t ms)> time_text_;
+  csv::Writer out_;
 };
 
 }  // namespace edgelog::cli

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/devices/detectors.h"
 #include "cli/devices/rhythm.h"
 #include "cli/model/watched.h"
 
@@ -76,6 +77,9 @@ class Registry {
   Sites& sites() { return sites_; }
   const Sites& sites() const { return sites_; }
   std::size_t size() const { return size_; }
+  // Only the readers of the list fill this in. In `edgelog watch`, the alarms' thread has them.
+  DetectorTable& detectors() { return detectors_; }
+  const DetectorTable& detectors() const { return detectors_; }
 
   // The site's part of "site/device". Both may contain slashes, so it is the longest known site, else the first level.
   std::string_view site_of(std::string_view key) const;
@@ -90,6 +94,7 @@ class Registry {
 
  private:
   Sites sites_;
+  DetectorTable detectors_;
   std::size_t size_ = 0;
   std::vector<Source> sources_;
   std::map<Source, std::uint32_t> source_numbers_;

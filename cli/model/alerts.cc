@@ -60,6 +60,8 @@ constexpr Rule warning_rules[] = {
      "The agent is well, but all its devices fell silent together. Check their hub or their MQTT server."},
     {"devices", "Too many devices at {}", "site", "devices",
      "Further ones are not watched. Correct the mapping's device names, then run `edgelog device forget SITE/`."},
+    {"detector", "A field looks like an alarm, but raises none", "", "devices?show=detectors",
+     "Say what it means: `edgelog device set DEVICE --field FIELD --alarm KIND --when VALUE`, or `--alarm none`."},
     {"watch", "Alerts or devices are not watched", "", "",
      "See the log of `edgelog watch`. `edgelog alert test` tries the destinations of alerts."},
     {"catching_up", "Backlog at {}", "agent", "agents?show=backlog",
@@ -187,6 +189,8 @@ void examine_devices(const Snapshot& snapshot, Findings& findings) {
   const WatchState& watch = snapshot.watch;
   if (watch.stopped(snapshot.at_ms)) findings.push_back({"watch", "", "it has stopped", watch.written_ms});
   for (const std::string& problem : watch.problems) findings.push_back(finding_by_reason("watch", "", problem));
+  if (watch.unusable_devices > 0)
+    findings.push_back({std::string(unusable_kind), "", plural(watch.unusable_devices, "device")});
   for (const SiteDevices& site : snapshot.sites) {
     if (site.silent && site.present)
       findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms, "", site.name});

@@ -1,12 +1,13 @@
 #include "cli/model/notice.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "cli/model/alerts.h"
 #include "cli/model/describe.h"
 #include "cli/model/format.h"
 #include "cli/model/object.h"
 #include "common/base/hash.h"
+#include "common/text/numbers.h"
 
 namespace edgelog::cli {
 namespace {
@@ -41,6 +42,8 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
   number("last_place", facts.last_place);
   number("last_offset", facts.last_offset);
   number("last_ms", facts.last_ms);
+  number("channel", facts.channel);
+  number("detector_hash", facts.detector_hash);
   flag("from_query", facts.from_query);
   flag("personal", facts.personal);
   flag("ends_itself", facts.ends_itself);
@@ -106,6 +109,7 @@ void describe(Document& out, const Notice& notice) {
   out.put("level", notice.level_name());
   out.put("title", notice.title());
   put_notice_basics(out, notice);
+  if (!notice.is_alarm() && notice.event) out.put("key", notice.event->key.value_or(""));
   if (!notice.is_alarm()) return;
   out.put("id", notice.cause);
   out.put("count", notice.alarm.count);
@@ -114,10 +118,27 @@ void describe(Document& out, const Notice& notice) {
   if (notice.event) out.put_object("event", [&] { describe(out, *notice.event, false); });
 }
 
+bool Mute::has_title(const std::string& title) const {
+  return title == alarm || title.starts_with(alarm + " above ") || title.starts_with(alarm + " below ");
+}
+
+bool Mute::covers(const Notice& notice) const {
+  if (notice.site != site || of_site()) return notice.site == site && alarms;
+  return has_title(notice.subject) && std::ranges::count(keys, notice.alarm.source_hash()) > 0;
+}
+
+std::string mute_key(const Mute& mute) {
+  if (mute.of_site() && !mute.caretaker) return std::string(mute_prefix) + mute.site;
+  const std::string identity =
+      fmt::format("{}/{}/{}", mute.caretaker, mute.keys.empty() ? 0 : mute.keys[0], mute.alarm);
+  return fmt::format("{}{}/{:016x}", other_mute_prefix, mute.site, fnv1a(identity));
+}
+
 std::string encode(const Mute& mute) {
   return document([&](Document& out) {
     out.put("v", 1);
     describe(out, mute);
+    out.put_json("keys", fmt::format("[{}]", fmt::join(mute.keys, ",")));
   });
 }
 
@@ -127,27 +148,61 @@ void describe(Document& out, const Mute& mute) {
   out.put("why", mute.why);
   out.put("by", mute.by);
   out.put("alarms", mute.alarms);
+  out.put("alarm", mute.alarm);
+  out.put("caretaker", mute.caretaker);
 }
 
 void Mutes::add(json::Reader& reader, const EventView& record) {
-  if (!record.key().starts_with(mute_prefix)) return;
-  const std::string site(record.key().substr(mute_prefix.size(), 256));
+  constexpr std::size_t keys_max = 2000;
+  const std::string key(record.key().substr(0, 512));
+  const bool other = key.starts_with(other_mute_prefix);
+  if (!other && !key.starts_with(mute_prefix)) return;
+  const std::string site = other ? key.substr(other_mute_prefix.size(), key.rfind('/') - other_mute_prefix.size())
+                                 : key.substr(mute_prefix.size(), 256);
+  if (const auto found = by_site_.find(site); found != by_site_.end()) {
+    size_ -= found->second.erase(key);
+    if (found->second.empty()) by_site_.erase(found);
+  }
   const Object told = Object::parse(reader, record.value());
-  by_site_.erase(site);
-  if (told.valid() && !site.empty() && by_site_.size() < Fleet::agents_max)
-    by_site_[site] = {site, told.text("why"), told.text("by"), told.count("until_ms"), told.is_true("alarms")};
+  Mute mute{
+      site, told.text("why"), told.text("by"), told.count("until_ms"), told.is_true("alarms"), told.text("alarm")};
+  for (const json::Value& hash : told.array("keys", keys_max))
+    mute.keys.push_back(text::number_in<std::int64_t>(hash.raw, unknown));
+  mute.caretaker = told.is_true("caretaker");
+  if (!told.valid() || site.empty() || mute_key(mute) != key || size_ >= Fleet::agents_max) return;
+  by_site_[site][key] = std::move(mute);
+  ++size_;
 }
 
 bool Mutes::mutes(std::string_view site, Level level, std::int64_t now_ms) const {
   const auto found = by_site_.find(site);
-  return found != by_site_.end() && now_ms < found->second.until_ms && (level < Level::alarm || found->second.alarms);
+  return found != by_site_.end() && std::ranges::any_of(found->second, [&](const auto& entry) {
+           const Mute& mute = entry.second;
+           return now_ms < mute.until_ms && mute.of_site() && (level < Level::alarm || mute.alarms);
+         });
+}
+
+bool Mutes::mutes(const Notice& alarm, std::int64_t now_ms) const {
+  const auto found = by_site_.find(alarm.site);
+  return found != by_site_.end() && std::ranges::any_of(found->second, [&](const auto& entry) {
+           return now_ms < entry.second.until_ms && entry.second.covers(alarm);
+         });
 }
 
 std::vector<Mute> Mutes::active(std::int64_t now_ms) const {
   std::vector<Mute> all;
-  for (const auto& [site, mute] : by_site_)
-    if (now_ms < mute.until_ms) all.push_back(mute);
+  for (const auto& [site, mutes] : by_site_)
+    for (const auto& [key, mute] : mutes)
+      if (now_ms < mute.until_ms) all.push_back(mute);
   return all;
+}
+
+std::vector<std::string> Mutes::keys_ended_before(std::int64_t time_ms) const {
+  std::vector<std::string> keys;
+  for (const auto& [site, mutes] : by_site_)
+    for (const auto& [key, mute] : mutes)
+      if (mute.until_ms < time_ms) keys.push_back(key);
+  return keys;
 }
 
 std::string labels_text(const fleet::Labels& labels) {

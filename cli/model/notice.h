@@ -12,8 +12,10 @@
 namespace edgelog::cli {
 
 inline constexpr std::string_view fault_prefix = "alert/", alarm_prefix = "alarm/", past_prefix = "past/";
-inline constexpr std::string_view mute_prefix = "mute/", ack_prefix = "ack/";
+inline constexpr std::string_view mute_prefix = "mute/", other_mute_prefix = "muted/", ack_prefix = "ack/";
 inline constexpr std::string_view alarm_kind = "alarm";
+// The fault about a field that looks like an alarm and raises none.
+inline constexpr std::string_view unusable_kind = "detector";
 
 // In order of urgency.
 enum class Level : std::uint8_t { warning, critical, alarm };
@@ -39,6 +41,11 @@ struct AlarmFacts {
 
   // The newest event of its source that was taken into account.
   std::int64_t last_place = 0, last_offset = unknown, last_ms = unknown;
+
+  std::int64_t channel = 0;              // a hash of its field and rule; 0 or unknown: the event model's own field
+  std::int64_t detector_hash = unknown;  // of its detector's key, if that is not its event's
+
+  std::int64_t source_hash() const { return detector_hash < 0 ? key_hash : detector_hash; }
 };
 
 // A fault with one cause, or one alarm.
@@ -51,11 +58,12 @@ struct Notice {
   fleet::Labels labels = {};          // of the site, when it was first told
   bool open = true;
   std::int64_t ended_ms = unknown;
-  std::string ended_by = {};  // empty: it is over; otherwise "ack", "repeat" or "mute"
+  std::string ended_by = {};  // empty: it is over; otherwise "ack", "repeat" or "rule"
   std::string acknowledged_by = {};
   std::int64_t id = 0, opened_id = 0;  // of its last change and its opening; 0: no destination is to hear of it yet
   AlarmFacts alarm = {};
-  // A copy of the event that raised an alarm. It is never stored; null: not fetched, or deleted since.
+  // A copy of the event that raised an alarm, or only the key that a fault is about. It is never stored; null: not
+  // fetched, or deleted since.
   std::shared_ptr<const Event> event = {};
 
   bool is_alarm() const { return kind == alarm_kind; }
@@ -79,8 +87,18 @@ std::int64_t alarm_key_hash(std::string_view key);
 struct Mute {
   std::string site, why, by;
   std::int64_t until_ms = unknown;
-  bool alarms = false;  // they are muted too
+  bool alarms = false;  // the site's alarms are muted too
+  // With these, only one kind of alarm of one device is muted, and nothing else of the site.
+  std::string alarm = {};               // its title, or the field of a limit
+  std::vector<std::int64_t> keys = {};  // alarm_key_hash() of the device's name, and then of its other keys
+  bool caretaker = false;               // set by one, beside any that an operator has set
+
+  bool of_site() const { return alarm.empty(); }
+  bool has_title(const std::string& title) const;
+  bool covers(const Notice& notice) const;
 };
+// The key of its record. A mute replaces the one with the same key.
+std::string mute_key(const Mute& mute);
 std::string encode(const Mute& mute);
 void describe(Document& out, const Mute& mute);
 
@@ -88,12 +106,17 @@ class Mutes {
  public:
   // Ignores the other records of edgelog.alerts.
   void add(json::Reader& reader, const EventView& record);
+  // Whether the whole site is muted.
   bool mutes(std::string_view site, Level level, std::int64_t now_ms) const;
+  bool mutes(const Notice& alarm, std::int64_t now_ms) const;
   // By site.
   std::vector<Mute> active(std::int64_t now_ms) const;
+  // The keys of the records that ended before this time.
+  std::vector<std::string> keys_ended_before(std::int64_t time_ms) const;
 
  private:
-  std::map<std::string, Mute, std::less<>> by_site_;
+  std::map<std::string, std::map<std::string, Mute>, std::less<>> by_site_;  // and by key
+  std::size_t size_ = 0;
 };
 
 // "address=Main Street 1, region=north", without the labels that are empty.

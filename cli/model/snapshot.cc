@@ -79,7 +79,8 @@ void attribute_losses(Snapshot& snapshot) {
 void attribute_sites(Snapshot& snapshot) {
   std::map<std::string_view, std::int64_t> alarms, muted_until;
   for (const auto& alarm : snapshot.alarms) ++alarms[alarm->site];
-  for (const Mute& mute : snapshot.mutes) muted_until[mute.site] = mute.until_ms;
+  for (const Mute& mute : snapshot.mutes)
+    if (mute.of_site()) muted_until[mute.site] = std::max(muted_until[mute.site], mute.until_ms);
   for (Agent& agent : snapshot.agents) {
     if (alarms.contains(agent.site())) agent.alarms = alarms[agent.site()];
     if (muted_until.contains(agent.site())) agent.muted_until_ms = muted_until[agent.site()];

@@ -39,6 +39,7 @@ void Watched::add(const EventView& record) {
     for (const json::Value& site : told.array("uncovered", problems_max))
       state_.uncovered.emplace_back(site.text.substr(0, problem_bytes_max));
     state_.pipeline_uncovered = told.is_true("pipeline_uncovered");
+    state_.unusable_devices = std::max<std::int64_t>(0, told.count("unusable_devices"));
   }
   if (!record.key().starts_with(watch_site_prefix)) return;
   const std::string name(record.key().substr(watch_site_prefix.size(), 256));

@@ -20,6 +20,7 @@ struct WatchState {
   std::int64_t uncovered_count = 0;    // sites of which no destination hears
   std::vector<std::string> uncovered;  // the first of them
   bool pipeline_uncovered = false;     // each destination has labels, so none hears of what belongs to no site
+  std::int64_t unusable_devices = 0;   // have a field that looks like an alarm and raises none
 
   bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
 };

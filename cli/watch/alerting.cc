@@ -87,7 +87,7 @@ class Alerting {
       metadata_due_ = io::boottime_now() + metadata_period;
     }
     if (!term_) {
-      for (const char* topic : {alerts_topic, watch_topic}) TRY(ensure_table(cluster_, topic));
+      for (const char* topic : {alerts_topic, devices_topic, watch_topic}) TRY(ensure_table(cluster_, topic));
       TRY(term_.emplace(config_, cluster_, surveyed.term).alerts.load());
     }
     if (!paused_) TRY(update_and_send(surveyed));
@@ -195,6 +195,7 @@ class Alerting {
       out.put("destinations", std::ssize(audiences_));
       out.put_texts("troubles", problems);
       put_coverage(out, sites);
+      out.put("unusable_devices", term_->alerts.unusable_devices());
     });
     if (text == term_->state_text && io::boottime_now() < term_->state_due) return Ok{};
     term_->state.put(std::string(watch_state_key), text);

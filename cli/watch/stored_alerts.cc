@@ -46,6 +46,10 @@ Status StoredAlerts::load() {
     alarm_journal_.introduce(audience);
   }
   alarms_.emplace(alarm_journal_, to_millis(std::max(config_.alert_after, calm_min)));
+  TRY(device_records_.read_on([this](const EventView& record) {
+    alarms_->sensing().load(record);
+    return true;
+  }));
   fetch_events();
   return writer_.flush();
 }
@@ -72,6 +76,11 @@ Status StoredAlerts::read_commands() {
     take_command(record);
     return true;
   }));
+  TRY(device_records_.read_on([this](const EventView& record) {
+    alarms_->sensing().follow(record);
+    return true;
+  }));
+  alarms_->apply_changed_rules(alerts_now());
   for (const auto& [id, by] : std::exchange(acknowledgements_, {})) {
     alarms_->acknowledge(id, by, alerts_now());
     writer_.put(std::string(ack_prefix) + id, std::nullopt);
@@ -92,7 +101,10 @@ Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences
 bool StoredAlerts::follow_events(const Presences& sites) {
   const auto current = feed_.read([&](const EventFeed::Lane& lane) { return visitor(lane, sites); });
   feed_error_ = current ? "" : current.error().what;
-  if (current && *current) current_at_ = io::boottime_now();
+  if (current && *current) {
+    current_at_ = io::boottime_now();
+    alarms_->pass_time(sites, alerts_now());
+  }
   alarms_->update(
       {sites, mutes_},
       [this](const std::string& topic) { return feed_.has_read_old_events(topic) || !cluster_.topic(topic); },
@@ -100,17 +112,28 @@ bool StoredAlerts::follow_events(const Presences& sites) {
   return !current || *current;
 }
 
-void StoredAlerts::update_faults(const Observation& observation, const Presences& sites) {
+void StoredAlerts::update_faults(Observation observation, const Presences& sites) {
+  const std::vector<Sensing::Warning> warnings = alarms_->sensing().warnings(sites);
+  for (const Sensing::Warning& warning : warnings) observation.findings.push_back(warning.finding);
   ledger_.update(observation, {sites, mutes_}, alerts_now());
+  for (const Sensing::Warning& warning : warnings) ledger_.name_device(warning.finding, warning.key);
 }
 
 void StoredAlerts::tidy() {
+  constexpr std::int64_t week_ms = 7 * 86'400'000LL;  // by then, nobody is about to renew the mute
+  for (const std::string& key : mutes_.keys_ended_before(io::wall_now().value() - week_ms))
+    writer_.put(key, std::nullopt);
   faults_.tidy(audiences_, io::wall_now().value());
   alarm_journal_.tidy(audiences_, io::wall_now().value());
 }
 
-// The places follow the alarms in the same partition, so no crash leaves a place beyond an alarm that is missing.
+// The detectors follow the alarms, and the places follow both, so no crash skips an event whose effect is missing (O8).
 Status StoredAlerts::flush() {
+  if (alarms_->sensing().has_changes()) {
+    TRY(writer_.flush());
+    alarms_->sensing().write_changes(detector_writer_.putter());
+    TRY(detector_writer_.flush());
+  }
   if (std::exchange(alarms_changed_, false) || io::boottime_now() >= places_due_) {
     feed_.save(feed_.places(), writer_.putter());
     places_due_ = io::boottime_now() + places_period;

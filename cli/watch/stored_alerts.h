@@ -1,6 +1,6 @@
 #pragma once
-// The faults and alarms in edgelog.alerts, for one term of this instance. After an error, the owner makes a new one,
-// which starts from what the log has. One thread.
+// The faults and alarms in edgelog.alerts and the detectors in edgelog.devices, for one term of this instance. After an
+// error, the owner makes a new one, which starts from what the log has. One thread.
 #include "cli/kafka/follower.h"
 #include "cli/kafka/table_writer.h"
 #include "cli/watch/alerts/alarms.h"
@@ -14,11 +14,11 @@ class StoredAlerts {
   StoredAlerts(const WatchConfig& config, Cluster& cluster);
   Status load();
 
-  // Takes the mutes and acknowledgements that commands have written.
+  // Takes the mutes, acknowledgements and rules that commands have written.
   Status read_commands();
   // Reads events for a moment, and raises and ends alarms. Returns whether it has reached the end of all topics.
   bool follow_events(const Presences& sites);
-  void update_faults(const Observation& observation, const Presences& sites);
+  void update_faults(Observation observation, const Presences& sites);
   // Drops what no destination needs any more.
   void tidy();
   // Afterwards the log has all changes.
@@ -26,6 +26,7 @@ class StoredAlerts {
 
   Journal& faults() { return faults_; }
   Journal& alarms() { return alarm_journal_; }
+  std::int64_t unusable_devices() const { return alarms_->sensing().unusable_devices(); }
   // Why alarms may go unnoticed; empty: they do not.
   std::string problem() const;
 
@@ -37,8 +38,8 @@ class StoredAlerts {
   const WatchConfig& config_;
   Cluster& cluster_;
   const std::vector<Audience> audiences_;
-  Follower records_{cluster_, alerts_topic};
-  TableWriter writer_{cluster_, alerts_topic};
+  Follower records_{cluster_, alerts_topic}, device_records_{cluster_, devices_topic};
+  TableWriter writer_{cluster_, alerts_topic}, detector_writer_{cluster_, devices_topic};
   Journal faults_, alarm_journal_;
   Ledger ledger_;
   std::optional<Alarms> alarms_;  // once the journal is loaded

@@ -65,7 +65,7 @@ class Tracking {
   Status read_tombstones() {
     std::set<std::string, std::less<>> forgotten;
     TRY(own_rows_.read_on([&](const EventView& record) {
-      if (read_interval_row(registry_, json_, record)) return true;
+      if (read_interval_row(registry_, json_, record) || record.key().starts_with('/')) return true;
       if (!record.record.value) {
         registry_.erase(record.key());
         forgotten.emplace(record.key());
@@ -93,8 +93,8 @@ class Tracking {
     for (const Destination& destination : config_.destinations) {
       const Audience& audience = destination.audience;
       const auto wanted = [&](const std::string& site) {
-        return audience.covers(site, labels_of(*surveyed.sites, site)) &&
-               !std::ranges::binary_search(surveyed.snapshot->mutes, site, {}, &Mute::site);
+        const auto mutes = std::ranges::equal_range(surveyed.snapshot->mutes, site, {}, &Mute::site);
+        return audience.covers(site, labels_of(*surveyed.sites, site)) && std::ranges::none_of(mutes, &Mute::of_site);
       };
       if (audience.level == Level::warning && destination.format != Format::alertmanager)
         digests[audience.id] = digest_of(registry_, wanted, io::wall_now().value());

@@ -76,6 +76,52 @@ class Alarms(unittest.TestCase):
         world.run('alert', 'unmute', 'ams')
         until(lambda: ('Water leak', 'ams/cellar') in self.told(), 'it is told after the mute')
 
+    def detectors(self, *flags):
+        return world.run('device', 'list', '--show', 'detectors', *flags)
+
+    def test_a_limit_is_set_for_devices_to_come_elapses_and_is_removed(self):
+        limit, alarm = ('device', 'set', '*/cold*', '--field', 'probe.c'), ('probe.c above -15', 'ams/cold-1')
+        for wrong in (['--above', '-15C'], ['--above', '1', '--below', '2'], ['--alarm', 'fire'], ['--for', '1m'], ['--exempt']):
+            world.run(*limit, *wrong, code=2)
+        self.assertIn('no device matches', world.run(*limit, '--above', '-15', '--for', '2s').stderr)
+        self.assertIn('No event has matched the rule for */cold* yet', self.detectors().stderr)
+        self.say('ams/cold-1', probe={'c': -3})
+        until(lambda: alarm in self.told(), 'the time elapses without another event')
+        until(lambda: 'ams/cold-1\tprobe.c above -15\tAlarm\t20' in self.detectors().stdout, 'it is listed')
+        self.assertIn(',ams/cold-1,probe.c above -15,on,', self.detectors('--csv').stdout)
+        self.assertIn('which are probe.c', world.run('device', 'set', 'ams/cold-1', '--field', 'c', '--below', '0').stderr)
+        world.run('device', 'set', 'ams/cold-1', '--remove')
+        world.run(*limit, '--remove')
+        until(lambda: alarm in self.told('resolved'), 'its alarm ends with it')
+        world.run(*limit, '--remove', code=1)
+
+    def test_an_unusable_field_is_named_until_a_rule_explains_it(self):
+        self.say('ams/sump/85', decoded={'leakage_status': 'normal'})
+        until(lambda: 'the field decoded.leakage_status of ams/sump/85' in self.status(), 'the status names it')
+        until(lambda: 'ams/sump/85 (field decoded.leakage_status)' in world.run('alert', 'list').stdout, 'it is a warning')
+        self.assertNotIn('sump', world.run('consume', 'edgelog.alerts').stdout)
+        world.run('device', 'set', 'ams/sump', '--alarm', 'water_leak', '--field', 'decoded.leakage_status', '--when', 'leak')
+        until(lambda: 'looks like an alarm' not in self.status(), 'the warning goes')
+        for status, side in (('leak', 'opened'), ('normal', 'resolved')):
+            self.say('ams/sump/85', decoded={'leakage_status': status})
+            until(lambda side=side: ('Water leak', 'ams/sump/85') in self.told(side), 'it is told')
+
+    def test_one_kind_of_alarm_of_one_device_is_muted(self):
+        self.say('ams/attic', tamper=0, smoke=0)
+        until(lambda: 'ams/attic\tTampering\tQuiet\tNever' in self.detectors().stdout, 'it is listed')
+        mute = ('alert', 'mute', 'ams/attic', '--for', '1h', '--why', 'broken lid')
+        self.assertIn('needs --alarm', world.run(*mute, code=1).stderr)
+        world.run(*mute, '--alarm', 'tampr', code=2)
+        world.run(*mute, '--alarm', 'tamper')
+        self.assertIn('Muted     Tampering of one device at ams', self.status())
+        self.say('ams/attic', tamper=1, smoke=1)
+        until(lambda: ('Smoke', 'ams/attic') in self.told(), 'its smoke is told')
+        self.assertNotIn(('Tampering', 'ams/attic'), self.told())
+        world.run('alert', 'unmute', 'ams/attic', '--alarm', 'tamper')
+        until(lambda: ('Tampering', 'ams/attic') in self.told(), 'it is told after the mute')
+        self.say('ams/attic', tamper=0, smoke=0)
+        until(lambda: ('Tampering', 'ams/attic') in self.told('resolved'), 'it ends')
+
     def test_the_example_query_raises_and_ends_an_alarm(self):
         world.topic('climate')
         admin = f'127.0.0.1:{BASE + 811}'
@@ -124,4 +170,6 @@ class Alarms(unittest.TestCase):
             self.assertNotIn('boiler', get(path, 'state'))
         self.assertEqual(get('alerts?values=1', 'state'), '403')
         self.assertIn('ams/boiler', get('alarms?values=1', 'events'))
+        self.assertEqual(get('devices?show=detectors', 'state'), '403')
+        until(lambda: '"key":"ams/boiler","kind":"Gas"' in get('devices?show=detectors', 'events'), 'the detector is listed')
         self.assertEqual([row['name'] for row in json.loads(get('agents?text=WEST&show=alarms', 'state'))['agents']], ['ams'])

@@ -44,7 +44,7 @@ export const alarmList = (data, site) => data.matching > 0 && h('ul', { class: '
   data.matching > data.alarms.length && h('li', {}, h('span', {}),
     h('p', {}, h('a', { href: `#/alerts?${new URLSearchParams({ show: 'open', ...(site && { site }) })}` }, `And ${plural(data.matching - data.alarms.length, 'more alarm')}`))));
 
-const endings = { ack: 'Acknowledged', repeat: 'Repeated' };
+const endings = { ack: 'Acknowledged', repeat: 'Repeated', rule: 'Rule changed' };
 const state = (n) => (n.open ? status(n.level === 'warning' ? 'warning' : 'critical', label(n.level)) : status('ok', endings[n.ended_by] ?? 'Over'));
 const detail = (n) => (n.kind === 'alarm'
   ? [n.event && place(n), n.event && ' ', h('span', { class: 'muted' }, sentences(values(n), repeats(n), n.acknowledged_by && `By ${n.acknowledged_by}`, n.note))]

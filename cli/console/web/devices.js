@@ -1,4 +1,5 @@
 // Devices: the list of all, the table on a site's page, and one device with its chart and its events.
+import * as detectors from './detectors.js';
 import { download } from './download.js';
 import * as entries from './entries.js';
 import { listBody } from './list.js';
@@ -37,7 +38,7 @@ function readings(d) {
   return first.length > 0 && h('ul', { class: 'readings' }, first.map((v) => reading(d, v)));
 }
 
-const filters = { all: 'All', attention: 'Problems', silent: 'Silent', battery: 'Low battery', learning: 'Learning', site_silent: 'Site silent', site_away: 'Site away' };
+const filters = { all: 'All', attention: 'Problems', silent: 'Silent', battery: 'Low battery', detectors: 'Detectors', learning: 'Learning', site_silent: 'Site silent', site_away: 'Site away' };
 const columns = (now, ofOneSite) => [
   { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => link('devices', d.key, ofOneSite ? d.name : d.key) },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
@@ -56,14 +57,15 @@ export async function loadList(query, site, api) {
 // Filters that would show nothing are left out, unless they are the usual ones.
 export function deviceTable(data, context, site) {
   const { route: { query }, redraw } = context;
-  const useful = Object.entries(filters).filter(([id], i) => i < 4 || data.counts[id] > 0 || id === query.show);
+  const useful = Object.entries(filters).filter(([id], i) => i < 5 || data.counts[id] > 0 || id === query.show);
   const none = data.watched ? 'No device has sent an event yet.' : ['Devices are listed by ', h('code', {}, 'edgelog watch'), ', which has not run yet.'];
   const fetchSheet = async (api) => [(await api('devices/csv', selection(query, site))).csv];
   const trouble = data.trouble || (data.values_error && `Some values are missing: ${data.values_error}`);
   return h('div', {},
     h('p', { class: 'lead', role: 'status' }, trouble && status('warning', trouble)),
     listBody(data, context, { title: 'Devices', rows: data.devices, filters: Object.fromEntries(useful), key: (d) => d.key, none,
-      columns: columns(data.now_ms, site), more: download(site ? `devices-${site}` : 'devices', fetchSheet, redraw) }));
+      columns: (query.show === 'detectors' ? detectors.columns : columns)(data.now_ms, site, state), more: download(site ? `devices-${site}` : 'devices', fetchSheet, redraw) }),
+    detectors.idleRules(data));
 }
 
 const tabs = new Map([['chart', ['Chart', series]], ['table', ['Events', entries]]]);

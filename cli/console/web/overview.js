@@ -45,7 +45,7 @@ const headline = ({ open, alerts }) => [open.matching > 0 && plural(open.matchin
   .filter(Boolean).join(', ') || 'No active alerts';
 
 const more = (shown, all) => (all > shown ? ` and ${count(all - shown)} more` : '');
-const muted = (m) => `${m.site}${m.alarms ? ' and its alarms are' : ' is'} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`;
+const muted = (m) => `${m.alarm && `${m.alarm} of one device at `}${m.site}${m.alarms ? ' and its alarms are' : ' is'} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`;
 
 // Who will not be told.
 const coverage = ({ devices, uncovered, mutes, mute_count }) => h('ul', { class: 'coverage' }, [

@@ -152,7 +152,7 @@ export const progress = ({ scanned, remaining }) => !scanned ? 'Searching' : [
 export const choices = (label, options, selected, onselect) =>
   h('div', { class: 'choices', role: 'group', 'aria-label': label }, options.map(([id, name, matches]) =>
     h('button', { type: 'button', 'aria-pressed': String(id === selected), onclick: () => onselect(id) },
-      name, h('span', { class: 'matches' }, count(matches)))));
+      name, matches !== undefined && h('span', { class: 'matches' }, count(matches)))));
 
 // ---- tables ----
 

@@ -11,12 +11,20 @@ namespace {
 // An alarm that is older than the first came in a backlog, and waits for the second in case its end follows.
 constexpr std::int64_t backlog_age_ms = 5000, backlog_wait_ms = 3000;
 constexpr std::int64_t query_memory_ms = 86'400'000;  // corrections of a query's windows may come this much later
-constexpr std::int64_t clock_error_ms = 60'000;
 constexpr std::size_t event_bytes_kept = 4096;
 
 // A device may report one field in several topics, but the results of two queries have nothing in common.
-std::string source_title(const std::string& title, bool from_query, const std::string& topic) {
-  return from_query ? topic + '/' + title : title;
+std::string source_title(const std::string& title, bool from_query, const std::string& topic, std::int64_t channel) {
+  return from_query ? topic + '/' + title : channel > 0 ? fmt::format("{}/{}", channel, title) : title;
+}
+
+std::pair<std::int64_t, std::string> source_name_of(const Notice& notice) {
+  const AlarmFacts& facts = notice.alarm;
+  return {facts.source_hash(), source_title(notice.subject, facts.from_query, notice.topic, facts.channel)};
+}
+
+std::string_view source_key_of(const EventView& event, const Signal& signal) {
+  return signal.key.empty() ? event.key() : signal.key;
 }
 
 // The key of a query's result may be anything, such as a person, so only a known site is taken from it.
@@ -31,7 +39,7 @@ std::string_view site_of_alarm(const EventView& event, const Presences& sites) {
 Alarms::Alarms(Journal& journal, std::int64_t calm_ms) : journal_(journal), calm_ms_(calm_ms) {
   for (const auto& [key, notice] : journal_.notices()) {
     const AlarmFacts& facts = notice.alarm;
-    Source& source = sources_[{facts.key_hash, source_title(notice.subject, facts.from_query, notice.topic)}];
+    Source& source = sources_[source_name_of(notice)];
     const Notice* other = journal_.find(source.newest);
     const auto rank = [](const Notice& one) { return std::tuple(one.open, one.alarm.last_ms, one.alarm.last_offset); };
     if (other && rank(*other) > rank(notice)) continue;
@@ -56,7 +64,26 @@ bool Alarms::is_recent(const Source& source, Now now) const {
   return source.raised_ms >= 0 && std::abs(now.wall_ms - source.raised_ms) < 2 * calm_ms_;
 }
 
+Sensing::Emit Alarms::taker(const Presences& sites, Now now) {
+  return [this, &sites, now](const EventView& event, const Origin& origin, const Signal& signal) {
+    take({event, origin, signal, sites, now}, alarm_key_hash(source_key_of(event, signal)));
+    // Version 0.5 kept a second alarm under KEY/action, which may still be open.
+    if (signal.says == Signal::Says::off && signal.channel == 0 && !sources_.empty())
+      take({event, origin, signal, sites, now}, alarm_key_hash(std::string(signal.key) + "/action"));
+  };
+}
+
+void Alarms::apply_changed_rules(Now now) {
+  sensing_.apply_changed_rules([&](std::string_view key, const Signal& signal) {
+    const auto found = sources_.find({alarm_key_hash(key), source_title(signal.title, false, "", signal.channel)});
+    if (found != sources_.end() && open_alarm(found->second)) end(found->second, now.wall_ms, "rule", now);
+  });
+}
+
+void Alarms::pass_time(const Presences& sites, Now now) { sensing_.pass(sites, now, taker(sites, now)); }
+
 void Alarms::add(const EventView& event, const Origin& origin, const Presences& sites, Now now) {
+  if (event.from_agent) sensing_.read(event, origin, sites, now, taker(sites, now));
   const bool may_raise = SignalReader::may_raise(event);
   if (!may_raise && (sources_.empty() || !event.from_agent)) return;
   const std::int64_t key_hash = alarm_key_hash(event.key());
@@ -67,14 +94,15 @@ void Alarms::add(const EventView& event, const Origin& origin, const Presences& 
 
 void Alarms::take(const Step& step, std::int64_t key_hash) {
   const auto& [event, origin, signal, sites, now] = step;
-  const SourceName name{key_hash, source_title(signal.title, signal.from_query, origin.topic)};
+  const SourceName name{key_hash, source_title(signal.title, signal.from_query, origin.topic, signal.channel)};
   const bool off = signal.says == Signal::Says::off;
+  if (signal.says == Signal::Says::unsure) {
+    if (sources_.contains(name)) stop_expecting_end(sources_[name]);
+    return;
+  }
   if ((off && !sources_.contains(name)) || (origin.old && !off && !signal.ends_itself)) return;
   Source& source = sources_[name];
-  // Offsets tell which events of a partition are known, unless a restored log has given them to later events. Between
-  // partitions, only times can tell.
-  const bool known_offset = event.offset <= source.offset && event.time_ms <= source.time_ms + clock_error_ms;
-  if (source.place == origin.place ? known_offset : event.time_ms < source.time_ms) return;
+  if (was_seen(event, origin, {source.place, source.offset, source.time_ms})) return;
   source.place = origin.place;
   source.offset = event.offset;
   source.time_ms = std::min(event.time_ms, now.wall_ms);
@@ -86,6 +114,15 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
     switch_on(source, step);
   }
   source.window_ms = std::max(source.window_ms, signal.window_ms);
+}
+
+// A meter that has counted through 1 before the first start has raised nothing. A later 2 may be a worse alarm than 1.
+void Alarms::stop_expecting_end(Source& source) {
+  Notice* alarm = open_alarm(source);
+  if (!alarm) return;
+  if (alarm->alarm.old) return journal_.erase(source.newest);
+  alarm->alarm.ends_itself = false;
+  store(source);
 }
 
 // Late records have corrected a window that is not the newest. It says nothing about the present.
@@ -107,18 +144,21 @@ void Alarms::switch_on(Source& source, const Step& step) {
   const bool untold = newest && newest->id == 0;
   if (!untold && !(newest && newest->open)) return raise(source, step);
   const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
-  if (happened && !untold && !rattles) {
+  // Nothing says that the last happening is over, so a state that follows it is news too.
+  const bool follows_happening = !step.signal.from_query && step.signal.ends_itself && !newest->alarm.ends_itself;
+  if ((happened || follows_happening) && !untold && !rattles) {
     end(source, step.event.time_ms, "repeat", step.now);
     return raise(source, step);
   }
   // It belongs to the newest alarm.
-  const bool again = happened || !newest->open || newest->alarm.off_ms >= 0;
+  const bool again = happened || follows_happening || !newest->open || newest->alarm.off_ms >= 0;
   if (!again && window_ms <= source.on_until_ms) return;
   if (again) {
     ++newest->alarm.count;
     source.raised_ms = step.now.wall_ms;
   }
   newest->open = true;
+  if (follows_happening) newest->alarm.ends_itself = true;
   newest->ended_ms = newest->alarm.off_ms = unknown;
   newest->ended_by.clear();
   source.on_until_ms = std::max(source.on_until_ms, window_ms);
@@ -147,15 +187,16 @@ void Alarms::switch_off(Source& source, const Step& step) {
 void Alarms::raise(Source& source, const Step& step) {
   const auto& [event, origin, signal, sites, now] = step;
   const std::string site(site_of_alarm(event, sites));
-  // Doors and queries that nobody acknowledges must leave room for the detectors.
-  const bool detector = !signal.from_query && signal.says == Signal::Says::on;
+  // Doors, limits and queries must leave room for the detectors.
+  const bool detector = !signal.from_query && std::ranges::count(alarm_kinds, signal.title, &AlarmKind::title) > 0;
   if (site_alarms_[site] >= (detector ? 2 * site_alarms_max : site_alarms_max) ||
       journal_.notices().size() >= (detector ? Journal::notices_max : Journal::notices_max / 4 * 3)) {
     overfull_ = site;
     return;
   }
   ++site_alarms_[site];
-  const std::string seed = fmt::format("{}/{}/{}/{}", origin.place, event.offset, event.time_ms, signal.title);
+  const std::string seed = fmt::format("{}/{}/{}/{}", origin.place, event.offset, event.time_ms,
+                                       source_title(signal.title, false, "", signal.channel));
   const std::string id = fmt::format("{:016x}", fnv1a(seed + seed)).substr(0, 12);
   source.in_a_row = is_recent(source, now) ? source.in_a_row + 1 : 1;
   source.raised_ms = now.wall_ms;
@@ -164,7 +205,7 @@ void Alarms::raise(Source& source, const Step& step) {
   Notice notice{std::string(alarm_kind),
                 signal.title,
                 "",
-                std::clamp<std::int64_t>(event.time_ms, 0, now.wall_ms),
+                std::clamp<std::int64_t>(signal.since_ms < 0 ? event.time_ms : signal.since_ms, 0, now.wall_ms),
                 id,
                 site,
                 origin.topic};
@@ -178,6 +219,8 @@ void Alarms::raise(Source& source, const Step& step) {
                   signal.personal,
                   signal.ends_itself,
                   origin.old};
+  notice.alarm.channel = signal.channel;
+  if (source_key_of(event, signal) != event.key()) notice.alarm.detector_hash = alarm_key_hash(signal.key);
   notice.event = std::make_shared<const Event>(copy_event(event, event_bytes_kept));
   journal_.notices()[source.newest] = std::move(notice);
   store(source);
@@ -209,8 +252,7 @@ void Alarms::store(const Source& source) {
 void Alarms::acknowledge(std::string_view id, const std::string& by, Now now) {
   Notice* notice = journal_.find(std::string(alarm_prefix).append(id));
   if (!notice || !notice->open) return;
-  Source& source =
-      sources_[{notice->alarm.key_hash, source_title(notice->subject, notice->alarm.from_query, notice->topic)}];
+  Source& source = sources_[source_name_of(*notice)];
   source.newest = std::string(alarm_prefix).append(id);
   notice->acknowledged_by = by;
   source.in_a_row = 0;
@@ -220,10 +262,11 @@ void Alarms::acknowledge(std::string_view id, const std::string& by, Now now) {
 void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
   Notice& notice = *journal_.find(key);
   const bool was_old = std::exchange(notice.alarm.old, false);
-  if (facts.mutes.mutes(notice.site, Level::alarm, now.wall_ms)) {
+  if (facts.mutes.mutes(notice, now.wall_ms)) {
     if (notice.open && was_old) journal_.store(key);
     if (notice.open) return;
-    notice.note = "not sent, because the site was muted";
+    notice.note = facts.mutes.mutes(notice.site, Level::alarm, now.wall_ms) ? "not sent, because the site was muted"
+                                                                            : "not sent, because it was muted";
     journal_.archive(notice);
     return journal_.erase(key);
   }
@@ -260,7 +303,7 @@ void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) 
 }
 
 std::string Alarms::problem() const {
-  if (!overfull_) return "";
+  if (!overfull_) return sensing_.problem();
   return fmt::format("there are too many alarms{}, and further ones are not raised; `edgelog alert ack` ends them",
                      overfull_->empty() ? "" : " at " + *overfull_);
 }

@@ -1,12 +1,12 @@
 #pragma once
 // Follows the events and keeps the alarms in their journal.
 //
-//   raised --> held back --> told --> ended by its source, by `edgelog alert ack`, or by the next happening
+//   raised --> held back --> told --> ended by its source, `edgelog alert ack`, the next happening, or a changed rule
 //
-// An alarm is held back only while its site's alarms are muted, while the end of an old one may be next in a backlog,
-// and while the events from before the first start are read. Silence never ends an alarm.
+// An alarm is held back only while it is muted, while the end of an old one may be next in a backlog, and
+// while the events from before the first start are read. Silence never ends an alarm.
 #include "cli/watch/alerts/ledger.h"
-#include "cli/watch/alerts/signals.h"
+#include "cli/watch/alerts/sensing.h"
 
 namespace edgelog::cli {
 
@@ -15,12 +15,7 @@ class Alarms {
   static constexpr std::int64_t rattles_at = 3;  // alarms of one source in a row
   static constexpr std::int64_t site_alarms_max = 5000;
 
-  // The partition that an event was read from.
-  struct Origin {
-    std::string topic;
-    std::int64_t place = 0;  // a hash of the topic's id and the partition, in 47 bits
-    bool old = false;        // the event was in the log before the first start, so only what is still on counts
-  };
+  using Origin = cli::Origin;
   // Whether all old events of a topic have been read.
   using CaughtUp = std::function<bool(const std::string& topic)>;
 
@@ -33,11 +28,17 @@ class Alarms {
   void acknowledge(std::string_view id, const std::string& by, Now now);
   // Lets the destinations hear of the alarms that need not be held back, and ends those that have calmed down.
   void update(const SiteFacts& facts, const CaughtUp& caught_up, Now now);
+  // Ends the alarms of rules that have changed or gone. Call it after sensing() has taken records, and before add().
+  void apply_changed_rules(Now now);
+  // Raises the alarms whose rules' times have elapsed. Call it only when all events have been read.
+  void pass_time(const Presences& sites, Now now);
+  Sensing& sensing() { return sensing_; }
+  const Sensing& sensing() const { return sensing_; }
   // Why some alarms are not raised; empty: all are.
   std::string problem() const;
 
  private:
-  // One alarm field of one key. It is remembered while it has an alarm, and for a while afterwards.
+  // One alarm field or rule of one key. It is remembered while it has an alarm, and for a while afterwards.
   struct Source {
     std::string newest;                                           // the key of its newest notice
     std::int64_t place = 0, offset = unknown, time_ms = unknown;  // of its newest event
@@ -45,7 +46,8 @@ class Alarms {
     std::int64_t window_ms = unknown;                          // the newest one that had a result
     std::int64_t on_from_ms = unknown, on_until_ms = unknown;  // the windows of its newest alarm
   };
-  using SourceName = std::pair<std::int64_t, std::string>;  // the hash of the key, and the title with a query's topic
+  // The hash of the key, and the title with a query's topic or a channel.
+  using SourceName = std::pair<std::int64_t, std::string>;
   struct Step {
     const EventView& event;
     const Origin& origin;
@@ -54,7 +56,9 @@ class Alarms {
     Now now;
   };
 
+  Sensing::Emit taker(const Presences& sites, Now now);
   void take(const Step& step, std::int64_t key_hash);
+  void stop_expecting_end(Source& source);
   void take_older_window(Source& source, const Step& step);
   void switch_on(Source& source, const Step& step);
   void switch_off(Source& source, const Step& step);
@@ -71,6 +75,7 @@ class Alarms {
   std::map<std::string, std::int64_t> site_alarms_;  // how many notices each site has
   std::optional<std::string> overfull_;              // a site that has had too many
   SignalReader signals_;
+  Sensing sensing_;
 };
 
 }  // namespace edgelog::cli

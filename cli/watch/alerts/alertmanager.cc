@@ -35,7 +35,7 @@ fleet::Labels alert_labels(const Notice& notice) {
 
 std::string alert_json(const Notice& notice, std::int64_t ends_ms, const Message& message) {
   const AlarmDetails details = details_of(notice, message.personal);
-  const std::string& where = !notice.is_alarm() ? notice.subject : details.key.empty() ? notice.site : details.key;
+  const std::string& where = !details.key.empty() ? details.key : notice.is_alarm() ? notice.site : notice.subject;
   const std::int64_t starts_ms = std::clamp<std::int64_t>(notice.since_ms, 0, ends_ms);
   return document([&](Document& out) {
     out.put_object("labels", [&] {

@@ -41,8 +41,8 @@ void put_notice(Document& out, Notice notice, const Message& message) {
   const AlarmDetails details = details_of(notice, message.personal);
   notice.event.reset();
   describe(out, notice);
+  if (notice.is_alarm() || !details.key.empty()) out.put("key", details.key);
   if (!notice.is_alarm()) return;
-  out.put("key", details.key);
   out.put_object("values", [&] {
     for (const auto& [name, value] : details.values) out.put_json(name, value);
   });

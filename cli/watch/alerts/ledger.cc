@@ -44,6 +44,14 @@ void Ledger::update(const Observation& observation, const SiteFacts& facts, Now 
   }
 }
 
+void Ledger::name_device(const Finding& finding, const std::string& key) {
+  Notice* notice = journal_.find(fault_key(finding));
+  if (!notice || notice->event) return;
+  Event event{};
+  event.key = key;
+  notice->event = std::make_shared<const Event>(std::move(event));
+}
+
 // Version 0.4 kept one record for all causes, without opened_id. The causes that its note names were told already.
 void Ledger::adopt_earlier_records(const Found& found, const SiteFacts& facts) {
   std::set<std::string> replaced;

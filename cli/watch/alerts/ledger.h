@@ -29,6 +29,8 @@ class Ledger {
   Ledger(Journal& journal, std::int64_t wait_ms) : journal_(journal), wait_ms_(wait_ms) {}
 
   void update(const Observation& observation, const SiteFacts& facts, Now now);
+  // Lets the messages about this fault name a device. That is not stored.
+  void name_device(const Finding& finding, const std::string& key);
 
  private:
   // A finding that is not open yet.

@@ -89,6 +89,8 @@ std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view
       const std::string what = without_links(printable(Finding{"", fault.subject, fault.note}.text()));
       text += fmt::format("  {}{}{}\n{}", what, what.empty() ? "" : ". ", times_text(fault, now_ms),
                           labels_line(fault, "    "));
+      if (fault.event)
+        text += fmt::format("    Device: {}\n", inert_text(shortened(fault.event->key.value_or(""), 200)));
     }
     if (count > examples_max)
       text += fmt::format("  and {} more\n", count_text(static_cast<std::int64_t>(count - examples_max)));
@@ -124,6 +126,7 @@ std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const
       !values.empty() && heading != "Resolved")
     text += fmt::format("  {}\n", inert_text(shortened(values, 400)));
   if (alarm.alarm.count > 1) text += fmt::format("  It was raised {}.\n", plural(alarm.alarm.count, "time"));
+  if (alarm.ended_by == "rule") text += "  Its rule was changed or removed. The device has not said that it is over.\n";
   if (!alarm.acknowledged_by.empty())
     text += fmt::format("  {} has acknowledged it.\n", printable(alarm.acknowledged_by));
   if (alarm.open && alarm.alarm.in_a_row >= 3)
@@ -147,7 +150,8 @@ std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view
 
 // Nothing may hide smoke, so it comes before the doors in a long message.
 bool threatens_life(const Notice& alarm) {
-  return alarm.subject == "Smoke" || alarm.subject == "Gas" || alarm.subject == "Carbon monoxide";
+  return alarm.subject == "Smoke" || alarm.subject == "Gas" || alarm.subject == "Carbon monoxide" ||
+         alarm.subject == "Duress";
 }
 
 std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {

@@ -64,6 +64,7 @@ Observation observe(const Snapshot& snapshot) {
   const bool fleet_is_old = fleet != nullptr && fleet->sum(&Partition::offline) > 0;
   const bool no_gateway = gateways_of(snapshot) == Gateways::gone;
   std::erase_if(seen.findings, [&](const Finding& finding) {
+    if (finding.kind == unusable_kind) return true;  // Sensing::warnings() has one for each device.
     // An MQTT server that stops publishes the wills of all its sites.
     if (no_gateway && is_among(finding.kind, {"silent", "offline", "gateway"})) return true;
     if (fleet_is_old && is_about_sites(finding.kind)) return true;

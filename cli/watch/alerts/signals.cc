@@ -1,5 +1,6 @@
 #include "cli/watch/alerts/signals.h"
 
+#include "cli/model/alarm_kinds.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::cli {
@@ -10,22 +11,22 @@ using Says = Signal::Says;
 // docs/internals/formats.md, "Queries".
 constexpr std::string_view alarm_header = "edgelog.alarm", personal_header = "edgelog.personal";
 
-constexpr std::pair<std::string_view, const char*> alarm_fields[] = {{"smoke", "Smoke"},
-                                                                     {"gas", "Gas"},
-                                                                     {"carbon_monoxide", "Carbon monoxide"},
-                                                                     {"water_leak", "Water leak"},
-                                                                     {"tamper", "Tampering"}};
-constexpr const char* held_open_title = "Door held open";
-
 }  // namespace
+
+// Offsets tell which events of a partition are known, unless a restored log has given them to later events. Between
+// partitions, only times can tell.
+bool was_seen(const EventView& event, const Origin& origin, const SeenEvent& newest) {
+  constexpr std::int64_t clock_error_ms = 60'000;
+  if (newest.place != origin.place) return event.time_ms < newest.time_ms;
+  return event.offset <= newest.offset && event.time_ms <= newest.time_ms + clock_error_ms;
+}
 
 bool SignalReader::may_raise(const EventView& event) {
   if (!event.from_agent) return !event.header(alarm_header).empty();
   const auto has = [value = event.value()](std::string_view word) {
     return value.find(word) != std::string_view::npos;
   };
-  if (has("forced") || has("held_open")) return true;
-  return has("true") && std::ranges::any_of(alarm_fields, [&](const auto& alarm) { return has(alarm.first); });
+  return has("forced") || has("held_open") || has("duress") || has(R"("tamper")");
 }
 
 const std::vector<Signal>& SignalReader::read(const EventView& event) {
@@ -47,15 +48,15 @@ std::string_view SignalReader::field(std::string_view name) const {
 }
 
 void SignalReader::read_device_event() {
-  for (const auto& [name, title] : alarm_fields)
-    if (const std::string_view value = field(name); value == "true" || value == "false")
-      signals_.push_back({title, value == "true" ? Says::on : Says::off});
   const std::string_view happening = field("event");
-  if (happening == R"("forced")") signals_.push_back({"Door forced", Says::happened, false});
+  if (happening == R"("forced")") signals_.push_back({std::string(forced_title), Says::happened, false});
+  for (const std::string_view kind : {"duress", "tamper"})
+    if (happening.size() == kind.size() + 2 && happening.substr(1).starts_with(kind))
+      signals_.push_back({std::string(find_alarm_kind(kind)->title), Says::happened, false});
   if (happening == R"("held_open")")
-    signals_.push_back({held_open_title, Says::happened});
+    signals_.push_back({std::string(held_open_title), Says::happened});
   else if (happening == R"("closed")" || field("open") == "false")
-    signals_.push_back({held_open_title, Says::off});
+    signals_.push_back({std::string(held_open_title), Says::off});
 }
 
 void SignalReader::read_query_result(const EventView& event) {

@@ -1,18 +1,37 @@
 #pragma once
-// What one event says about alarms: the fields of the event model, and the results of queries with `alarm`.
+// What one event says about alarms. SignalReader finds what happened at doors and the results of queries with `alarm`;
+// sensing.h finds the states of detectors.
 #include "cli/model/notice.h"
 
 namespace edgelog::cli {
 
+// The partition that an event was read from.
+struct Origin {
+  std::string topic;
+  std::int64_t place = 0;  // a hash of the topic's id and the partition, in 47 bits
+  bool old = false;        // the event was in the log before the first start, so only what is still on counts
+  bool stranger = false;   // its agent does not serve its site, so it changes no detector's state
+};
+
+struct SeenEvent {
+  std::int64_t place, offset, time_ms;
+};
+// Whether the event is `newest` or an earlier one.
+bool was_seen(const EventView& event, const Origin& origin, const SeenEvent& newest);
+
 struct Signal {
   // On and off are states. A happening, such as a forced door, is news each time.
-  enum class Says : std::uint8_t { on, off, happened };
+  // Unsure: the field has turned out to be a reading, so it will not say when its alarm is over.
+  enum class Says : std::uint8_t { on, off, happened, unsure };
 
   std::string title;
   Says says;
   bool ends_itself = true;
   bool from_query = false, personal = false;
   std::int64_t window_ms = unknown;  // of a query's result
+  std::string_view key = {};         // of its detector; empty: the event's
+  std::int64_t channel = 0;          // tells apart the fields and rules of one key that have the same title
+  std::int64_t since_ms = unknown;   // if it began before its event
 };
 
 class SignalReader {

@@ -30,17 +30,33 @@ class Watchtower {
     events_.push_back({builder.finish({}, compressor_), now_ms - age_ms, query.empty()});
   }
   void mute(const std::string& site, std::int64_t time_ms, bool with_alarms) {
-    const std::string key = "mute/" + site, value = encode(Mute{site, "work", "me", now_ms + time_ms, with_alarms});
+    mute({site, "work", "me", now_ms + time_ms, with_alarms});
+  }
+  void mute(const Mute& wanted) {
+    const std::string key = mute_key(wanted), value = encode(wanted);
     mutes.add(json_, {.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+  }
+  // A record of edgelog.devices, as a command writes it.
+  void write_device_record(const std::string& key, const std::optional<std::string>& value) {
+    store_device_record(key, value);
+    alarms->sensing().follow(
+        {.record = {.key = as_bytes(key), .value = value ? std::optional(as_bytes(*value)) : std::nullopt}});
+  }
+  void set(const DeviceRule& rule) {
+    ASSERT(check(rule));
+    write_device_record(rule_key(rule), encode(rule));
   }
 
   // One turn of the watcher. With `marks` false, it dies before it has noted what the destinations took.
   void turn(std::int64_t step_ms = 1000, bool marks = true) {
     now_ms += step_ms;
     const Now now{now_ms, now_ms};
+    alarms->apply_changed_rules(now);
     for (; next_ < std::ssize(events_); ++next_) read(next_, now);
+    alarms->pass_time(sites, now);
     alarms->update({sites, mutes}, [](const std::string&) { return true; }, now);
-    ledger_->update({findings}, {sites, mutes}, now);
+    update_faults(now);
+    if (marks) alarms->sensing().write_changes([this](auto&... record) { store_device_record(record...); });
     // A crash may come between the alarms' records and the place that follows them.
     if (marks && std::exchange(changed_, false)) saved_next_ = next_;
     for (Listener& listener : listeners) {
@@ -68,6 +84,8 @@ class Watchtower {
     }
     ledger_.emplace(*fault_journal_, wait_ms);
     alarms.emplace(*alarm_journal, wait_ms);
+    for (const auto& [key, value] : device_records)
+      alarms->sensing().load({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
     next_ = saved_next_;
   }
   // What was published so far was in the log before the first start.
@@ -86,7 +104,7 @@ class Watchtower {
                   {"rtm", {}}};
   std::vector<Finding> findings;
   Mutes mutes;
-  std::map<std::string, std::string> records;
+  std::map<std::string, std::string> records, device_records;
   std::optional<Journal> alarm_journal;
   std::optional<Alarms> alarms;
 
@@ -97,6 +115,17 @@ class Watchtower {
     bool from_agent;
   };
 
+  void store_device_record(const std::string& key, const std::optional<std::string>& value) {
+    device_records.erase(key);
+    if (value) device_records[key] = *value;
+  }
+  void update_faults(Now now) {
+    Observation seen{findings};
+    const auto warnings = alarms->sensing().warnings(sites);
+    for (const Sensing::Warning& warning : warnings) seen.findings.push_back(warning.finding);
+    ledger_->update(seen, {sites, mutes}, now);
+    for (const Sensing::Warning& warning : warnings) ledger_->name_device(warning.finding, warning.key);
+  }
   std::vector<Audience> audiences() const {
     std::vector<Audience> all;
     for (const Listener& listener : listeners) all.push_back(listener.audience);

@@ -1,0 +1,170 @@
+// edgelog device set with --field: the alarms and limits that `edgelog watch` evaluates.
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/commands/call.h"
+#include "cli/commands/device.h"
+#include "cli/fleet/signer.h"
+#include "cli/kafka/readings.h"
+#include "cli/kafka/table_writer.h"
+#include "cli/model/alarm_kinds.h"
+#include "common/config/quantity.h"
+#include "common/text/strings.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string devices_of_call(const Call& call) { return call.words[0] + (call.words[0].ends_with('/') ? "*" : ""); }
+
+// --above and --below together are two rules.
+Result<std::vector<DeviceRule>> rules_of_call(const Call& call) {
+  const auto time = config::parse_duration(call.text("for", "0s"));
+  if (!time)
+    return Error{Code::invalid, fmt::format("--for: expected a duration, such as 10m, got \"{}\"", call.text("for"))};
+  DeviceRule rule{.devices = devices_of_call(call), .words = call.texts("when"), .for_ms = to_millis(*time)};
+  rule.alarm = text::lower_case(call.text("alarm"));
+  std::ranges::replace(rule.alarm, '-', '_');
+  rule.field = call.text("field", find_alarm_kind(rule.alarm) ? rule.alarm : "");
+  rule.by = author_name();
+  std::vector<DeviceRule> rules;
+  for (const auto& [flag, test] : {std::pair("above", DeviceRule::Test::above), {"below", DeviceRule::Test::below}}) {
+    if (!call.has(flag)) continue;
+    rules.push_back(rule);
+    rules.back().test = test;
+    rules.back().limit = call.text(flag);
+  }
+  if (rules.empty() && !call.has("alarm") && !call.has("when"))
+    return Error{Code::invalid, "expected --alarm, --when, --above, --below or --remove beside --field"};
+  if (rules.empty()) rules.push_back(rule);
+  for (const DeviceRule& one : rules) TRY(check(one));
+  if (rules.size() == 2 && rules[0].judge({json::Kind::string, rules[1].limit, ""}) == DeviceRule::Verdict::alarming)
+    return Error{Code::invalid, "expected --below to be less than --above, since every value would raise an alarm"};
+  return rules;
+}
+
+struct RuleReach {
+  std::int64_t devices = 0, examined = 0, with_field = 0, alarming = 0;
+  std::set<std::string> other_fields;
+};
+
+// The latest values of the first devices tell whether the field is spelt right.
+Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vector<DeviceRule>& rules) {
+  constexpr std::int64_t examined_max = 2000;
+  constexpr std::size_t fields_max = 20;
+  RuleReach reach;
+  std::vector<DeviceRow> rows;
+  const auto listing = list(registry, {}, {});
+  for (const DeviceListing::Entry& entry : listing->entries) {
+    const auto is_covered = [&](const Device* key) { return rules[0].covers(entry.site->first + '/' + key->name); };
+    if (std::ranges::any_of(entry.keys, is_covered) && ++reach.devices <= examined_max)
+      rows.push_back(row_of(registry, {}, entry));
+  }
+  TRY(fetch_readings(call.cluster(), rows));
+  for (const DeviceRow& row : rows) {
+    bool has_field = false, alarming = false;
+    for (const Reading& reading : row.readings) {
+      if (reach.other_fields.size() < fields_max) reach.other_fields.insert(reading.field);
+      if (!rules[0].covers(reading.key) || reading.field != rules[0].field_in(reading.key)) continue;
+      has_field = true;
+      for (const DeviceRule& rule : rules)
+        alarming = alarming || rule.judge({reading.kind, reading.text, reading.text}) == DeviceRule::Verdict::alarming;
+    }
+    reach.examined += row.readings.empty() ? 0 : 1;
+    reach.with_field += has_field ? 1 : 0;
+    reach.alarming += alarming && rules[0].alarm != DeviceRule::no_alarm ? 1 : 0;
+  }
+  return reach;
+}
+
+void tell_reach(const RuleReach& reach, const DeviceRule& rule) {
+  if (reach.devices == 0)
+    return tell(printable(fmt::format(
+        "edgelog: warning: no device matches \"{}\" yet; the rule applies to those that appear later", rule.devices)));
+  if (reach.with_field == 0 && reach.examined > 0)
+    return tell(printable(
+        fmt::format("edgelog: warning: no matching device has the field \"{}\" among its latest values, which are {}",
+                    rule.field, joined({reach.other_fields.begin(), reach.other_fields.end()}))));
+  if (reach.alarming > 0)
+    tell(fmt::format("The latest value of {} is alarming. The rule applies from each device's next event.",
+                     plural(reach.alarming, "device")));
+}
+
+// Without --field, all rules for these devices go. So do those of caretakers.
+Status remove_rules(Call& call) {
+  for (const char* flag : {"alarm", "when", "above", "below", "for"})
+    if (call.has(flag)) return Error{Code::invalid, "--remove takes only --field"};
+  TRY(call.connect());
+  const auto table = read_detectors(call);
+  if (!table) return table.error();
+  TableWriter writer(call.cluster(), devices_topic);
+  std::vector<std::string> removed;
+  for (const auto& [key, entry] : table->rules.all()) {
+    const DeviceRule& rule = entry.rule;
+    if (rule.devices != devices_of_call(call) || rule.field != call.text("field", rule.field)) continue;
+    writer.put(key, std::nullopt);
+    removed.push_back(rule.condition());
+  }
+  if (removed.empty())
+    return Error{Code::not_found,
+                 fmt::format("there is no such rule for \"{}\"; give the device or pattern as it was set, which "
+                             "`edgelog device list --show detectors` shows",
+                             call.words[0])};
+  TRY(writer.flush());
+  return call.done(fmt::format("Removed from {}: {}", devices_of_call(call), joined(removed)),
+                   {{"rules", std::ssize(removed)}});
+}
+
+// A field is either an alarm or none, so each of the two replaces the other.
+Status write_rules(Call& call, const Rules& known, const std::vector<DeviceRule>& rules) {
+  TableWriter writer(call.cluster(), devices_topic);
+  std::vector<std::string> replaced;
+  for (const DeviceRule& rule : rules) {
+    if (!known.has_room_for(rule))
+      return Error{Code::full, fmt::format("there may be {} rules, {} of them with a pattern; --remove makes room",
+                                           count_text(Rules::rules_max), count_text(Rules::patterns_max))};
+    const std::string own_key = rule_key(rule);
+    writer.put(own_key, encode(rule));
+    for (const auto& [key, entry] : known.all()) {
+      const DeviceRule& old = entry.rule;
+      if (old.of_caretaker() || old.devices != rule.devices || old.field != rule.field) continue;
+      const bool opposed = !old.alarm.empty() && !rule.alarm.empty() &&
+                           (old.alarm == DeviceRule::no_alarm) != (rule.alarm == DeviceRule::no_alarm);
+      if (opposed) writer.put(key, std::nullopt);
+      if (opposed || (key == own_key && old.condition() != rule.condition())) replaced.push_back(old.condition());
+    }
+  }
+  TRY(writer.flush());
+  if (!replaced.empty()) tell(printable("This replaces: " + joined(replaced)));
+  return Ok{};
+}
+
+}  // namespace
+
+Status set_device_rule(Call& call) {
+  if (call.has("remove")) return remove_rules(call);
+  const auto rules = rules_of_call(call);
+  TRY(rules);
+  const DeviceRule& first = rules->front();
+  const auto snapshot = call.survey({.fleet = true});
+  TRY(snapshot);
+  Registry registry;
+  TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));
+  const auto reach = reach_of(call, registry, *rules);
+  TRY(write_rules(call, registry.detectors().rules, *rules));
+  if (reach)
+    tell_reach(*reach, first);
+  else
+    tell("edgelog: warning: the field was not checked against the latest values: " + reach.error().what);
+  if (snapshot->watch.stopped(snapshot->at_ms))
+    return Error{Code::io, "the rule is stored, but raises nothing until `edgelog watch` runs again"};
+  const std::string what = find_alarm_kind(first.alarm) ? fmt::format("the alarm \"{}\"", first.title()) : "an alarm";
+  const std::string conditions = first.condition() + (rules->size() > 1 ? " or " + rules->back().condition() : "");
+  std::string sentence = first.alarm == DeviceRule::no_alarm
+                             ? fmt::format("{}: {}", first.devices, conditions)
+                             : fmt::format("{} raises {} when {}", first.devices, what, conditions);
+  if (reach && reach->devices > 0) sentence += fmt::format(". It matches {} now.", plural(reach->devices, "device"));
+  return call.done(sentence, {{"devices", reach ? reach->devices : unknown}});
+}
+
+}  // namespace edgelog::cli

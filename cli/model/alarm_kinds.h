@@ -1,0 +1,24 @@
+#pragma once
+// The alarms that the event model knows by the name of a field.
+#include <algorithm>
+#include <string_view>
+
+namespace edgelog::cli {
+
+struct AlarmKind {
+  std::string_view field, title;
+  bool metered = false;  // Meters and sensors commonly send an amount under the same name.
+};
+
+inline constexpr AlarmKind alarm_kinds[] = {
+    {"smoke", "Smoke"},           {"gas", "Gas", true},    {"carbon_monoxide", "Carbon monoxide", true},
+    {"water_leak", "Water leak"}, {"tamper", "Tampering"}, {"duress", "Duress"}};
+inline constexpr std::string_view forced_title = "Door forced", held_open_title = "Door held open";
+
+// Returns null if no kind has this field.
+constexpr const AlarmKind* find_alarm_kind(std::string_view field) {
+  const auto* const found = std::ranges::find(alarm_kinds, field, &AlarmKind::field);
+  return found == std::end(alarm_kinds) ? nullptr : found;
+}
+
+}  // namespace edgelog::cli
