@@ -6,10 +6,12 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/kafka/topics.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
 #include "common/config/quantity.h"
 #include "common/sasl/scram.h"
+#include "common/text/iso8601.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
@@ -28,7 +30,10 @@ class LakeErasure {
 
  private:
   Status read_flags();
+  Status read_period();
+  std::string period_phrase() const;
   Status make_requests(Lakes& lakes);
+  std::vector<std::string> notes_on_results(const Lakes& lakes) const;
   Result<std::shared_ptr<bucket::Bucket>> open_files(Lakes& lakes, const std::string& name) const;
   const lake::Request& request_of(const Lakes::Awaited& table) const;
   Result<Matches> show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) const;
@@ -40,6 +45,7 @@ class LakeErasure {
   Call& call_;
   std::vector<std::pair<std::string, std::string>> conditions_;  // Each field and its value.
   std::vector<std::string> tables_;
+  std::optional<WallMillis> from_, to_;
   Duration timeout_{};
   std::vector<lake::Request> requests_;
   std::vector<Lakes::Awaited> awaited_;
@@ -66,13 +72,57 @@ Status LakeErasure::read_flags() {
   const auto timeout = config::parse_duration(call_.text("wait", "10m"));
   if (!timeout) return Error{Code::invalid, "--wait: " + timeout.error().what};
   timeout_ = *timeout;
+  return read_period();
+}
+
+Status LakeErasure::read_period() {
+  std::int64_t from = at_start, to = at_end;
+  TRY(call_.time("from", from));
+  TRY(call_.time("to", to));
+  if (from == at_end || to == at_start || (to != at_end && std::max<std::int64_t>(from, 0) >= to))
+    return Error{Code::invalid,
+                 "expected --from before --to; for all of 1 March, give --from 2026-03-01 --to 2026-03-02"};
+  if (from > io::wall_now().value())
+    return Error{Code::invalid, "--from: expected a time in the past, since later events are never erased"};
+  if (from != at_start) from_ = WallMillis{from};
+  if (to != at_end) to_ = WallMillis{to};
   return Ok{};
+}
+
+// In UTC, so that it shows how a date without a zone was read.
+std::string LakeErasure::period_phrase() const {
+  return (from_ ? " from " + text::format_iso8601(*from_) : "") + (to_ ? " before " + text::format_iso8601(*to_) : "");
+}
+
+std::vector<std::string> LakeErasure::notes_on_results(const Lakes& lakes) const {
+  std::vector<std::string> sentences;
+  for (const lake::Request& request : requests_) {
+    if (!request.results) continue;
+    sentences.push_back(
+        fmt::format("The request also covers results of {} that a query computes later from earlier events, but not "
+                    "what it takes from previous() or a joined table.",
+                    request.topic));
+    if (const std::int64_t back_ms = request.results->back_ms; back_ms > 0)
+      sentences.push_back(fmt::format("That query looks back, so this includes the windows that begin up to {} later.",
+                                      config::write_duration(milliseconds(back_ms))));
+  }
+  for (const std::string& topic : topics_downstream(lakes.queries(), tables_))
+    if (!lakes.with_table(topic).empty())
+      sentences.push_back(
+          fmt::format("The table {} has results that come from these events, and was not named. Erase there too if "
+                      "they name the person.",
+                      topic));
+  return sentences;
 }
 
 Status LakeErasure::make_requests(Lakes& lakes) {
   for (const std::string& table : tables_) {
     lake::Request request{
         text::hex(sasl::random_bytes(8)), table, text::hex(sasl::random_bytes(16)), {}, call_.has("anywhere")};
+    request.from = from_;
+    request.to = to_;
+    if (from_ || to_) request.version = 3;
+    request.results = span_of_results(lakes.queries(), table);
     for (const auto& [id, earlier] : lakes.topic().requests())
       if (earlier.topic == table) request.salt = earlier.salt;
     for (const auto& [field, value] : conditions_)
@@ -128,8 +178,8 @@ Result<Matches> LakeErasure::show_matches(Lakes& lakes, const Lakes::Awaited& ta
                                 return Status(Ok{});
                               });
   if (!matches) return matches;
-  lines.push_back(fmt::format("The lake {} would erase {} of {}{}", table.lake, plural(matches->named, "row"),
-                              table.table, named.empty() ? "." : ", such as:"));
+  lines.push_back(fmt::format("The lake {} would erase {} of {}{}{}", table.lake, plural(matches->named, "row"),
+                              table.table, period_phrase(), named.empty() ? "." : ", such as:"));
   lines.insert(lines.end(), named.begin(), named.end());
   for (const auto& [column, rows] : matches->loose_by_column) lines.push_back(loose_sentence(column, rows, false));
   lines.insert(lines.end(), loose.begin(), loose.end());
@@ -150,6 +200,7 @@ std::vector<std::string> LakeErasure::preview(Lakes& lakes) {
     if (call_.has("dry-run")) call_.exit_code = 1;
   }
   lines.emplace_back("Events that still wait in the log are not counted, and would be left out too.");
+  std::ranges::move(notes_on_results(lakes), std::back_inserter(lines));
   return lines;
 }
 
@@ -212,6 +263,8 @@ Status LakeErasure::report(Lakes& lakes) const {
     }
     copies.insert(reply.copies.begin(), reply.copies.end());
   }
+  if (from_ || to_) sentences.push_back(fmt::format("The request covers only what happened{}.", period_phrase()));
+  std::ranges::move(notes_on_results(lakes), std::back_inserter(sentences));
   std::ranges::move(other_tables(lakes), std::back_inserter(sentences));
   for (const std::string& url : copies)
     sentences.push_back(fmt::format("The copy in {} has the rows until `edgelog lake copy` runs again.", url));
@@ -222,6 +275,7 @@ Status LakeErasure::report(Lakes& lakes) const {
         log.until_ms == unknown || in_log_until_ms == unknown ? unknown : std::max(in_log_until_ms, log.until_ms);
   }
   std::ranges::move(lakes.other_copies(tables_), std::back_inserter(sentences));
+  sentences.emplace_back("A site's agent.db may hold delivered events until new ones overwrite them.");
   sentences.emplace_back(
       "Backup files and exports keep their copies. Events that arrive from now on are kept, also those of a site that "
       "was offline.");
@@ -251,8 +305,8 @@ Status LakeErasure::run() {
   for (const auto& [field, value] : conditions_)
     phrases.push_back(call_.has("anywhere") ? fmt::format("that has the word \"{}\" anywhere", value)
                                             : fmt::format("whose {} is \"{}\"", field, value));
-  TRY(call_.confirmed(fmt::format("This erases every row of {} {}. That cannot be undone.", joined(tables_),
-                                  fmt::join(phrases, " and "))));
+  TRY(call_.confirmed(fmt::format("This erases every row of {}{} {}. That cannot be undone.", joined(tables_),
+                                  period_phrase(), fmt::join(phrases, " and "))));
   TRY(call_.cluster().refresh());  // A topic may have got partitions while the question waited.
   for (lake::Request& request : requests_) {
     TRY(mark_events(call_.cluster(), request));

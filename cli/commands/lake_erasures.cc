@@ -72,8 +72,12 @@ Status print_requests(const Call& call, Lakes& lakes) {
       const lake::Reply* const reply = lakes.topic().reply(request->id, name);
       reply ? void(rows += reply->rows) : waiting.push_back(name);
     }
+    const auto bound = [](const char* word, std::optional<WallMillis> time) {
+      return time ? word + local_time_text(time->value()).substr(0, 19) : "";
+    };
+    const std::string period = bound(" from ", request->from) + bound(" before ", request->to);
     table.push_back({request->id, local_time_text(request->made.value()).substr(0, 19), printable(request->topic),
-                     printable(joined(fields)) + (request->anywhere ? " (anywhere)" : ""), count_text(rows),
+                     printable(joined(fields)) + (request->anywhere ? " (anywhere)" : "") + period, count_text(rows),
                      waiting.empty() ? "-" : printable(joined(waiting))});
     if (!call.has("json")) continue;
     TRY(print_json([&](Document& out) {

@@ -94,6 +94,8 @@ std::string copied_sentence(const lake::CopiedTable& table) {
                                      plural(table.files, "file"), size_text(table.bytes));
   if (table.removed.erased > 0)
     sentence += fmt::format(" Deleted {} by requests to erase.", plural(table.removed.erased, "row"));
+  if (table.removed.replaced > 0)
+    sentence += fmt::format(" Deleted {} that queries have replaced.", plural(table.removed.replaced, "row"));
   if (table.removed.expired > 0)
     sentence += fmt::format(" Deleted {} past the retention.", plural(table.removed.expired, "row"));
   return sentence;

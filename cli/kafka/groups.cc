@@ -13,6 +13,8 @@
 namespace edgelog::cli {
 namespace {
 
+constexpr wire::Version last_with_one_group = 7;
+
 using Positions = std::map<std::pair<std::string, PartitionIndex>, Position>;
 
 // The beginning of Kafka's ConsumerProtocolAssignment, which is the same in all its versions.
@@ -107,7 +109,6 @@ Status read_members(Cluster& cluster, NodeId coordinator, Group& group, Position
 }
 
 Status describe_group(Cluster& cluster, NodeId coordinator, Group& group) {
-  constexpr wire::Version last_with_one_group = 7;
   Positions positions;
   TRY(read_members(cluster, coordinator, group, positions));
   const auto response =
@@ -209,6 +210,20 @@ Result<Group> read_group(Cluster& cluster, const std::string& name) {
   if (group.state != "unknown" || !group.positions.empty()) return group;
   TRY(refuse_other_kind(cluster, name));
   return Error{Code::not_found, fmt::format("there is no group \"{}\"; `edgelog group list` shows all", name)};
+}
+
+Result<std::vector<std::string>> read_offset_metadata(Cluster& cluster, const std::string& group) {
+  std::vector<std::string> texts;
+  TRY(at_coordinator(cluster, group, [&](NodeId node) -> Status {
+    const auto response =
+        cluster.ask<wire::OffsetFetchResponse>(node, wire::OffsetFetchRequest{group}, last_with_one_group);
+    if (!response) return response.error();
+    TRY(check(response->error_code, "group " + group));
+    for (const auto& topic : response->topics)
+      for (const auto& partition : topic.partitions) texts.push_back(partition.metadata.value_or(""));
+    return Ok{};
+  }));
+  return texts;
 }
 
 Status commit_positions(Cluster& cluster, const std::string& group, const std::vector<Position>& positions) {

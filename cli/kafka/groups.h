@@ -9,6 +9,8 @@ namespace edgelog::cli {
 // Appends the groups of every broker that answers, by name and without lag. An error means that some may be missing.
 Status read_groups(Cluster& cluster, std::vector<Group>& groups);
 Result<Group> read_group(Cluster& cluster, const std::string& name);
+// What the group has stored beside each of its offsets.
+Result<std::vector<std::string>> read_offset_metadata(Cluster& cluster, const std::string& group);
 
 // Both need a group without members.
 Status commit_positions(Cluster& cluster, const std::string& group, const std::vector<Position>& positions);

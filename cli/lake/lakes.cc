@@ -26,13 +26,12 @@ bool reads_topic(const Group& group, const std::string& topic) {
 }
 
 std::string reader_sentence(const std::string& group, const std::string& topics) {
-  constexpr std::string_view query_prefix = "edgelog-streams.";
   if (group.starts_with(lake::group_prefix))
     return fmt::format("The sink {} has copied {} to its database or service; erase the person there too.",
                        group.substr(lake::group_prefix.size()), topics);
-  if (group.starts_with(query_prefix))
+  if (group.starts_with(query_group_prefix))
     return fmt::format("The query {} has read {}, so its results and their tables may name the person.",
-                       group.substr(query_prefix.size()), topics);
+                       group.substr(query_group_prefix.size()), topics);
   return fmt::format("The consumer group {} has read {}, and may keep a copy.", group, topics);
 }
 
@@ -40,6 +39,11 @@ std::string reader_sentence(const std::string& group, const std::string& topics)
 
 Status Lakes::find(Duration timeout) {
   if (const Status read = read_groups(cluster_, groups_); !read) groups_problem_ = read.error().what;
+  auto queries = read_query_links(cluster_, groups_);
+  if (queries)
+    queries_ = std::move(*queries);
+  else
+    groups_problem_ = queries.error().what;
   TRY(topic_.create());
   const Instant until = io::boottime_now() + std::min(timeout, seconds(20));
   for (;; cluster_.pause(milliseconds(100))) {
@@ -92,9 +96,10 @@ Status Lakes::await(const std::vector<Awaited>& awaited, Duration timeout) {
     show_progress(
         printable(fmt::format("Waiting for the lake {} to rewrite the files of {}", silent->lake, silent->table)));
     if (io::boottime_now() < std::min(until, unhindered + seconds(60))) continue;
-    const std::string cause = !read              ? read.error().what
-                              : obstacle.empty() ? "see the status page of edgelog-connect"
-                                                 : obstacle;
+    const std::string cause =
+        !read              ? read.error().what
+        : obstacle.empty() ? "see the status page of edgelog-connect; a worker before 0.6 ignores --from and --to"
+                           : obstacle;
     return Error{Code::timeout,
                  printable(fmt::format(
                      "the lake {} has not finished, so the rows of {} may still be there: {}. The request is stored, "
@@ -111,7 +116,8 @@ std::vector<std::string> Lakes::other_copies(const std::vector<std::string>& top
     if (!read.empty() && lake_of(group).empty()) sentences.push_back(reader_sentence(group.name, joined(read)));
   }
   if (!groups_problem_.empty())
-    sentences.push_back("Further sinks and lakes may exist, since not all groups could be read: " + groups_problem_);
+    sentences.push_back("Further sinks, queries and lakes may exist, since not all groups could be read: " +
+                        groups_problem_);
   for (const Topic& topic : cluster_.topics())
     if (topic.internal() && topic.name.ends_with("dead-letters")) dead_letters.push_back(topic.name);
   if (!dead_letters.empty())

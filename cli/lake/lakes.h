@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/lake/queries.h"
 #include "cli/lake/requests.h"
 
 namespace edgelog::cli {
@@ -19,6 +20,8 @@ class Lakes {
   // The lakes that have a table, and all tables that they have.
   std::vector<std::string> with_table(const std::string& table) const;
   std::set<std::string> tables() const;
+  // As far as the groups could be read; other_copies() says if some could not.
+  const std::vector<QueryLink>& queries() const { return queries_; }
 
   struct Awaited {
     std::string id, table, lake;
@@ -35,6 +38,7 @@ class Lakes {
   Cluster& cluster_;
   ErasureTopic topic_;
   std::vector<Group> groups_;
+  std::vector<QueryLink> queries_;
   std::string groups_problem_;  // Why some groups may be missing.
 };
 

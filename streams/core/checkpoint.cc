@@ -10,7 +10,8 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 15> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 16> checkpoint_numbers{{
+    {"back", &Checkpoint::back},
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
     {"open", &Checkpoint::open},

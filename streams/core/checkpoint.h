@@ -35,6 +35,8 @@ struct Checkpoint {
   std::int64_t tasks = 0;   // of a split query
   std::string writer = {};  // the query that wrote this partition's newest record, if one did
 
+  Millis back = 0;  // for `edgelog lake erase`: how long before its window a record can still shape a result
+
   static Checkpoint starting_at(std::int64_t offset) { return {offset, offset, offset}; }
   bool operator==(const Checkpoint&) const = default;
 };

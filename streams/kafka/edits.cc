@@ -115,6 +115,9 @@ void Edits::stamp(std::vector<Checkpoint>& checkpoints) const {
     checkpoint.reads = reads;
     checkpoint.grid = query_.grid;
     checkpoint.to = query_.to;
+    checkpoint.back = query_.session ? query_.session.cut.size : 0;
+    for (const Source& source : query_.sources)
+      checkpoint.back = std::max(checkpoint.back, source.before + source.last);
   }
 }
 

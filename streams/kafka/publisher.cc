@@ -15,7 +15,12 @@ Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_prev
   // Only these read their results back, and have to tell them from others in the topic.
   if (query_.windows || query_.keep > 0 || uses_previous || !query_.alarm.empty())
     headers_.emplace_back(task_header, task.name());
+  if (query_.early > 0) headers_.emplace_back(early_header, "1");
   for (auto& [name, value] : alarm_headers(query_)) headers_.emplace_back(name, std::move(value));
+}
+
+void Publisher::mark_every_result() {
+  if (headers_.empty()) headers_.emplace_back(writer_header, task_.name());
 }
 
 Status Publisher::open(const std::atomic<bool>& stop) {

@@ -16,6 +16,9 @@ class Publisher {
   // `reader` has the query's group.
   Publisher(const Assignment& task, KafkaReader& reader, bool uses_previous);
 
+  // Call it if the results have a column `site` or `device`. That column wins over the key only in a record that is
+  // known to be a result, so each then gets a header.
+  void mark_every_result();
   // Fences the task's previous owner, and creates the result topic if it is missing.
   Status open(const std::atomic<bool>& stop);
   // After open(), when no earlier owner can commit any more. After an error, do not commit.

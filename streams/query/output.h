@@ -12,6 +12,7 @@ namespace edgelog::streams {
 
 inline constexpr const char* task_header = "edgelog.query";
 inline constexpr const char* writer_header = "edgelog.writer";  // on a sample of the results without task_header
+inline constexpr const char* early_header = "edgelog.early";    // the member `final` is ours, and no column
 inline constexpr const char* row_header = "edgelog.row";
 inline constexpr const char* replaces_header = "edgelog.replaces";
 inline constexpr const char* windows_header = "edgelog.windows";  // Query::grid, on a sample of the results

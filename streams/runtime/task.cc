@@ -34,6 +34,8 @@ Status Task::open() {
       TRY(tables_.emplace_back(query_.tables[i], select_->table(i)).open(environment.kafka, query_, stop_));
 
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
+  for (const ResultField& column : select_->columns())
+    if (column.name == "site" || column.name == "device") publisher_->mark_every_result();
   progress_.guarantee = publisher_->exactly_once() ? "exactly once" : "at least once";
   evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = publisher_->committed();

@@ -47,9 +47,10 @@ edgelog_test(firmware-sim/adapters)
 edgelog_test(connect/core)
 edgelog_test(connect/catalog)
 edgelog_test(connect/sink)
-foreach(folder edge-agent/manage cli/adapters cli/devices cli/fleet cli/watch/alerts common/audit connect/lake/tables streams/trial)
+foreach(folder edge-agent/manage cli/adapters cli/devices cli/fleet cli/watch/alerts common/audit streams/trial)
   edgelog_test(${folder})
 endforeach()
+edgelog_test(connect/lake/tables DEPENDS connect_lake_rescue)
 edgelog_script(lake.two_writers LABEL full TIMEOUT 1800
   COMMAND env EDGELOG_LAKE_SEEDS=2000 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=TwoWriters.*)
 edgelog_script(lake.year LABEL full TIMEOUT 3600

@@ -8,6 +8,7 @@
 #include "common/text/numbers.h"
 #include "connect/lake/requests/json_tree.h"
 #include "connect/lake/requests/request.h"
+#include "connect/lake/rows/results.h"
 
 namespace edgelog::lake {
 namespace {
@@ -19,7 +20,8 @@ constexpr std::array<std::string_view, 7> iceberg_types{"boolean", "long",   "do
 constexpr std::string_view field_doc = "The field ", json_field_doc = "As JSON, the field ", json_doc = "JSON";
 // No field with a control character in its name gets a column, so this is no part of a name.
 constexpr std::string_view nested_doc = "\t(nested)";
-constexpr std::int64_t our_format = 1;
+// A worker of 0.5 would append corrections to a table of current results, so only such a table has format 2.
+constexpr std::int64_t our_format = 2, appending_format = 1;
 
 std::string column_json(const Column& column, std::size_t index) {
   json::Builder field;
@@ -77,9 +79,13 @@ std::string properties_json(const Metadata& metadata) {
   json::Builder properties;
   if (const auto retention = metadata.progress.own_retention_ms)
     properties.text("edgelog.retention-ms", std::to_string(*retention));
+  for (const auto& [name, value] : {std::pair("edgelog.replaced-rows", metadata.progress.replaced_rows),
+                                    std::pair("edgelog.restores", metadata.progress.restores),
+                                    std::pair("edgelog.repaired-at-ms", metadata.progress.repaired_at.value())})
+    if (value != 0) properties.text(name, std::to_string(value));
   // Before Iceberg 1.10, Spark's vectorized reader does not know the encoding DELTA_BINARY_PACKED of our times.
   return properties.text("read.parquet.vectorization.enabled", "false")
-      .text("edgelog.format", std::to_string(our_format))
+      .text("edgelog.format", std::to_string(holds_current_results(metadata.columns) ? our_format : appending_format))
       .text("edgelog.version", std::to_string(metadata.version))
       .text("edgelog.writer", std::to_string(metadata.writer))
       .text("edgelog.clock-ms", std::to_string(metadata.clock.value()))
@@ -92,6 +98,10 @@ std::string properties_json(const Metadata& metadata) {
 
 bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress& progress) {
   progress.missing_at = WallMillis{tree.integer(properties, "edgelog.missing-at-ms")};
+  const auto or_zero = [&](std::string_view name) { return properties.has(name) ? tree.integer(properties, name) : 0; };
+  progress.replaced_rows = or_zero("edgelog.replaced-rows");
+  progress.restores = or_zero("edgelog.restores");
+  progress.repaired_at = WallMillis{or_zero("edgelog.repaired-at-ms")};
   if (properties.has("edgelog.retention-ms"))
     progress.own_retention_ms = tree.integer(properties, "edgelog.retention-ms");
   for (const auto& [partition, value] : tree.object(tree.text(properties, "edgelog.positions"))) {

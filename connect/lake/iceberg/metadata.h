@@ -43,6 +43,9 @@ struct Progress {
   std::map<std::string, Erased> erased;  // By the request's id.
   WallMillis missing_at{};               // When retention was last found to have taken unread records, or 0.
   std::optional<std::int64_t> own_retention_ms = {};  // Instead of the lake's retention. 0 is unlimited.
+  std::int64_t replaced_rows = 0;  // How many rows of results have given way to corrections and retractions.
+  std::int64_t restores = 0;       // How often a partition has gone back to offsets that the table had read.
+  WallMillis repaired_at{};        // When a repair last gave up rows, or 0.
   bool operator==(const Progress&) const = default;
 };
 

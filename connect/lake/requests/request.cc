@@ -68,6 +68,15 @@ Landmarks landmarks_in(JsonTree& tree, std::string_view json) {
   return landmarks;
 }
 
+// The limit keeps sums of times from overflowing.
+ResultSpan span_in(JsonTree& tree, std::string_view json) {
+  const auto parts = tree.array(json);
+  const auto part = [&](std::size_t index) {
+    return std::clamp<std::int64_t>(tree.integer(index < parts.size() ? parts[index].text : ""), 0, span_ms_max);
+  };
+  return {part(0), part(1)};
+}
+
 }  // namespace
 
 // The first byte occurs in no UTF-8, so the result is never a value as it was typed.
@@ -111,6 +120,10 @@ std::string encode(const Request& request) {
     return json.text("field", request.conditions.at(0).field)
         .raw("digests", digests_json(request.conditions.at(0).digests))
         .json();
+  if (request.from) json.integer("from_ms", request.from->value());
+  if (request.to) json.integer("to_ms", request.to->value());
+  if (request.results)
+    json.array("results_ms", {std::to_string(request.results->back_ms), std::to_string(request.results->window_ms)});
   json.array("conditions", conditions).raw("first_records", landmarks_json(request.first_records));
   return json.raw("last_records", landmarks_json(request.last_records)).json();
 }
@@ -119,11 +132,11 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
   JsonTree tree;
   const auto root = tree.object(value);
   const std::int64_t version = tree.integer(root, "version");
-  if ((version != 1 && version != 2) || key.empty() || key.size() > 64 || !text::from_hex(key)) return std::nullopt;
+  if (version < 1 || version > 3 || key.empty() || key.size() > 64 || !text::from_hex(key)) return std::nullopt;
   Request request{std::string(key), std::string(tree.text(root, "topic")), std::string(tree.text(root, "salt")), {}};
   request.version = static_cast<int>(version);
   request.anywhere = tree.text(root, "anywhere") == "true";
-  request.made = root.has("made_ms") ? WallMillis{tree.integer(root, "made_ms")} : at;
+  request.made = root.has("made_ms") ? WallMillis{std::min(tree.integer(root, "made_ms"), span_ms_max)} : at;
   request.repeated = root.has("repeated") && tree.text(root, "repeated") == "true";
   for (const json::Value& end : tree.array(tree.text(root, "ends"))) request.ends.push_back(tree.integer(end.text));
   if (version == 1) {
@@ -134,6 +147,9 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
     request.first_records = landmarks_in(tree, tree.text(root, "first_records"));
     request.last_records = landmarks_in(tree, tree.text(root, "last_records"));
   }
+  if (root.has("from_ms")) request.from = WallMillis{tree.integer(root, "from_ms")};
+  if (root.has("to_ms")) request.to = WallMillis{tree.integer(root, "to_ms")};
+  if (root.has("results_ms")) request.results = span_in(tree, tree.text(root, "results_ms"));
   const auto is_empty = [](const Condition& condition) { return condition.digests.empty(); };
   if (!tree.sound() || request.conditions.empty() || std::ranges::any_of(request.conditions, is_empty))
     return std::nullopt;

@@ -34,6 +34,14 @@ struct Landmark {
 };
 using Landmarks = std::map<std::int32_t, Landmark>;  // By partition.
 
+inline constexpr std::int64_t span_ms_max = std::int64_t{1} << 48;
+
+// Which events a result of a query may rest on, counted from the result's own time.
+struct ResultSpan {
+  std::int64_t back_ms = 0;
+  std::int64_t window_ms = 0;  // 0 if the results have no window, or state its end themselves.
+};
+
 struct Request {
   std::string id;  // The record's key.
   std::string topic;
@@ -45,6 +53,9 @@ struct Request {
   Landmarks first_records = {}, last_records = {};
   bool repeated = false;  // It may be older than some rows of the table.
   int version = 2;        // Version 1 has one condition, and matches it in the wider way that matcher.h describes.
+  // It names only what happened in [from, to). With either it has version 3, since older workers would erase more.
+  std::optional<WallMillis> from = {}, to = {};
+  std::optional<ResultSpan> results = {};  // Queries write this topic, so any row may be a result.
 };
 
 struct Reply {

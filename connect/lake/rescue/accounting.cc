@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "common/base/hash.h"
+
 namespace edgelog::lake {
 namespace {
 
@@ -23,13 +25,28 @@ struct Share {
   bool has(std::uint64_t identity) const { return identity % count == index; }
 };
 
+// The rows of one result fall into one share, with the rows that replace them.
+struct Identities {
+  std::uint64_t row;
+  std::optional<std::uint64_t> result = {};
+
+  Identities(const ResultColumns& results, const Rows& rows, std::size_t index) : row(row_identity(rows, index)) {
+    if (const auto identity = results.identity(rows, index)) result = fnv1a(*identity);
+  }
+  bool is_in(Share share) const { return share.has(result.value_or(row)); }
+};
+
 // In rising order.
 Result<std::vector<std::uint64_t>> identities_in(const TableFiles& table, const FileList& files, Share share) {
+  const ResultColumns results(table.metadata.columns);
   std::vector<std::uint64_t> identities;
   for (const DataFile* file : files)
     TRY(visit_file(table.folder, table.metadata.columns, *file, [&](const Rows& rows) -> Status {
-      for (std::size_t row = 0; row < rows.count; ++row)
-        if (const std::uint64_t identity = row_identity(rows, row); share.has(identity)) identities.push_back(identity);
+      for (std::size_t row = 0; row < rows.count; ++row) {
+        const Identities own(results, rows, row);
+        if (own.is_in(share)) identities.push_back(own.row);
+        if (own.is_in(share) && own.result) identities.push_back(*own.result);
+      }
       return Ok{};
     }));
   std::ranges::sort(identities);
@@ -41,6 +58,7 @@ struct Accountant {
   Ages ages;
   Eraser eraser;
   Removals removals = {};
+  std::int64_t vanished_results = 0;  // Rows of a key and window of which the source has none.
 
   Status check_file(const DataFile& file, const std::vector<std::uint64_t>& in_source, Share share);
   Status check_month(const FileList& gone, const FileList& added);
@@ -48,12 +66,20 @@ struct Accountant {
 
 Status Accountant::check_file(const DataFile& file, const std::vector<std::uint64_t>& in_source, Share share) {
   const bool expired = !past_retention({&file}, ages).empty();
+  const ResultColumns results(copy.metadata.columns);
   const Status read = visit_file(copy.folder, copy.metadata.columns, file, [&](const Rows& rows) -> Status {
     const std::vector<Eraser::Match> matches = eraser.find(copy.metadata.columns, rows);
     for (std::size_t row = 0; row < rows.count; ++row) {
-      const std::uint64_t identity = row_identity(rows, row);
-      if (!share.has(identity) || std::ranges::binary_search(in_source, identity)) continue;
-      ++(matches[row] == Eraser::Match::named ? removals.erased : expired ? removals.expired : removals.unexplained);
+      const Identities own(results, rows, row);
+      if (!own.is_in(share) || std::ranges::binary_search(in_source, own.row)) continue;
+      if (matches[row] == Eraser::Match::named)
+        ++removals.erased;
+      else if (expired)
+        ++removals.expired;
+      else if (own.result)
+        ++(std::ranges::binary_search(in_source, *own.result) ? removals.replaced : vanished_results);
+      else
+        ++removals.unexplained;
     }
     return Ok{};
   });
@@ -71,6 +97,12 @@ Status Accountant::check_month(const FileList& gone, const FileList& added) {
     for (const DataFile* file : gone) TRY(check_file(*file, *in_source, share));
   }
   return Ok{};
+}
+
+// A retraction leaves no row, so only the table's count tells of it. That proves nothing once rows may have been lost.
+std::int64_t replaced_between(const Progress& earlier, const Progress& later) {
+  const bool lost_none = earlier.missing_at == later.missing_at && earlier.repaired_at == later.repaired_at;
+  return lost_none ? later.replaced_rows - earlier.replaced_rows : 0;
 }
 
 }  // namespace
@@ -96,7 +128,11 @@ Result<Removals> account_for_rows(const TableFiles& copy, const TableFiles& sour
   Accountant accountant{copy, source, {source.metadata.age_ms, to_millis(retention)}, Eraser(std::move(erasures))};
   FilesByMonth added = only_in(source, copy);
   for (const auto& [month, gone] : only_in(copy, source)) TRY(accountant.check_month(gone, added[month]));
-  return accountant.removals;
+  Removals& removals = accountant.removals;
+  const bool are_retracted = accountant.vanished_results + removals.replaced <=
+                             replaced_between(copy.metadata.progress, source.metadata.progress);
+  (are_retracted ? removals.replaced : removals.unexplained) += accountant.vanished_results;
+  return removals;
 }
 
 }  // namespace edgelog::lake

@@ -19,7 +19,7 @@ Result<std::optional<TableFiles>> load_table_files(const Folder& folder);
 
 // Rows that the copy has and the source lacks.
 struct Removals {
-  std::int64_t erased = 0, expired = 0, unexplained = 0;
+  std::int64_t erased = 0, expired = 0, replaced = 0, unexplained = 0;
 };
 
 // A file of the copy that cannot be read counts for nothing, since deleting it loses nothing.

@@ -12,21 +12,34 @@ namespace {
 
 std::string month_folder_of(const DataFile& file) { return file.name.substr(0, file.name.rfind('/')); }
 
-// The rows of one month that the repaired table has so far, in eight bytes each.
+// The rows of one month that the repaired table has so far, in eight bytes each. All rows of a result's key and window
+// count as one, so that those of a newer file shut out the ones that they replaced.
 class KnownRows {
  public:
+  explicit KnownRows(const Columns& columns) : results_(columns) {}
+
   bool has(const Rows& rows, std::size_t row) const {
-    return std::ranges::binary_search(sorted_, row_identity(rows, row));
+    return std::ranges::binary_search(sorted_, identity_of(rows, row));
   }
   void add(const Rows& rows) {
-    const auto before = std::ssize(sorted_);
-    for (std::size_t row = 0; row < rows.count; ++row) sorted_.push_back(row_identity(rows, row));
-    std::sort(sorted_.begin() + before, sorted_.end());
-    std::inplace_merge(sorted_.begin(), sorted_.begin() + before, sorted_.end());
+    for (std::size_t row = 0; row < rows.count; ++row) of_file_.push_back(identity_of(rows, row));
+  }
+  // Only now does has() know of the added rows.
+  void end_file() {
+    std::ranges::sort(of_file_);
+    const auto added = sorted_.insert(sorted_.end(), of_file_.begin(), of_file_.end());
+    std::inplace_merge(sorted_.begin(), added, sorted_.end());
+    of_file_.clear();
   }
 
  private:
-  std::vector<std::uint64_t> sorted_;
+  std::uint64_t identity_of(const Rows& rows, std::size_t row) const {
+    const auto result = results_.identity(rows, row);
+    return result ? fnv1a(*result) : row_identity(rows, row);
+  }
+
+  ResultColumns results_;
+  std::vector<std::uint64_t> sorted_, of_file_;
 };
 
 // Nothing if the table has obeyed a request that is no longer stored, since any stray row could be an erased one.
@@ -106,27 +119,35 @@ Result<RepairPlan> Repair::salvage(const Inventory& inventory, WallMillis now, c
   if (!erasures) return erasures.error();
   const Columns& columns = inventory.metadata.columns;
   Eraser eraser(erasures->value_or(std::vector<Erasure>()));
+  // The lost file may have had a correction, and a gap is better than a value that is wrong.
+  const ResultColumns results(columns);
+  const auto may_be_replaced = [&](const Rows& rows, std::size_t row) {
+    return inventory.metadata.progress.replaced_rows > 0 && results.identity(rows, row).has_value();
+  };
   for (const auto& [month, strays] : useful_strays(inventory, retention_of_(inventory.metadata.progress))) {
     if (!*erasures) break;
-    KnownRows known;
+    KnownRows known(columns);
     for (const DataFile& file : inventory.intact)
       if (month_folder_of(file) == month)
         TRY(visit_file(folder_, columns, file, [&](const Rows& rows) -> Status {
           known.add(rows);
           return Ok{};
         }));
-    for (const DataFile* file : strays)
+    for (const DataFile* file : strays) {
+      known.end_file();
       TRY(visit_file(folder_, columns, *file, [&](Rows& rows) -> Status {
         eraser.erase(columns, rows);
         std::vector<std::uint32_t> wanted;
         for (std::uint32_t row = 0; row < rows.count; ++row)
-          if (was_committed(inventory, rows, row) && !known.has(rows, row)) wanted.push_back(row);
+          if (was_committed(inventory, rows, row) && !known.has(rows, row) && !may_be_replaced(rows, row))
+            wanted.push_back(row);
         if (wanted.empty()) return Ok{};
         rows.rearrange(wanted);
         known.add(rows);
         plan.salvaged_rows += std::ssize(wanted);
         return take(std::move(rows), stored_ms_of(*file));
       }));
+    }
   }
   plan.gap = gap_after(inventory, topic_, plan.kept_rows + plan.salvaged_rows, now);
   return plan;
@@ -159,6 +180,7 @@ Result<RepairPlan> Repair::perform(const RepairPlan& agreed, WallMillis now, std
     return Error{Code::io,
                  folder_.url("") + " has lost more files meanwhile, so nothing was changed; run the command again"};
   if (const std::optional<Gap>& gap = done->gap) {
+    progress.repaired_at = now;
     Gaps gaps;
     gaps.add(*gap);
     TRY(store_gaps({folder_.bucket, gaps_prefix}, gaps, true, now));

@@ -1,7 +1,8 @@
 #pragma once
 // Makes a readable table of what remains of a damaged one. Intact files stay. Rows of lost files are taken from files
 // that the table no longer names or never named, such as those from before a merge, unless the table has them already,
-// they were erased or have expired, or the worker is going to read them from the log. Workers may run meanwhile.
+// they were erased, have expired or may have been corrected, or the worker is going to read them from the log. Workers
+// may run meanwhile.
 #include <functional>
 
 #include "connect/lake/rescue/inventory.h"

@@ -51,9 +51,25 @@ Eraser::Eraser(std::vector<Erasure> erasures) : erasures_(std::move(erasures)) {
     }
 }
 
+// Offsets say nothing of a result: it may be computed at any time, and into a topic that was restored or created again.
+bool Eraser::applies(const Erasure& erasure, const Rows& rows, std::size_t row) const {
+  const Request& request = erasure.request;
+  const bool is_result = request.results || results_.has_query_header(rows, row);
+  const ResultSpan span = request.results.value_or(ResultSpan{});
+  const Reach earlier_events{.arrived_by = WallMillis{request.made.value() + span.back_ms}};
+  if (!erasure.reach.has(rows, row) && !(is_result && earlier_events.has(rows, row))) return false;
+  if (!request.from && !request.to) return true;
+  const auto time_us = rows.cell(fixed::event_time, row);
+  if (!time_us) return false;
+  const std::int64_t start = *time_us / 1000;
+  const auto stated_end = is_result ? results_.window_end_ms(rows, row) : std::nullopt;
+  const std::int64_t end = std::max(start + 1, stated_end.value_or(start + span.window_ms));
+  return (!request.from || end > request.from->value()) && (!request.to || start - span.back_ms < request.to->value());
+}
+
 void Eraser::note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const {
   finding.erasure = erasure_of_term_[finding.hit.term];
-  if (erasures_[finding.erasure].reach.has(rows, finding.row)) findings.push_back(finding);
+  if (applies(erasures_[finding.erasure], rows, finding.row)) findings.push_back(finding);
 }
 
 void Eraser::search_column(std::size_t index, const Column& column, const Rows& rows, std::vector<Finding>& findings) {
@@ -105,6 +121,7 @@ Eraser::Match Eraser::match_of(std::span<const Finding> findings, const Rows& ro
 
 std::vector<Eraser::Match> Eraser::find(const Columns& columns, const Rows& rows) {
   matcher_.use(columns);
+  results_ = ResultColumns(columns);
   std::vector<Finding> findings;
   for (std::size_t i = 0; i < std::min(columns.size(), rows.columns.size()); ++i)
     if (holds_users_data(i, columns[i])) search_column(i, columns[i], rows, findings);

@@ -8,10 +8,12 @@
 #include <vector>
 
 #include "connect/lake/rows/matcher.h"
+#include "connect/lake/rows/results.h"
 
 namespace edgelog::lake {
 
-// The rows to which a request applies. The others are later events, or those of a later topic.
+// The events to which a request applies. The others are later events, or those of a later topic. Beyond its reach, a
+// request applies to every result of a query that may rest on an event from before it.
 struct Reach {
   bool all_rows = false;
   std::vector<std::int64_t> ends = {};        // By partition. It has the rows below these offsets,
@@ -50,6 +52,7 @@ class Eraser {
   };
   void search_column(std::size_t index, const Column& column, const Rows& rows, std::vector<Finding>& findings);
   void search_keys(const Rows& rows, std::vector<Finding>& findings);
+  bool applies(const Erasure& erasure, const Rows& rows, std::size_t row) const;
   void note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const;
   // `findings` are those of one row and one request.
   Match match_of(std::span<const Finding> findings, const Rows& rows) const;
@@ -57,6 +60,7 @@ class Eraser {
   std::vector<Erasure> erasures_;
   std::vector<std::size_t> erasure_of_term_;
   Matcher matcher_;
+  ResultColumns results_{Columns()};  // Of the columns that find() has got.
   std::map<std::string, Reply> found_;
 };
 

@@ -13,25 +13,6 @@
 namespace edgelog::lake {
 namespace {
 
-// The years 1 to 9999, which every reader can show.
-constexpr bool is_calendar_time(std::int64_t ms) { return ms >= -62'135'596'800'000 && ms < 253'402'300'800'000; }
-
-std::optional<std::int64_t> header_time(std::string_view header) {
-  const auto ms = header.empty() ? std::nullopt : text::to_number<std::int64_t>(header);
-  return ms && is_calendar_time(*ms) ? ms : std::nullopt;
-}
-
-// The last header of one name, which is the one that counts.
-struct TimeHeader {
-  std::string_view value;
-  int count = 0;
-
-  void take(const EventHeader& header) {
-    value = header.value.value_or("");
-    ++count;
-  }
-};
-
 std::string header_json(std::optional<std::string_view> value) {
   if (!value) return "null";
   return text::is_utf8(*value) ? json::quoted(*value) : R"({"base64":")" + text::base64(as_bytes(*value)) + "\"}";
@@ -85,11 +66,13 @@ bool place_value(const json::Field& field, const Schema::Field& known, Schema& s
 
 }  // namespace
 
-std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows) {
+std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows, const QueryResult* result) {
   misfits_.clear();
   misfit_count_ = 0;
-  add_headers(event, add_times(event, schema, rows), schema, rows);
-  if (event.key) add_key(*event.key, rows);
+  const std::int64_t timestamp = result != nullptr ? result->window_ms.value_or(event.at_ms) : event.at_ms;
+  add_headers(event, add_times(timestamp, event, schema, rows), schema, rows);
+  text::EventPlace place = text::event_place(event.key);
+  if (event.key && !place.device) add_misfit("kafka_key_base64", json::quoted(text::base64(as_bytes(*event.key))));
   rows.set_integer(fixed::partition, event.partition);
   rows.set_integer(fixed::offset, event.offset);
   rows.set_integer(fixed::tombstone, event.value ? 0 : 1);
@@ -97,41 +80,38 @@ std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows) {
     json_.clear(event.value->size(), 1);
     fields_.clear();
     if (json_.read(*event.value, fields_)) {
+      if (result != nullptr) adapt_to_result(event, *result, schema, place);
       add_fields(schema, rows);
     } else {
       rows.set_text(fixed::raw, *event.value);
       ++misfit_count_;
     }
   }
+  if (place.site) rows.set_text(fixed::site, *place.site);
+  if (place.device) rows.set_text(fixed::device, *place.device);
   if (!misfits_.empty()) rows.set_text(fixed::misfits, misfits_ += '}');
   rows.end_row();
   return misfit_count_;
 }
 
-RowMaker::HeldHeaders RowMaker::add_times(const Event& event, const Schema& schema, Rows& rows) {
-  TimeHeader clock, given, taken;
-  for (const EventHeader& header : event.headers) {
-    if (header.name == "edgelog.clock") clock.take(header);
-    if (header.name == "edgelog.time") given.take(header);
-    if (header.name == "edgelog.taken") taken.take(header);
+RowMaker::HeldHeaders RowMaker::add_times(std::int64_t timestamp, const Event& event, const Schema& schema,
+                                          Rows& rows) {
+  text::TimeHeaders given;
+  int clocks = 0, device_times = 0;
+  for (const auto& [name, value] : event.headers) {
+    given.note(name, value.value_or(""));
+    if (name == text::TimeHeaders::clock_name) ++clocks;
+    if (name == text::TimeHeaders::time_name) ++device_times;
   }
-  std::optional<std::int64_t> arrival = header_time(taken.value);
-  if (!arrival && event.at_ms != -1) {
-    if (is_calendar_time(event.at_ms))
-      arrival = event.at_ms;
-    else
-      add_misfit("kafka_timestamp", std::to_string(event.at_ms));
-  }
-  const auto device_time = header_time(given.value);
-  const bool trusted = clock.value == "ok";
-  if (const auto time = trusted && device_time ? device_time : arrival)
-    rows.set_integer(fixed::event_time, *time * 1000);
-  if (arrival) rows.set_integer(fixed::arrival_time, *arrival * 1000);
-  if (device_time) rows.set_integer(schema.device_time_column(), *device_time * 1000);
-  const bool unreadable = (trusted && !device_time) || !text::is_utf8(clock.value);
-  if (!clock.value.empty()) rows.set_text(fixed::clock, unreadable ? "unreadable" : clock.value);
-  return {clock.count == 1 && !clock.value.empty() && !unreadable,
-          given.count == 1 && device_time && text::is_json_number(given.value) && given.value != "-0"};
+  const text::EventTimes times = text::event_times(timestamp, given);
+  if (!times.arrival_time && timestamp != -1) add_misfit("kafka_timestamp", std::to_string(timestamp));
+  if (times.event_time) rows.set_integer(fixed::event_time, *times.event_time * 1000);
+  if (times.arrival_time) rows.set_integer(fixed::arrival_time, *times.arrival_time * 1000);
+  if (times.device_time) rows.set_integer(schema.device_time_column(), *times.device_time * 1000);
+  const bool unreadable = (given.clock == "ok" && !times.device_time) || !text::is_utf8(given.clock);
+  if (!given.clock.empty()) rows.set_text(fixed::clock, unreadable ? "unreadable" : given.clock);
+  return {clocks == 1 && !given.clock.empty() && !unreadable,
+          device_times == 1 && times.device_time && text::is_json_number(given.time) && given.time != "-0"};
 }
 
 // edgelog.origin describes the batch in which the record travelled, not the event.
@@ -148,13 +128,21 @@ void RowMaker::add_headers(const Event& event, HeldHeaders held, const Schema& s
   if (!headers_.empty()) rows.set_text(schema.headers_column(), headers_ += '}');
 }
 
-void RowMaker::add_key(std::string_view key, Rows& rows) {
-  if (!text::is_utf8(key)) return add_misfit("kafka_key_base64", json::quoted(text::base64(as_bytes(key))));
-  if (const std::size_t slash = key.find('/'); slash != std::string_view::npos) {
-    rows.set_text(fixed::site, key.substr(0, slash));
-    key.remove_prefix(slash + 1);
-  }
-  rows.set_text(fixed::device, key);
+// A table that already has a column for the field, such as site_text, goes on filling that one.
+void RowMaker::adapt_to_result(const Event& event, const QueryResult& result, const Schema& schema,
+                               text::EventPlace& place) {
+  const std::size_t taken = std::erase_if(fields_, [&](const json::Field& field) {
+    const bool is_plain = field.value.kind == json::Kind::string || field.value.kind == json::Kind::number;
+    if ((field.name != "site" && field.name != "device") || !is_plain || schema.index_of(field.name)) return false;
+    (field.name == "site" ? place.site : place.device) = field.value.text;
+    return true;
+  });
+  const auto add_text = [this](std::string_view name, std::string_view value, std::string& raw) {
+    raw = json::quoted(value);
+    fields_.push_back({name, {json::Kind::string, value, raw}});
+  };
+  if (result.window_ms) add_text(query_field, result.query, query_json_);
+  if (event.key && (result.window_ms || taken > 0)) add_text(key_field, key_ = key_cell(*event.key), key_json_);
 }
 
 // Of a name that occurs twice the last value counts, as in most parsers of JSON. The others are misfits.

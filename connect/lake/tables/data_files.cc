@@ -160,8 +160,8 @@ std::uint64_t row_identity(const Rows& rows, std::size_t row) {
   return fnv1a(cells);
 }
 
-Status rewrite(Table& table, const Columns& columns, const FileList& files, Eraser* eraser, const GoingOn& going_on,
-               Change& change) {
+Status rewrite(Table& table, const Columns& columns, const FileList& files, const RowFilter& filter,
+               const GoingOn& going_on, Change& change) {
   std::vector<OpenFile> opened;
   std::int64_t bytes = 0, stored_ms = 0;
   for (const DataFile* file : files) {
@@ -174,7 +174,7 @@ Status rewrite(Table& table, const Columns& columns, const FileList& files, Eras
   FileMaker maker(columns, static_cast<std::size_t>(bytes + bytes / 2));
   Rows rows;
   const auto write_rows = [&] {
-    if (eraser != nullptr) eraser->erase(table.metadata().columns, rows);
+    if (filter) filter(rows);
     for (const MonthSpan& part : sort_by_month(rows)) maker.add(rows, part);
     rows = {};
   };

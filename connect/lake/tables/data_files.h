@@ -10,6 +10,8 @@ namespace edgelog::lake {
 
 // Long work calls it often, and ends with Code::closed when it returns false.
 using GoingOn = std::function<bool()>;
+// Removes some of the rows. An empty one keeps all.
+using RowFilter = std::function<void(Rows&)>;
 
 // One file for each month. `columns` may have more than the table has yet.
 Result<std::vector<DataFile>> upload_rows(Table& table, const Columns& columns, Rows rows, std::int64_t stored_ms,
@@ -30,10 +32,10 @@ Result<Columns> read_own_columns(const Folder& folder, const DataFile& file);
 std::uint64_t row_identity(const Rows& rows, std::size_t row);
 
 // Adds to `change` that one file with these `columns` replaces `files`, which are of one month. It lacks the rows that
-// `eraser` removes, and there is none if no row is left. Memory holds the new file and a few row groups, so the order
+// `filter` removes, and there is none if no row is left. Memory holds the new file and a few row groups, so the order
 // of rows is kept only within those.
-Status rewrite(Table& table, const Columns& columns, const FileList& files, Eraser* eraser, const GoingOn& going_on,
-               Change& change);
+Status rewrite(Table& table, const Columns& columns, const FileList& files, const RowFilter& filter,
+               const GoingOn& going_on, Change& change);
 
 inline Error stopping() { return {Code::closed, "the worker is stopping"}; }
 

@@ -76,6 +76,7 @@ std::string TopicTable::damage() const {
 
 void TopicTable::discard_pending() {
   rows_ = {};
+  replacements_ = {};
   misfits_ = 0;
   pending_ = committed();
   const auto own = rules_.own_retention ? rules_.own_retention(pending_.own_retention_ms) : std::nullopt;
@@ -87,11 +88,16 @@ Status TopicTable::commit(WallMillis now) {
   ASSERT(lie_between(rows_, committed(), pending_) && "L1: a commit adds just the records between two positions");
   for (const Erasure& erasure : erasures_)
     ASSERT(committed().erased.contains(erasure.request.id) && "L5: the files obey a request before rows are added");
+  Change change;
+  TRY(remove_replaced_results(change));
   if (!erasures_.empty()) erase_from_pending(Counting::all);
   auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), table_.age_ms(now), going_on_);
   if (!files) return files.error();
   misfits_ = 0;
-  TRY(table_.commit({.columns = schema_.columns(), .progress = pending_, .added = std::move(*files)}, now));
+  change.columns = schema_.columns();
+  change.progress = pending_;
+  change.added.insert(change.added.end(), files->begin(), files->end());
+  TRY(table_.commit(std::move(change), now));
   erasures_.clear();
   return Ok{};
 }
@@ -138,7 +144,8 @@ Status TopicTable::erase_from_files(const std::vector<Erasure>& erasures, WallMi
   if (!dropped.empty()) affected = table_.files();  // Each file has the names of all columns.
   const Columns columns = without(stored, dropped);
   Change change{.columns = columns, .ends_history = true};
-  for (const DataFile* file : affected) TRY(rewrite(table_, columns, {file}, &eraser, going_on_, change));
+  const RowFilter erase = [&](Rows& rows) { eraser.erase(stored, rows); };
+  for (const DataFile* file : affected) TRY(rewrite(table_, columns, {file}, erase, going_on_, change));
   for (Progress* progress : {&pending_, &change.progress.emplace(committed())}) {
     for (const Erasure& erasure : erasures) progress->erased.try_emplace(erasure.request.id);
     add_findings(finder, *progress);
@@ -152,7 +159,7 @@ Status TopicTable::erase_from_files(const std::vector<Erasure>& erasures, WallMi
 
 Status TopicTable::merge(const FileList& files, WallMillis now) {
   Change change{.same_rows = true};
-  const Status merged = rewrite(table_, table_.metadata().columns, files, nullptr, going_on_, change);
+  const Status merged = rewrite(table_, table_.metadata().columns, files, {}, going_on_, change);
   if (!merged && (merged.error().code == Code::corrupt || merged.error().code == Code::not_found)) {
     damage_ = merged.error().what;
     damage_ms_ = table_.age_ms(now);

@@ -31,9 +31,10 @@ class TopicTable {
   const Progress& committed() const { return table_.metadata().progress; }
 
   // The caller moves the positions past the events that it adds.
-  void add(const Event& event) { misfits_ += maker_.add(event, schema_, rows_); }
+  void add(const Event& event);
   Progress& pending() { return pending_; }
   const Rows& waiting_rows() const { return rows_; }
+  std::size_t waiting_bytes() const { return rows_.bytes() + replacements_.bytes(); }
   std::size_t waiting_misfits() const { return misfits_; }
   bool has_pending() const {
     return rows_.count > 0 || pending_ != committed() || schema_.columns().size() > table_.metadata().columns.size();
@@ -58,6 +59,9 @@ class TopicTable {
 
  private:
   TopicTable(Table table, const TableRules& rules, GoingOn going_on);
+  bool keeps_current_results();
+  void append_result(const Event& event);
+  Status remove_replaced_results(Change& change);
   Status erase_from_files(const std::vector<Erasure>& erasures, WallMillis now);
   enum class Counting : bool { erased_rows, all };
   void erase_from_pending(Counting counting);
@@ -70,6 +74,7 @@ class TopicTable {
   Schema schema_;
   RowMaker maker_;
   Rows rows_;
+  Replacements replacements_;
   std::size_t misfits_ = 0;
   Progress pending_;
   std::vector<Erasure> erasures_;  // Of the last obey().

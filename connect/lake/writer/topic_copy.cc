@@ -25,6 +25,12 @@ void view_headers(const rdkafka::Record& record, std::vector<EventHeader>& views
         {name, value ? std::optional(std::string_view(static_cast<const char*>(value), size)) : std::nullopt});
 }
 
+std::int64_t erased_rows(const Progress& progress) {
+  std::int64_t rows = 0;
+  for (const auto& [id, erased] : progress.erased) rows += erased.rows;
+  return rows;
+}
+
 }  // namespace
 
 void TopicCopy::close() {
@@ -158,10 +164,9 @@ Status TopicCopy::commit() {
       std::erase_if(open_requests_, [&](const auto& request) { return has_read(request.second); }) > 0;
   const std::size_t rows = waiting_rows(), misfits = table_->waiting_misfits();
   commit_at_ = io::boottime_now() + around_.settings.commit_every;
-  const std::int64_t rows_before = table_->table().metadata().totals().rows;
+  const std::int64_t erased_before = erased_rows(table_->pending());
   TRY(table_->commit(io::wall_now()));
-  if (const auto left_out = rows_before + static_cast<std::int64_t>(rows) - table_->table().metadata().totals().rows;
-      left_out > 0)
+  if (const std::int64_t left_out = erased_rows(table_->committed()) - erased_before; left_out > 0)
     LOG(info, "{}: {}: requests to erase left out {} of the events that were read", around_.settings.name, topic_,
         left_out);
   around_.report.records.add(rows);

@@ -48,7 +48,7 @@ class TopicCopy {
   void move_to(const rdkafka::Positions& positions);
 
   std::size_t waiting_rows() const { return table_ ? table_->waiting_rows().count : 0; }
-  std::size_t waiting_bytes() const { return table_ ? table_->waiting_rows().bytes() : 0; }
+  std::size_t waiting_bytes() const { return table_ ? table_->waiting_bytes() : 0; }
   // For want of memory. The rest of the backlog is committed as soon as it is read.
   void commit_early();
   // Commits, erases and merges as far as that is due. `lag` counts the records that wait in the log.

@@ -41,6 +41,7 @@ void TopicCopy::note(std::int32_t partition, const Position& stored, const Resum
         "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps the "
         "rows of the lost records",
         name, topic_, partition, stored.next, next.position.next - next.missing);
+  if (next.kind == Resumption::restored) ++table_->pending().restores;
   if (next.missing > 0 || next.position.next > stored.next) table_->pending().missing_at = io::wall_now();
   if (next.missing == 0) return;
   around_.report.missing.add(static_cast<std::uint64_t>(next.missing));
@@ -71,6 +72,7 @@ void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
   LOG(info, "{}: {}: start_over adds partition {} from its start", around_.settings.name, topic_,
       fmt::join(replaced, ", "));
   table_->pending().missing_at = io::wall_now();  // The old topic may have had records that were not read.
+  ++table_->pending().restores;
   for (const std::int32_t partition : replaced) {
     positions[partition] = resume(std::nullopt, facts.at(partition)).position;
     end_offsets_at_start_[partition] = facts.at(partition).end;

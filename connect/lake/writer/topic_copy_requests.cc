@@ -33,8 +33,9 @@ bool TopicCopy::may_reach_waiting_rows(const Request& request, std::int64_t firs
     const auto index = static_cast<std::size_t>(position.first);
     return index < request.ends.size() && position.second.next < request.ends[index];
   };
+  const std::int64_t last_arrival_ms = request.made.value() + request.results.value_or(ResultSpan{}).back_ms;
   return waiting_rows() > 0 &&
-         (first_arrival_ms <= request.made.value() || std::ranges::any_of(table_->committed().positions, is_below_end));
+         (first_arrival_ms <= last_arrival_ms || std::ranges::any_of(table_->committed().positions, is_below_end));
 }
 
 // While the log proves nothing, it is asked again, since its next records may.
