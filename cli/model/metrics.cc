@@ -7,14 +7,21 @@
 namespace edgelog::cli {
 namespace {
 
-// name="value"
-std::string labelled(std::string_view name, std::string_view value) {
-  std::string out = fmt::format("{}=\"", name);
-  for (const char c : printable(value)) {
-    if (c == '"' || c == '\\') out += '\\';
+std::string with_backslash_before(std::string_view special, std::string_view value) {
+  std::string out;
+  for (const char c : value) {
+    if (special.find(c) != std::string_view::npos) out += '\\';
     out += c;
   }
-  return out + '"';
+  return out;
+}
+
+// name="value". Two series with the same labels spoil a scrape. So a value whose control characters are spelled out
+// ends in a line feed, which tells it from a value that has that spelling itself.
+std::string labelled(std::string_view name, std::string_view value) {
+  const bool is_plain = printable(value) == value;
+  const std::string shown = is_plain ? std::string(value) : printable(with_backslash_before("\\", value));
+  return fmt::format(R"({}="{}{}")", name, with_backslash_before(R"("\)", shown), is_plain ? "" : "\\n");
 }
 
 std::string partition_labels(const std::string& topic, PartitionIndex partition) {
