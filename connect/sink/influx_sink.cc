@@ -5,30 +5,11 @@
 #include <algorithm>
 
 #include "common/base/log.h"
-#include "common/text/numbers.h"
+#include "common/text/event_columns.h"
+#include "connect/sink/influx_reply.h"
 
 namespace edgelog::connect {
 namespace {
-
-// InfluxDB 1 explains itself in the member "error", InfluxDB 2 in "message", and VictoriaMetrics in plain text.
-std::string complaint_in(const Webhook::Reply& reply) {
-  json::Reader reader;
-  std::vector<json::Field> fields;
-  reader.clear(reply.body.size(), 1);
-  if (reader.read(reply.body, fields))
-    for (const json::Field& field : fields)
-      if (field.name == "error" || field.name == "message") return std::string(field.value.text);
-  return reply.body.starts_with('<') || reply.body.empty() ? reply.reason : reply.body.substr(0, reply.body.find('\n'));
-}
-
-// The same codes answer a wrong URL, for which no record may be given up.
-bool blames_points(int status, std::string_view complaint) {
-  const auto says = [&](std::string_view words) { return complaint.find(words) != std::string_view::npos; };
-  if (status == 413) return true;
-  if (says("max-series") || says("max-values")) return false;  // The operator can raise these limits.
-  return (status == 400 || status == 422) &&
-         (says("partial write") || says("unable to parse") || says("type conflict"));
-}
 
 std::string_view remedy_for_status(int status) {
   if (status == 401 || status == 403) return "; put \"Authorization: Token ...\" into headers_file";
@@ -61,9 +42,12 @@ Status InfluxSink::append(const Record& record, std::string& body) {
     health_.note("VictoriaMetrics cannot replace a value, so it holds a query's corrections as further samples");
   }
   const Place& place = reader_.place(record.place);
-  const bool trusted = reader_.header(record, "edgelog.clock") == "ok";
-  const auto own_ms = text::to_number<std::int64_t>(reader_.header(record, trusted ? "edgelog.time" : "edgelog.taken"));
-  return lines_.append({place.topic, place.partition, record.offset, own_ms.value_or(record.at_ms),
+  const auto header = [&](const char* name) { return reader_.header(record, name); };
+  using Headers = text::TimeHeaders;
+  const auto time_ms = text::event_times(record.at_ms, {header(Headers::clock_name), header(Headers::time_name),
+                                                        header(Headers::taken_name)})
+                           .event_time;
+  return lines_.append({place.topic, place.partition, record.offset, time_ms.value_or(record.at_ms),
                         record.key.value_or(""), record.value.value_or("{}")},
                        body);
 }
