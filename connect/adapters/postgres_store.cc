@@ -6,7 +6,9 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/text/strings.h"
 #include "connect/adapters/postgres_rows.h"
+#include "connect/core/event_columns.h"
 #include "connect/core/on_create.h"
 
 namespace edgelog::connect {
@@ -132,14 +134,14 @@ Status PostgresStore::begin_at(const Place& place, std::int64_t offset) {
   return Ok{};
 }
 
-Result<Description> PostgresStore::describe(const std::string& table, bool for_results) {
+Result<Description> PostgresStore::describe(const std::string& table, NewTable shape) {
   for (int tries = 0; tries < 2; ++tries) {
     auto current = read_version(database_, table);
     if (!current) return std::move(current).error();
     auto columns = read_columns(database_, table);
     if (!columns) return std::move(columns).error();
     if (columns->empty()) {
-      TRY(create(table, for_results));
+      TRY(create(table, shape));
       continue;
     }
     if (settings_.latest) TRY(check_key(table));
@@ -151,12 +153,17 @@ Result<Description> PostgresStore::describe(const std::string& table, bool for_r
         database_.value("SELECT 1 FROM pg_description WHERE objoid = to_regclass($1) AND description = $2",
                         {database_.quoted_table(table), device_time_comment});
     if (!ours) return ours.error();
-    return Description{std::move(*columns), std::move(*current), !ours->empty()};
+    const auto marked = database_.value(
+        "SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = to_regclass($1) AND "
+        "attname IN ('site', 'device', 'event_time') AND col_description(attrelid, attnum) = $2",
+        {database_.quoted_table(table), event_column_comment});
+    if (!marked) return marked.error();
+    return Description{std::move(*columns), std::move(*current), !ours->empty(), text::split(*marked, ',')};
   }
   return Error{Code::not_found, fmt::format("database: table {} has no columns", table)};
 }
 
-Status PostgresStore::create(const std::string& table, bool for_results) {
+Status PostgresStore::create(const std::string& table, NewTable shape) {
   const TableRules& names = settings_.rules;
   std::string sql = fmt::format(
       R"({0}; SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets'));
@@ -165,7 +172,12 @@ Status PostgresStore::create(const std::string& table, bool for_results) {
       settings_.latest ? " PRIMARY KEY" : "", database_.quoted(names.at), database_.quoted(names.misfits),
       names.add_device_time ? fmt::format(", {} timestamptz, {} text", device_time_column, device_clock_column) : "",
       device_time_comment);
-  if (for_results)
+  if (shape.for_events)
+    for (const EventColumn& column : event_columns_for(names, settings_.on_create))
+      sql += fmt::format("; ALTER TABLE {0} ADD {1} {2}; COMMENT ON COLUMN {0}.{1} IS '{3}'",
+                         database_.quoted_table(table), column.name, column.type == Type::text ? "text" : "timestamptz",
+                         event_column_comment);
+  if (shape.for_results)
     sql += fmt::format("; ALTER TABLE {0} ADD {1} bigint, ADD {2} text; CREATE INDEX ON {0} ({1}, {3})",
                        database_.quoted_table(table), window_column, query_column, database_.quoted(names.key));
   // EXECUTE refuses a COMMIT, which would make a rehearsal permanent.

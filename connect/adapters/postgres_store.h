@@ -21,14 +21,14 @@ class PostgresStore : public TableStore {
   void disconnect() override { database_.disconnect(); }
   Result<std::map<Place, Stored>> offsets() override;
   Status begin_at(const Place& place, std::int64_t offset) override;
-  Result<Description> describe(const std::string& table, bool for_results) override;
+  Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
   bool takes_slices() const override { return !settings_.latest; }
   void rehearse() override { rehearses_ = true; }
 
  private:
-  Status create(const std::string& table, bool for_results);
+  Status create(const std::string& table, NewTable shape);
   Status check_key(const std::string& table);
   Outcome begin(const std::vector<Advance>& advances);
   Status prepare_offsets();

@@ -11,6 +11,7 @@
 
 #include "common/base/log.h"
 #include "common/text/strings.h"
+#include "connect/core/event_columns.h"
 #include "connect/core/fit.h"
 #include "connect/core/on_create.h"
 #include "connect/core/violation.h"
@@ -76,6 +77,10 @@ void bind_cell(sqlite::Statement& statement, int index, const Column& column, co
     case Type::float64: statement.bind_real(index, number_in<double>(cell.text())); break;
     default: bind_text(statement, index, column, cell.text());
   }
+}
+
+std::string marked_column(const EventColumn& column) {
+  return fmt::format(", {} /* {} */ TEXT", column.name, event_column_comment);
 }
 
 }  // namespace
@@ -164,7 +169,7 @@ bool SqliteStore::is_strict(const std::string& table) {
   return found && !found->empty();
 }
 
-Result<Description> SqliteStore::describe(const std::string& table, bool for_results) {
+Result<Description> SqliteStore::describe(const std::string& table, NewTable shape) {
   for (int tries = 0; tries < 2; ++tries) {
     const auto sql = version(table);
     if (!sql) return sql.error();
@@ -175,24 +180,30 @@ Result<Description> SqliteStore::describe(const std::string& table, bool for_res
         table);
     if (!found) return found.error();
     Description description{{}, *sql, sql->find(device_time_comment) != std::string::npos};
+    for (const EventColumn& column : event_columns)
+      if (sql->find(marked_column(column)) != std::string::npos) description.event_columns.emplace_back(column.name);
     const bool strict = is_strict(table);
     for (const auto& row : *found)
       description.columns.push_back({row[0], type_declared(row[1], strict), row[1], 0, row[2] == "1", row[3] == "1"});
     if (!description.columns.empty()) return description;
-    TRY(create(table, for_results));
+    TRY(create(table, shape));
   }
   return Error{Code::not_found, fmt::format("table {} has no columns", table)};
 }
 
-Status SqliteStore::create(const std::string& table, bool for_results) {
+Status SqliteStore::create(const std::string& table, NewTable shape) {
   const TableRules& names = settings_.rules;
+  std::string more_columns =
+      names.add_device_time ? fmt::format(", {} TEXT, {} TEXT", device_time_column, device_clock_column) : "";
+  if (shape.for_events)
+    for (const EventColumn& column : event_columns_for(names, settings_.on_create))
+      more_columns += marked_column(column);
   TRY(database_.execute("SAVEPOINT edgelog"));
-  auto status = database_.execute(fmt::format(
-      "CREATE TABLE IF NOT EXISTS {} ({} TEXT{}, {} TEXT NOT NULL /* {} */, {} TEXT{})", sqlite::identifier(table),
-      sqlite::identifier(names.key), settings_.latest ? " PRIMARY KEY" : "", sqlite::identifier(names.at),
-      device_time_comment, sqlite::identifier(names.misfits),
-      names.add_device_time ? fmt::format(", {} TEXT, {} TEXT", device_time_column, device_clock_column) : ""));
-  if (status && for_results)
+  auto status = database_.execute(
+      fmt::format("CREATE TABLE IF NOT EXISTS {} ({} TEXT{}, {} TEXT NOT NULL /* {} */, {} TEXT{})",
+                  sqlite::identifier(table), sqlite::identifier(names.key), settings_.latest ? " PRIMARY KEY" : "",
+                  sqlite::identifier(names.at), device_time_comment, sqlite::identifier(names.misfits), more_columns));
+  if (status && shape.for_results)
     status = database_.execute(
         fmt::format("ALTER TABLE {0} ADD {1} INTEGER; ALTER TABLE {0} ADD {2} TEXT; CREATE INDEX {3} ON {0} ({1}, {4})",
                     sqlite::identifier(table), window_column, query_column, sqlite::identifier(table + " by window"),

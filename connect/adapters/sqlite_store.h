@@ -19,13 +19,13 @@ class SqliteStore : public TableStore {
   void disconnect() override { database_ = {}; }
   Result<std::map<Place, Stored>> offsets() override;
   Status begin_at(const Place& place, std::int64_t offset) override;
-  Result<Description> describe(const std::string& table, bool for_results) override;
+  Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
   void rehearse() override { rehearses_ = true; }
 
  private:
-  Status create(const std::string& table, bool for_results);
+  Status create(const std::string& table, NewTable shape);
   Status prepare_offsets();
   Result<std::vector<std::vector<std::string>>> rows(const char* sql, const std::string& parameter);
   Result<std::string> version(const std::string& table);

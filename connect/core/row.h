@@ -25,6 +25,9 @@ struct Row {
   std::string device_clock = {};               // header edgelog.clock
   bool from_table = false;  // written by a source, so "NaN" and "infinity" are values and not a device's complaint
   std::uint32_t newer = 0;  // with rows = "latest": how many later rows of the batch have this key
+  // These are only for a table with the columns of event_columns.h.
+  std::optional<std::string_view> site = {}, device = {};
+  std::optional<std::int64_t> event_ms = {};
 };
 
 // The types that are told apart when a value is written to a column. `other`: the database judges the text.

@@ -31,6 +31,8 @@ class Layout {
     misfits_ = claim(rules.misfits);
     device_time_ = claim(device_time_column);
     device_clock_ = claim(device_clock_column);
+    for (const std::string& name : rules.event_columns)
+      (name == "site" ? site_ : name == "device" ? device_ : event_time_) = claim(name);
   }
 
   Sheet run() {
@@ -184,6 +186,14 @@ class Layout {
     return fits == Fits::yes || (fits == Fits::rounded && misfits_ == nowhere);
   }
 
+  void fill_event_columns(const Row& row, Cell* cells) {
+    if (site_ != nowhere && row.site) put(site_, {Json::string, *row.site, *row.site}, row, cells);
+    if (device_ != nowhere && row.device) put(device_, {Json::string, *row.device, *row.device}, row, cells);
+    if (event_time_ == nowhere || !row.event_ms) return;
+    const bool is_written = at_ != nowhere && row.event_ms == row.at_ms && table_[at_].type == table_[event_time_].type;
+    cells[slots_[event_time_]] = is_written ? cells[slots_[at_]] : time(event_time_, *row.event_ms);
+  }
+
   std::optional<Refused> fill_cells(std::size_t index, const std::size_t* places, Cell* cells) {
     const Row& row = rows_[index];
     if (key_ != nowhere && row.key && !put_key(*row.key, row, cells))
@@ -192,6 +202,7 @@ class Layout {
     if (device_time_ != nowhere && row.device_ms) cells[slots_[device_time_]] = time(device_time_, *row.device_ms);
     if (device_clock_ != nowhere && !row.device_clock.empty())
       put(device_clock_, {Json::string, row.device_clock, row.device_clock}, row, cells);
+    fill_event_columns(row, cells);
     std::string misfits;
     for (std::size_t i = 0; i < row.fields.size(); ++i) {
       const auto& [name, value] = row.fields[i];
@@ -231,6 +242,7 @@ class Layout {
   const TableRules& rules_;
   std::map<std::string, std::size_t, std::less<>> positions_;
   std::size_t key_ = nowhere, at_ = nowhere, misfits_ = nowhere, device_time_ = nowhere, device_clock_ = nowhere;
+  std::size_t site_ = nowhere, device_ = nowhere, event_time_ = nowhere;
   std::vector<std::string> special_;  // names of the columns that hold no field
   std::set<std::size_t> claimed_;     // their positions
   std::vector<Cell> blank_;           // a row without fields

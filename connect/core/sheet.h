@@ -25,12 +25,13 @@ struct TableRules {
   std::string misfits = "misfits";  // fields that did not fit, as one JSON object
   std::size_t columns_max = 1'000;
   std::size_t name_bytes_max = 63;
-  bool ignores_case = false;               // of names: SQLite
-  bool refuses_nul = false;                // in text: PostgreSQL
-  bool special_values = false;             // has NaN and infinite times: PostgreSQL
-  bool add_columns = true;                 // for new fields; otherwise they are misfits
-  bool add_device_time = false;            // its columns, once a record has one
-  std::vector<std::string> reserved = {};  // names that the database does not take for a column
+  bool ignores_case = false;                    // of names: SQLite
+  bool refuses_nul = false;                     // in text: PostgreSQL
+  bool special_values = false;                  // has NaN and infinite times: PostgreSQL
+  bool add_columns = true;                      // for new fields; otherwise they are misfits
+  bool add_device_time = false;                 // its columns, once a record has one
+  std::vector<std::string> reserved = {};       // names that the database does not take for a column
+  std::vector<std::string> event_columns = {};  // those of event_columns.h that the sink fills in this table
 };
 
 struct Cell {

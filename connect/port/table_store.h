@@ -29,8 +29,15 @@ struct Stored {
 
 struct Description {
   std::vector<Column> columns;
-  std::string version;       // changes with the table's columns, constraints, triggers and policies
-  bool device_time = false;  // the sink created the table, and may add the device's time
+  std::string version;                          // changes with the table's columns, constraints, triggers and policies
+  bool device_time = false;                     // the sink created the table, and may add the device's time
+  std::vector<std::string> event_columns = {};  // the columns that have event_column_comment
+};
+
+// What a table gets if it has to be created.
+struct NewTable {
+  bool for_events = true;    // the columns of core/event_columns.h
+  bool for_results = false;  // window_column, query_column and their index
 };
 
 struct Advance {
@@ -114,8 +121,8 @@ class TableStore {
   virtual Result<std::map<Place, Stored>> offsets() = 0;
   // Stores the first offset of a partition, unless there is one.
   virtual Status begin_at(const Place& place, std::int64_t offset) = 0;
-  // Creates the table if it does not exist; `for_results` gives it window_column, query_column and their index.
-  virtual Result<Description> describe(const std::string& table, bool for_results) = 0;
+  // Creates the table if it does not exist.
+  virtual Result<Description> describe(const std::string& table, NewTable shape) = 0;
   // A column that the table can never have becomes a reserved name of rules(). Code::unsupported: we cannot add any.
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
   virtual Outcome write(const Write& write) = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "common/text/event_columns.h"
+#include "connect/core/event_columns.h"
 #include "connect/sink/results.h"
 
 namespace edgelog::connect {
@@ -12,6 +14,7 @@ void Batch::read(std::span<const Record* const> records, const std::vector<Colum
   for (const Record* record : records) bytes += record->value.value_or("").size();
   json_.clear(bytes, records.size());
   envelope_.clear();
+  rules_ = &rules;
   count_ = 0;
   sample_ = nullptr;
   deleted_.clear();
@@ -45,12 +48,26 @@ Row* Batch::add_row(const Record& record, Text key, Text value) {
   row.key = key;
   row.at_ms = record.at_ms;
   const auto header = [&](const char* name) { return record.owner ? reader_.header(record, name) : std::string(); };
-  row.device_ms = time_in(header("edgelog.time"));
+  const std::string device_time = header("edgelog.time");
+  row.device_ms = time_in(device_time);
   row.device_clock = header("edgelog.clock");
   row.from_table = !header(source_header).empty();
+  if (!rules_->event_columns.empty()) set_event_columns(record, device_time, row);
   if (sample_ == nullptr && value) sample_ = &record;
   ++count_;
   return &row;
+}
+
+void Batch::set_event_columns(const Record& record, std::string_view device_time, Row& row) const {
+  const auto header = [&](const char* name) { return record.owner ? reader_.header(record, name) : std::string(); };
+  const std::string taken = header(text::TimeHeaders::taken_name);
+  const text::EventPlace place = text::event_place(row.key);
+  row.site = place.site;
+  row.device = place.device;
+  row.event_ms = text::event_times(record.at_ms, {row.device_clock, device_time, taken}).event_time;
+  if (has_event_column_field(row, *rules_))
+    move_event_column_fields(row, *rules_,
+                             row.from_table || !header("edgelog.query").empty() || !header("edgelog.writer").empty());
 }
 
 // From the newest record to the oldest: what is overwritten in the same batch is not even parsed. But `kept` columns

@@ -33,10 +33,12 @@ class Batch {
   using Text = std::optional<std::string_view>;
   Text opened(Text text) { return unwrap_ ? envelope_.open(text) : text; }
   Row* add_row(const Record& record, Text key, Text value);
+  void set_event_columns(const Record& record, std::string_view device_time, Row& row) const;
   void read_latest(std::span<const Record* const> records, const std::vector<std::string>& kept, bool ignores_case);
 
   const LogReader& reader_;
   bool latest_, unwrap_;
+  const TableRules* rules_ = nullptr;  // during read()
   json::Reader json_;
   Envelope envelope_;
   std::vector<Row> rows_;            // may have more than count_, kept for their memory

@@ -243,8 +243,14 @@ std::vector<Advance> TableWriter::advances(Records records, const std::string& m
 }
 
 Status TableWriter::describe(Table& table) {
-  auto description =
-      store_.describe(table.name, !settings_.latest && !settings_.keeps_history && has_results(table.records));
+  // The copy of another table has that table's columns, and no events.
+  const auto is_from_table = [&](const Record* record) {
+    return record->owner && !reader_.header(*record, source_header).empty();
+  };
+  auto description = store_.describe(
+      table.name,
+      {.for_events = settings_.device_time && !settings_.unwrap && std::ranges::none_of(table.records, is_from_table),
+       .for_results = !settings_.latest && !settings_.keeps_history && has_results(table.records)});
   if (!description) return std::move(description).error();
   if (description->version != table.description.version) {
     table.credit = 0;
@@ -278,6 +284,7 @@ Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns
 TableRules TableWriter::rules_for(const Table& table) const {
   TableRules rules = store_.rules();
   if (settings_.device_time && table.description.device_time) rules.add_device_time = true;
+  rules.event_columns = table.description.event_columns;
   if (table.fixed_columns) rules.add_columns = rules.add_device_time = false;
   return rules;
 }

@@ -67,7 +67,7 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vec
   // The records decide which columns a new table has, so the tables that got none are tried last.
   for (const std::string& table : config.table.empty() ? config.topics : std::vector{config.table}) {
     if (!problem.empty()) break;
-    if (const auto described = trial.describe(table, false); !described) problem = described.error().what;
+    if (const auto described = trial.describe(table, {}); !described) problem = described.error().what;
   }
   trial.disconnect();
   if (!problem.empty()) return say(config.name, {Code::invalid, problem});

@@ -84,8 +84,8 @@ class TrialStore : public TableStore {
     return all;
   }
   Status begin_at(const Place& place, std::int64_t offset) override { return store_.begin_at(place, offset); }
-  Result<Description> describe(const std::string& table, bool for_results) override {
-    auto description = store_.describe(table, for_results);
+  Result<Description> describe(const std::string& table, NewTable shape) override {
+    auto description = store_.describe(table, shape);
     if (description && described_.insert(table).second)
       std::printf("  table %s: %zu columns\n", table.c_str(), description->columns.size());
     return description;

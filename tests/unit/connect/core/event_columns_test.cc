@@ -1,0 +1,58 @@
+#include "connect/core/event_columns.h"
+
+#include <gmock/gmock.h>
+
+namespace edgelog::connect {
+namespace {
+
+using testing::ElementsAre;
+
+std::vector<std::string_view> new_event_columns(const TableRules& rules, const std::vector<std::string>& on_create) {
+  std::vector<std::string_view> names;
+  for (const EventColumn& column : event_columns_for(rules, on_create)) names.push_back(column.name);
+  return names;
+}
+
+Row row_named_like_the_columns() {
+  Row named{"ams/door", 5, false, {}};
+  named.fields = {{"site", {Json::string, "Amsterdam", "\"Amsterdam\""}},
+                  {"device", {Json::nested, "{}", "{}"}},
+                  {"event_time", {Json::string, "1970-01-01T00:00:09Z", "\"1970-01-01T00:00:09Z\""}}};
+  named.site = "ams";
+  named.device = "door";
+  named.event_ms = 5;
+  return named;
+}
+
+std::vector<std::string_view> field_names(const Row& of) {
+  std::vector<std::string_view> names;
+  for (const Field& each : of.fields) names.push_back(each.name);
+  return names;
+}
+
+TEST(EventColumns, LeaveTheirNamesToTheSettings) {
+  EXPECT_THAT(new_event_columns({}, {"CREATE INDEX ON {table} (site, event_time)"}),
+              ElementsAre("site", "device", "event_time"));
+  EXPECT_THAT(new_event_columns({.key = "device", .at = "event_time"}, {}), ElementsAre("site"));
+  EXPECT_THAT(new_event_columns({}, {"ALTER TABLE {table} ADD COLUMN\n\"site\" text, add device_id int"}),
+              ElementsAre("device", "event_time"));
+}
+
+TEST(EventColumns, AFieldOfAnEventMovesAside) {
+  Row event = row_named_like_the_columns();
+  move_event_column_fields(event, {.event_columns = {"site", "event_time"}}, false);
+  EXPECT_THAT(field_names(event), ElementsAre("site_field", "device", "event_time_field"));
+  EXPECT_EQ(event.site, "ams");
+}
+
+TEST(EventColumns, AColumnOfAResultWins) {
+  Row result = row_named_like_the_columns();
+  move_event_column_fields(result, {.event_columns = {"site", "device", "event_time"}}, true);
+  EXPECT_THAT(field_names(result), ElementsAre("device_field"));
+  EXPECT_EQ(result.site, "Amsterdam");
+  EXPECT_EQ(result.device, "door");
+  EXPECT_EQ(result.event_ms, 9000);
+}
+
+}  // namespace
+}  // namespace edgelog::connect
