@@ -166,7 +166,7 @@ class Sink(harness.TestCase):
             self.assertLessEqual(set(value.get('extra', {})), set(row.get('extra') or {}), f'{stream}: {key}')
         columns = dict(postgres.sql('SELECT column_name, data_type FROM information_schema.columns '
                                     "WHERE table_name = 'everything'"))
-        for name in set(columns) - {'key', 'at', 'misfits', 'edgelog_time', 'edgelog_clock'}:
+        for name in set(columns) - {'key', 'at', 'misfits', 'edgelog_time', 'edgelog_clock', 'site', 'device', 'event_time'}:
             self.assertEqual(columns[name], COLUMNS[model()[name]], name)
 
 

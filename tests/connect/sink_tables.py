@@ -121,5 +121,27 @@ def analysts_get_the_time_of_the_measurement(world: World, postgres: Postgres) -
     assert postgres.sql('SELECT key, price, day, n FROM wrapped') == [['k', '-12.34', '1971-01-01', '1']]
 
 
-ALL = [a_row_does_not_depend_on_its_batch, no_name_collides_and_no_value_is_cut, a_bad_table_discards_no_record,
-       a_recreated_topic_is_noticed, analysts_get_the_time_of_the_measurement]
+def new_tables_have_site_device_and_event_time(world: World, postgres: Postgres) -> None:
+    """A table of an earlier version has such a name for a field, and keeps it for that."""
+    world.create('climate')
+    postgres.sql('CREATE TABLE earlier (key text, at timestamptz, misfits jsonb, site text)')
+    taken = {'edgelog.taken': '1000'}
+    for n, (key, fields, headers) in enumerate([
+            ('ams/hall/1', {'site': 'own'}, taken | {'edgelog.clock': 'ok', 'edgelog.time': '2000'}),
+            ('lone', {}, taken | {'edgelog.clock': 'ahead', 'edgelog.time': '3000'}),
+            (None, {'site': 'ber', 'event_time': '1970-01-01 01:00:04.000+01:00'}, {'edgelog.writer': 'query'})]):
+        world.produce('climate', [(key, {'n': n, **fields})], headers=headers)
+    worker = world.worker(sink(postgres) + sink(postgres, name='earlier', table='earlier') + file_sink(world, 'climate') +
+                          sink(postgres, name='own', table='own', key_column='device',
+                               on_create=['ALTER TABLE {table} ADD site text'])).start()
+    written(world, worker, climate=3, earlier=3, file=3, own=3)
+    assert postgres.sql('SELECT site, device, extract(epoch FROM event_time)::int, site_field FROM climate ORDER BY n') == \
+        [['ams', 'hall/1', '2', 'own'], ['', 'lone', '1', ''], ['ber', '', '4', '']]
+    assert in_file(world, "SELECT site, device, strftime('%s', event_time), site_field FROM climate ORDER BY n") == \
+        [('ams', 'hall/1', '2', 'own'), (None, 'lone', '1', None), ('ber', None, '4', None)]
+    assert postgres.sql('SELECT site FROM earlier ORDER BY n') == [['own'], [''], ['ber']]
+    assert postgres.sql('SELECT site, device FROM own ORDER BY n') == [['own', 'ams/hall/1'], ['', 'lone'], ['ber', '']]
+
+
+ALL = [new_tables_have_site_device_and_event_time, a_row_does_not_depend_on_its_batch, no_name_collides_and_no_value_is_cut,
+       a_bad_table_discards_no_record, a_recreated_topic_is_noticed, analysts_get_the_time_of_the_measurement]

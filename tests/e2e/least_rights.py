@@ -53,7 +53,7 @@ def users(log, folder):
     assert 'lacks the right' in log.edgelog('produce', 'meters', user='billing', lines='1\n', code=1)
     assert 'may not manage users' in log.edgelog('user', 'list', user='billing', code=1)
     replaced = log.edgelog('user', 'add', 'billing', '--role', 'writer', '--topics', 'meters', '--replace')
-    assert '1 right added, 3 removed' in replaced
+    assert '2 rights added, 3 removed' in replaced
     log.edgelog('produce', 'meters', user='billing', lines='2\n')
     assert 'lacks the right' in log.edgelog('consume', 'meters', user='billing', code=1)
     assert log.edgelog('consume', 'meters', '--values') == '2\n'

@@ -1,25 +1,167 @@
-"""The manual's view of a query's results in the lake applies their corrections and retractions."""
+"""A query's results in the lake: sums stay true, and an erased person does not return through them."""
+import json
 import re
+import shutil
+import time
 
 import pytest
 
-from tests.connect import results
 from tests.lake.lakes import LakeTest
 from tests.support import harness, lake_readers
 
 pytestmark = pytest.mark.needs('lake_readers')
 
+HOUR = 3_600_000
+MARCH = 1_772_323_200_000  # 2026-03-01T00:00:00Z
+UNLIMITED = {'retention.ms': '-1'}
 
-class Results(LakeTest):
-    def test_the_manuals_view_has_the_current_rows(self) -> None:
-        self.world.create('hourly')
-        for key, hour, values in [('a', 1, [10]), ('a', 2, [7]), ('a', 3, [5]), ('b', 1, [1, 2, 3]), (None, 1, [4])]:
-            results.result(self.world, key, hour, *values)
-        results.corrections(self.world)
-        self.worker('hourly')
-        self.await_rows('hourly', 13)
-        view = re.search(r'CREATE VIEW hourly AS (.*?)```', (harness.ROOT / 'docs/connect.md').read_text(), re.S)
-        assert view
-        current = view[1].replace('lake.topics.hourly', '{table}')
-        rows = lake_readers.duckdb_rows(self.place('hourly'), f'SELECT kwh FROM ({current}) WHERE kwh NOTNULL ORDER BY 1')
-        self.assertEqual([row['kwh'] for row in rows], [6, 7, 8, 9, 11])
+
+class Corrections(LakeTest):
+    def result(self, key, hour, *rows, query='hourly'):
+        """Writes the rows of one key and window as a query does; without rows, a retraction."""
+        start = MARCH + hour * HOUR
+        self.send('hourly', [{'key': key, 'timestamp': start,
+                              'value': json.dumps({'window_start_ms': start, **row}, separators=(',', ':')),
+                              'headers': {'edgelog.query': query, **({'edgelog.row': str(number)} if number else {})}}
+                             for number, row in enumerate(rows or [{'retracted': True}])])
+
+    def await_last_result(self, kwh):
+        self.result('last', 9, {'kwh': kwh})
+        query = f'SELECT 1 FROM {{table}} WHERE kwh = {kwh}'
+        self.world.wait(lambda: self.total('hourly') > 0 and 'kwh' in json.dumps(self.metadata('hourly')) and
+                        lake_readers.duckdb_rows(self.place('hourly'), query), f'the result {kwh}')
+
+    def correct_erase_and_restore(self, worker):
+        """Returns the values that are current afterwards."""
+        self.result('a', 1, {'kwh': 10})
+        self.result('a', 1, {'kwh': 100}, query='other')
+        self.result('a', 2, {'kwh': 5})
+        self.result(None, 1, {'kwh': 4})
+        self.result('b', 1, {'kwh': 1, 'person': 'p1'}, {'kwh': 2, 'person': 'p2'}, {'kwh': 3, 'person': 'p3'})
+        self.await_last_result(1000)
+        self.result('a', 2)
+        self.result(None, 1, {'kwh': 6})
+        self.result('b', 1, {'kwh': 7, 'person': 'p1'}, {'kwh': 8, 'person': 'p2'})
+        self.lake_command(worker, 'erase', 'hourly', '--where', 'person=p1', '--yes')
+        backup = self.folder / 'backup'
+        self.assertEqual(self.edgelog('backup', backup, '--root', self.folder).returncode, 0)
+        self.result('c', 3, {'kwh': 20})
+        self.result('c', 4, {'kwh': 15}, {'kwh': 16})
+        self.await_last_result(1001)
+
+        worker.process.stop()
+        self.world.broker.stop()
+        shutil.rmtree(self.world.data / 'broker')
+        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.world.start_broker()
+        worker.start()
+        self.result('c', 4, {'kwh': 12})  # The query computes its lost results again, at other offsets.
+        self.result('c', 3, {'kwh': 20})
+        self.result('b', 1, {'kwh': 7, 'person': 'p1'}, {'kwh': 9, 'person': 'p2'})
+        self.await_last_result(1002)
+        return [6, 9, 10, 12, 20, 100, 1002]
+
+    @pytest.mark.again('spark', '--spark')
+    def test_a_plain_sum_over_a_new_table_is_true(self):
+        self.world.create('hourly', **UNLIMITED)
+        worker, copy = self.worker('hourly'), self.folder / 'copy'
+        current = self.correct_erase_and_restore(worker)
+        self.assertEqual(self.values('hourly', 'kwh'), current)
+        question = (self.place('hourly'), 'SELECT sum(kwh) AS kwh, count(*) AS n FROM {table}')
+        for answer in [lake_readers.duckdb_rows(*question), *(lake_readers.spark_rows(question) if self.args.spark else [])]:
+            self.assertEqual(answer, [{'kwh': sum(current), 'n': len(current)}])
+        self.assertEqual(self.metadata('hourly')['properties']['edgelog.format'], '2')
+
+        self.lake_command(worker, 'copy', copy)
+        self.result('c', 3)
+        self.await_last_result(1003)
+        self.assertIn('Deleted 2 rows that queries have replaced', self.lake_command(worker, 'copy', copy))
+
+    def test_the_manuals_view_has_the_current_rows_of_an_older_table(self):
+        self.world.create('hourly', **UNLIMITED)
+        self.send('hourly', [{'value': '{"earlier":true}'}])
+        worker = self.worker('hourly')
+        self.await_rows('hourly', 1)
+        current = self.correct_erase_and_restore(worker)
+        view = re.search(r'CREATE VIEW hourly AS (.*?)```', (harness.ROOT / 'docs/connect.md').read_text(), re.S)[1]
+        query = f'SELECT kwh FROM ({view.replace("lake.topics.hourly", "{table}")}) WHERE kwh NOTNULL ORDER BY 1'
+        self.assertEqual([row['kwh'] for row in lake_readers.duckdb_rows(self.place('hourly'), query)], current)
+        self.assertEqual((self.total('hourly'), self.metadata('hourly')['properties']['edgelog.format']), (19, '1'))
+
+
+class Erasure(LakeTest):
+    def start_queries(self, **queries):
+        folder = self.folder / 'queries'
+        folder.mkdir(exist_ok=True)
+        for name, text in queries.items():
+            (folder / f'{name}.toml').write_text(f'to = "{name}"\n{text}\n')
+        return self.start('streams', self.bin / 'edgelog-streams', '--brokers', self.world.brokers, '--queries', folder,
+                          '--data', self.folder / 'streams', '--admin', f'127.0.0.1:{harness.free_port()}')
+
+    def badge(self, at_ms, *people):
+        self.send('doors', [{'key': 'ams/front', 'timestamp': at_ms, 'value': json.dumps({'person': each})} for each in people])
+
+    def people(self, table):
+        """Each row's hour since MARCH, and its person."""
+        return sorted((int(row['event_time'].timestamp() * 1000 - MARCH) // HOUR, row['person']) for row in self.rows(table))
+
+    def test_a_query_that_runs_later_brings_nobody_back(self):
+        """The queries are stopped while the person is erased, so they compute their results afterwards."""
+        self.world.create('doors', **UNLIMITED)
+        self.badge(MARCH, 'p2')
+        doors = 'from.doors = { person = "text" }\n'
+        streams = self.start_queries(
+            attendance=f'sql = "SELECT \'ams\' AS site, person FROM doors GROUP BY person"\n{doors}window = "1h"',
+            passed=f'sql = "SELECT person AS key, \'ams\' AS site, person FROM doors"\n{doors}',
+            plain=f'sql = "SELECT key, person FROM doors"\n{doors}',
+            recent='sql = "SELECT DISTINCT person FROM doors"\nwindow = "1s"\nwait = "1s"\nstart = "latest"\n'
+                   'around.doors = { before = "1h", fields = { person = "text" } }')
+        tables = ['attendance', 'passed', 'plain']
+        worker = self.worker('doors', 'recent', *tables)
+        for table in tables:
+            self.await_rows(table, 1)
+        self.world.wait(lambda: '"committed":1' in self.edgelog('group', 'describe', 'edgelog-streams.recent', '--json').stdout,
+                        'the offsets of the query that looks back')
+        self.await_rows('recent', 0)
+        streams.stop()
+        self.badge(MARCH, 'p1')
+        self.badge(MARCH + HOUR, 'p1', 'p2')
+        self.badge(int(time.time() * 1000), 'p1')
+        self.assertIn('The table attendance has results that come from these events, and was not named',
+                      self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--dry-run'))
+        said = self.lake_command(worker, 'erase', 'doors', 'recent', *tables, '--where', 'person=p1', '--yes')
+        self.assertIn('windows that begin up to 1h later', said)
+        self.badge(int(time.time() * 1000) + 2000, 'p3')
+        streams.start()
+        for table, last in (('attendance', (1, 'p2')), ('passed', 'p3'), ('plain', 'p3'), ('recent', 'p3')):
+            self.world.wait(lambda table=table, last=last: self.total(table) > 0 and
+                            any(last in (row, row[1]) for row in self.people(table)), f'the later results of {table}')
+            self.assertNotIn('p1', [person for _, person in self.people(table)], table)
+        for table in tables:
+            self.assertEqual(set(self.values(table, 'site')), {'ams'}, table)
+
+    def test_a_period_spares_the_other_holders_of_a_card(self):
+        self.world.create('doors', **UNLIMITED)
+        for hour in range(4):
+            self.badge(MARCH + hour * HOUR + 45 * 60_000, 'p1')
+        self.start_queries(attendance='sql = "SELECT person FROM doors GROUP BY person"\n'
+                                      'from.doors = { person = "text" }\nwindow = "1h"')
+        worker = self.worker('doors', 'attendance')
+        for table in ('doors', 'attendance'):
+            self.await_rows(table, 4)
+        erase = ('erase', 'doors', 'attendance', '--where', 'person=p1')
+        for wrong in (('--from', '2026-03-01', '--to', '2026-03-01'), ('--from', '2999-01-01'), ('--to', 'start'),
+                      ('--from', 'March')):
+            self.assertIn('expected', self.lake_command(worker, *erase, *wrong, '--yes', code=2))
+        period = ('--from', '2026-03-01T02:30+01:00', '--to', '2026-03-01T03:00Z')
+        self.assertIn('would erase 2 rows of attendance from 2026-03-01T01:30:00.000Z before 2026-03-01T03:00:00.000Z',
+                      self.lake_command(worker, *erase, *period, '--dry-run'))
+        self.lake_command(worker, *erase, *period, '--yes')
+        self.assertIn(' before 2026-03-01', self.edgelog('lake', 'erasures').stdout.replace('2026-02-28', '2026-03-01'))
+        worker.process.stop()
+        shutil.rmtree(self.place('doors').path)
+        worker.start()
+        for table in ('doors', 'attendance'):
+            self.await_rows(table, 2)
+            self.assertEqual(self.people(table), [(0, 'p1'), (3, 'p1')], table)
