@@ -1,5 +1,5 @@
 edgelog_library(enrol/core DEPENDS common_enrol common_uplink)
 edgelog_library(enrol/adapters DEPENDS enrol_core common_http common_mqtt)
-edgelog_library(enrol/commands DEPENDS enrol_adapters)
+edgelog_library(enrol/commands DEPENDS enrol_adapters common_json)
 target_compile_definitions(enrol_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 edgelog_program(edgelog-enrol enrol/main.cc DEPENDS enrol_commands)

@@ -4,8 +4,10 @@
 #include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/help.h"
 #include "cli/commands/recorded.h"
 #include "common/config/flags.h"
+#include "common/config/nearest.h"
 #include "common/config/quantity.h"
 
 namespace edgelog::cli {
@@ -32,46 +34,13 @@ Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& c
   return parsed;
 }
 
-Status print_overview() {
-  print_line(
-      "edgelog: shows and manages sites, topics, groups and users. Also works with Apache Kafka.\n\n"
-      "Usage: edgelog COMMAND [--brokers HOST:PORT,...] [--json] [FLAGS]\n\nCommands:");
-  for (const Command& command : commands()) print_line(fmt::format("  {:<16}{}", command.name, command.help));
-  print_line(
-      "\nExamples:\n  edgelog agent list --show attention\n  edgelog consume doors --key ams/ --from 2h\n"
-      "  edgelog topic create --help\n\nExit codes: 0 done, 1 failed, 2 wrong arguments.");
-  return Ok{};
-}
-
-Status print_help(const Command& command) {
-  print_line(fmt::format("{}.\n\nUsage: edgelog {} {}{}[FLAGS]\n\nExamples:", command.help, command.name, command.words,
-                         command.words.empty() ? "" : " "));
-  for (const std::string_view example : command.examples)
-    print_line(fmt::format("  edgelog {} {}", command.name, example));
-  print_line("\nFlags:");
-  for (const Flag& flag : command.all_flags()) {
-    constexpr std::size_t column = 27;
-    std::string usage = fmt::format("  --{} {}", flag.name, flag.value);
-    if (usage.size() >= column) print_line(std::exchange(usage, {}));
-    print_line(fmt::format("{:<{}}{}", usage, column, flag.help));
-  }
-  return Ok{};
-}
-
-Error unknown_command(const std::vector<std::string>& words) {
-  std::vector<std::string> similar;
-  for (const Command& command : commands())
-    if (command.name.starts_with(words[0].substr(0, 4))) similar.emplace_back(command.name);
-  const std::string advice = similar.empty() ? "--help lists all" : "try " + joined(similar);
-  return {Code::invalid,
-          fmt::format("\"{}{}\" is no command; {}", words[0], words.size() > 1 ? " " + words[1] : "", advice)};
-}
-
 Status check_arguments(const Command& command, const Call& call) {
-  const std::vector<Flag> known = command.all_flags();
+  std::vector<std::string> known;
+  for (const Flag& flag : command.all_flags()) known.push_back(fmt::format("--{}", flag.name));
   for (const auto& [name, value] : call.flags)
-    if (std::ranges::find(known, name, &Flag::name) == known.end())
-      return Error{Code::invalid, fmt::format("{0} has no flag --{1}; see edgelog {0} --help", command.name, name)};
+    if (std::ranges::find(known, "--" + name) == known.end())
+      return Error{Code::invalid, fmt::format("{0} has no flag --{1}{2} (edgelog {0} --help lists its flags)",
+                                              command.name, name, config::did_you_mean(name, known))};
   const std::size_t allowed = command.words.empty() ? 0 : 1, needed = command.words.starts_with('[') ? 0 : allowed;
   const bool too_many = call.words.size() > allowed && !command.words.ends_with("...]");
   if (too_many || call.words.size() < needed || std::ranges::count(call.words, std::string()) > 0)

@@ -59,6 +59,8 @@ Result<SettingChanges> wanted_settings(const Call& call) {
   for (const std::string& word : std::span(call.words).subspan(1)) {
     const std::size_t equals = word.find('=');
     if (equals == std::string::npos) return Error{Code::invalid, fmt::format("expected KEY=VALUE, got \"{}\"", word)};
+    if (const std::string key = word.substr(0, equals); key == "retention" || key == "partitions" || key == "replicas")
+      return Error{Code::invalid, fmt::format("{0} is no setting of a topic; use the flag --{0}", key)};
     changes[word.substr(0, equals)] = equals + 1 < word.size() ? std::optional(word.substr(equals + 1)) : std::nullopt;
   }
   if (call.has("compact")) changes["cleanup.policy"] = "compact";

@@ -35,7 +35,9 @@ Listeners::Port port_at(const config::Endpoint& where) {
 
 Result<Listeners::Port> read_open_port(const ListenerConfig& config) {
   const auto listen = config::parse_endpoint(config.listen.empty() ? default_listen : config.listen);
-  if (!listen) return Error{Code::invalid, "listen: " + listen.error().what};
+  if (!listen)
+    return Error{Code::invalid, fmt::format(R"(listen: expected {}, such as "{}", got "{}")", listen.error().what,
+                                            default_listen, config.listen)};
   Listeners::Port port = port_at(*listen);
   if (config.advertised.empty()) return port;
   const auto advertised = config::parse_endpoint(config.advertised);

@@ -7,6 +7,8 @@
 #include <deque>
 #include <filesystem>
 
+#include "common/config/nearest.h"
+
 namespace edgelog::config {
 namespace {
 
@@ -29,6 +31,15 @@ std::string flag_value(const FlagSpec& spec, const std::vector<std::string>& giv
   const std::string all = fmt::format("{}", fmt::join(given, ","));
   std::error_code ignored;
   return spec.repeats || (spec.key == "data" && std::filesystem::is_directory(all, ignored)) ? all : given.back();
+}
+
+// Advice on the first flag that the parser did not know.
+std::string advice_on_flags(const CLI::App& app, const std::vector<FlagSpec>& specs) {
+  std::vector<std::string> known{"--config", "--check-config", "--print-config", "--help", "--version"};
+  for (const FlagSpec& spec : specs) known.push_back(spec.flag);
+  for (const std::string& word : app.remaining())
+    if (word.starts_with("-")) return did_you_mean(word.substr(0, word.find('=')), known);
+  return {};
 }
 
 }  // namespace
@@ -68,7 +79,7 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
     std::reverse(arguments.begin(), arguments.end());  // CLI11's wish
     app.parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {
-    return Error{Code::invalid, error.what()};
+    return Error{Code::invalid, error.what() + advice_on_flags(app, specs)};
   }
   for (const FlagSpec& spec : specs) {
     const auto* option = app.get_option(spec.flag);

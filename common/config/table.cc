@@ -9,9 +9,11 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <set>
 #include <sstream>
 
+#include "common/config/nearest.h"
 #include "common/text/lines.h"
 
 namespace edgelog::config {
@@ -24,6 +26,7 @@ struct DocumentState {
   toml::table root;
   std::set<const toml::node*> read;     // what somebody asked for
   std::set<const toml::node*> ignored;  // read elsewhere, with all below
+  std::map<const toml::node*, std::set<std::string>> absent;  // keys that somebody looked for in each table
   std::vector<std::string> complaints;
 
   void complain(std::size_t line, std::string_view key, std::string_view what) {
@@ -64,12 +67,13 @@ std::vector<std::pair<std::string, const toml::node*>> in_order(const toml::tabl
 void find_unread(DocumentState& state, const toml::node& node, const std::string& path) {
   if (state.ignored.contains(&node)) return;
   if (const auto* table = node.as_table()) {
+    const std::vector<std::string> absent(state.absent[&node].begin(), state.absent[&node].end());
     for (const auto& [key, member] : in_order(*table)) {
       const auto name = path.empty() ? key : path + "." + key;
       if (state.read.contains(member))
         find_unread(state, *member, name);
       else if (!state.ignored.contains(member))
-        state.complain(line_of(*member), name, "unknown key");
+        state.complain(line_of(*member), name, "unknown key" + did_you_mean(key, absent));
     }
   } else if (const auto* array = node.as_array()) {
     for (std::size_t i = 0; i < array->size(); ++i)
@@ -86,7 +90,10 @@ std::string Table::path(std::string_view key) const {
 const void* Table::find(std::string_view key) const {
   if (!node_) return nullptr;
   const toml::node* node = node_of(node_).as_table()->get(key);
-  if (node) state_->read.insert(node);
+  if (node)
+    state_->read.insert(node);
+  else
+    state_->absent[&node_of(node_)].emplace(key);
   return node;
 }
 
@@ -119,7 +126,12 @@ std::vector<std::string> Table::keys() const {
   return names;
 }
 
-bool Table::has(std::string_view key) const { return node_ && node_of(node_).as_table()->contains(key); }
+bool Table::has(std::string_view key) const {
+  if (!node_) return false;
+  if (node_of(node_).as_table()->contains(key)) return true;
+  state_->absent[&node_of(node_)].emplace(key);
+  return false;
+}
 
 bool Table::is_table(std::string_view key) const { return has(key) && node_of(find(key)).is_table(); }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/io/loop.h"
+#include "common/json/writer.h"
 #include "common/text/utf8.h"
 #include "enrol/adapters/running_mosquitto.h"
 #include "enrol/commands/commands.h"
@@ -23,14 +24,27 @@ void print_codes(const Arguments& arguments, const std::vector<std::string>& cod
     fmt::print("sudo edgelog-agent enrol {}{}\n", codes[i], codes.size() > 1 ? "  # " + arguments.words[i] : "");
 }
 
-std::string state_of(const Site& site, WallMillis now) {
+struct SiteState {
+  std::string_view name;
+  std::optional<WallMillis> since;
+};
+
+SiteState state_of(const Site& site, WallMillis now) {
   const Credential *current = site.current(), *pending = site.pending();
   if (current != nullptr)
-    return current->imported ? "imported" : fmt::format("{:<9} {}", "enrolled", minute_text(current->used));
+    return current->imported ? SiteState{"imported", std::nullopt} : SiteState{"enrolled", current->used};
   if (pending != nullptr)
-    return fmt::format("{:<9} {}", now < pending->expires ? "invited" : "expired",
-                       minute_text(now < pending->expires ? pending->since : pending->expires));
-  return fmt::format("{:<9} {}", "revoked", minute_text(site.revoked.value_or(now)));
+    return now < pending->expires ? SiteState{"invited", pending->since} : SiteState{"expired", pending->expires};
+  return {"revoked", site.revoked.value_or(now)};
+}
+
+std::string state_text(const SiteState& state) {
+  return state.since ? fmt::format("{:<9} {}", state.name, minute_text(*state.since)) : std::string(state.name);
+}
+
+std::string state_json(const std::string& agent, const SiteState& state) {
+  return fmt::format(R"({{"agent":{},"state":"{}","since_ms":{}}})", json::quoted(agent), state.name,
+                     state.since ? std::to_string(state.since->value()) : "null");
 }
 
 }  // namespace
@@ -99,9 +113,12 @@ Status list_command(const Arguments& arguments) {
   TRY((*home)->locked([&](const Register& known) {
     std::size_t width = 4;
     for (const auto& [name, site] : known.sites()) width = std::max(width, name.size());
-    table = fmt::format("{:<{}}  {:<9} SINCE\n", "SITE", width, "STATE");
-    for (const auto& [name, site] : known.sites())
-      table += fmt::format("{:<{}}  {}\n", name, width, state_of(site, io::wall_now()));
+    const bool as_json = arguments.has("json");
+    if (!as_json) table = fmt::format("{:<{}}  {:<9} SINCE\n", "SITE", width, "STATE");
+    for (const auto& [name, site] : known.sites()) {
+      const SiteState state = state_of(site, io::wall_now());
+      table += (as_json ? state_json(name, state) : fmt::format("{:<{}}  {}", name, width, state_text(state))) + "\n";
+    }
     return Ok{};
   }));
   fmt::print("{}", table);

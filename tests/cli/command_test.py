@@ -39,6 +39,8 @@ def on_terminal(*words, typed=''):
 class Arguments(unittest.TestCase):
     def test_mistakes_name_their_remedy(self):
         for line, code, text in (
+                ('staus', 2, 'try status'), ('topic lsit', 2, 'try topic list\n'), ('status --wokers a', 2, 'mean --workers?'),
+                ('topic set doors retention=90d', 2, 'the flag --retention'),
                 ('topics', 2, 'try topic list'), ('topic describe', 2, 'expects TOPIC'), ('status --follow', 2, 'no flag'),
                 ('consume x --from yesterday', 2, 'expected an age'), ('agent list --show x', 2, 'attention, alarms, offline'),
                 ('topic create a/b', 2, 'letters'), ('topic create x --retention 7', 2, '90d'),

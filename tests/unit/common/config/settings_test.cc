@@ -96,8 +96,8 @@ TEST(Settings, ErrorsNameFileLineKeyAndWhatWasExpected) {
 
 TEST(Settings, UnknownKeysAndTablesAreErrorsAndAllAreNamed) {
   EXPECT_EQ(refused("lisen = \"a\"\n[uplink]\nprot = 1\n[other]\na = 1\n"),
-            "x.toml:1: lisen: unknown key\n"
-            "x.toml:3: uplink.prot: unknown key\n"
+            "x.toml:1: lisen: unknown key; did you mean listen?\n"
+            "x.toml:3: uplink.prot: unknown key; did you mean port?\n"
             "x.toml:4: other: unknown key");
 }
 

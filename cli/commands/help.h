@@ -1,0 +1,16 @@
+#pragma once
+// What the command says about its commands.
+#include <string>
+#include <vector>
+
+#include "cli/commands/commands.h"
+
+namespace edgelog::cli {
+
+// All commands by task, the everyday ones first.
+Status print_overview();
+Status print_help(const Command& command);
+// Names the nearest command, or those that begin with the same word.
+Error unknown_command(const std::vector<std::string>& words);
+
+}  // namespace edgelog::cli
