@@ -1,46 +1,117 @@
 #!/bin/bash
-# Builds everything that a release publishes, tries each part, and prints the folder; ./run release calls it.
-# The folder gets its name only after every trial has passed, so nothing untried can be published by mistake.
+# release.sh [STEP...]: builds everything that a release publishes, tries each part, and prints the folder.
+# Each step that has passed is noted with its commit, so a second call continues where the first one stopped. The folder
+# gets its name only after every step has passed, so nothing untried can be published by mistake.
 set -euo pipefail
 umask 022  # The users of the trial systems, and whoever publishes the files, must be able to read them.
 cd "$(dirname "$(readlink -f "$0")")/.."
 version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
 out=build/releases/$version
+work=$out.untried
+steps=(packages-12 try-packages-12 packages-13 try-packages-13 image try-image)
+python=(env "PYTHONPATH=$PWD:$PWD/deploy" /usr/bin/python3)
 refuse() { echo "./run release: $1" >&2; exit "$2"; }
 
+is_done() { [ -e "$work/passed/$1" ]; }
+
+need_engine() {
+  { docker info && docker compose version; } >/dev/null 2>&1 ||
+    refuse "the image needs a running Docker engine with the command \`docker compose\`" 3
+}
+
+need_free_ports() {
+  local taken
+  taken=$(ss -Hltn | grep -oE ':(8083|809[01]|8181|8443|8883|909[2-4]|9192|9292|9392|9443) ' | sort -u | tr -d ':\n' || true)
+  [ -z "$taken" ] || refuse "it tries the demo and a server in containers; stop what listens on these ports: $taken" 3
+}
+
+# The trials come after hours of compiling, so what a step needs is checked before any step runs.
+check_needs() {
+  case "$1" in
+    packages-*) [ "$(uname -m)" = x86_64 ] || refuse "it builds for amd64 and emulates arm64, which needs an x86-64 machine" 3 ;;
+    try-packages-*)
+      "${python[@]}" -c 'from tests.debian import systems; exit(not systems.possible())' ||
+        refuse "it boots Debians, which needs a writable cgroup2 hierarchy and network namespaces" 3
+      ;;
+    image) need_engine ;;
+    try-image) need_engine; need_free_ports ;;
+  esac
+}
+
+run_step() {
+  local debian=${1##*-} built=${1#try-} folder
+  [ "$built" = "$1" ] || is_done "$built" || refuse "the step $1 needs the step $built first" 2
+  rm -f "$work/passed/$1" "$work/passed/try-$built"
+  case "$1" in
+    packages-*)
+      rm -rf "$work/debian$debian"
+      folder=$(./run package --debian "$debian")
+      install -D -m 644 -t "$work/debian$debian/amd64" "$folder"/*.deb
+      folder=$(./run package --debian "$debian" --arch arm64)
+      install -D -m 644 -t "$work/debian$debian/arm64" "$folder"/*.deb
+      ;;
+    try-packages-*)  # A trial that is skipped exits with 77, which ends this script like a failure.
+      folder=$work/debian$debian
+      "${python[@]}" -m tests.debian.packages quick-start --packages "$folder/amd64"
+      "${python[@]}" -m tests.debian.packages arm64 --packages "$folder/amd64" --arm64 "$folder/arm64"
+      ;;
+    image)  # This step needs package sources, and its trial needs the engine's own networks.
+      "${python[@]}" -m tests.support.downloads testcontainers
+      docker build --network host --tag edgelog --tag "edgelog:$version" .
+      docker save edgelog:latest "edgelog:$version" | gzip >"$work/image.tar.gz"
+      ;;
+    try-image)
+      docker load --input "$work/image.tar.gz"
+      "${python[@]}" -m pytest tests/deploy/containers_test.py --image present | tee "$work/try-image.log"
+      [[ $(tail -n 1 "$work/try-image.log") = *" 0 failed, 0 skipped" ]] || refuse "a part of the image's trial was skipped" 1
+      ;;
+  esac
+  [ "$(git rev-parse HEAD; git status --porcelain)" = "$commit" ] ||
+    refuse "the checkout has changed meanwhile, so the files may be of different sources; run it again" 2
+  touch "$work/passed/$1"
+}
+
+gather() {
+  local files=$work/files
+  rm -rf "$files"
+  install -D -m 644 -t "$files" "$work"/debian*/*/*.deb
+  cp "$work/image.tar.gz" "$files/edgelog-$version-image.tar.gz"
+  tools/apt_repository.sh "$files/apt" "$EDGELOG_SIGNING_KEY" "$files"/*.deb
+  tar -C "$files" -czf "$files/edgelog-$version-apt.tar.gz" apt
+  (cd "$files" && sha256sum -- *.deb *.tar.gz >SHA256SUMS && sha256sum --check --quiet SHA256SUMS)
+  gpg --batch --local-user "$EDGELOG_SIGNING_KEY" --armor --detach-sign "$files/SHA256SUMS"
+  rm -rf "$out"
+  mv "$files" "$out"
+}
+
+for step in "$@"; do
+  [[ " ${steps[*]} " = *" $step "* ]] || refuse "unknown step \"$step\"; there are: ${steps[*]}" 2
+done
 commit=$(git rev-parse HEAD)
-changes=$(git status --porcelain)
-[ -z "$changes" ] || refuse "the checkout has changes, which no commit would describe; commit or remove them" 2
+[ -z "$(git status --porcelain)" ] || refuse "the checkout has changes, which no commit would describe; commit or remove them" 2
 for tag in $(git tag --points-at HEAD --list 'v*'); do
   [ "$tag" = "v$version" ] || refuse "the tag is $tag, but CMakeLists.txt says $version" 2
 done
 [ "$(id -u)" = 0 ] || refuse "it builds and boots other Debians, which needs root: use sudo" 3
-[ "$(uname -m)" = x86_64 ] || refuse "it builds for amd64 and emulates arm64, which needs an x86-64 machine" 3
-{ docker info && docker compose version; } >/dev/null 2>&1 ||
-  refuse "it builds the image, which needs a running Docker engine with the command \`docker compose\`" 3
-./run packages base test deb chroot boot
+./run packages base test deb chroot boot signing
+[ -n "${EDGELOG_SIGNING_KEY:-}" ] && gpg --batch --list-secret-keys -- "$EDGELOG_SIGNING_KEY" >/dev/null 2>&1 ||
+  refuse "set EDGELOG_SIGNING_KEY to a secret key of gpg, which signs the apt repository; \`gpg --quick-generate-key NAME\` makes one" 3
 
-# The trials come after hours of compiling, so what they need is checked now.
-PYTHONPATH=.:deploy /usr/bin/python3 -c 'from tests.debian import systems; exit(not systems.possible())' ||
-  refuse "it boots Debians, which needs a writable cgroup2 hierarchy and network namespaces" 3
-taken=$(ss -Hltn | grep -oE ':(8083|809[01]|8181|8443|8883|909[2-4]|9192|9292|9392|9443) ' | sort -u | tr -d ':\n' || true)
-[ -z "$taken" ] || refuse "it tries the demo and a server in containers; stop what listens on these ports: $taken" 3
-
-# A trial of the packages that is skipped exits with 77, which ends this script like a failure.
-rm -rf "$out" "$out.untried"
-mkdir -p "$out.untried"
-for debian in 12 13; do
-  native=$(./run package --debian $debian)
-  arm64=$(./run package --debian $debian --arch arm64)
-  PYTHONPATH=.:deploy /usr/bin/python3 -m tests.debian.packages quick-start --packages "$native" >&2
-  PYTHONPATH=.:deploy /usr/bin/python3 -m tests.debian.packages arm64 --packages "$native" --arm64 "$arm64" >&2
-  cp "$native"/*.deb "$arm64"/*.deb "$out.untried"
+if [ "$(cat "$work/commit" 2>/dev/null)" != "$commit" ]; then
+  rm -rf "$work"
+  mkdir -p "$work/passed"
+  echo "$commit" >"$work/commit"
+fi
+open_steps() { for step in "${steps[@]}"; do is_done "$step" || echo "$step"; done; }
+[ $# != 0 ] || set -- $(open_steps)
+for step in "$@"; do check_needs "$step"; done
+for step in "$@"; do
+  echo "== release: $step" >&2
+  run_step "$step" >&2
 done
-/usr/bin/python3 -m pytest tests/deploy/containers_test.py >&2
-docker tag edgelog "edgelog:$version"
-docker save edgelog:latest "edgelog:$version" | gzip >"$out.untried/edgelog-$version-image.tar.gz"
-(cd "$out.untried" && sha256sum -- * >SHA256SUMS && sha256sum --check --quiet SHA256SUMS)
-[ "$(git rev-parse HEAD; git status --porcelain)" = "$commit" ] ||
-  refuse "the checkout has changed meanwhile, so the files may be of different sources; run it again" 2
-mv "$out.untried" "$out"
+if [ -n "$(open_steps)" ]; then
+  echo "== release: still to do: $(open_steps | xargs); ./run release continues with them" >&2
+  exit 0
+fi
+gather >&2
 echo "$out"

@@ -17,7 +17,7 @@ jobs:
   test:
     name: Debian ${{ matrix.debian }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
@@ -28,22 +28,64 @@ jobs:
       options: --privileged --init
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates curl bzip2
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # Lint and the upgrade tests read released commits.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2  # It installs the S3 servers.
+      - uses: mamba-org/setup-micromamba@v3  # It installs the S3 servers.
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
-          path: ~/.cache/ccache
+          path: |
+            ~/.cache/ccache
+            ~/.cache/edgelog
           key: ccache-${{ matrix.debian }}-${{ github.sha }}
           restore-keys: ccache-${{ matrix.debian }}-
-      - if: github.event_name != 'schedule'
-        run: .ci/run
-      - if: github.event_name == 'schedule'
-        run: ./run test --full
+      - run: .ci/run
+
+  shards:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v7
+      - id: list
+        run: echo "names=$(./run test --shards | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  full:
+    name: ${{ matrix.shard }}
+    needs: [shards, test]  # The shards start from the compiler's cache of that job.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: ${{ fromJSON(needs.shards.outputs.names) }}
+    container:
+      image: debian:13
+      # The tests make network namespaces and mount small disks.
+      options: --privileged --init
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates curl bzip2
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0  # Lint and the upgrade tests read released commits.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v3  # It installs the S3 servers.
+        with:
+          init-shell: none
+      - uses: actions/cache/restore@v6
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/edgelog
+          key: ccache-13-${{ github.sha }}
+          restore-keys: ccache-13-
+      - run: ./run test --full "$SHARD"
+        env:
+          SHARD: ${{ matrix.shard }}
 
   release:
     if: startsWith(github.ref, 'refs/tags/v')
@@ -53,14 +95,19 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Make room for six Debians and the image
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
-      - run: sudo ./run release
-      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "$NOTES" "build/releases/${GITHUB_REF_NAME#v}"/*
+      - run: sudo -H gpg --batch --import <<<"$SECRET_KEY"
+        env:
+          SECRET_KEY: ${{ secrets.EDGELOG_SECRET_KEY }}
+      - run: sudo -H EDGELOG_SIGNING_KEY="$KEY" ./run release
+        env:
+          KEY: ${{ vars.EDGELOG_SIGNING_KEY }}
+      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "$NOTES" "build/releases/${GITHUB_REF_NAME#v}"/{*.deb,*.tar.gz,SHA256SUMS*}
         env:
           NOTES: >-
             docs/upgrade.md lists what has changed. Download only the packages for your Debian (deb12 or deb13) and

@@ -16,12 +16,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.compat import packages
 from tests.support import harness
 from tests.support.harness import ROOT, until
 
 pytestmark = pytest.mark.full
 
-TESTCONTAINERS = 'testcontainers==4.13.2'
 DEMO = {'COMPOSE_FILE': 'docker-compose.yml', 'EDGELOG_LOG': ''}  # whatever the checkout's .env says
 SERVER = {'COMPOSE_FILE': 'deploy/compose/server.yml', 'EDGELOG_HOST': 'localhost', 'EDGELOG_OPEN_FILES': '16384'}
 
@@ -204,10 +204,7 @@ class Server(Project):
 
 class Testcontainers(harness.TestCase):
     def test_the_example_writes_and_reads(self):
-        libraries = ROOT / 'build/python-testcontainers'
-        if not libraries.exists():
-            subprocess.run([sys.executable, '-m', 'venv', '--system-site-packages', self.folder / 'pip'], check=True)
-            subprocess.run([self.folder / 'pip/bin/pip', 'install', '--quiet', '--target', libraries, TESTCONTAINERS], check=True)
+        libraries = packages.testcontainers()
         variables = {**os.environ, 'PYTHONPATH': str(libraries), 'TESTCONTAINERS_RYUK_DISABLED': 'true',
                      'TESTCONTAINERS_CONNECTION_MODE': 'docker_host'}
         done = subprocess.run([sys.executable, ROOT / 'examples/test_container.py'], env=variables, capture_output=True,
