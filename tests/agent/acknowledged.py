@@ -1,4 +1,4 @@
-"""acknowledged.py --bin DIR [--long] [SCENARIO...]: what a device's PUBACK means through the agent's MQTT proxy.
+"""What a device's PUBACK means through the agent's MQTT proxy.
 
 The devices have no ring and no confirmation topic. They do what MQTT asks of a sender with QoS 1: what was not
 acknowledged is sent again on the next connection. Everything that was acknowledged must be in the log.

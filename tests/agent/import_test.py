@@ -1,4 +1,4 @@
-"""import_test.py --bin DIR: files of JSON lines through `edgelog-agent --stdin`, with real processes. Exit code 77 where
+"""Files of JSON lines through `edgelog-agent --stdin`, with real processes. Exit code 77 where
 Mosquitto or confluent_kafka is missing."""
 from __future__ import annotations
 

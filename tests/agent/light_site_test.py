@@ -1,6 +1,6 @@
 """What a site with few events writes to its disk, and what waits on a metered link.
 
-  tests/e2e/light_site.py --bin DIR [CLASS[.TEST]...]
+  ./run test tests/agent/light_site_test.py [CLASS[.TEST]...]
 """
 import contextlib
 import shutil

@@ -1,6 +1,6 @@
 """An enrolled site behind a NAT, behind an HTTP proxy, and behind a firewall that leaves one port open.
 
-  tests/e2e/links.py --bin DIR [CLASS[.TEST]...]
+  ./run test tests/agent/links_test.py [CLASS[.TEST]...]
 """
 import os
 import re

@@ -1,6 +1,6 @@
 """An agent's /readyz while topics go and come back, and after its log was replaced: it fails only while events wait.
 
-  tests/e2e/missing_topics.py --bin build/quick/bin
+  ./run test tests/agent/missing_topics.py
 """
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""posting.py --bin DIR [--posts N] [--kills N]: the agent's HTTP input, from a client to a Kafka consumer. Exit code 77
+"""The agent's HTTP input, from a client to a Kafka consumer. Exit code 77
 where Mosquitto or confluent_kafka is missing."""
 from __future__ import annotations
 

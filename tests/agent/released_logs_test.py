@@ -1,6 +1,6 @@
 """The agents' logs of earlier releases move to small pages at the first start, and keep every row.
 
-  tests/e2e/released_logs.py --bin DIR
+  ./run test tests/agent/released_logs_test.py
 """
 import contextlib
 import shutil

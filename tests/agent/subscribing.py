@@ -1,7 +1,7 @@
 """What devices that never send again publish at the site's MQTT server gets into the log, whoever is restarted.
 
-  subscribing.py --bin DIR
-  subscribing.py --bin DIR --kills 10 --away 30 --restarts 2
+  ./run test tests/agent/subscribing.py
+  ./run test tests/agent/subscribing.py --kills 10 --away 30 --restarts 2
 
 Devices publish at QoS 1 while the agent is killed with -9 and the site's Mosquitto is restarted. Everything that the
 server confirmed to a device is in the log: of devices that number their messages once, of others at least once, and no

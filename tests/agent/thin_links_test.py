@@ -1,6 +1,6 @@
 """An enrolled site on a thin link, from its enrolment to a consumer. It needs root, for TUN devices.
 
-  tests/e2e/thin_links.py --bin DIR [CLASS[.TEST]...]
+  ./run test tests/agent/thin_links_test.py [CLASS[.TEST]...]
 """
 import base64
 import concurrent.futures

@@ -1,6 +1,6 @@
 """A single broker whose wall clock jumps a year ahead keeps its records and open transactions, and says so.
 
-  tests/e2e/clock_jump.py --bin build/quick/bin
+  ./run test tests/broker/clock_jump.py
 """
 import subprocess
 import tempfile

@@ -2,7 +2,7 @@
 started. Then the first one dies, and everything that it had acknowledged must be read from the others. Exit code 0: it
 was; 1: not; 77: this Python has no librdkafka.
 
-  tests/e2e/growing.py --bin build/release/bin
+  ./run test tests/broker/growing.py
 """
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """Three real brokers meet operators' mistakes and failing disks, and are repaired as docs/cluster.md says. kcat writes and
 reads. Exit code 0: all held; 1: not; 77: no kcat.
 
-  tests/e2e/mishaps.py --bin build/release/bin
-  tests/e2e/mishaps.py --bin build/release/bin hung_disk
+  ./run test tests/broker/mishaps.py
+  ./run test tests/broker/mishaps.py hung_disk
 """
 from __future__ import annotations
 

@@ -4,8 +4,8 @@ meanwhile, and away from it. Every acknowledged record must be
 read once and in order, and in the end all replicas hold the same bytes. Exit code 0: all held; 1: not; 77: this Python has no
 librdkafka, or there is no Java for --java.
 
-  tests/e2e/moving.py --bin build/release/bin
-  tests/e2e/moving.py --java       asks with Kafka's own kafka-reassign-partitions
+  ./run test tests/broker/moving.py
+  ./run test tests/broker/moving.py --java       asks with Kafka's own kafka-reassign-partitions
 """
 from __future__ import annotations
 

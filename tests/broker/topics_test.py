@@ -1,4 +1,4 @@
-"""topics_test.py --bin DIR: topic settings, cold reads and deletion on three real brokers."""
+"""Topic settings, cold reads and deletion on three real brokers."""
 import contextlib
 import os
 import random

@@ -2,8 +2,8 @@
 group. While versions are mixed, an old and a new broker are each killed, and each replaced by an empty one. Every acknowledged
 record must be read once and in order. Exit code 0: all held; 1: not; 77: no librdkafka, or the release is not in git.
 
-  tests/e2e/upgrading.py --bin build/release/bin               builds the release once, into build/released
-  tests/e2e/upgrading.py --bin build/release/bin --old DIR     takes its programs from DIR
+  ./run test tests/broker/upgrading.py               builds the release once, into build/released
+  ./run test tests/broker/upgrading.py --old DIR     takes its programs from DIR
 """
 from __future__ import annotations
 

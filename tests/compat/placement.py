@@ -1,6 +1,6 @@
 """Four brokers and topics with 1, 2 and 3 replicas, so that every broker lacks some partitions.
 
-    placement.py --bin build/dev/bin [-k NAME]"""
+    ./run test tests/compat/placement.py [-k NAME]"""
 import sys
 import tempfile
 from pathlib import Path

@@ -1,7 +1,7 @@
 """Runs the commands of docs/kafka-tools.md against a secured broker. Neither program is in a package registry, so this
 is run by hand:
 
-    recipes.py --bin build/release/bin --karapace-python VENV/bin/python3 --kafdrop-jar kafdrop.jar"""
+    ./run test tests/compat/recipes_test.py --karapace-python VENV/bin/python3 --kafdrop-jar kafdrop.jar"""
 import json
 import re
 import shlex

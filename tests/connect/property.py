@@ -1,8 +1,8 @@
 """Random schemas, writes, DDL and kills against a real PostgreSQL: table -> topic -> second table.
 
-  tests/connect/property.py --bin build/quick/bin                  16 schemas
-  tests/connect/property.py --schemas 1000 --postgres /usr/lib/postgresql/17/bin
-  tests/connect/property.py --seed 408 --schemas 8                 the round that failed
+  ./run test tests/connect/property.py                  16 schemas
+  ./run test tests/connect/property.py --schemas 1000 --postgres /usr/lib/postgresql/17/bin
+  ./run test tests/connect/property.py --seed 408 --schemas 8                 the round that failed
 
 1. No statement of the owner fails.
 2. A source that refuses its table has created nothing, and its remedy works.

@@ -1,8 +1,8 @@
 """edgelog-connect with a real broker and a real PostgreSQL, both killed where the scenario says so.
 
-  tests/connect/run.py --bin build/quick/bin                        every scenario, the short house
-  tests/connect/run.py --bin build/quick/bin --full house           the recorded house, 380,768 events
-  tests/connect/run.py --bin build/quick/bin two_workers_share_the_partitions
+  ./run test tests/connect/run.py                        every scenario, the short house
+  ./run test tests/connect/run.py --full house           the recorded house, 380,768 events
+  ./run test tests/connect/run.py two_workers_share_the_partitions
 """
 import importlib.util
 import multiprocessing

@@ -1,4 +1,4 @@
-"""messages_test.py --bin DIR: what the programs say about an operator's ordinary mistakes: what is wrong, where, and the
+"""What the programs say about an operator's ordinary mistakes: what is wrong, where, and the
 remedy, word for word. Most are about the cloud's MQTT server, against a real Mosquitto on loopback with the certificates
 of deploy/mosquitto.py. Exit code 77 where the programs or Mosquitto are not there."""
 import json

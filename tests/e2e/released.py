@@ -1,7 +1,7 @@
 """Data directories that released versions left open whole with these programs, and end with every event once.
 
-  released.py --bin DIR [FILE...]     the archives FILE, or all of tests/released
-  released.py --bin DIR --make FILE   makes an archive with these programs, for later versions to open
+  ./run test tests/e2e/released.py [FILE...]     the archives FILE, or all of tests/released
+  ./run test tests/e2e/released.py --make FILE   makes an archive with these programs, for later versions to open
 
 An archive NAME.tar.zst has `broker*` (a broker's data directory) and `agent-*` (agents' data directories with a
 backlog for it), as processes left them, some killed with -9. The agents run against that broker until nothing waits;

@@ -3,8 +3,8 @@
 Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
 lake and in the tier. One site is offline throughout, and is upgraded with its backlog.
 
-  tests/e2e/upgrade_test.py --bin build/release/bin From04               builds the release once, into build/released
-  tests/e2e/upgrade_test.py --bin build/release/bin From03 --old DIR     takes its programs from DIR
+  ./run test tests/e2e/upgrade_test.py -k From04               builds the release once, into build/released
+  ./run test tests/e2e/upgrade_test.py From03 --old DIR     takes its programs from DIR
 """
 import collections
 import json

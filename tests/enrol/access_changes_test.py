@@ -1,6 +1,6 @@
 """A change of access is checked before Mosquitto gets it, and confirmed afterwards.
 
-  tests/e2e/access_changes.py --bin DIR [CLASS[.TEST]...]
+  ./run test tests/enrol/access_changes_test.py [CLASS[.TEST]...]
 """
 import os
 import re

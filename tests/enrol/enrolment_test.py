@@ -1,6 +1,6 @@
 """Invitation, enrolment, renewal and revocation, with the real programs and Mosquitto.
 
-  tests/e2e/enrolment.py --bin DIR [CLASS[.TEST]...]
+  ./run test tests/enrol/enrolment_test.py [CLASS[.TEST]...]
 """
 import concurrent.futures
 import contextlib

@@ -1,6 +1,6 @@
 """Agent and gateway against MQTT servers with limits, and against those that refuse in other ways than Mosquitto.
 
-  tests/e2e/mqtt_servers.py --bin DIR [CLASS[.TEST]...]
+  ./run test tests/gateway/mqtt_servers_test.py [CLASS[.TEST]...]
 """
 import subprocess
 from pathlib import Path

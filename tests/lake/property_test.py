@@ -1,7 +1,7 @@
 """Random records with changing types and awkward names read back equal, before and after their files are merged, and
 an erasure takes the rows that a reference picks.
 
-    property_test.py [--seeds 20] [--first-seed 1] [--spark]
+    ./run test tests/lake/property_test.py [--seeds 20] [--first-seed 1] [--spark]
 
 The test does not know which column takes a value. It rebuilds each record from its row and the columns' descriptions.
 """

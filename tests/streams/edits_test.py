@@ -1,7 +1,7 @@
 """A query's results stay true through edits, renames, retention, chains and a database sink, or the query says why not.
 
-edits_test.py --bin DIR Scenarios                      one story for each rule, side by side
-edits_test.py --bin DIR --seed N --steps 40 Property   random steps, after each of which a table must equal `try`
+./run test tests/streams/edits_test.py -k Scenarios                      one story for each rule, side by side
+./run test tests/streams/edits_test.py --seed N --steps 40 -k Property   random steps, each compared with `try`
 """
 
 import contextlib

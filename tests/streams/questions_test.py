@@ -1,8 +1,8 @@
 """The queries in examples/queries/questions equal an independent computation: in `try`, and in the service with a
 site that returns after a week and with kill -9.
 
-questions_test.py --bin DIR [--short]     on two recorded buildings, which are not part of the repository
-questions_test.py --bin DIR --seed N      on generated events, partitions and crashes
+./run test tests/streams/questions_test.py [--short]     on two recorded buildings, which are not part of the repository
+./run test tests/streams/questions_test.py --seed N      on generated events, partitions and crashes
 """
 
 import functools

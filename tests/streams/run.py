@@ -1,8 +1,8 @@
 """edgelog-streams with real processes and a real log.
 
-tests/streams/run.py --bin DIR                                        all scenarios that leave the log alone, side by side
-tests/streams/run.py --bin DIR --log cluster examples_survive_kills   instances and brokers are killed with -9
-tests/streams/run.py --bin DIR --log apache-kafka --all
+./run test tests/streams/run.py                                        all scenarios that leave the log alone, side by side
+./run test tests/streams/run.py --log cluster examples_survive_kills   instances and brokers are killed with -9
+./run test tests/streams/run.py --log apache-kafka --all
 """
 
 import itertools

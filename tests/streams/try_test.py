@@ -1,4 +1,4 @@
-"""try_test.py --bin DIR [TEST...]: `edgelog-streams try` with good and bad queries, records and tables."""
+"""`edgelog-streams try` with good and bad queries, records and tables."""
 
 import json
 import re

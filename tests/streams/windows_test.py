@@ -1,4 +1,4 @@
-"""windows_test.py --bin DIR [TEST...]: margins, sessions, calendars, early results and chains of queries."""
+"""Margins, sessions, calendars, early results and chains of queries."""
 
 import json
 import re

@@ -6,7 +6,6 @@
 The servers come from conda-forge into .cache. A test in a network namespace of its own cannot download them, so it
 is registered with `THROUGH ${PYTHON3} tests/support/buckets.py`:
 
-    buckets.py [COMMAND...]          installs the servers if it can, then runs the command
 
 A server that cannot be had ends the test as skipped, with a reason that begins "no S3 server".
 """
