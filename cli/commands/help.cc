@@ -76,18 +76,18 @@ Status print_help(const Command& command) {
 
 Error unknown_command(const std::vector<std::string>& words) {
   const std::string typed = words.size() > 1 ? words[0] + " " + words[1] : words[0];
-  std::vector<std::string> names, first_words, family;
-  for (const Command& command : commands()) {
-    names.emplace_back(command.name);
-    first_words.emplace_back(command.name.substr(0, command.name.find(' ')));
-  }
+  std::vector<std::string> first_words, second_words, family;
+  for (const Command& command : commands()) first_words.emplace_back(command.name.substr(0, command.name.find(' ')));
   const std::string first_word = config::nearest(words[0], first_words).value_or("");
-  for (const Command& command : commands())
-    if (is_named_by(command, first_word)) family.emplace_back(command.name);
-  if (const auto meant = words.size() > 1 ? config::nearest(typed, family.empty() ? names : family) : std::nullopt)
-    family = {*meant};
-  return {Code::invalid,
-          fmt::format("\"{}\" is no command; {}", typed, family.empty() ? "--help lists all" : "try " + joined(family))};
+  for (const Command& command : commands()) {
+    if (!is_named_by(command, first_word)) continue;
+    family.emplace_back(command.name);
+    if (command.name != first_word) second_words.emplace_back(command.name.substr(first_word.size() + 1));
+  }
+  if (const auto second_word = words.size() > 1 ? config::nearest(words[1], second_words) : std::nullopt)
+    family = {first_word + " " + *second_word};
+  return {Code::invalid, fmt::format("\"{}\" is no command; {}", typed,
+                                     family.empty() ? "--help lists all" : "try " + joined(family))};
 }
 
 }  // namespace edgelog::cli

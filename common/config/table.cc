@@ -24,8 +24,8 @@ constexpr std::size_t complaints_max = 50;
 struct DocumentState {
   std::string name;
   toml::table root;
-  std::set<const toml::node*> read;     // what somebody asked for
-  std::set<const toml::node*> ignored;  // read elsewhere, with all below
+  std::set<const toml::node*> read;                           // what somebody asked for
+  std::set<const toml::node*> ignored;                        // read elsewhere, with all below
   std::map<const toml::node*, std::set<std::string>> absent;  // keys that somebody looked for in each table
   std::vector<std::string> complaints;
 
