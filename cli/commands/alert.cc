@@ -27,7 +27,7 @@ std::string some_of(const std::vector<std::string>& names, std::int64_t count) {
 }
 
 Result<Snapshot> survey_alerts(Call& call, bool history) {
-  auto snapshot = call.survey({.fleet = true, .history = history});
+  auto snapshot = call.survey({.fleet = true, .history = history, .losses = false});
   if (!snapshot || call.cluster().topic(alerts_topic)) return snapshot;
   return Error{
       Code::not_found,
@@ -56,6 +56,7 @@ Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
   if (notice.is_alarm() && notice.event)
     detail = notice.event->key.value_or("") + ' ' + notice.event->value.value_or("").substr(0, 120);
   if (!notice.is_alarm() && notice.event) detail = Finding{"", notice.event->key.value_or(""), notice.note}.text();
+  if (notice.event_unreadable) detail = "(unreadable)";
   return {notice.is_alarm() ? notice.cause : "-",
           label(notice.level_name()),
           notice.title(),
@@ -92,6 +93,7 @@ Status alert_list(Call& call) {
     tell(fmt::format("These are the newest {} of {}; --limit shows more.", count_text(limit),
                      count_text(std::ssize(rows))));
   if (!fetched) tell("edgelog: some devices and values are missing: " + fetched.error().what);
+  if (!fetched && fetched.error().code == Code::timeout) call.exit_code = 1;
   if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
   return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
                                      duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
@@ -105,7 +107,8 @@ bool is_still_on(const Notice& alarm) {
 
 Status await_ends(Call& call, const std::set<std::string>& ids) {
   const auto is_chosen = [&](const auto& alarm) { return ids.contains(alarm->cause); };
-  Survey survey(call.cluster(), {.fleet = true}, [](const std::string&, std::int64_t) { return true; });
+  Survey survey(call.cluster(), {.fleet = true, .losses = false},
+                [](const std::string&, std::int64_t) { return true; });
   for (const Instant end = io::boottime_now() + seconds(30); io::boottime_now() < end;
        call.cluster().pause(milliseconds(200))) {
     const auto snapshot = survey.take();

@@ -89,14 +89,17 @@ Result<Snapshot> Call::survey(SurveyParts parts, const std::string& topic) {
     show_progress(fmt::format("Reading {}: {} left", name, plural(left, "record")));
     return true;
   };
+  parts.waits = true;
   auto snapshot = Survey(cluster(), parts, progress).take();
   if (!snapshot) return snapshot;
   if (!topic.empty()) TRY(cluster_->topic(topic));
-  for (const std::string& reason : snapshot->unreadable) {
-    tell("edgelog: the result is incomplete: " + reason);
-    exit_code = 1;
-  }
+  for (const std::string& reason : snapshot->unreadable) tell_incomplete(reason);
   return snapshot;
+}
+
+void Call::tell_incomplete(const std::string& reason) {
+  tell("edgelog: the result is incomplete: " + reason);
+  exit_code = 1;
 }
 
 Status Call::confirmed(const std::string& consequence) const {

@@ -32,6 +32,7 @@ class Call {
   Cluster& cluster() { return *cluster_; }
   // Tells what could not be read, and sets the exit code for it.
   Result<Snapshot> survey(SurveyParts parts, const std::string& topic = "");
+  void tell_incomplete(const std::string& reason);
 
   // Asks, unless --yes was given.
   Status confirmed(const std::string& consequence) const;

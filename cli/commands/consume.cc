@@ -31,6 +31,11 @@ std::string time_with_offset(std::int64_t ms) {
   return fmt::format("{}{}{:02}:{:02}", local, minutes < 0 ? '-' : '+', std::abs(minutes) / 60, std::abs(minutes) % 60);
 }
 
+Error incomplete(const Error& cause, const Scan& scan) {
+  return {cause.code, fmt::format("{}. The result is incomplete: up to {} could not be read", cause.what,
+                                  plural(scan.remaining_offsets(), "event"))};
+}
+
 class Consumption {
  public:
   explicit Consumption(Call& call)
@@ -91,7 +96,7 @@ Status Consumption::drain(Scan& scan, const std::function<bool(const Event&)>& t
     TRY(flush_output());
     const std::int64_t read = total - scan.remaining_offsets();
     if (total > 10'000) show_progress(fmt::format("Scanned {} of {}", count_text(read), plural(total, "event")));
-    TRY(scan.read());
+    if (const Status step = scan.read(); !step) return incomplete(step.error(), scan);
   }
   scanned_ = std::max(scanned_, total - scan.remaining_offsets());
   return flush_output();

@@ -25,7 +25,7 @@ Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
           duration_text(std::max<std::int64_t>(0, now_ms - device.last_ms)),
           row.interval_ms == Site::exempt ? "Exempt" : duration_text(row.silent_after_ms),
           battery.empty() ? "-" : battery,
-          readings_text(row.readings)};
+          (row.readings_unreadable ? "(unreadable) " : "") + readings_text(row.readings)};
 }
 
 // Hands out the rows with their values, which are fetched for some thousands at a time.
@@ -76,7 +76,7 @@ Status device_list(Call& call) {
                           call.text("site")};
   Registry registry;
   if (const auto tried = list(registry, {}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
-  const auto snapshot = call.survey({.fleet = true});
+  const auto snapshot = call.survey({.fleet = true, .losses = false});
   if (!snapshot) return snapshot.error();
   TRY(read_devices(call, query.site.empty() ? "" : query.site + '/', registry));
   if (!query.site.empty() && !registry.sites().contains(query.site) &&

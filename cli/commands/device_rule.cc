@@ -146,7 +146,7 @@ Status set_device_rule(Call& call) {
   const auto rules = rules_of_call(call);
   TRY(rules);
   const DeviceRule& first = rules->front();
-  const auto snapshot = call.survey({.fleet = true});
+  const auto snapshot = call.survey({.fleet = true, .losses = false});
   TRY(snapshot);
   Registry registry;
   TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));

@@ -87,7 +87,9 @@ Status group_describe(Call& call) {
   std::vector<Group> groups{*found};
   std::vector<Topic> topics = call.cluster().topics();
   add_offsets(call.cluster(), topics);
-  LagMeter(call.cluster()).measure(groups, topics, io::wall_now().value());
+  const Instant deadline = io::boottime_now() + call.cluster().options().timeout;
+  if (const Status timed = LagMeter(call.cluster()).measure(groups, topics, io::wall_now().value(), deadline); !timed)
+    call.tell_incomplete("lag in time: " + timed.error().what);
   report_offline(call, topics);
   const Group& group = groups[0];
   if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, group); });

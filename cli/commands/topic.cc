@@ -45,7 +45,7 @@ void print_tier(const Topic& topic, const std::vector<std::string>& problems) {
 
 Result<std::vector<Topic>> survey_topics(Call& call, const std::string& only,
                                          std::vector<std::string>* bucket_problems = nullptr) {
-  auto snapshot = call.survey({.sizes = !call.has("names"), .groups = !call.has("names")}, only);
+  auto snapshot = call.survey({.sizes = !call.has("names"), .groups = !call.has("names"), .time_lag = false}, only);
   if (!snapshot) return snapshot.error();
   if (!call.has("names")) add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
   for (const Node& node : snapshot->nodes)

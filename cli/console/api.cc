@@ -14,6 +14,11 @@ http::Answer failure(const Error& error) {
     case Code::locked: return http::error(403, error.what);
     case Code::not_found: return http::error(404, error.what);
     case Code::full: return http::error(429, error.what);
+    case Code::timeout:  // The page asks again, and says so.
+      return {503, "application/json", document([&](Document& out) {
+                out.put("error", error.what);
+                out.put("waiting", true);
+              })};
     default: return http::error(503, error.what);
   }
 }

@@ -173,8 +173,7 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const std::int64_t before = total_size(*ranges);
   const Instant deadline = io::boottime_now() + step_time;
   for (Range& range : *ranges)
-    while (range.size() > 0 && io::boottime_now() < deadline)
-      TRY(cluster.retrying([&] { return reader.read_some(visit.name, range, add); }));
+    while (range.size() > 0 && io::boottime_now() < deadline) TRY(reader.read_retrying(visit.name, range, add));
   visit.entry.fields = std::ranges::count(series.fields(), series.field()) > 0 ? series.field() : "";
   describe(out, series);
   out.put("end", cursor_of(visit, *ranges, &Range::to));

@@ -38,7 +38,8 @@ Status Visit::with_cluster(const std::string& topic, const std::function<Status(
   };
   Status status = connect(std::move(options), topic, work);
   if (status || status.error().code == Code::invalid || status.error().code == Code::full) return status;
-  return Error{Code::io, "The log cannot be read now."};  // The cause may name offsets.
+  // The cause may name offsets.
+  return Error{status.error().code == Code::timeout ? Code::timeout : Code::io, "The log cannot be read now."};
 }
 
 Status Visit::with_own_login(const std::function<Status(Cluster&)>& work) {

@@ -278,6 +278,7 @@ void describe(Document& out, const DeviceRow& row) {
   out.put("last_key", row.keys.empty() ? row.key() : row.keys.back());
   out.put("row_ms", device.written_ms);
   out.put_rows("detectors", row.detectors);
+  if (row.readings_unreadable) out.put("values_unreadable", true);
   out.put_rows("values", row.readings, [&](const Reading& reading) {
     out.put("name", reading.name);
     if (reading.kind == json::Kind::string)

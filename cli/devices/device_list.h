@@ -33,6 +33,7 @@ struct DeviceRow {
   std::vector<std::string> silent_keys;                           // of a device that has several
   std::vector<Reading> readings;  // empty until they are fetched, and once retention has deleted the events
   std::vector<DetectorRow> detectors = {};
+  bool readings_unreadable = false;  // The log has not delivered some of them.
 
   std::string key() const { return site + '/' + device.name; }
   std::string_view state_name() const { return device_state_names[static_cast<std::size_t>(state)]; }

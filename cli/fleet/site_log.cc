@@ -42,7 +42,9 @@ Status TopicFollower::read_on(const Reader::Visit& visit) {
 }
 
 SiteLog::SiteLog(Cluster& cluster)
-    : cluster_(cluster), follower_(cluster, fleet::sites_topic), survey_(cluster, {.fleet = true}, show_reading) {}
+    : cluster_(cluster),
+      follower_(cluster, fleet::sites_topic),
+      survey_(cluster, {.fleet = true, .losses = false}, show_reading) {}
 
 Status SiteLog::read_on() {
   if (!cluster_.topic(fleet::sites_topic))

@@ -22,7 +22,7 @@ Status Follower::read_on(const Reader::Visit& visit) {
   for (std::size_t i = 0; i < ends->size(); ++i) {
     if ((*ends)[i] < next_[i]) return replaced();
     for (Range range{PartitionIndex{static_cast<std::int32_t>(i)}, next_[i], (*ends)[i]}; range.size() > 0;) {
-      const Status read = cluster_.retrying([&] { return reader_.read_some(topic_, range, take); });
+      const Status read = reader_.read_retrying(topic_, range, take);
       next_[i] = range.from;
       if (!read) return Error{read.error().code == Code::corrupt ? Code::io : read.error().code, read.error().what};
       if (!wanted) return Error{Code::closed, "interrupted"};

@@ -251,7 +251,10 @@ Status delete_group(Cluster& cluster, const std::string& group) {
   });
 }
 
-void LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, std::int64_t now_ms) {
+Status LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, std::int64_t now_ms,
+                         Instant deadline) {
+  for (Reader* reader : {&reader_, &uncommitted_}) reader->wait_for_bucket_until(deadline);
+  outcome_ = Ok{};
   std::multimap<std::int64_t, Position*, std::greater<>> by_lag;
   for (Group& group : groups) {
     for (const std::string& name : group.topics)
@@ -267,12 +270,17 @@ void LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, s
   counts_left_ = 100;
   for (const auto& [lag, position] : by_lag)
     find_next_event(*position, find_named(topics, position->topic)->id, now_ms);
-  for (Group& group : groups)
+  const auto is_untimed = [](const Position& position) { return position.lag > 0 && position.lag_ms < 0; };
+  for (Group& group : groups) {
     for (const Position& position : group.positions) {
       add_known(group.lag, position.lag);
       group.lag_ms = std::max(group.lag_ms, position.lag_ms);
       group.expired += position.expired;
     }
+    // What only the bucket has is older than the events of the other partitions.
+    if (!outcome_ && std::ranges::any_of(group.positions, is_untimed)) group.lag_ms = unknown;
+  }
+  return outcome_;
 }
 
 LagMeter::Next& LagMeter::remembered(const Position& position, const Uuid& topic_id, std::int64_t from) {
@@ -290,8 +298,11 @@ std::optional<std::int64_t> LagMeter::first_time(Reader& reader, const std::stri
     from_agent = event.from_agent;
     return false;
   };
-  while (!time_ms && range.size() > 0 && fetches_left_-- > 0)
-    if (!reader.read_some(topic, range, stop, 4096)) break;
+  while (!time_ms && range.size() > 0 && fetches_left_-- > 0) {
+    const Status read = reader.read_some(topic, range, stop, 4096);
+    if (reader.bucket_end()) outcome_ = read;
+    if (!read) break;
+  }
   if (time_ms) --range.from;
   return time_ms;
 }

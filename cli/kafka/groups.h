@@ -22,8 +22,8 @@ class LagMeter {
  public:
   explicit LagMeter(Cluster& cluster) : reader_(cluster), uncommitted_(cluster, Reader::Isolation::uncommitted) {}
   // Also tells each topic its groups. Read the topics' offsets after the groups: else a group may seem ahead of the
-  // end.
-  void measure(std::vector<Group>& groups, std::vector<Topic>& topics, std::int64_t now_ms);
+  // end. It waits for a bucket until `deadline`, and the error says why a lag in time is unknown.
+  Status measure(std::vector<Group>& groups, std::vector<Topic>& topics, std::int64_t now_ms, Instant deadline);
 
  private:
   // The first event from some offset on. Without a time, the search has only come as far as `offset`.
@@ -40,6 +40,7 @@ class LagMeter {
 
   Reader reader_, uncommitted_;
   std::map<std::tuple<std::string, Uuid, PartitionIndex, std::int64_t>, Next> known_, known_earlier_;
+  Status outcome_ = Ok{};  // of the present measurement
   int fetches_left_ = 0, counts_left_ = 0;
 };
 

@@ -8,41 +8,37 @@
 #include "common/record/check.h"
 #include "common/uplink/names.h"
 #include "common/wire/fetch.h"
+#include "common/wire/list_offsets.h"
 
 namespace edgelog::cli {
 namespace {
 
-using Fetched = wire::FetchResponse::Topic::Partition;
+using FetchAnswer = wire::FetchResponse::Topic::Partition;
 
-Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& range, std::int64_t bytes_max,
-                      Reader::Isolation isolation) {
-  constexpr wire::Version last_with_names = 12;
-  constexpr std::int64_t event_bytes_guess = 1024;
-  wire::FetchRequest request;
-  request.isolation_level = static_cast<std::int8_t>(isolation);
-  request.topics.emplace_back().topic = topic;
-  auto& wanted = request.topics[0].partitions.emplace_back();
-  wanted.partition = range.partition;
-  wanted.fetch_offset = Offset{range.from};
-  wanted.partition_max_bytes = static_cast<std::int32_t>(std::min(bytes_max, range.size() * event_bytes_guess));
-  auto response = cluster.ask<wire::FetchResponse>(cluster.leader(topic, range.partition), request, last_with_names);
-  if (!response) return response.error();
-  TRY(check(response->error_code, topic));
-  if (response->topics.empty() || response->topics[0].partitions.empty())
-    return Error{Code::timeout, topic + ": the broker throttles this client; `edgelog quota list` shows the quotas"};
-  return std::move(response->topics[0].partitions[0]);
-}
+constexpr Duration bucket_wait = milliseconds(500);
 
 // No records, although the partition is readable to the end of the range.
-bool seems_compacted(const Fetched& fetched, const Range& range) {
+bool is_empty(const FetchAnswer& fetched, const Range& range) {
   return fetched.error_code == wire::ErrorCode::none && fetched.records.value_or(Bytes{}).empty() &&
          fetched.last_stable_offset.value() >= range.to;
+}
+
+// Brokers answer so if a bucket has failed for a while, and if their disk is damaged.
+bool is_storage_error(const FetchAnswer& fetched) { return fetched.error_code == wire::ErrorCode::kafka_storage_error; }
+
+std::string range_text(const std::string& topic, const Range& range) {
+  return fmt::format("topic {}, partition {}, offsets {} to {}", topic, range.partition.value(), range.from,
+                     range.to - 1);
+}
+
+Error unread(const std::string& topic, const Range& range, const Error& cause) {
+  return {cause.code, fmt::format("{}: {}", range_text(topic, range), cause.what)};
 }
 
 // A transaction is aborted from its first offset to its producer's next marker (KIP-98).
 class AbortedTransactions {
  public:
-  explicit AbortedTransactions(const Fetched& fetched) {
+  explicit AbortedTransactions(const FetchAnswer& fetched) {
     if (!fetched.aborted_transactions) return;
     for (const auto& aborted : *fetched.aborted_transactions) ahead_[aborted.first_offset] = aborted.producer_id;
   }
@@ -62,13 +58,92 @@ class AbortedTransactions {
 
 }  // namespace
 
-Status Reader::read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
-  auto fetched = fetch(cluster_, topic, range, bytes_max, isolation_);
-  if (fetched && seems_compacted(*fetched, range)) {
-    // A leader that was just elected answers the same way. It refuses ListOffsets until it serves its records.
-    TRY(offsets_at(cluster_, topic, at_end));
-    fetched = fetch(cluster_, topic, range, bytes_max, isolation_);
+Result<std::int64_t> disk_start(Cluster& cluster, const std::string& topic, PartitionIndex partition) {
+  constexpr std::int64_t earliest_local = -4;  // in place of a time (KIP-405)
+  wire::ListOffsetsRequest request;
+  request.timeout_ms = cluster.timeout_ms();
+  request.topics.push_back({topic, {{partition, LeaderEpoch{-1}, earliest_local}}});
+  const auto response = cluster.ask<wire::ListOffsetsResponse>(cluster.leader(topic, partition), request);
+  if (!response) return response.error();
+  if (response->topics.empty() || response->topics[0].partitions.empty())
+    return Error{Code::corrupt, "the broker sent an empty response to ListOffsets"};
+  const auto& told = response->topics[0].partitions[0];
+  if (told.error_code == wire::ErrorCode::unsupported_version) return std::int64_t{0};  // Such a broker has no bucket.
+  TRY(check(told.error_code, "the leader cannot read them"));
+  return told.offset.value();
+}
+
+Error waits_for_bucket(const std::string& topic, const Range& range) {
+  return {Code::timeout, range_text(topic, range) +
+                             ": the bucket has not delivered them yet; if that lasts, "
+                             "`edgelog status` says why"};
+}
+
+struct Reader::Fetched : FetchAnswer {};
+
+Result<Reader::Fetched> Reader::fetch(const std::string& topic, const Range& range, std::int64_t bytes_max,
+                                      Duration wait) {
+  constexpr wire::Version last_with_names = 12;
+  constexpr std::int64_t event_bytes_guess = 1024;
+  wire::FetchRequest request;
+  request.isolation_level = static_cast<std::int8_t>(isolation_);
+  request.min_bytes = 1;
+  request.max_wait_ms =
+      wire::Millis{std::min(static_cast<std::int32_t>(to_millis(wait)), cluster_.timeout_ms().value() / 2)};
+  request.topics.emplace_back().topic = topic;
+  auto& wanted = request.topics[0].partitions.emplace_back();
+  wanted.partition = range.partition;
+  wanted.fetch_offset = Offset{range.from};
+  wanted.partition_max_bytes = static_cast<std::int32_t>(std::min(bytes_max, range.size() * event_bytes_guess));
+  auto response = cluster_.ask<wire::FetchResponse>(cluster_.leader(topic, range.partition), request, last_with_names);
+  if (!response) return unread(topic, range, response.error());
+  TRY(check(response->error_code, topic));
+  if (response->topics.empty() || response->topics[0].partitions.empty())
+    return Error{Code::timeout, topic + ": the broker throttles this client; `edgelog quota list` shows the quotas"};
+  return Fetched{std::move(response->topics[0].partitions[0])};
+}
+
+// An empty answer has three causes: compaction, a bucket that has not delivered, and a leader that was just elected and
+// still refuses ListOffsets. So it counts only if the leader says before and after it that the offset is on its disk.
+Result<Reader::Fetched> Reader::fetch_conclusive(const std::string& topic, const Range& range, std::int64_t bytes_max) {
+  const Instant deadline = bucket_deadline_.value_or(io::boottime_now() + bucket_wait);
+  Duration wait{0};
+  for (bool was_on_disk = false;;) {
+    auto fetched = fetch(topic, range, bytes_max, wait);
+    if (!fetched || !(is_empty(*fetched, range) || is_storage_error(*fetched))) return fetched;
+    const auto on_disk_from = disk_start(cluster_, topic, range.partition);
+    if (!on_disk_from) return unread(topic, range, on_disk_from.error());
+    const bool on_disk = range.from >= *on_disk_from;
+    if (std::exchange(was_on_disk, on_disk) && on_disk) return fetched;
+    if (on_disk) continue;
+    if (wait > Duration{0}) cluster_.pause(milliseconds(10));  // A crowded broker answers at once.
+    wait = std::min(deadline - io::boottime_now(), bucket_wait);
+    if (wait > Duration{0} && !is_storage_error(*fetched)) continue;
+    bucket_end_ = *on_disk_from;
+    return waits_for_bucket(topic, {range.partition, range.from, *on_disk_from});
   }
+}
+
+bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) const {
+  if (skips_copies_ && batch.producer_epoch == copy_epoch && !batch.transactional()) return true;
+  const auto& shows = cluster_.options().shows;
+  return shows && !shows(topic, batch.producer_id);
+}
+
+Status Reader::read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+  const auto& warn = cluster_.options().warn;
+  int waits = 0;
+  return cluster_.retrying([&] {
+    Status read = read_some(topic, range, visit, bytes_max);
+    if (bucket_end_ && ++waits == 3 && warn)
+      warn(range_text(topic, {range.partition, range.from, *bucket_end_}) + ": waiting for the bucket");
+    return read;
+  });
+}
+
+Status Reader::read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+  bucket_end_.reset();
+  const auto fetched = fetch_conclusive(topic, range, bytes_max);
   if (!fetched) return fetched.error();
   if (fetched->error_code == wire::ErrorCode::offset_out_of_range) return skip_deleted(topic, range);
   const auto place = [&] { return fmt::format("{} {}:{}", topic, range.partition.value(), range.from); };
@@ -81,15 +156,14 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
     const auto header = record::parse_header(*batch);
     if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
       return Error{Code::corrupt, place() + ": the batch has a wrong checksum, or a format before Kafka 0.11"};
-    const auto& shows = cluster_.options().shows;
-    const bool hidden = aborted.hides(*header) || (shows && !shows(topic, header->producer_id));
+    const bool hidden = aborted.hides(*header) || hides(topic, *header);
     const Result<bool> more = hidden ? true : read_batch(*batch, *header, range, visit);
     if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
     if (!*more) return Ok{};
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);
   }
   if (range.from > began) return Ok{};
-  if (!seems_compacted(*fetched, range)) return Error{Code::timeout, place() + ": not readable yet"};
+  if (!is_empty(*fetched, range)) return Error{Code::timeout, place() + ": not readable yet"};
   range.from = range.to;  // compaction has left nothing here
   return Ok{};
 }

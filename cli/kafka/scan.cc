@@ -30,7 +30,7 @@ Result<std::vector<Range>> ranges_since(Cluster& cluster, const std::string& top
 }
 
 Scan::Scan(Cluster& cluster, Search search, const std::vector<Range>& ranges)
-    : cluster_(cluster), reader_(cluster), search_(std::move(search)) {
+    : reader_(cluster), search_(std::move(search)) {
   for (const Range& range : ranges) {
     if (range.size() > 0) queue_.emplace(unread, lanes_.size());
     lanes_.push_back({range});
@@ -86,8 +86,7 @@ Status Scan::read_step(Lane& lane) {
     }
     return backwards || !full();
   };
-  while (part.size() > 0 && (backwards || !full()))
-    TRY(cluster_.retrying([&] { return reader_.read_some(search_.topic, part, visit); }));
+  while (part.size() > 0 && (backwards || !full())) TRY(reader_.read_retrying(search_.topic, part, visit));
 
   if (backwards) std::reverse(found.begin(), found.end());
   (backwards ? lane.range.to : lane.range.from) = backwards ? begin : part.from;
@@ -108,7 +107,7 @@ Status Scan::skip_hole(Range& range) {
       any_event = true;
       return false;
     };
-    TRY(cluster_.retrying([&] { return reader_.read_some(search_.topic, probe, stop, 4096); }));
+    TRY(reader_.read_retrying(search_.topic, probe, stop, 4096));
     const bool empty = !any_event && probe.size() == 0;
     if (empty) (search_.newest_first ? range.to : range.from) = search_.newest_first ? begin : probe.to;
     size = empty ? size * 2 : size / 4;

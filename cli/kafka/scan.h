@@ -48,7 +48,6 @@ class Scan {
   Status skip_hole(Range& range);
   void requeue_first();
 
-  Cluster& cluster_;
   Reader reader_;
   const Search search_;
   std::vector<Lane> lanes_;

@@ -11,6 +11,8 @@
 namespace edgelog::cli {
 namespace {
 
+constexpr Duration service_bucket_wait = milliseconds(300);
+
 // Brokers leave out of their listings what a login may not see. That must not pass for an empty fleet.
 Status check_visible(Cluster& cluster, const std::string& topic) {
   if (cluster.topic(topic)) return Ok{};
@@ -40,7 +42,12 @@ Result<Snapshot> Survey::take() {
   had_gateways_ = had_gateways_ || std::ranges::any_of(snapshot.groups, &Group::of_gateways);
   snapshot.at_ms = io::wall_now().value();
   add_offsets(cluster_, snapshot.topics);
-  lag_.measure(snapshot.groups, snapshot.topics, snapshot.at_ms);
+  const bool awaits_lag = parts_.waits && parts_.time_lag;
+  const Duration lag_wait = awaits_lag ? cluster_.options().timeout : service_bucket_wait;
+  const Status measured = lag_.measure(snapshot.groups, snapshot.topics, snapshot.at_ms, io::boottime_now() + lag_wait);
+  if (!measured && awaits_lag) snapshot.unreadable.push_back("lag in time: " + measured.error().what);
+  retries_ = parts_.waits && (measured || !awaits_lag);
+  if (!retries_) reader_.wait_for_bucket_until(io::boottime_now() + service_bucket_wait);
   if (parts_.fleet) read_fleet(snapshot);
   if (!parts_.sizes) return snapshot;
   add_retention(cluster_, snapshot.topics);
@@ -59,8 +66,8 @@ void Survey::read_fleet(Snapshot& snapshot) {
   for (const Topic& topic : snapshot.topics) {
     const bool fleet = topic.name == uplink::fleet_topic, watch = topic.name == watch_topic;
     const bool sites = topic.name == fleet::sites_topic, alerts = topic.name == alerts_topic;
-    if (!fleet && !watch && !sites && !alerts && topic.name != uplink::gaps_topic && !is_dead_letter_topic(topic.name))
-      continue;
+    const bool losses = parts_.losses && (topic.name == uplink::gaps_topic || is_dead_letter_topic(topic.name));
+    if (!fleet && !watch && !sites && !alerts && !losses) continue;
     const Status read = read_on(topic, [&](const EventView& record) {
       if (fleet)
         fleet_.add(record);
@@ -75,6 +82,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
       return true;
     });
     if (!read) snapshot.unreadable.push_back(read.error().what);
+    if (!read && losses) ++snapshot.unreadable_losses;
     complete = complete && read;
   }
   caught_up_ = caught_up_ || complete;
@@ -116,18 +124,24 @@ Status Survey::read_on(const Topic& topic, const Reader::Visit& visit) {
   if (!ends) return ends.error();
   Followed& followed = followed_[topic.name];
   followed.id = topic.id;
+  Status outcome = Ok{};
   for (std::size_t i = 0; i < std::min(ends->size(), topic.partitions.size()); ++i) {
     const Partition& partition = topic.partitions[i];
     const std::int64_t first = is_dead_letter_topic(topic.name) ? partition.end - old_dead_letters_max : 0;
     std::int64_t& next = followed.next.try_emplace(partition.index, first).first->second;
     for (Range range{partition.index, std::max(next, partition.start), (*ends)[i]}; range.size() > 0;) {
       if (!progress_(topic.name, range.size())) return Error{Code::closed, "interrupted"};
-      Status read = reader_.read_some(topic.name, range, visit);
+      const Status read =
+          retries_ ? reader_.read_retrying(topic.name, range, visit) : reader_.read_some(topic.name, range, visit);
       next = range.from;
-      if (!read) return read;
+      if (read) continue;
+      outcome = read;
+      retries_ = retries_ && read.error().code != Code::timeout;
+      if (!retries_ && parts_.waits) reader_.wait_for_bucket_until(io::boottime_now());
+      break;
     }
   }
-  return Ok{};
+  return outcome;
 }
 
 void ask_workers(const std::vector<Address>& workers, Snapshot& snapshot) {

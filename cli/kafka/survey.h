@@ -12,6 +12,10 @@ struct SurveyParts {
   bool groups = false;
   bool fleet = false;    // and losses, alarms and mutes
   bool history = false;  // of alerts; it needs `fleet`
+  // A command waits for a bucket until its timeout. A service waits for a moment, and reads on in its next survey.
+  bool waits = false;
+  // These may need a bucket, so a command that does not show them does without.
+  bool losses = true, time_lag = true;
 };
 
 class Survey {
@@ -45,6 +49,7 @@ class Survey {
   AlertLog alerts_{parts_.history};
   std::map<std::string, Followed> followed_;
   bool caught_up_ = false;
+  bool retries_ = false;  // until a read of this survey has waited in vain
 };
 
 // Asks each worker (edgelog-connect, edgelog-streams) for its jobs, at its admin address.

@@ -24,7 +24,21 @@ struct OffsetQuery {
   bool committed_only = false;
   bool is_optional = false;  // The command does without the answer rather than wait for a bucket.
   bool takes_timestamp = false;
+  bool none_is_end = false;  // for a time after the last event
+  wire::Millis optional_wait{500};
 };
+
+Status check_listed(wire::ErrorCode code, const std::string& topic, PartitionIndex index, const OffsetQuery& query) {
+  if (code == wire::ErrorCode::none) return Ok{};
+  const std::string subject = fmt::format("topic {}, partition {}", topic, index.value());
+  if (code == wire::ErrorCode::unknown_topic_or_partition)  // its leader has not heard of it yet
+    return check(wire::ErrorCode::leader_not_available, subject);
+  if (query.time_ms >= 0 &&
+      (code == wire::ErrorCode::kafka_storage_error || code == wire::ErrorCode::request_timed_out))
+    return check(code, subject,
+                 "the search by time needs events that the bucket has not delivered; `edgelog status` says why");
+  return check(code, subject);
+}
 
 // One request to each leader. Goes on after an error and returns the last one.
 Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQuery& query) {
@@ -38,21 +52,25 @@ Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQu
   Status status = Ok{};
   for (auto& [node, request] : requests) {
     request.isolation_level = query.committed_only ? 1 : 0;
-    request.timeout_ms = query.is_optional ? std::min(cluster.timeout_ms(), wire::Millis{500}) : cluster.timeout_ms();
+    // The broker gives up before this client does, so that its answer tells the cause.
+    request.timeout_ms = wire::Millis{cluster.timeout_ms().value() / 2};
+    if (query.is_optional) request.timeout_ms = std::min(request.timeout_ms, query.optional_wait);
     const auto response = cluster.ask<wire::ListOffsetsResponse>(node, request);
     if (!response) {
-      status = response.error();
+      status = Error{response.error().code,
+                     fmt::format("topic {}, partition {}: {}", request.topics[0].name,
+                                 request.topics[0].partitions[0].partition_index.value(), response.error().what)};
       continue;
     }
     for (const auto& topic : response->topics)
       for (const auto& told : topic.partitions) {
         Partition* partition = find_partition(topics, topic.name, told.partition_index);
-        if (told.error_code == wire::ErrorCode::unknown_topic_or_partition)  // its leader has not heard of it yet
-          status = check(wire::ErrorCode::leader_not_available, topic.name);
-        else if (told.error_code != wire::ErrorCode::none)
-          status = check(told.error_code, topic.name);
+        if (const Status listed = check_listed(told.error_code, topic.name, told.partition_index, query); !listed)
+          status = listed;
         else if (partition && told.offset.value() >= 0)
           partition->*query.into = query.takes_timestamp ? told.timestamp : told.offset.value();
+        else if (partition && query.none_is_end)
+          partition->*query.into = partition->end;
       }
   }
   return status;
@@ -104,6 +122,17 @@ Result<Offsets> offsets_at(Cluster& cluster, const std::string& name, std::int64
 void add_offsets(Cluster& cluster, std::vector<Topic>& topics, bool committed_only) {
   std::ignore = list_offsets(cluster, topics, {at_start, &Partition::start});
   std::ignore = list_offsets(cluster, topics, {at_end, &Partition::end, committed_only});
+}
+
+Status move_starts_to(Cluster& cluster, std::vector<Topic>& topics, std::int64_t time_ms) {
+  for (Topic& topic : topics)
+    for (Partition& partition : topic.partitions) partition.start = unknown;
+  return list_offsets(cluster, topics,
+                      {.time_ms = time_ms,
+                       .into = &Partition::start,
+                       .is_optional = true,
+                       .none_is_end = true,
+                       .optional_wait = wire::Millis{50}});
 }
 
 void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t now_ms) {

@@ -15,6 +15,9 @@ Result<Offsets> offsets_at(Cluster& cluster, const std::string& topic, std::int6
 // With `committed_only`, a partition ends where its first open transaction begins.
 void add_offsets(Cluster& cluster, std::vector<Topic>& topics, bool committed_only = false);
 void add_retention(Cluster& cluster, std::vector<Topic>& topics);
+// After add_offsets(): lets each partition start at its first event from that time on. It hardly waits for a bucket,
+// and the error says why some starts are unknown.
+Status move_starts_to(Cluster& cluster, std::vector<Topic>& topics, std::int64_t time_ms);
 // By the timestamps of the last minute. After add_offsets().
 void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t now_ms);
 // The timestamp of the topic's first event, or -1 if that is not known at once.

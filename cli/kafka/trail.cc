@@ -120,7 +120,7 @@ Result<Range> trail_range(Cluster& cluster, const TrailQuery& query) {
 
 Status read_trail_range(Cluster& cluster, Range range, const Reader::Visit& visit) {
   Reader reader(cluster, Reader::Isolation::uncommitted);
-  while (range.size() > 0) TRY(cluster.retrying([&] { return reader.read_some(audit::topic, range, visit); }));
+  while (range.size() > 0) TRY(reader.read_retrying(audit::topic, range, visit));
   return Ok{};
 }
 

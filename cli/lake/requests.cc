@@ -32,7 +32,7 @@ Status note_landmark(Cluster& cluster, const std::string& topic, Range range, bo
   Reader reader(cluster);
   const std::int32_t partition = range.partition.value();
   while (range.size() > 0 && (last || !landmarks.contains(partition)))
-    TRY(reader.read_some(
+    TRY(reader.read_retrying(
         topic, range,
         [&](const EventView& event) {
           landmarks[partition] = {
@@ -61,10 +61,11 @@ Status note_landmarks(Cluster& cluster, const std::vector<Range>& ranges, lake::
 }
 
 // A restored log may lack the topic of requests, which a lake fills again as soon as it exists.
-bool may_have_requests(Cluster& cluster) {
+Result<bool> may_have_requests(Cluster& cluster) {
   if (cluster.topic(lake::erasures_topic)) return true;
   std::vector<Group> groups;
-  static_cast<void>(read_groups(cluster, groups));  // Those of the brokers that answer have to do.
+  if (const Status read = cluster.retrying([&] { return groups.clear(), read_groups(cluster, groups); }); !read)
+    return Error{read.error().code, "cannot tell whether a lake has requests to erase: " + read.error().what};
   return std::ranges::any_of(groups, [](const Group& group) {
     return group.name.starts_with(lake::group_prefix) && group.name.ends_with(lake::group_suffix);
   });
@@ -100,7 +101,7 @@ Status ErasureTopic::catch_up() {
   Reader reader(cluster_);
   Range range = ranges->at(0);
   for (range.from = std::max(range.from, next_); range.size() > 0; next_ = range.from)
-    TRY(reader.read_some(lake::erasures_topic, range, take));
+    TRY(reader.read_retrying(lake::erasures_topic, range, take));
   return Ok{};
 }
 
@@ -129,7 +130,8 @@ Status mark_events(Cluster& cluster, lake::Request& request) {
 }
 
 Status repeat_erasures_as(Cluster& cluster, const DeletedHistory& history, const std::string& name) {
-  if (!may_have_requests(cluster)) return Ok{};
+  const auto has_requests = may_have_requests(cluster);
+  if (!has_requests || !*has_requests) return has_requests ? Status(Ok{}) : has_requests.error();
   Lakes lakes(cluster);
   TRY(lakes.find(seconds(20)));
   std::vector<lake::Request> repeated;

@@ -252,7 +252,8 @@ Gateways gateways_of(const Snapshot& snapshot) {
     if (group.state != "empty") return group.members.empty() ? Gateways::unknown : Gateways::present;
     known = true;
   }
-  return known && snapshot.unreadable.empty() ? Gateways::gone : Gateways::unknown;  // a group may be missing
+  const bool has_all_groups = snapshot.unreadable.size() == snapshot.unreadable_losses;
+  return known && has_all_groups ? Gateways::gone : Gateways::unknown;
 }
 
 bool is_critical(std::string_view kind) {

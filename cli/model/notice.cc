@@ -115,6 +115,7 @@ void describe(Document& out, const Notice& notice) {
   out.put("count", notice.alarm.count);
   out.put("ends_itself", notice.alarm.ends_itself);
   out.put("from_query", notice.alarm.from_query);
+  if (notice.event_unreadable) out.put("event_unreadable", true);
   if (notice.event) out.put_object("event", [&] { describe(out, *notice.event, false); });
 }
 

@@ -65,6 +65,7 @@ struct Notice {
   // A copy of the event that raised an alarm, or only the key that a fault is about. It is never stored; null: not
   // fetched, or deleted since.
   std::shared_ptr<const Event> event = {};
+  bool event_unreadable = false;  // The log may have it, but has not delivered it.
 
   bool is_alarm() const { return kind == alarm_kind; }
   Level level() const;

@@ -40,6 +40,7 @@ struct Snapshot {
   std::vector<Loss> losses;
   std::vector<Job> connectors, queries;
   std::vector<std::string> unreadable;  // why parts are missing or old
+  std::size_t unreadable_losses = 0;    // of those, the topics of losses, which may wait for a bucket
   std::vector<std::string> silent_workers;
   std::vector<Alert> alerts;
   std::vector<SiteDevices> sites;  // by name

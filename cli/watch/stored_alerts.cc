@@ -28,7 +28,7 @@ StoredAlerts::StoredAlerts(const WatchConfig& config, Cluster& cluster)
                        writer_.put(key, value);
                      }),
       ledger_(faults_, to_millis(config.alert_after)),
-      feed_(cluster, {Reader::Isolation::committed, milliseconds(300), hides_alarms}) {}
+      feed_(cluster, {Reader::Isolation::committed, milliseconds(300), hides_alarms, true}) {}
 
 Status StoredAlerts::load() {
   TRY(records_.read_on([this](const EventView& record) {
@@ -58,7 +58,8 @@ Status StoredAlerts::load() {
 void StoredAlerts::fetch_events() {
   std::vector<Notice> copies;
   for (const auto& [key, notice] : alarm_journal_.notices()) copies.push_back(notice);
-  std::ignore = fetch_alarm_events(cluster_, copies, io::boottime_now() + seconds(5));
+  std::ignore =
+      fetch_alarm_events(cluster_, copies, io::boottime_now() + seconds(5), io::boottime_now() + milliseconds(300));
   for (auto copy = copies.begin(); auto& [key, notice] : alarm_journal_.notices()) notice.event = (copy++)->event;
 }
 
@@ -90,9 +91,9 @@ Status StoredAlerts::read_commands() {
 
 Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences& sites) {
   const std::uint64_t hash = fnv1a(fmt::format("{}/{}/{}", *lane.topic, lane.place->id, lane.range.partition.value()));
-  return [this, &sites, old_end = lane.old_end(), now = alerts_now(),
+  return [this, &sites, old_end = lane.old_end(), seen = lane.seen, now = alerts_now(),
           origin = Alarms::Origin{*lane.topic, static_cast<std::int64_t>(hash >> 17)}](const EventView& event) mutable {
-    origin.old = event.offset < old_end && event.time_ms < since_ms_;
+    origin.old = (event.offset < old_end && event.time_ms < since_ms_) || seen.contains(event.offset);
     alarms_->add(event, origin, sites, now);
     return true;
   };

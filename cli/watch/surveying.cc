@@ -18,7 +18,7 @@ void publish_survey(Survey& survey, const WatchConfig& config, Board& board, std
     snapshot->watch = {snapshot->at_ms, std::ssize(config.destinations), board.problems.load()};
     if (!worker::is_paused()) ask_workers(workers_in_use(config.workers), *snapshot);
     surveyed.sites = std::make_shared<const Presences>(presence_of(snapshot->agents));
-    if (snapshot->unreadable.empty()) board.sites.store({surveyed.at, surveyed.sites});
+    if (snapshot->unreadable.size() == snapshot->unreadable_losses) board.sites.store({surveyed.at, surveyed.sites});
     surveyed.snapshot = std::make_shared<const Snapshot>(std::move(*snapshot));
   }
   board.surveyed.store(surveyed);

@@ -23,6 +23,7 @@ function place(n) {
 }
 
 function values(n) {
+  if (n.event_unreadable) return 'Its device and values cannot be read now';
   const fields = [...(n.event?.value && fieldsOf(n.event.value)) || []]
     .filter(([name, { value }]) => typeof value !== 'object' && !['alarm', 'window_start_ms', 'final'].includes(name));
   return fields.slice(0, valuesMax).map(([name, { value, text }]) => `${fieldOf(name).title} ${shown(name, value, text).slice(0, 60)}`).join(', ');

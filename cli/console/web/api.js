@@ -15,7 +15,8 @@ async function call(path, { signal, headers, ...options }) {
   const answer = await response.json().catch(() => null);
   signal?.throwIfAborted();
   if (response.ok && answer) return answer;
-  throw Object.assign(new Error(answer?.error ?? `The console returned HTTP ${response.status}.`), { status: response.status, answer });
+  const reason = answer?.error ?? `The console returned HTTP ${response.status}.`;
+  throw Object.assign(new Error(answer?.waiting ? `Still waiting for the log, and trying again: ${reason}` : reason), { status: response.status, answer });
 }
 
 export const get = (path, query = {}, signal, headers) =>

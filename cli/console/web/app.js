@@ -87,7 +87,7 @@ function showError(error, moved) {
   if (error.status === 401) showUser({});
   if (error.answer?.only_audits) location.replace('#/audit');
   else if (error.status === 401) signIn(main, error.answer, show);
-  else if (!current) main.replaceChildren(h('div', {}, h('h1', {}, 'Cannot load this page'), h('p', { class: 'lead' }, error.message)));
+  else if (!current) main.replaceChildren(h('div', {}, h('h1', {}, error.answer?.waiting ? 'Still waiting' : 'Cannot load this page'), h('p', { class: 'lead' }, error.message)));
   report(error.message);
 }
 

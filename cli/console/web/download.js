@@ -24,7 +24,8 @@ export function download(name, fetchParts, redraw) {
     const mine = (job = { running: true, stop: new AbortController(), text: 'Preparing the file' });
     const tell = (text) => ((mine.text = text), redraw());
     const api = (path, query) => get(path, { ...query, ...format }, mine.stop.signal).catch(async (error) => {
-      if (error.status !== 429) throw error;
+      if (error.answer?.waiting) tell(error.message);
+      else if (error.status !== 429) throw error;
       await new Promise((resume) => setTimeout(resume, 300));
       return api(path, query);
     });

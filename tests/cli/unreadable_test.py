@@ -1,0 +1,268 @@
+"""What cannot be read is never shown as nothing.
+
+Each command and each route of the console that reads events meets a cold, a slow and a dead bucket, and a partition
+without a leader. It gives the whole answer, or says what is missing and fails."""
+import concurrent.futures
+import json
+import subprocess
+import time
+import urllib.parse
+
+from brokers import Brokers
+from confluent_kafka import Consumer, Producer, TopicPartition
+from console import Console
+from procs import get, ready
+
+from tests.cli.building import event
+from tests.cli.world import now_ms, report, until
+from tests.support import harness
+from tests.support.alerting import Webhook, start_watch
+from tests.support.quirky_s3 import QuirkyS3, refusal
+
+EVENTS, SECONDS = 300, 90
+MARK = 'only-in-the-bucket'
+
+
+def rows(text):
+    return [json.loads(line) for line in text.splitlines()]
+
+
+def keys_of_alarms(alarms):
+    return [alarm.get('event', {}).get('key') for alarm in alarms if alarm['kind'] == 'alarm']
+
+
+def values_of_devices(devices):
+    return sorted(len(device['values']) > 0 for device in devices)
+
+
+# The words of a command, what to take from its output, and the whole answer.
+COMMANDS = [
+    ('consume doors --values', lambda out: len(out.splitlines()), EVENTS + 1),
+    ('consume doors --values --last 7', lambda out: len(out.splitlines()), 7),
+    ('consume doors --values --from 2h', lambda out: len(out.splitlines()), EVENTS + 1),
+    ('consume doors --values --key ams/front', lambda out: len(out.splitlines()), EVENTS),
+    ('consume doors --csv', lambda out: len(out.splitlines()), EVENTS + 2),
+    ('losses --json', lambda out: sum(row['events'] for row in rows(out)), 120),
+    ('agent list --json', lambda out: [row['lost'] for row in rows(out)], [120]),
+    ('agent describe ams --json', lambda out: rows(out)[0]['lost'], 120),
+    ('alert list --show alarms --json', lambda out: keys_of_alarms(rows(out)), ['ams/hall']),
+    ('device list --json', lambda out: values_of_devices(rows(out)), [True, True]),
+    ('group list --json', lambda out: [(row['lag'], (row['lag_ms'] or 0) > 0) for row in rows(out)], [(EVENTS + 1, True)]),
+    ('group describe billing --json', lambda out: (rows(out)[0]['lag_ms'] or 0) > 0, True),
+    ('group seek billing --to 2h --dry-run --json', lambda out: rows(out)[0]['skipped'], 0),
+]
+AUDIT = 'audit --action create-topic --topic doors --json', lambda out: len(rows(out)), 1
+# The path, what to take from the answers to its steps, and the whole answer.
+ROUTES = [
+    ('topics/doors/messages?limit=200', lambda steps: sum(len(step['messages']) for step in steps), EVENTS + 1),
+    ('topics/doors/messages?limit=200&from_ms=1', lambda steps: sum(len(step['messages']) for step in steps), EVENTS + 1),
+    ('topics/doors/csv?other=true', lambda steps: sum(step['events'] for step in steps), EVENTS + 1),
+    ('topics/doors/series?key=ams/front&field=n',
+     lambda steps: sum(point['count'] for step in steps for point in step['points']), EVENTS),
+    ('alarms?values=1', lambda steps: keys_of_alarms(steps[0]['alarms']), ['ams/hall']),
+    ('alerts?values=1', lambda steps: keys_of_alarms(steps[0]['alerts']), ['ams/hall']),
+    ('devices?values=1', lambda steps: values_of_devices(steps[0]['devices']), [True, True]),
+    ('devices/csv?site=ams', lambda steps: steps[0]['csv'].count(MARK), 2),
+]
+# These answer from the console's snapshot.
+FIGURES = [
+    ('losses?show=all', lambda steps: sum(row['events'] for row in steps[0]['losses']), 120),
+    ('agents?show=all', lambda steps: [row['lost'] for row in steps[0]['agents']], [120]),
+]
+
+
+class MoodyS3(QuirkyS3):
+    """Downloads of events take `delay` seconds, or fail while it is `dead`."""
+
+    delay, dead = 0, False
+
+    def read(self, key, wanted):
+        if key.endswith('.batches') and self.delay:
+            self.lock.release()
+            time.sleep(self.delay)
+            self.lock.acquire()
+        return refusal(503, 'SlowDown') if self.dead else super().read(key, wanted)
+
+
+class Probes(harness.TestCase):
+    address = ''
+
+    def edgelog(self, words, timeout='60s'):
+        return self.call('edgelog', *words.split(), '--brokers', self.address, '--timeout', timeout)
+
+    def must(self, words):
+        done = self.edgelog(words)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def produce(self, topic, records):
+        producer = Producer({'bootstrap.servers': self.address, 'log_level': 0})
+        for record in records:
+            producer.produce(topic, **record)
+        self.assertEqual(producer.flush(SECONDS), 0)
+
+    def furnish(self, options, partitions):
+        """Two devices of the site ams, an alarm, 120 lost events, and a group that has read nothing."""
+        self.must('topic create edgelog.fleet --compact')
+        self.produce('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
+        for topic in ('doors', 'edgelog.gaps'):
+            self.must(f'topic create {topic} --partitions {partitions} {options}')
+        gap = json.dumps({'agent': 'ams', 'reason': 'overflow', 'stream': 'doors', 'count': 40, 'note': MARK})
+        self.produce('edgelog.gaps', [{'value': gap, 'partition': n % partitions} for n in range(3)])
+        hour_ago = now_ms() - 3_600_000
+        self.produce('doors', [event('ams/front', hour_ago + n, n=n, note=MARK) | {'partition': n % partitions}
+                               for n in range(EVENTS)] + [event('ams/hall', hour_ago, smoke=True, note=MARK)])
+        consumer = Consumer({'bootstrap.servers': self.address, 'group.id': 'billing', 'log_level': 0})
+        places = [TopicPartition('doors', n, 0) for n in range(partitions)]
+        consumer.committed(places, SECONDS)  # waits for the coordinator
+        consumer.commit(offsets=places, asynchronous=False)
+        consumer.close()
+        self.hook = self.enterContext(Webhook())
+        self.watch = start_watch(self.bin, self.folder, self.address, self.hook.notify_table() + 'level = "alarm"\n')
+        self.addCleanup(self.watch.stop)
+        until(lambda: self.hook.posts and len(self.edgelog('device list --names').stdout.split()) == 2, 'watch knows all')
+        self.watch.stop()
+
+    def start_console(self, timeout):
+        self.console = Console(self.bin, self.address, harness.free_port(), self.folder,
+                               flags=['--refresh', '1m', '--timeout', timeout])
+        self.addCleanup(self.console.stop)
+        self.console.start(SECONDS)
+
+    def ask(self, path):
+        status, text = get(f'{self.console.url}/api/v1/{path}', SECONDS)
+        return status, json.loads(text)
+
+    def await_devices(self):
+        until(lambda: not self.ask('devices')[1].get('trouble', 'x').startswith(('The ', 'x')), 'the console has the devices')
+
+    def command_is_whole(self, probe, timeout):
+        """False if it has failed, in which case it must have named the topic that it lacks."""
+        words, take, whole = probe
+        done = self.edgelog(words, timeout)
+        if done.returncode != 0 and 'has stopped' not in done.stderr:
+            self.assertRegex(done.stderr, r'doors|edgelog\.gaps|edgelog\.audit|no leader', words)
+            return False
+        if 'incomplete' in done.stderr or 'missing' in done.stderr:
+            self.assertNotEqual(done.returncode, 0, words)
+            return False
+        self.assertEqual(take(done.stdout), whole, words)
+        return True
+
+    def route_is_whole(self, probe):
+        path, take, whole = probe
+        steps, cursor = [], ''
+        while not steps or cursor:
+            status, answer = self.ask(f'{path}&cursor={urllib.parse.quote(cursor)}')
+            if status != 200:
+                self.assertEqual((status, answer.get('waiting')), (503, True), (path, answer))
+                self.assertIn('doors', answer['error'])
+                return False
+            steps.append(answer)
+            cursor = answer['next'] if isinstance(answer.get('next'), str) else ''
+        if steps[0].get('values_error') or (probe in FIGURES and steps[0]['unreadable']):
+            return False
+        self.assertEqual(take(steps), whole, path)
+        return True
+
+    def commands_that_are_whole(self, probes, timeout):
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            outcomes = list(pool.map(lambda probe: self.command_is_whole(probe, timeout), probes))
+        return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
+
+
+class Bucket(Probes):
+    def setUp(self):
+        super().setUp()
+        self.store = self.enterContext(MoodyS3(self.folder))
+        self.address, self.admin = (f'127.0.0.1:{harness.free_port()}' for _ in range(2))
+        remote = [f'--remote-{key.replace("_", "-")}={value}' for key, value in self.store.settings('log').items()]
+        self.broker = self.start('broker', self.bin / 'edgelog-broker', '--data', self.folder / 'log', '--listen', self.address,
+                                 '--admin', self.admin, *remote, '--remote-upload-interval=1s')
+        until(lambda: ready(f'http://{self.admin}'), 'the broker is ready')
+
+    def leave_to_the_bucket(self, *topics):
+        for topic in topics:
+            self.must(f'topic set {topic} remote.storage.enable=true local.retention.ms=1000 --yes')
+        on_disk = ['grep', '-rqaE', f'{MARK}|create-topic', self.folder / 'log/partitions']
+        until(lambda: subprocess.run(on_disk, check=False, capture_output=True).returncode == 1, 'the events leave the disk')
+        for topic in topics:
+            self.must(f'topic set {topic} local.retention.ms= --yes')
+
+    def empty_the_cache(self):
+        self.broker.stop()
+        self.broker.start()
+        until(lambda: self.edgelog('topic list').returncode == 0, 'the broker is back', SECONDS)
+
+    def test_a_cold_or_slow_bucket_is_awaited_and_a_dead_one_is_named(self):
+        self.must('topic create edgelog.audit --partitions 1')
+        self.furnish('', 1)
+        self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.audit')
+        for self.store.delay in (0, 0.6):  # which is longer than one fetch waits
+            for probe in (*COMMANDS, AUDIT):
+                self.empty_the_cache()
+                self.assertTrue(self.command_is_whole(probe, '60s'), probe[0])
+            self.empty_the_cache()
+            self.start_console('20s')
+            self.await_devices()
+            for probe in FIGURES:
+                self.route_is_whole(probe)
+            for probe in ROUTES:
+                self.empty_the_cache()
+                # Lists wait for two seconds, and the page then asks again.
+                until(lambda probe=probe: self.route_is_whole(probe), probe[0])
+            self.console.stop()
+
+        self.store.delay, self.store.dead = 0, True
+        self.empty_the_cache()
+        self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
+        self.assertIn('partition 0, offsets 0 to 300: the bucket has not', self.edgelog('consume doors', '2s').stderr)
+        self.assertRegex(self.edgelog('alert list', '2s').stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
+        self.assertIn('edgelog.gaps', self.edgelog('status', '2s').stderr)
+        self.assertIn('doors', self.must('topic list'))
+        self.start_console('2s')
+        self.await_devices()
+        self.assertEqual([probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)], [])
+        self.assertEqual([(one['title'], one['event_unreadable']) for one in self.ask('alarms?values=1')[1]['alarms']],
+                         [('Smoke', True)])
+
+    def test_a_dead_bucket_delays_no_alarm_and_its_own_alarms_follow(self):
+        def told(side):
+            return [(one['title'], one['key']) for post in self.hook.posts for one in post[side] if 'hall' not in str(one)]
+
+        self.furnish('', 1)
+        self.produce('doors', [event(key, now_ms(), gas=True, note=MARK) for key in ('ams/boiler', 'ams/kitchen')])
+        self.leave_to_the_bucket('doors', 'edgelog.gaps')
+        self.store.dead = True
+        self.empty_the_cache()
+        self.produce('doors', [event('ams/kitchen', now_ms(), gas=False), event('ams/back', now_ms(), event='forced')])
+        self.watch.start()
+        until(lambda: told('opened'), 'the alarm on the disk is told')
+        self.produce('doors', [event('ams/cellar', now_ms(), water_leak=True)])
+        until(lambda: len(told('opened')) > 1, 'a new alarm is told')
+        self.assertEqual(told('opened'), [('Door forced', 'ams/back'), ('Water leak', 'ams/cellar')])
+        self.must('alert ack ams/back')
+
+        self.watch.stop()
+        self.store.dead = False
+        self.watch.start()
+        until(lambda: ('Gas', 'ams/boiler') in told('opened') and ('Gas', 'ams/kitchen') in told('resolved'),
+              lambda: f'the alarms in the bucket are told, not only {told("opened")}')
+        self.assertEqual([told('opened').count(one) for one in told('opened')[:2]], [1, 1])
+
+
+class Leaderless(Probes):
+    def test_a_partition_without_a_leader_is_named(self):
+        cluster = Brokers(self.bin, self.folder, self.folder / 'logs', 28_992)
+        self.addCleanup(cluster.stop)
+        self.address = cluster.start().bootstrap
+        self.furnish('--replicas 1', 3)
+        self.assertEqual(len(self.commands_that_are_whole(COMMANDS, '60s')), len(COMMANDS))
+        cluster.processes[cluster.leader('doors') - 1].stop()
+        until(lambda: self.edgelog('consume edgelog.alerts --max 1').returncode == 0, 'the others go on')
+        whole = self.commands_that_are_whole(COMMANDS, '2s')  # The latest events may be in the other partitions.
+        self.assertEqual([words for words in whole if not words.startswith(('alert', 'device'))], [])
+        self.start_console('2s')
+        self.await_devices()
+        whole = [probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)]
+        self.assertEqual([path for path in whole if not path.startswith(('al', 'devices'))], [])
