@@ -33,6 +33,7 @@ constexpr const char* sample = R"TOML(
 # misfits_column = "misfits"               # JSON of the fields that did not fit their column
 # add_columns = true                       # for new fields; false: they are misfits
 # device_time = true                       # add edgelog_time and edgelog_clock; default: to new tables only
+#                                          # false: new tables also lack site, device and event_time
 # envelope = "none"                        # "kafka-connect": unwrap {"schema": ..., "payload": ...}
 # if_all_refused = "wait"                  # "dead-letter": give records up even if the table accepts none
 # on_create = ["CREATE INDEX ON {table} (at)"]     # SQL that runs once, when the table was created

@@ -20,7 +20,8 @@ constexpr std::int64_t hour_at(std::int64_t hour) { return new_year.value() + ho
 class Results : public testing::Test {
  protected:
   // Writes the rows of one key and window as a query does; without any, a retraction.
-  void write(std::optional<std::string> key, int hour, std::vector<std::string> rows, std::string query = "hourly") {
+  void write(const std::optional<std::string>& key, int hour, std::vector<std::string> rows,
+             std::string_view query = "hourly") {
     if (rows.empty()) rows = {R"("retracted":true)"};
     for (std::size_t row = 0; row < rows.size(); ++row) {
       const std::string number = std::to_string(row);
