@@ -4,7 +4,11 @@ import gzip
 import itertools
 import json
 import socket
+import struct
+import subprocess
+import sys
 import unittest
+from collections import Counter
 from unittest import mock
 
 from tests.compat import kafka, packages
@@ -16,15 +20,16 @@ except kafka.Unavailable as why:
     harness.skip(f'no BACnet stacks: {why}')
 
 import pytest
-from edgelog_bacnet import discover, model, network, outbox, reader
+from edgelog_bacnet import bbmd, discover, model, network, outbox, reader, trunks
 from edgelog_bacnet.network import NoAnswer, shortest_float32
 from edgelog_bacnet.points import BadFile, Device, ObjectId, Point, as_csv, read_points
-from edgelog_bacnet.poller import Poller
+from edgelog_bacnet.poller import Poller, Schedule
 from edgelog_bacnet.readings import Refused, Sample, reading_of
 
 pytestmark = pytest.mark.needs('bacnet_stacks')
 
 INPUT = ObjectId('analog-input', 1)
+JAPANESE_NAME = b'\x75\x07\x01' + (932).to_bytes(2) + '室温'.encode('cp932')
 FILE = 'device,point,field,unit,device_id,address,object\nBüro,Temp,temperature_c,°F,1001,10.0.0.5:47808,analog-input:1\n'
 DEVICES = [Device('Büro', 1001, '10.0.0.5:47808', [Point('Temp', INPUT, 'temperature_c', unit='degrees-fahrenheit')])]
 
@@ -48,6 +53,29 @@ class Files(unittest.TestCase):
                 'line 3: line 2 already has the key', 'line 4: .*expected temperature_c', 'line 5: .* is already device 1001',
                 'line 6: .* needs a number', 'line 7: expected an address', 'line 8: the point "online"'), strict=True):
             self.assertRegex(line, expected)
+
+    def test_a_factor_is_read_as_a_spreadsheet_writes_it_or_refused(self):
+        def factor(text, field='temperature_c'):
+            data = f'device_id;object;field;edgelog_factor;factor\n1;AI 1;{field};{text};7\n'.encode()
+            return read_points(data)[0].points[0].factor
+        self.assertEqual([factor(text) for text in ('', '40', '0,001', '1,00E-03', '-2.5')], [1, 40, 0.001, 0.001, -2.5])
+        for text, field in (('1,000', ''), ('2.500', ''), ('0', ''), ('1e999', ''), ('ten', ''), ('2', 'smoke')):
+            with self.assertRaisesRegex(BadFile, 'line 2: .*edgelog_factor'):
+                factor(text, field)
+
+    def test_names_in_another_encoding_are_read_with_it(self):
+        self.assertEqual(read_points(FILE.replace('Büro', '机房').encode('gbk'), 'gb18030')[0].name, '机房')
+        self.assertEqual([network.mislabelled_text('机房'.encode(sent), 'gb18030') for sent in ('gbk', 'utf-8')], ['机房'] * 2)
+
+    def test_the_service_takes_a_file_above_the_size_of_a_credential(self):
+        unit = (harness.ROOT / 'edge-agent/bacnet/edgelog-bacnet.service').read_text()
+        self.assertIn('\nStandardInput=file:/etc/edgelog/points.csv\n', unit)
+        rows = ''.join(f'1,AI {i},{"x" * 1000}\n' for i in range(1100))
+        done = subprocess.run([sys.executable, '-m', 'edgelog_bacnet', 'check', '-'], input=f'device_id,object,note\n{rows}',
+                              text=True, capture_output=True, timeout=300,
+                              env={'PYTHONPATH': f'{packages.bacnet_stacks()[0]}:{harness.ROOT / "edge-agent/bacnet"}',
+                                   'PYTHONDONTWRITEBYTECODE': '1'})
+        self.assertEqual((done.returncode, done.stderr), (0, 'standard input: 1100 points of 1 devices\n'))
 
     def test_a_name_is_no_formula_and_comes_back_unchanged(self):
         data = as_csv([{'device': '=1+1', 'point': '-5, "cold"', 'value': -5.0, 'device_id': 1, 'object': INPUT}])
@@ -73,9 +101,26 @@ class Readings(unittest.TestCase):
         self.assertEqual(self.reading(2, 'percent', field='temperature_c'), {'fault': 'wrong-unit: percent'})
 
     def test_the_many_names_of_a_difference_are_not_converted(self):
-        for name in ('Temp Error', 'SetptAdj', 'DAT_Rise', 'Throttling Range', 'Night Setback', 'Regelabweichung'):
+        for name in ('Temp Error', 'SetptAdj', 'DAT_Rise', 'Throttling Range', 'Night Setback', 'Regelabweichung', 'CHW dT',
+                     'CHWdT', 'HW_ΔT'):
             self.assertEqual(model.likely_field(name, 'degrees-fahrenheit'), 'value', name)
         self.assertEqual(model.likely_field('Orangery Temp', 'degrees-fahrenheit'), 'temperature_c')
+
+    def test_a_delta_t_under_a_temperature_is_converted_as_a_difference(self):
+        for name, celsius in (('CHW dT', 10), ('Delta-T', 10), ('Delta Tower Temp', -7.778), ('SupplyAirHumidTemp', -7.778)):
+            self.assertEqual(self.reading(18, 'degrees-fahrenheit', name, field='temperature_c'), {'temperature_c': celsius})
+
+    def test_pulses_are_multiplied_by_scale_and_factor(self):
+        def meter(scale, **point):
+            point = Point('Meter', ObjectId('accumulator', 1), **{'field': 'energy_wh', 'unit': 'kilowatt-hours'} | point)
+            reading = reading_of(point, Sample(123456, None, 'kilowatt-hours', scale=scale))
+            return reading.get(point.field, reading.get('fault'))
+        self.assertEqual([meter(-1), meter(0.5), meter(0), meter(Refused('unknown-property')), meter(-3, factor=40)],
+                         [12_345_600, 61_728_000, 123_456_000, 123_456_000, 4_938_240])
+        self.assertEqual([meter(-1, unit_overrules=True), meter(-1, field='value'), meter(-1, field='value', factor=0.1)],
+                         [123_456_000, 123_456, 12_345.6])
+        self.assertEqual([meter(0.0), meter(400), meter(Refused('busy'))],
+                         ['wrong-scale: 0.0', 'wrong-scale: 400', 'wrong-scale: busy'])
 
     def test_the_unit_of_the_device_counts_unless_it_has_none_or_is_overruled(self):
         def celsius(of_device, **more):
@@ -99,7 +144,7 @@ class Controller:
 
     def __init__(self, refusal=lambda _group: None):
         self.refusal, self.refused, self.id, self.value, self.unit = refusal, 0, 1, 68.0, 64
-        self.ignores, self.flags = lambda _wanted: False, [0] * 4
+        self.ignores, self.flags, self.scale = lambda _wanted: False, [0] * 4, 0
 
     async def read(self, _address, wanted):
         if self.ignores(wanted):
@@ -108,7 +153,8 @@ class Controller:
             return ObjectId('analog-input', wanted.position) if wanted.position else 2
         if wanted.object.instance == 99 or (wanted.object.type == 'device' and wanted.object.instance != self.id):
             return Refused('unknown-object')
-        return {'present-value': self.value, 'units': self.unit, 'status-flags': self.flags}.get(wanted.name, 480)
+        known = {'present-value': self.value, 'units': self.unit, 'status-flags': self.flags, 'scale': self.scale}
+        return known.get(wanted.name, 480)
 
     async def read_multiple(self, address, group):
         refusal = self.refusal(group)
@@ -174,19 +220,18 @@ class Polling(unittest.IsolatedAsyncioTestCase):
             await self.poll(poller, whole=True)
         self.assertEqual(poller.reader.group_size, 480 // reader.RESULT_BYTES)
 
-    def connect_to_a_device(self):
-        """Returns a client, and the address of a device on loopback that answers each request with a Japanese name."""
+    def connect_to_a_device(self, value=JAPANESE_NAME):
+        """Returns a client, and the address of a device on loopback that answers each request with this value."""
         loop, device = asyncio.get_running_loop(), self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
         device.bind(('127.0.0.1', 0))
         device.setblocking(False)
-        name = b'\x01' + (932).to_bytes(2) + '室温'.encode('cp932')
 
         def answer():
             request, sender = device.recvfrom(2048)
             routed = request[5] & 0x20
             apdu = request[11:] if routed else request[6:]
             npdu = (b'\x01\x08' + request[6:10] if routed else b'\x01\x00') + b'\x30' + apdu[2:]
-            npdu += b'\x3e\x75\x07' + name + b'\x3f'
+            npdu += b'\x3e' + value + b'\x3f'
             device.sendto(b'\x81\x0a' + (len(npdu) + 4).to_bytes(2) + npdu, sender)
 
         loop.add_reader(device, answer)
@@ -200,6 +245,80 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         client, address = self.connect_to_a_device()
         for router in ('', '2001:5@'):
             self.assertEqual(await client.read(router + address, network.Property(INPUT, 'object-name')), '室温')
+
+    async def test_both_forms_of_scale_are_decoded(self):
+        for encoded, scale in ((b'\x19\xff', -1), (b'\x19\x02', 2), (b'\x0c' + struct.pack('>f', 0.1), 0.1)):
+            client, address = self.connect_to_a_device(encoded)
+            read = await client.read(address, network.Property(ObjectId('accumulator', 1), 'scale'))
+            self.assertEqual((read, type(read)), (scale, type(scale)))
+
+    async def test_a_meter_is_asked_for_its_scale_until_it_answers(self):
+        controller, meter = Controller(), ObjectId('accumulator', 1)
+        controller.value, controller.unit, controller.scale = 1000, 19, Refused('busy')
+        poller = Poller(Device('d', 1, 'a', [Point('Meter', meter)]), reader.Reader(controller, 1, 'a'),
+                        outbox.Outbox('http://127.0.0.1', ''), may_move=False)
+        self.assertEqual(await self.poll(poller), ['wrong-scale: busy', 'online'])
+        controller.scale = -1
+        await poller.poll(whole=False)
+        self.assertEqual(messages(poller.outbox)[0]['energy_wh'], 100_000)
+
+    async def test_a_trunk_gets_one_request_at_a_time_and_a_dead_station_holds_up_nobody(self):
+        controller, shared, under_way, most = Controller(), trunks.Trunks(), Counter(), Counter()
+        read = controller.read
+
+        async def slow_read(address, wanted):
+            if address.startswith('1:99@'):
+                await asyncio.Event().wait()
+            under_way[address[0]] += 1
+            for name, count in (*under_way.items(), ('all', under_way.total())):
+                most[name] = max(most[name], count)
+            await asyncio.sleep(0)
+            under_way[address[0]] -= 1
+            return await read(address, wanted)
+        controller.read = slow_read
+        dead = reader.Reader(controller, 1, '1:99@r', shared)
+        dead.silent = True
+        waiting = asyncio.create_task(dead.greet())
+        with mock.patch.object(trunks, 'TIMEOUT_SECONDS', 3600):
+            await asyncio.gather(*(reader.Reader(controller, 1, f'{net}:{station}@r', shared).greet()
+                                   for net in (1, 2) for station in range(5)))
+        waiting.cancel()
+        self.assertEqual(most, {'1': 1, '2': 1, 'all': 2})
+
+    async def test_a_trunk_that_is_too_slow_is_named_once(self):
+        shared = trunks.Trunks()
+        with mock.patch('edgelog_bacnet.poller.log') as log:
+            for station in range(3):
+                poller = self.poller(Controller(), [1])
+                poller.reader = reader.Reader(Controller(), 1, f'2001:{station}@10.0.0.1:47808', shared)
+                await self.poll(poller)
+                poller.warn_if_slow(70, False, Schedule(60, 900))
+        self.assertEqual([call.args[1] for call in log.warning.call_args_list], ['network 2001 behind 10.0.0.1:47808'])
+
+    async def test_a_bbmd_passes_on_the_search_of_a_registered_foreign_device(self):
+        loop, server = asyncio.get_running_loop(), self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+        server.bind(('127.0.0.1', 0))
+        results = [b'\x00\x30', b'\x00\x00']
+        i_am = bytes.fromhex('01 08 07d1 01 05 1000 c4 02000007 2201e0 9103 2100')  # device 7, station 5 of network 2001
+
+        def answer():
+            request, sender = server.recvfrom(2048)
+            function, body = ((bbmd.RESULT, results.pop(0)) if request[1] == bbmd.REGISTER
+                              else (0x04, socket.inet_aton('127.0.0.9') + (47808).to_bytes(2) + i_am))
+            server.sendto(bytes([bbmd.BVLC, function]) + (len(body) + 4).to_bytes(2) + body, sender)
+
+        loop.add_reader(server, answer)
+        self.addCleanup(loop.remove_reader, server)
+        self.enterContext(mock.patch.object(network, 'broadcast_addresses', return_value=[]))
+        self.enterContext(mock.patch.object(bbmd, 'ANSWER_SECONDS', 300))
+        with mock.patch.object(network, 'BACNET_PORT', 0):
+            client = network.Network('', [f'127.0.0.1:{server.getsockname()[1]}'])
+        self.addCleanup(client.port.socket.close)
+        self.assertEqual([await client.register(), await client.register()], [False, True])
+        async with asyncio.timeout(300):
+            while not (found := await client.search(0.05)):
+                pass
+        self.assertEqual(found, {(7, '2001:5@127.0.0.9:47808')})
 
     async def test_a_stop_ends_a_request_at_every_moment(self):
         client, address = self.connect_to_a_device()

@@ -146,11 +146,12 @@ class Bacnet(DeviceCase):
         self.assertEqual(len(rows), 13 + len(self.floors) * (len(self.rooms) + 2))
         self.assertEqual([list(row.values()) for row in rows[:3] + rows[5:6]], [
             ["'=Büro 12", 'Zone Temp', 'temperature_c', '71.6', 'degrees-fahrenheit', '', '1', '10.57.0.11:47808',
-             'analog-input:0'],
+             'analog-input:0', ''],
             ["'=Büro 12", 'Cooling Setpoint', 'setpoint_c', '75.0', 'degrees-fahrenheit', '', '1', '10.57.0.11:47808',
-             'analog-input:1'],
-            ["'=Büro 12", 'Temp Offset', 'value', '2.0', 'degrees-fahrenheit', '', '1', '10.57.0.11:47808', 'analog-input:2'],
-            ['Boiler', 'Meter', 'energy_wh', '1234.5', 'kilowatt-hours', '', '2', '2001:5@10.57.0.12:47808', 'analog-input:0']])
+             'analog-input:1', ''],
+            ["'=Büro 12", 'Temp Offset', 'value', '2.0', 'degrees-fahrenheit', '', '1', '10.57.0.11:47808', 'analog-input:2', ''],
+            ['Boiler', 'Meter', 'energy_wh', '1234.5', 'kilowatt-hours', '', '2', '2001:5@10.57.0.12:47808', 'analog-input:0',
+             '']])
         self.assertEqual(self.discover('10.57.0.11', '2001:5@10.57.0.12'), rows[:9])
 
     def edit_in_a_spreadsheet(self, rows):

@@ -9,7 +9,8 @@ from . import model
 from .network import Network, NoAnswer, Property
 from .points import NAME_BYTES_MAX, OBJECT_TYPES, ONLINE, ObjectId, Point, as_cell, cleaned
 from .reader import TEXT_WEIGHT, OtherDevice, Reader
-from .readings import Refused, Sample, fault_of, state_of
+from .readings import Refused, Sample, fault_of, scale_of, state_of
+from .trunks import Trunks
 
 log = logging.getLogger(__name__)
 Row = dict[str, object]
@@ -23,7 +24,8 @@ class Unlisted(Exception):
     """The device does not list its objects."""
 
 
-async def find_devices(network: Network, addresses: Sequence[str], seconds: float) -> tuple[list[tuple[int, str]], list[str]]:
+async def find_devices(network: Network, addresses: Sequence[str], seconds: float,
+                       trunks: Trunks) -> tuple[list[tuple[int, str]], list[str]]:
     """Returns the id and address of each device, and those of the given addresses at which nobody has answered."""
     found = await network.search(seconds, addresses)
     if not addresses:
@@ -33,7 +35,9 @@ async def find_devices(network: Network, addresses: Sequence[str], seconds: floa
 
     async def ask_directly(address: str) -> None:
         with suppress(NoAnswer):
-            if isinstance(device := await network.read(address, Property(ANY_DEVICE, 'object-identifier')), ObjectId):
+            async with Reader(network, ANY_DEVICE.instance, address, trunks).paced():
+                device = await network.read(address, Property(ANY_DEVICE, 'object-identifier'))
+            if isinstance(device, ObjectId):
                 found.add((device.instance, address))
 
     await asyncio.gather(*map(ask_directly, set(addresses) - {address for _, address in found}))
@@ -60,6 +64,14 @@ def name_from(text: object, otherwise: object) -> str:
     return name.encode()[:NAME_BYTES_MAX - 64].decode(errors='ignore') or str(otherwise)
 
 
+def shown_value(point: Point, sample: Sample, field: str) -> object:
+    """Returns what the device's own display shows."""
+    if not sample.unit:
+        return state_of(point, sample)
+    scale = scale_of(sample) if field != model.PLAIN else None
+    return model.multiplied(sample.value, scale) if scale and isinstance(sample.value, int | float) else sample.value
+
+
 async def describe(reader: Reader, objects: Sequence[ObjectId]) -> list[Row]:
     texts = await reader.read([Property(one, name) for one in objects for name in ('object-name', 'description')], TEXT_WEIGHT)
     samples = {one: Sample() for one in objects}
@@ -68,8 +80,9 @@ async def describe(reader: Reader, objects: Sequence[ObjectId]) -> list[Row]:
     for one, sample in samples.items():
         point = Point(name_from(texts[Property(one, 'object-name')], one), one)
         description = name_from(texts[Property(one, 'description')], '')
-        rows.append({'point': point.name, 'field': model.likely_field(point.name, sample.unit), 'unit': sample.unit,
-                     'value': fault_of(point, sample) or (sample.value if sample.unit else state_of(point, sample)),
+        field = model.likely_field(point.name, sample.unit)
+        rows.append({'point': point.name, 'field': field, 'unit': sample.unit,
+                     'value': fault_of(point, sample) or shown_value(point, sample, field),
                      'description': description, 'object': one})
     return rows
 
@@ -100,9 +113,11 @@ def make_names_unique(devices: Sequence[list[Row]]) -> None:
 
 async def discover(network: Network, addresses: Sequence[str], seconds: float) -> tuple[list[Row], bool]:
     """Returns the rows for the file of points, and whether every device could be read."""
-    found, silent = await find_devices(network, addresses, seconds)
+    trunks, registered = Trunks(), await network.register()
+    found, silent = await find_devices(network, addresses, seconds, trunks)
     for address in silent:
-        log.error('nobody answers at %s; check the address, and that no firewall blocks its UDP port', address)
+        log.error('nobody answers at %s; check the address, and that no firewall blocks its UDP port. '
+                  'For a router on another subnet, add --bbmd', address)
     for device_id, count in Counter(device_id for device_id, _ in found).items():
         if count > 1:
             log.warning('%d devices have the id %d; give each its own, or one may be taken for the other', count, device_id)
@@ -112,7 +127,7 @@ async def discover(network: Network, addresses: Sequence[str], seconds: float) -
     async def read_or_report(device_id: int, address: str) -> list[Row] | None:
         async with places:
             try:
-                return await read_device(Reader(network, device_id, address))
+                return await read_device(Reader(network, device_id, address, trunks))
             except (NoAnswer, OtherDevice):
                 log.error('device %d at %s has stopped answering; try again with its address', device_id, address)
             except Unlisted as why:
@@ -122,4 +137,4 @@ async def discover(network: Network, addresses: Sequence[str], seconds: float) -
     results = await asyncio.gather(*(read_or_report(*one) for one in found))
     devices = [rows for rows in results if rows]
     make_names_unique(devices)
-    return [row for rows in devices for row in rows], not silent and None not in results
+    return [row for rows in devices for row in rows], registered and not silent and None not in results

@@ -61,6 +61,8 @@ OTHER_TOPIC = 'bacnet'
 DIFFERENCE_WORDS = (r'offset|band|diff|delta|hyst|\badj|shift|calib|superheat|subcool|deviat|correct|korrekt|abweich|spreiz|'
                     r'[eé]cart|\b(db|dt|err|error|rise|drop|span|range|gain|bias|step|approach|setback)\b')
 
+DELTA_T = r'dT(?![a-z])|(?i:[Δ∆]\s?T|delta[\W_]?t(emp\w*)?(?![a-z])|(?<![a-z])dt(?![a-z]))'  # surely a difference
+
 # What people type instead of BACnet's names, in lower case.
 SHORT_UNITS = {'c': 'degrees-celsius', 'celsius': 'degrees-celsius', 'f': 'degrees-fahrenheit',
                'fahrenheit': 'degrees-fahrenheit', 'k': 'degrees-kelvin', '%': 'percent', '%rh': 'percent-relative-humidity',
@@ -80,9 +82,18 @@ def unit_named(text: str) -> str:
     return SHORT_UNITS.get(short) or re.sub(r'[\s_]+|(?<=[a-z])(?=[A-Z])', '-', text).lower()
 
 
-def converted(value: float, unit: str, field: str) -> float:
+def is_delta_t(name: str) -> bool:
+    return re.search(DELTA_T, name) is not None
+
+
+def multiplied(value: float, factor: float) -> float:
+    """Returns 12345.6 for 123456 times 0.1, without the noise of binary arithmetic."""
+    return value if factor == 1 else float(f'{value * factor:.15g}')
+
+
+def converted(value: float, unit: str, field: str, difference: bool = False) -> float:
     """Returns the value in the field's unit. The unit must be one of the field's FACTORS."""
-    factor, zero = FACTORS[field][unit], ZEROS.get(unit, 0.0)
+    factor, zero = FACTORS[field][unit], 0.0 if difference else ZEROS.get(unit, 0.0)
     if factor == 1 and zero == 0:
         return value
     # Three decimals hide the noise of binary arithmetic, as in the agent. A duct's few pascals need more of them.
@@ -99,7 +110,7 @@ def likely_field(name: str, unit: str) -> str:
     is_setting = says(r'set ?p|stpt|\bspt?\b|\bset\b|soll|consigne|limit|\bmin\b|\bmax\b')
     if unit in TEMPERATURES:
         # Many devices give a difference the unit of a temperature, and 2 °F more are not -16.7 °C.
-        if says(DIFFERENCE_WORDS) or unit == 'degrees-kelvin':
+        if says(DIFFERENCE_WORDS) or is_delta_t(name) or unit == 'degrees-kelvin':
             return PLAIN
         return 'setpoint_c' if is_setting else 'dew_point_c' if says('dew') else 'temperature_c'
     if is_setting or unit == 'no-units':

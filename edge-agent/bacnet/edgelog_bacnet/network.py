@@ -1,6 +1,7 @@
 """The only file that uses bacpypes3. It sends Who-Is, ReadProperty and ReadPropertyMultiple, and nothing else."""
 import asyncio
 import fcntl
+import functools
 import ipaddress
 import logging
 import socket
@@ -21,6 +22,7 @@ from bacpypes3.pdu import PDU, Address, GlobalBroadcast, IPv4Address
 from bacpypes3.primitivedata import ObjectIdentifier, TagClass, TagNumber
 from bacpypes3.settings import settings
 
+from .bbmd import Bbmd, Endpoint
 from .points import BACNET_PORT, ObjectId
 from .readings import Refused
 
@@ -28,7 +30,8 @@ log = logging.getLogger(__name__)
 APDU_BYTES_MAX = 1476
 TIMEOUT_SECONDS, RETRIES = 3, 2  # the timeout is the standard's default
 ANSWERS_MAX = 65_536  # devices that one search remembers
-WITH_CODE_PAGE = b'\x01'  # the character set "IBM/Microsoft DBCS"
+UTF_8, WITH_CODE_PAGE = b'\x00', b'\x01'  # character sets; the second is "IBM/Microsoft DBCS"
+FLOAT_SCALE, INTEGER_SCALE = 0, 1  # the context tags of BACnetScale
 SIOCGIFFLAGS, IFF_UP_AND_BROADCAST = 0x8913, 0x3
 RTM_NEWADDR, RTM_GETADDR, NLM_F_REQUEST_AND_DUMP, IFA_ADDRESS = 20, 22, 0x301, 1
 
@@ -85,7 +88,25 @@ def shortest_float32(value: float) -> float:
     return value
 
 
-def tag_value(tag: Any) -> object:
+@functools.cache
+def suggest_charset() -> None:
+    log.warning('a device sends names that are not UTF-8, and they are read as Latin-1; '
+                'if they look wrong, name their encoding, as in --charset gb18030')
+
+
+def mislabelled_text(data: bytes, charset: str) -> str:
+    """Many devices call their text UTF-8, and send it in the code page of the tool that has set them up."""
+    try:
+        return data.decode()
+    except UnicodeDecodeError:
+        if not charset:
+            suggest_charset()
+        return data.decode(charset or 'latin-1', errors='replace')
+
+
+def tag_value(tag: Any, charset: str) -> object:
+    if tag.tag_number == TagNumber.characterString and tag.tag_data[:1] == UTF_8:
+        return mislabelled_text(bytes(tag.tag_data[1:]), charset)
     if tag.tag_number == TagNumber.characterString and tag.tag_data[:1] == WITH_CODE_PAGE:  # bacpypes3 misreads these
         return bytes(tag.tag_data[3:]).decode(f'cp{int.from_bytes(tag.tag_data[1:3])}', errors='replace')
     value = tag.app_to_object()
@@ -96,10 +117,23 @@ def tag_value(tag: Any) -> object:
     return next((plain(value) for plain in (float, int, str, list) if isinstance(value, plain)), None)
 
 
-def property_value(encoded: Any) -> object:
+def scale_value(tag: Any) -> object:
+    """Returns an accumulator's Scale as it was sent: a factor as float, or a power of ten as int."""
+    if tag.tag_class == TagClass.application:
+        return tag_value(tag, '')
+    data = bytes(tag.tag_data)
+    if tag.tag_number == FLOAT_SCALE:
+        return shortest_float32(struct.unpack('>f', data)[0])
+    return int.from_bytes(data, signed=True) if tag.tag_number == INTEGER_SCALE and data else Refused('unreadable')
+
+
+def property_value(name: str, encoded: Any, charset: str) -> object:
     """Decodes by the tags that the device has sent, since many devices use other types than the standard says."""
     try:
-        values = [tag_value(tag) for tag in encoded.tagList if tag.tag_class == TagClass.application]
+        if name == 'scale':
+            values = [scale_value(tag) for tag in encoded.tagList if tag.tag_class in (TagClass.application, TagClass.context)]
+        else:
+            values = [tag_value(tag, charset) for tag in encoded.tagList if tag.tag_class == TagClass.application]
     except Exception:  # bacpypes3 raises many kinds for malformed values
         return Refused('unreadable')
     return values[0] if len(values) == 1 else values
@@ -121,9 +155,10 @@ class Port(Server):  # type: ignore[misc]
     """One UDP socket for all interfaces. The library's own needs an interface's address, and shares its port with other
     programs, which would then get some of our answers."""
 
-    def __init__(self, interface: str) -> None:
+    def __init__(self, interface: str, bbmds: Sequence[str]) -> None:
         super().__init__()
         self.interface = interface
+        self.bbmds = [Bbmd(address, self.send) for address in dict.fromkeys(bbmds)]
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
         self.socket.setblocking(False)
@@ -139,17 +174,24 @@ class Port(Server):  # type: ignore[misc]
         while True:
             try:
                 data, sender = await asyncio.get_running_loop().sock_recvfrom(self.socket, 2048)
-                await self.response(PDU(data, source=IPv4Address(sender), destination=IPv4Address('0.0.0.0')))
+                if not any(bbmd.receive(data, sender) for bbmd in self.bbmds):
+                    await self.response(PDU(data, source=IPv4Address(sender), destination=IPv4Address('0.0.0.0')))
             except Exception as error:  # whatever others send must not end the reading
                 log.debug('ignored a packet: %r', error)
 
+    def send(self, packet: bytes, target: Endpoint) -> None:
+        with suppress(OSError):  # to the caller, a network that is down is a device that does not answer
+            self.socket.sendto(packet, target)
+
     async def indication(self, pdu: Any) -> None:
-        to = pdu.pduDestination
-        targets = ([(address, BACNET_PORT) for address in broadcast_addresses(self.interface)] if to.is_localbroadcast
-                   else [ip_and_port(to)])
-        for target in targets:
-            with suppress(OSError):  # to the caller, a network that is down is a device that does not answer
-                self.socket.sendto(pdu.pduData, target)
+        packet = bytes(pdu.pduData)
+        if not pdu.pduDestination.is_localbroadcast:
+            self.send(packet, ip_and_port(pdu.pduDestination))
+            return
+        for address in broadcast_addresses(self.interface):
+            self.send(packet, (address, BACNET_PORT))
+        for bbmd in self.bbmds:
+            bbmd.distribute(packet)
 
 
 class Client(Application):  # type: ignore[misc]
@@ -169,10 +211,12 @@ class Client(Application):  # type: ignore[misc]
 class Network:
     """Must be made inside the running event loop."""
 
-    def __init__(self, interface: str) -> None:
+    def __init__(self, interface: str, bbmds: Sequence[str] = (), charset: str = '') -> None:
         settings.route_aware = True  # an address names its router, so nobody has to ask for it by broadcast
         self.client = Client()
-        self.port = Port(interface)
+        self.port = Port(interface, bbmds)
+        self.charset = charset
+        self.renewals: list[asyncio.Task[None]] = []
         transactions = ApplicationServiceAccessPoint(device_info_cache=self.client.device_info_cache)
         routing, link = NetworkServiceAccessPoint(), BIPNormal()
         transactions.apduTimeout, transactions.numberOfApduRetries = TIMEOUT_SECONDS * 1000, RETRIES
@@ -182,6 +226,12 @@ class Network:
         bind(self.client, transactions, routing)
         bind(link, BVLLCodec(), self.port)
         routing.bind(link, address=IPv4Address(('0.0.0.0', self.port.socket.getsockname()[1])))
+
+    async def register(self) -> bool:
+        """Registers at each BBMD, and keeps doing so. Returns whether all of them have accepted."""
+        accepted = await asyncio.gather(*(bbmd.register() for bbmd in self.port.bbmds))
+        self.renewals = [asyncio.create_task(bbmd.renew_forever()) for bbmd in self.port.bbmds]
+        return all(accepted)
 
     async def search(self, seconds: float, addresses: Sequence[str] = (), device_id: int | None = None) -> set[tuple[int, str]]:
         """Asks at these addresses, or else by broadcast. Returns the id and the address of each device that has answered."""
@@ -219,7 +269,7 @@ class Network:
             objectIdentifier=ObjectIdentifier(tuple(wanted.object)), propertyIdentifier=wanted.name,
             propertyArrayIndex=wanted.position, destination=Address(address)))
         if isinstance(answer, apdu.ReadPropertyACK) and str(answer.propertyIdentifier) == wanted.name:
-            return property_value(answer.propertyValue)
+            return property_value(wanted.name, answer.propertyValue, self.charset)
         return answer if isinstance(answer, Refused) else Refused('unreadable')
 
     async def read_multiple(self, address: str, wanted: Sequence[Property]) -> dict[Property, object] | Refused:
@@ -237,7 +287,8 @@ class Network:
         for result in answer.listOfReadAccessResults:
             object_id = ObjectId(str(result.objectIdentifier[0]), int(result.objectIdentifier[1]))
             for one in result.listOfResults or ():
-                error = one.readResult.propertyAccessError
-                values[Property(object_id, str(one.propertyIdentifier), one.propertyArrayIndex)] = (
-                    property_value(one.readResult.propertyValue) if error is None else Refused(str(error.errorCode)))
+                name, error = str(one.propertyIdentifier), one.readResult.propertyAccessError
+                values[Property(object_id, name, one.propertyArrayIndex)] = (
+                    property_value(name, one.readResult.propertyValue, self.charset) if error is None
+                    else Refused(str(error.errorCode)))
         return values if all(one in values for one in wanted) else Refused('incomplete-answer')

@@ -4,6 +4,7 @@ import csv
 import difflib
 import io
 import ipaddress
+import math
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,7 +14,7 @@ from typing import NamedTuple
 
 from . import model
 
-COLUMNS = ('device', 'point', 'field', 'value', 'unit', 'description', 'device_id', 'address', 'object')
+COLUMNS = ('device', 'point', 'field', 'value', 'unit', 'description', 'device_id', 'address', 'object', 'edgelog_factor')
 NEEDED_COLUMNS = {'device_id', 'object'}
 BACNET_PORT = 47808
 INSTANCE_MAX = 4_194_302
@@ -43,7 +44,8 @@ class Point:
     field: str = ''  # empty: it is guessed from the name and the unit
     inverted: bool = False  # a boolean field is true while the object is inactive
     unit: str = ''  # counts where the device names none that fits the field
-    unit_overrules: bool = False  # it counts whatever the device says
+    unit_overrules: bool = False  # it counts whatever the device says, and an accumulator's Scale does not
+    factor: float = 1.0  # multiplies the device's number
 
 
 @dataclass
@@ -86,6 +88,18 @@ def parse_device_id(text: str) -> int:
     raise ValueError(f'expected a device_id from 0 to {INSTANCE_MAX}; got "{text}"')
 
 
+def parse_factor(text: str) -> float:
+    """A spreadsheet writes 0.1 as 0,1 in many countries, so 1,000 and 1.000 may each be one or a thousand."""
+    number = text.replace('\u2212', '-')
+    if re.fullmatch(r'[+-]?[1-9]\d{0,2}[,.]\d{3}', number):
+        raise ValueError(f'the edgelog_factor "{text}" has two meanings; write {re.sub("[,.]", "", number)} or {number}0')
+    if re.fullmatch(r'[+-]?(\d+[,.]?\d*|[,.]\d+)([eE][+-]?\d+)?', number or '1'):
+        factor = float(number.replace(',', '.') or 1)
+        if factor != 0 and math.isfinite(factor):
+            return factor
+    raise ValueError(f'expected an edgelog_factor such as 40 or 0.1, other than 0; got "{text}"')
+
+
 def parse_point(row: dict[str, str]) -> Point:
     object_id = parse_object(row['object'])
     written = row['field'].lower()
@@ -103,10 +117,13 @@ def parse_point(row: dict[str, str]) -> Point:
     unit = model.unit_named(row['unit'][len('always '):].strip() if overrules else row['unit'])
     if overrules and field in model.FACTORS and unit not in model.FACTORS[field]:
         raise ValueError(f'expected one of {", ".join(model.FACTORS[field])} for {field}; got "{unit}"')
-    return Point(row['point'] or str(object_id), object_id, field, written != field, unit, overrules)
+    factor = parse_factor(row['edgelog_factor'])
+    if factor != 1 and (object_id.type not in NUMERIC_TYPES or field in (*model.BOOLEANS, *model.TEXTS)):
+        raise ValueError('an edgelog_factor multiplies a number, and this point gives a state; leave it empty')
+    return Point(row['point'] or str(object_id), object_id, field, written != field, unit, overrules, factor)
 
 
-def decoded(data: bytes) -> str:
+def decoded(data: bytes, charset: str) -> str:
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return data.decode('utf-16', errors='replace')
     if data.startswith((b'PK\x03\x04', b'\xd0\xcf\x11\xe0')):
@@ -116,7 +133,7 @@ def decoded(data: bytes) -> str:
     try:
         return data.decode('utf-8-sig')
     except UnicodeDecodeError:
-        return data.decode('cp1252', errors='replace')  # what Excel's plain "CSV" is in western countries
+        return data.decode(charset or 'cp1252', errors='replace')  # what Excel's plain "CSV" is in western countries
 
 
 def cleaned(cell: str) -> str:
@@ -166,13 +183,13 @@ def add_row(row: dict[str, str], line: int, devices: dict[str, Device], lines_by
     device.points.append(point)
 
 
-def read_points(data: bytes) -> list[Device]:
+def read_points(data: bytes, charset: str = '') -> list[Device]:
     """Reads the file as a spreadsheet has saved it. Raises BadFile with every mistake."""
     devices: dict[str, Device] = {}
     lines_by_key: dict[str, int] = {}
     mistakes = []
     try:
-        for line, row in rows_of(decoded(data)):
+        for line, row in rows_of(decoded(data, charset)):
             if not (row['device_id'] or row['object'] or row['address']):
                 continue  # a heading or a note
             try:

@@ -1,4 +1,4 @@
-"""The command `run`: polls each device in a task of its own, so that a slow or dead one delays no other."""
+"""The command `run`: polls each device in a task of its own, so that a slow or dead one delays no other network."""
 import asyncio
 import logging
 import math
@@ -13,11 +13,13 @@ from .outbox import Outbox, now_ms
 from .points import ONLINE, Device, Point
 from .reader import GROUP_MAX, OtherDevice, Reader
 from .readings import Fields, Sample, reading_of, unit_in_force
+from .trunks import Trunks
 
 log = logging.getLogger(__name__)
 SEARCH_SECONDS, SEARCH_AGAIN_SECONDS = 4, 300
 POINTS_PER_STEP = 100  # they share one time, and go to the agent together
 FIRST_POLLS_APART_SECONDS = 0.5
+WARN_AGAIN_SECONDS = 3600
 
 
 @dataclass(frozen=True)
@@ -65,7 +67,9 @@ class Poller:
         if not self.may_move or time.monotonic() < self.next_search:
             return
         self.next_search = time.monotonic() + SEARCH_AGAIN_SECONDS
-        addresses = {address for _, address in await self.reader.network.search(SEARCH_SECONDS, device_id=self.device.id)}
+        async with self.reader.trunk().turn(silent=True, pause=0):  # routers pass a search on to their trunks
+            found = await self.reader.network.search(SEARCH_SECONDS, device_id=self.device.id)
+        addresses = {address for _, address in found}
         if len(addresses) == 1 and self.reader.address not in addresses:
             self.reader.address = addresses.pop()
             log.info('%s is at %s now', self.device.name, self.reader.address)
@@ -73,7 +77,8 @@ class Poller:
     async def read_points(self, whole: bool) -> None:
         for first in range(0, len(self.device.points), POINTS_PER_STEP):
             points = self.device.points[first:first + POINTS_PER_STEP]
-            await self.reader.refresh({point.object: self.samples[point.object] for point in points}, whole)
+            async with self.reader.trunk().polls:
+                await self.reader.refresh({point.object: self.samples[point.object] for point in points}, whole)
             readings = {point.name: reading_of(point, self.samples[point.object]) for point in points}
             for point in points:
                 self.log_news(point, readings[point.name])
@@ -84,11 +89,10 @@ class Poller:
         state: Fields = {'stream': model.OTHER_TOPIC, 'online': True}
         if whole:
             self.reader.try_larger_groups()
+        if not was_online:
+            self.reader.group_size = GROUP_MAX  # its last requests have failed for another reason than their size
         try:
             await self.reach()
-            if not was_online:
-                self.reader.group_size = GROUP_MAX  # its last requests have failed for another reason than their size
-                await self.reader.greet()
             await self.read_points(whole or not was_online)
         except NoAnswer:
             state |= {'online': False, 'fault': 'no-answer'}
@@ -100,27 +104,34 @@ class Poller:
                     'online' if state['online'] else f'offline: {state["fault"]}')
         self.send({ONLINE: state}, whole)
 
+    def warn_if_slow(self, took: float, whole: bool, schedule: Schedule) -> None:
+        """A poll of all values also reads units, so it may take longer unless every poll is one."""
+        trunk = self.reader.trunk()
+        allowed = schedule.every * (2 if whole and schedule.full_every > schedule.every else 1)
+        if took <= allowed or not self.is_online() or time.monotonic() < trunk.next_warning:
+            return
+        trunk.next_warning = time.monotonic() + WARN_AGAIN_SECONDS
+        log.warning('%s takes at least %.0f s for its points, so it is polled less often than every %g s; '
+                    'delete rows that you do not need, or raise --every', trunk.name or self.device.name, took, schedule.every)
+
     async def poll_forever(self, schedule: Schedule, delay: float) -> None:
         due = full_due = time.monotonic() + delay
-        lost, said_slow = 0, False
+        lost = 0
         while True:
             await asyncio.sleep(due - time.monotonic())
             whole = due + schedule.every / 2 >= full_due or lost != self.outbox.lost
             if whole:
                 full_due, lost = due + schedule.full_every, self.outbox.lost
             await self.poll(whole)
-            took = time.monotonic() - due
-            if took > schedule.every and self.is_online() and not whole and not said_slow:
-                said_slow = True
-                log.warning('%s takes %.0f s for its %d points, so it is polled less often than every %g s',
-                            self.device.name, took, len(self.device.points), schedule.every)
+            self.warn_if_slow(time.monotonic() - due, whole, schedule)
             due = max(due + schedule.every, time.monotonic())
 
 
 async def poll_devices(network: Network, devices: Sequence[Device], outbox: Outbox, schedule: Schedule) -> None:
     """Never returns. The first polls are spread out, so that devices on one slow bus are not all asked at once."""
+    trunks = Trunks()
     # A controller for several rooms may have a name for each, and must still get one request at a time.
-    readers = {(device.id, device.address): Reader(network, device.id, device.address) for device in devices}
+    readers = {(device.id, device.address): Reader(network, device.id, device.address, trunks) for device in devices}
     holders = Counter(device_id for device_id, _ in readers)
     apart = min(schedule.every / len(devices), FIRST_POLLS_APART_SECONDS)
     async with asyncio.TaskGroup() as tasks:

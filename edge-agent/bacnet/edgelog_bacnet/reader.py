@@ -7,7 +7,8 @@ from contextlib import asynccontextmanager
 
 from .network import Network, NoAnswer, Property, unit_name
 from .points import MULTI_STATE_TYPES, NUMERIC_TYPES, ObjectId
-from .readings import Refused, Sample, either, may_have_new_unit
+from .readings import Refused, Sample, either, may_have_new_unit, scale_of
+from .trunks import Trunk, Trunks
 
 log = logging.getLogger(__name__)
 PAUSE_SECONDS = 0.05
@@ -28,8 +29,11 @@ class OtherDevice(Exception):
 class Reader:
     """One request is under way at a time. After each, the device rests for as long as it took to answer."""
 
-    def __init__(self, network: Network, device_id: int, address: str) -> None:
+    def __init__(self, network: Network, device_id: int, address: str, trunks: Trunks | None = None) -> None:
         self.network = network
+        self.trunks = trunks or Trunks()  # shared by the readers of one program
+        self.own_line = Trunk('')
+        self.silent = False  # it has not answered its last greeting
         self.device = ObjectId('device', device_id)
         self.address = address
         self.group_size = GROUP_MAX  # 1: the device gets only ReadProperty
@@ -38,12 +42,16 @@ class Reader:
         self.rests_until = 0.0
         self.turn = asyncio.Lock()
 
+    def trunk(self) -> Trunk:
+        return self.trunks.behind_router(self.address) or self.own_line
+
     @asynccontextmanager
     async def paced(self) -> AsyncIterator[None]:
         async with self.turn:
             await asyncio.sleep(self.rests_until - time.monotonic())
-            began = time.monotonic()
-            yield
+            async with self.trunk().turn(self.silent, PAUSE_SECONDS):
+                began = time.monotonic()
+                yield
             now = time.monotonic()
             self.rests_until = now + max(PAUSE_SECONDS, now - began)
 
@@ -59,7 +67,9 @@ class Reader:
     async def greet(self) -> None:
         """Makes sure that the right device is there. Raises NoAnswer or OtherDevice."""
         async with self.paced():
+            self.silent = True
             apdu_bytes = await self.network.read(self.address, Property(self.device, 'max-apdu-length-accepted'))
+            self.silent = False
         if apdu_bytes == Refused('unknown-object'):
             raise OtherDevice
         if isinstance(apdu_bytes, int):
@@ -116,22 +126,27 @@ class Reader:
         return values | {Property(one, 'status-flags'): either(before[one], flags) for one, flags in unsure.items()}
 
     async def refresh(self, samples: dict[ObjectId, Sample], whole: bool) -> None:
-        """Reads values and flags into the samples. Units and names of states are read again if `whole`, or if the
-        value suggests that they have changed."""
+        """Reads values and flags into the samples. Units, scales and names of states are read again if `whole`, or
+        if the value suggests that they have changed."""
         values = await self.read_values(samples)
-        units, states = [], []
+        units, scales, states = [], [], []
         for one, sample in samples.items():
             value = values[Property(one, 'present-value')]
-            if one.type in NUMERIC_TYPES and (whole or not sample.unit or may_have_new_unit(sample.value, value)):
+            in_doubt = whole or not sample.unit or may_have_new_unit(sample.value, value)
+            if one.type in NUMERIC_TYPES and in_doubt:
                 units.append(Property(one, 'units'))
+            if one.type == 'accumulator' and (in_doubt or scale_of(sample) is None):
+                scales.append(Property(one, 'scale'))
             if one.type in MULTI_STATE_TYPES and isinstance(value, int) and value > 0 and (whole or value != sample.value):
                 states.append(Property(one, 'state-text', value))
-        details = await self.read(units) | await self.read(states, TEXT_WEIGHT)
+        details = await self.read(units + scales) | await self.read(states, TEXT_WEIGHT)
         for one, sample in samples.items():
             sample.value, sample.flags = values[Property(one, 'present-value')], values[Property(one, 'status-flags')]
         for wanted in units:
             sample = samples[wanted.object]
             sample.unit = unit_name(details[wanted]) or sample.unit or 'no-units'
+        for wanted in scales:
+            samples[wanted.object].scale = details[wanted]
         for wanted in states:
             text = details[wanted]
             samples[wanted.object].state_text = text if isinstance(text, str) else ''

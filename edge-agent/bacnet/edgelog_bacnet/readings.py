@@ -8,6 +8,7 @@ from .points import BINARY_TYPES, MULTI_STATE_TYPES, Point
 
 Fields = dict[str, object]
 IN_ALARM, FAULT, OVERRIDDEN, OUT_OF_SERVICE = range(4)  # the bits of Status_Flags
+EXPONENT_MAX = 38  # of a REAL
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,6 +23,7 @@ class Sample:
     flags: object = None  # Status_Flags
     unit: str = ''
     state_text: str = ''  # the name of a multi-state object's present state
+    scale: object = None  # an accumulator's Scale: a factor as float, or a power of ten as int
 
 
 def has_flag(sample: Sample, bit: int) -> bool:
@@ -62,20 +64,37 @@ def state_of(point: Point, sample: Sample) -> str:
     return sample.state_text or str(sample.value)
 
 
+def scale_of(sample: Sample) -> float | None:
+    """Returns what one pulse is worth in the object's unit, or None if the device does not say so usably."""
+    if sample.scale in (None, Refused('unknown-property')):
+        return 1.0
+    if isinstance(sample.scale, int):
+        return 10.0 ** sample.scale if abs(sample.scale) <= EXPONENT_MAX else None
+    return sample.scale if isinstance(sample.scale, float) and math.isfinite(sample.scale) and sample.scale != 0 else None
+
+
+def measurement_of(point: Point, sample: Sample, field: str, unit: str) -> Fields:
+    assert isinstance(sample.value, int | float), 'a sample without a fault has a number'
+    if unit not in model.FACTORS[field]:
+        return {'fault': f'wrong-unit: {unit}'}
+    scale = 1.0 if point.unit_overrules else scale_of(sample)
+    if scale is None:
+        return {'fault': f'wrong-scale: {sample.scale.reason if isinstance(sample.scale, Refused) else sample.scale}'}
+    number = model.multiplied(sample.value, scale * point.factor)
+    return {field: model.converted(number, unit, field, model.is_delta_t(point.name))}
+
+
 def values_of(point: Point, sample: Sample, field: str, unit: str) -> Fields:
     assert isinstance(sample.value, int | float), 'a sample without a fault has a number'
     if field in model.FACTORS:
-        unit = unit or 'no-units'
-        if unit not in model.FACTORS[field]:
-            return {'fault': f'wrong-unit: {unit}'}
-        return {field: model.converted(sample.value, unit, field)}
+        return measurement_of(point, sample, field, unit or 'no-units')
     if field in model.BOOLEANS:
         return {field: bool(sample.value) != point.inverted}
     if field in model.TEXTS:
         return {field: state_of(point, sample)}
     if point.object.type in BINARY_TYPES or point.object.type in MULTI_STATE_TYPES:
         return {'state': state_of(point, sample), 'value': int(sample.value)}
-    return {'value': sample.value} | ({'unit': unit} if unit not in ('', 'no-units') else {})
+    return {'value': model.multiplied(sample.value, point.factor)} | ({'unit': unit} if unit not in ('', 'no-units') else {})
 
 
 def reading_of(point: Point, sample: Sample) -> Fields:
@@ -86,7 +105,10 @@ def reading_of(point: Point, sample: Sample) -> Fields:
     if fault := fault_of(point, sample):
         return reading | {'fault': fault}
     flags = {'in_alarm': IN_ALARM, 'overridden': OVERRIDDEN, 'out_of_service': OUT_OF_SERVICE}
-    return reading | values_of(point, sample, field, unit) | {name: True for name, bit in flags.items() if has_flag(sample, bit)}
+    values = values_of(point, sample, field, unit)
+    if any(isinstance(one, float) and not math.isfinite(one) for one in values.values()):  # a factor has made it too large
+        return reading | {'fault': 'not-a-number'}
+    return reading | values | {name: True for name, bit in flags.items() if has_flag(sample, bit)}
 
 
 def may_have_new_unit(before: object, now: object) -> bool:
