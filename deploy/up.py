@@ -17,7 +17,7 @@ line then names the administrator's login: kafka_config for `edgelog --kafka-con
   ./run up
   ./run up --secure
   ./run up --nodes 3
-  ./run up --sites house-1 --mapping zigbee2mqtt
+  ./run up --sites house-1 --mapping zigbee2mqtt-2
   ./run up --base-port 10092 --data /var/tmp/edgelog
   ./run up --brokers 127.0.0.1:9192 --topics climate:3,doors:3
 """

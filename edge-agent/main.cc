@@ -103,7 +103,7 @@ class AgentProcess {
           RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers, config_.proxy},
           io::random_seed());
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
-    const std::vector<BirthRow> births = std::move(opened->persisted.births);
+    const InputRows input_rows = std::move(opened->persisted.of_inputs);
     Plan plan = liaison_.first_plan();
     Config core = config_.core;
     core.streams = std::move(plan.streams);
@@ -111,19 +111,19 @@ class AgentProcess {
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
-    open_inputs(std::move(plan.inputs), births);
+    open_inputs(std::move(plan.inputs), input_rows);
     const config::Endpoint& admin = config_.admin_endpoint;
     if (auto status = board_->start(admin.host, admin.port); !status) return status;
     LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
     return Ok{};
   }
 
-  void open_inputs(std::vector<InputConfig> inputs, std::span<const BirthRow> births) {
+  void open_inputs(std::vector<InputConfig> inputs, const InputRows& rows) {
     const auto stdin_ended = [this] {
       if (drain_) drain_->begin();
     };
     inputs_ = std::make_unique<SiteInputs>(config_, SiteInputs::Ports{loop_, *driver_, *board_, stdin_ended});
-    inputs_->open(std::move(inputs), births);
+    inputs_->open(std::move(inputs), rows);
     if (const StdinInput* lines = inputs_->stdin_input(); lines != nullptr && config_.inputs.size() == 1)
       drain_ = std::make_unique<Drain>(loop_, *driver_, *uplink_, *lines, config_.drain, [this] { stop(); });
     liaison_.start({*inputs_, *driver_, *board_});

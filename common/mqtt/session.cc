@@ -11,7 +11,11 @@ namespace {
 constexpr std::size_t packet_overhead_max = 160 << 10;  // header, topic, and properties of a PUBLISH
 constexpr std::size_t in_flight_default = 20;           // what a server of MQTT 3.1.1 takes is not told: Mosquitto's
 constexpr std::size_t kept_bytes_max = 1 << 20;         // of the send buffer, after a large packet
-constexpr std::uint8_t retain_handling_never = 2 << 4;
+constexpr std::uint8_t retain_handling_never = 2 << 4, retain_as_published = 1 << 3;
+// With Retain As Published, a snapshot and a new retained message have the same flag. So such a filter is subscribed to
+// twice, first for its snapshots and then for what follows, and the identifier tells them apart. Both need the option,
+// because Mosquitto 2.0 changes only QoS and identifier of a subscription that it has.
+constexpr std::uint32_t snapshot_id = 268'435'455, following_id = snapshot_id - 1;  // the largest that MQTT allows
 constexpr std::uint8_t unacceptable_version_3 = 0x01, unsupported_version_5 = 0x84;
 
 }  // namespace
@@ -41,6 +45,7 @@ void Session::opened(Instant now) {
   }
   in_flight_.clear();
   asked_.clear();
+  awaiting_snapshots_.clear();
   pings_.clear();
   weak_filter_.clear();
   subscriptions_.begin();
@@ -109,7 +114,9 @@ void Session::send_subscribe(std::vector<std::string> wanted) {
   for (std::vector<std::string>& group : subscriptions_.ask(wanted, limits_)) {
     std::map<std::uint32_t, std::vector<std::string>> by_id;  // an identifier belongs to a whole SUBSCRIBE
     for (std::string& text : group) {
-      const std::uint32_t id = identifies_ ? filters_.at(text).id : 0;
+      const SessionOptions::Filter& filter = filters_.at(text);
+      const std::uint32_t id = !identifies_ ? 0 : filter.follows_retained ? snapshot_id : filter.id;
+      if (id == snapshot_id) awaiting_snapshots_.insert(text);
       by_id[id].push_back(std::move(text));
     }
     for (auto& [id, texts] : by_id) send_subscribe(std::move(texts), id);
@@ -124,11 +131,29 @@ void Session::send_subscribe(std::vector<std::string> group, std::uint32_t id) {
   for (const std::string& text : group) {
     const SessionOptions::Filter& filter = filters_.at(text);
     unsigned choice = static_cast<unsigned>(filter.qos);
-    if (version_ == Version::v5 && !filter.retained) choice |= retain_handling_never;
+    const bool follows = identifies_ && filter.follows_retained;
+    if (follows) choice |= retain_as_published;
+    if (version_ == Version::v5 && (!filter.retained || (follows && id != snapshot_id)))
+      choice |= retain_handling_never;
     packet.subscriptions.push_back({filter.text, static_cast<std::uint8_t>(choice)});
   }
   send(packet);
   asked_[packet.id] = std::move(group);
+}
+
+void Session::follow_snapshots(const std::vector<std::string>& granted) {
+  std::map<std::uint32_t, std::vector<std::string>> by_id;
+  for (const std::string& text : granted) {
+    const std::uint32_t id = filters_.at(text).id;
+    by_id[id == 0 ? following_id : id].push_back(text);
+  }
+  for (auto& [id, texts] : by_id) send_subscribe(std::move(texts), id);
+}
+
+// A server that gives its snapshots no identifier must not make them look new.
+bool Session::is_snapshot(const Publish& packet) const {
+  const std::uint32_t id = only_subscription_id(packet.properties);
+  return packet.retain && (id == 0 || id == snapshot_id);
 }
 
 void Session::subscriptions_answered() {
@@ -278,13 +303,17 @@ void Session::on_suback(const Suback& packet) {
   if (!question) return;
   const std::vector<std::string>& asked = question.mapped();
   if (packet.reasons.size() != asked.size()) return fail("it answered another number of subscriptions");
+  std::vector<std::string> granted;
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto filter = filters_.find(asked[i]);
     const bool optional = filter != filters_.end() && filter->second.optional;
     const int reason = std::to_integer<int>(packet.reasons[i]);
     if (reason == 0 && filter != filters_.end() && filter->second.qos != Qos::at_most_once) weak_filter_ = asked[i];
     subscriptions_.answered(asked[i], optional ? 0 : reason);
+    if (awaiting_snapshots_.erase(asked[i]) > 0 && reason < reason_failed && filter != filters_.end())
+      granted.push_back(asked[i]);
   }
+  follow_snapshots(granted);
   subscriptions_answered();
 }
 

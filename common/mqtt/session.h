@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,8 @@ struct SessionOptions {
     bool retained = false;  // the server also sends what it retains
     bool optional = false;  // nobody is told that it was refused
     std::uint32_t id = 0;   // its subscription identifier, if the server has those; 0: none
+    // With `retained`: new messages keep their RETAIN flag if tells_retained(), so ask is_snapshot() instead.
+    bool follows_retained = false;
   };
   std::vector<Filter> filters;
   std::vector<std::string> former_filters;  // of the session at the server, to be taken back
@@ -91,6 +94,11 @@ class Session {
   std::size_t packet_bytes_max() const;                  // received() needs at most this much at once
   void subscribe(const SessionOptions::Filter& filter);  // on this and all later connections
   void unsubscribe(const std::string& filter);
+  // For filters with `follows_retained`: whether the flag of a new message says that the server retains it, and whether
+  // a message is one that the server had retained before.
+  bool tells_retained() const { return identifies_; }
+  bool is_snapshot(const Publish& packet) const;
+  bool subscribing() const { return !asked_.empty(); }
   // Messages are counted from 1 on, across connections.
   std::uint64_t last_message() const { return messages_; }
   std::size_t unacknowledged() const { return unacknowledged_.size(); }
@@ -126,6 +134,7 @@ class Session {
   void connect();
   void send_subscribe(std::vector<std::string> wanted);
   void send_subscribe(std::vector<std::string> group, std::uint32_t id);
+  void follow_snapshots(const std::vector<std::string>& granted);
   void subscriptions_answered();
   void ping(Ping what);
   void on_pingresp();
@@ -161,6 +170,7 @@ class Session {
   std::map<std::uint16_t, std::uint64_t> taken_before_;  // of earlier connections: the server may send it again
   std::map<std::string, SessionOptions::Filter> filters_;
   Subscriptions subscriptions_;
+  std::set<std::string> awaiting_snapshots_;                 // filters between their two SUBSCRIBEs
   std::map<std::uint16_t, std::vector<std::string>> asked_;  // filters of unanswered SUBSCRIBEs, by packet id
   std::map<std::uint16_t, std::uint64_t> in_flight_;         // tickets of unanswered publishes, by packet id
   std::uint64_t last_ticket_ = 0;

@@ -14,6 +14,7 @@
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
+#include "edge-agent/adapters/mapping_remarks.h"
 #include "edge-agent/agent/mapping_file.h"
 #include "edge-agent/agent/topic_filters.h"
 #include "edge-agent/mappings/shipped.h"
@@ -277,6 +278,7 @@ Status check(AgentConfig& config) {
   io::TlsOptions& tls = config.uplink_tls;
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
+  for (const InputConfig& input : config.inputs) mention_successor(input.name, input.mapping);
   TRY(check_renewal(config));
   TRY(check_manage(config));
   TRY(choose_proxy(config));
@@ -371,7 +373,7 @@ void describe_manage(config::Settings& settings, ManageConfig& manage) {
 Result<Mapping> find_mapping(const std::string& name_or_path) {
   std::vector<std::string> names;
   for (const ShippedMapping& shipped : shipped_mappings()) {
-    names.emplace_back(shipped.name);
+    if (is_current(shipped)) names.emplace_back(shipped.name);
     if (shipped.name != name_or_path) continue;
     auto document = config::Document::from_text(shipped.text, name_or_path + ".toml");
     if (!document) return std::move(document).error();
@@ -380,7 +382,7 @@ Result<Mapping> find_mapping(const std::string& name_or_path) {
   std::error_code error;
   if (!std::filesystem::exists(name_or_path, error))
     return Error{Code::not_found, fmt::format("{}, or the path of a file", fmt::join(names, ", "))};
-  return load_mapping(name_or_path);
+  return load_mapping(name_or_path, find_shipped_mapping);
 }
 
 void describe_settings(config::Settings& settings, AgentConfig& config) {

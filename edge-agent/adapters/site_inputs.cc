@@ -31,12 +31,12 @@ SiteInputs::SiteInputs(const AgentConfig& config, Ports ports)
       parser_(static_cast<std::size_t>(config.message_bytes_max.value()) + list_growth_bytes_max),
       notes_(config.data + "/mqtt-sessions.json") {}
 
-void SiteInputs::open(std::vector<InputConfig> inputs, std::span<const BirthRow> births) {
+void SiteInputs::open(std::vector<InputConfig> inputs, const InputRows& rows) {
   if (config_.manage.enabled) recent_bytes_ = std::min(recent_bytes_of_one, recent_bytes_of_all / (inputs.size() + 1));
   std::vector<SessionNotes::Place> places;
   std::ranges::transform(inputs, std::back_inserter(places), place_of);
   const std::vector<std::string> identities = notes_.identify(places);
-  for (std::size_t i = 0; i < inputs.size(); ++i) open(std::move(inputs[i]), identities[i]).intake.restore(births);
+  for (std::size_t i = 0; i < inputs.size(); ++i) open(std::move(inputs[i]), identities[i]).intake.restore(rows);
 }
 
 SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& identity) {

@@ -27,7 +27,7 @@ class SiteInputs {
   // `config` outlives this object; its inputs are not read.
   SiteInputs(const AgentConfig& config, Ports ports);
 
-  void open(std::vector<InputConfig> inputs, std::span<const BirthRow> births);
+  void open(std::vector<InputConfig> inputs, const InputRows& rows);
   Status start();
   void stop();  // they take nothing more
   void tend();  // about once a second

@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "edge-agent/adapters/clock_note.h"
+#include "edge-agent/adapters/mapping_remarks.h"
 
 namespace edgelog::agent {
 namespace {
@@ -117,6 +118,7 @@ void StatusBoard::remove(const Intake& intake) {
   std::erase_if(inputs_, [&](const Shown& shown) { return shown.intake == &intake; });
   ready_.clear("input " + name);
   ready_.clear("mapping of input " + name);
+  ready_.note("mapping of input " + name, {});
   const std::lock_guard lock(mutex_);
   input_metrics_.erase(name);
 }
@@ -207,6 +209,7 @@ void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
     if (input.trouble != nullptr) ready_.report("input " + name, *input.trouble);
     if (input.mapping_trouble.empty() && !trouble.empty()) LOG(warning, "input {}: {}", name, trouble);
     ready_.report("mapping of input " + name, input.mapping_trouble = trouble);
+    ready_.note("mapping of input " + name, mapping_notes(*input.intake));
   }
   for (const auto& stream : streams) ready_.report("stream " + stream.state.topic, stream.waits_for);
 }
@@ -236,7 +239,9 @@ std::string StatusBoard::page(const std::vector<StreamStatus>& streams) const {
                    counts.snapshots.value(), counts.ignored.value(),
                    input.trouble == nullptr || input.trouble->empty() ? "open" : http::escape_html(*input.trouble));
   }
-  return out + "</table></body></html>\n";
+  out += "</table>";
+  for (const auto& input : inputs_) out += mapping_html(*input.intake);
+  return out + "</body></html>\n";
 }
 
 }  // namespace edgelog::agent

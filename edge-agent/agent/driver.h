@@ -60,6 +60,7 @@ class Driver {
   void set_cannot_wait(bool cannot) { core_.set_cannot_wait(cannot); }
   void set_streams(std::map<std::string, StreamSettings> streams);
   void keep_birth(BirthRow row) { core_.keep_birth(std::move(row)); }
+  void keep_notes(NotesRow row) { core_.keep_notes(std::move(row)); }
   void device_says(const DeviceSays& says);
   // Inlet::durable(ticket) will be called once everything taken so far is durable; at once if it is.
   void when_durable(Inlet& input, std::uint64_t ticket);

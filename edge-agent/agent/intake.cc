@@ -50,9 +50,48 @@ Intake::Intake(IntakeOptions options, Mapping mapping, Driver& driver, Parse par
   taken_.awaited = options_.awaited;
 }
 
-void Intake::restore(std::span<const BirthRow> births) {
-  for (const BirthRow& row : births)
+void Intake::restore(const InputRows& rows) {
+  for (const BirthRow& row : rows.births)
     if (row.input == options_.identity) translator_.sparkplug().births().restore(row);
+  for (const NotesRow& row : rows.notes)
+    if (row.input == options_.identity) notes_.apply(row.entries);
+  translator_.device_classes().restore(notes_);
+}
+
+void Intake::keep_notes(std::string entries) {
+  if (entries.empty()) return;
+  notes_.apply(entries);
+  driver_.keep_notes({options_.identity, std::move(entries)});
+  compact_notes();
+}
+
+void Intake::compact_notes() {
+  if (auto entries = notes_.take_compacted()) driver_.keep_notes({options_.identity, std::move(*entries), true});
+}
+
+// Topics that make no events get no note: a digest would give a PIN away.
+Outcome Intake::deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
+                                   std::uint64_t subscriptions) {
+  RetainedVerdict verdict = judge_arrival(notes_, topic, payload.bytes, arrival, subscriptions);
+  const bool snapshot = arrival == Arrival::snapshot;
+  if ((snapshot || !verdict.entry.empty()) && !translator_.may_make_events(topic)) verdict = {snapshot, {}};
+  taken_.notes = verdict.entry;
+  const Outcome outcome = deliver(topic, payload.bytes, verdict.old, payload.whole_bytes);
+  const bool stored_with_events = std::exchange(taken_.notes, {}) != verdict.entry;
+  if (stored_with_events) {
+    notes_.apply(verdict.entry);
+    compact_notes();
+  } else if (!must_wait(outcome) && outcome != Outcome::dropped) {
+    keep_notes(std::move(verdict.entry));
+  }
+  return outcome;
+}
+
+void Intake::snapshots_ended(std::uint64_t subscriptions) {
+  std::string entry = snapshots_complete(notes_, subscriptions);
+  if (entry.empty()) return;
+  keep_notes(std::move(entry));
+  driver_.hurry();
 }
 
 Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes) {
@@ -98,8 +137,7 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
                                : translator_.translate(topic, payloads, retained, time);
   if (trial_) republished_.use(mapping().republished);
   if (messages.front().reason == reason_no_rule || topic_.empty()) {
-    counts_.unknown_topics.add();
-    seen(topic);
+    note_unmatched(topic);
   } else {
     topics_.matched();
   }
@@ -107,12 +145,20 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
     row.input = options_.identity;
     driver_.keep_birth(std::move(row));
   }
+  keep_notes(translator_.device_classes().take_changes());
   return messages;
+}
+
+void Intake::note_unmatched(std::string_view topic) {
+  counts_.unknown_topics.add();
+  seen(topic);
+  if (!names_a_secret(mapping().secrets, topic)) unmatched_.add(topic, driver_.now().now);
 }
 
 void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
   translator_.release();
   if (outcome == Outcome::blocked) return;  // counted when it comes again
+  translator_.device_classes().forget_missed_alarm();
   counts_.messages.add(payloads.size());
   for (const Payload& payload : payloads) counts_.bytes.add(payload.bytes.size());
   if (options_.recent_bytes == 0) return;
@@ -207,11 +253,9 @@ Outcome Intake::take(Translated& message) {
 
 bool Intake::wants(std::string_view topic) {
   if (topic == mapping().republished.topic || (trial_ && trial_->other_wants(topic))) return true;
+  if (mapping().device_classes && DeviceClasses::is_discovery(topic)) return true;
   const TopicRule* rule = mapping().match(topic, captures_, true);
-  if (rule == nullptr) {
-    counts_.unknown_topics.add();
-    seen(topic);
-  }
+  if (rule == nullptr) note_unmatched(topic);
   return rule != nullptr && (!rule->ignore || !rule->bare.empty());
 }
 
@@ -294,6 +338,7 @@ Outcome Intake::offer(const Translated& message, std::span<const Content> conten
   taken_.stored_before = was_stored(message);
   taken_.previous = message.numbered ? mark.previous : std::nullopt;
   const Taking taking = driver_.take(taken_, contents);
+  if (taking.outcome == Outcome::taken) taken_.notes.clear();
   if (taking.outcome == Outcome::refused) offer_refusal_ = taking.reason;
   return taking.outcome;
 }

@@ -19,6 +19,7 @@
 #include "edge-agent/agent/mapping_trial.h"
 #include "edge-agent/agent/recent_messages.h"
 #include "edge-agent/agent/republished.h"
+#include "edge-agent/agent/retained_states.h"
 #include "edge-agent/agent/translator.h"
 
 namespace edgelog::agent {
@@ -57,13 +58,18 @@ class Intake {
   using Parse = ParseJson;
 
   Intake(IntakeOptions options, Mapping mapping, Driver& driver, Parse parse);
-  // Takes the births of this input from those that the log holds.
-  void restore(std::span<const BirthRow> births);
+  // Takes the rows of this input from those that the log holds.
+  void restore(const InputRows& rows);
 
   // One delivery. blocked: nothing of it is stored; offer it again when the inlet resumes. later: likewise, unless the
   // device sends it again by itself. `retained`: a snapshot of MQTT. `whole_bytes`: as in Payload. The caller settles
   // the driver after the last of a burst.
   Outcome deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes = 0);
+  // The same for a subscriber. A snapshot is an event if its state has changed meanwhile: see retained_states.h.
+  Outcome deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
+                             std::uint64_t subscriptions);
+  void snapshots_ended(std::uint64_t subscriptions);
+  bool follows_all_retained() const { return notes_.values().size() + 1 < retained_topics_max; }
   // The payloads of one request, in one transaction with its receipt. If the receipt is known, they count as repeated.
   // False: a stream has no room for them, and nothing is stored.
   bool deliver_request(std::string_view topic, std::span<const Payload> payloads,
@@ -80,6 +86,8 @@ class Intake {
 
   // What is wrong with the mapping as a whole: after a minute none of its rules fitted. Empty: nothing.
   std::string trouble() const;
+  // The topics of messages that the input has taken and for which the mapping has no rule.
+  std::vector<UnmatchedTopics::Topic> unmatched() const { return unmatched_.recent(driver_.now().now); }
   // A minute has passed without a message that had a rule: what else is published at the server should be looked at.
   bool wants_topics() const;
   // A topic that was seen at the input's server, where the mapping's own filters may fit nothing.
@@ -101,6 +109,9 @@ class Intake {
 
  private:
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained);
+  void keep_notes(std::string entries);
+  void compact_notes();
+  void note_unmatched(std::string_view topic);
   void finish(std::span<const Payload> payloads, Outcome outcome);
   std::string_view objection_to(std::span<const Translated> messages);
   Outcome begin_group(std::span<const Translated> messages);
@@ -126,6 +137,8 @@ class Intake {
   Instant trial_until_ = never;  // after its end, it still takes what was on its way
   RecentMessages recent_{options_.recent_bytes};
   SeenTopics topics_;
+  UnmatchedTopics unmatched_;
+  InputNotes notes_;
   Instant started_;
   IntakeCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};

@@ -1,5 +1,7 @@
 #pragma once
 // Whether a mapping fits what its input delivers, and if not, on which topics that was. Driver's thread.
+#include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +25,26 @@ class SeenTopics {
   bool matched_ = false;
   std::vector<std::string> topics_;
   bool more_ = false;
+};
+
+// The topics without a rule of the last day, also while other topics have one: a mistyped topic is among them.
+class UnmatchedTopics {
+ public:
+  struct Topic {
+    std::string name;  // cut off
+    std::uint64_t messages = 0;
+  };
+
+  // Beyond a limit, the topic that has been quiet for longest makes room.
+  void add(std::string_view topic, Instant now);
+  std::vector<Topic> recent(Instant now) const;  // by name
+
+ private:
+  struct Seen {
+    std::uint64_t messages = 0;
+    Instant last{};
+  };
+  std::map<std::string, Seen, std::less<>> topics_;
 };
 
 }  // namespace edgelog::agent

@@ -153,6 +153,14 @@ std::vector<std::string> Mapping::filters() const {
   return without_covered(all);
 }
 
+std::string Mapping::outdated() const {
+  if (successor.empty()) return {};
+  const std::string fault =
+      missed_alarms.empty() ? "does not follow the event model" : "misses alarms: " + missed_alarms;
+  return fmt::format("the mapping {} {}. Use mapping = \"{}\"; it has other keys and fields, see docs/event-model.md",
+                     name, fault, successor);
+}
+
 bool Mapping::read_source(const Template::Inputs& inputs, Mapped& out) const {
   const JsonObject& payload = *inputs.payload;
   if (source.kind == SourceKind::plain) return true;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,6 +19,15 @@
 #include "edge-agent/core/inputs.h"
 
 namespace edgelog::agent {
+
+// A binary sensor whose discovery message says that it is a detector: device_classes.h.
+struct Detector {
+  std::string alarm;    // the field of the event model
+  std::string field;    // of the payload; empty: the payload is a bare value
+  std::string on, off;  // its two values, in any case
+
+  bool operator==(const Detector&) const = default;
+};
 
 // Text with names in braces: {site}, {topic}, {topic.NAME} (a capture), {payload.FIELD}; of an object, {pairs.FIELD}
 // (its members as a=1,b=2) and {first.FIELD} (the name of its first member).
@@ -35,7 +45,8 @@ class Template {
   struct Inputs {
     std::string_view site, topic;
     const Captures* captures;
-    const JsonObject* payload;  // may be null if !needs_payload()
+    const JsonObject* payload;                 // may be null if !needs_payload()
+    std::span<const Detector> detectors = {};  // that report on this topic
   };
   // Appends; false if a name has no value or an empty one.
   bool render(const Inputs& inputs, std::string& out) const;
@@ -61,6 +72,9 @@ struct ValueRule {
   Template from;                                         // the unit in which the device sends the number
   std::string stream;                                    // with Others::apart, instead of the rule's
   std::vector<std::string> with;  // if not empty, the line counts only beside one of these fields
+  // If not empty, the value says whether the field has one of these words. Without any, one of `unsure` gives no value.
+  std::vector<std::string> words, unsure;
+  bool keep = false;  // the field also stays among the others
 };
 
 // What becomes of the fields that no ValueRule names. All but the first follow the event model of docs/mappings.md.
@@ -185,11 +199,13 @@ class Mapping {
   std::vector<IdentityRule> identities;  // the first that applies counts
   TimeRule time;
   RepublishRule republished;
-  bool snapshots = false;            // retained deliveries are events too
-  bool ignore_empty = false;         // an empty payload only clears a retained message
-  std::vector<std::string> secrets;  // names of fields and topic levels that are never stored: mapping_secrets.h
-  std::string charset;               // of text that is not UTF-8; if it is empty, such text is refused
-  std::string advice;                // added to the reason when a payload is refused
+  bool snapshots = false;                // retained deliveries are events too
+  bool ignore_empty = false;             // an empty payload only clears a retained message
+  std::vector<std::string> secrets;      // names of fields and topic levels that are never stored: mapping_secrets.h
+  std::string charset;                   // of text that is not UTF-8; if it is empty, such text is refused
+  std::string advice;                    // added to the reason when a payload is refused
+  bool device_classes = false;           // discovery messages tell which sensors are detectors: device_classes.h
+  std::string successor, missed_alarms;  // the mapping that replaces this one, and the alarms that only it raises
 
   std::vector<std::size_t> positions;  // in lists, that rules name: JsonObject::positions
 
@@ -199,6 +215,7 @@ class Mapping {
   void name_device(const TopicRule& rule, const Template::Inputs& inputs, Mapped& out) const;
   void apply(const TopicRule& rule, const Template::Inputs& inputs, WallMillis now, Mapped& out) const;
   std::vector<std::string> filters() const;  // MQTT filters that cover all patterns
+  std::string outdated() const;              // a sentence about its successor; empty: it has none
 
  private:
   bool read_source(const Template::Inputs& inputs, Mapped& out) const;

@@ -74,6 +74,9 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   if (!rule.text.empty()) return rule;
   rule.field = table.required_text("field");
   rule.or_field = table.text("or", "");
+  rule.words = table.texts("words", {});
+  rule.unsure = table.texts("unsure", {});
+  rule.keep = table.boolean("keep", false) || !rule.words.empty();
   if (table.has("default"))
     if (const auto fallback = table.scalar("default")) rule.fallback = to_json(*fallback);
   rule.kind = kind_of(table.choice("kind", "any", kind_names));
@@ -120,8 +123,8 @@ void add_shared_values(const Table& table, const Shared& shared, std::string_vie
     const auto set = std::ranges::find_if(shared.values, [&](const auto& one) { return one.first == name; });
     if (set == shared.values.end()) return table.refuse("use", fmt::format("a table [values.{}]", name));
     for (ValueRule rule : set->second) {
-      for (std::string* field : {&rule.field, &rule.or_field})
-        if (!field->empty()) *field = fmt::format("{}{}{}", prefix, *field, suffix);
+      if (rule.text.empty()) rule.field = fmt::format("{}{}{}", prefix, rule.field, suffix);
+      if (!rule.or_field.empty()) rule.or_field = fmt::format("{}{}{}", prefix, rule.or_field, suffix);
       rules.push_back(std::move(rule));
     }
   }
@@ -133,11 +136,22 @@ Others read_others(const Table& table, const EventRule& rule) {
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule with `use` or `from`");
     else if (std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.with.empty(); }))
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `with`");
+    else if (std::ranges::any_of(rule.value, &ValueRule::keep))
+      table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `keep` or `words`");
     return Others::as_rest_says;
   }
   if (rule.rest) table.refuse("rest", "either `rest` or `others`");
   const std::string name = table.choice("others", "extra", {"extra", "apart", "none"});
   return name == "apart" ? Others::apart : name == "none" ? Others::none : Others::extra;
+}
+
+// Most messages have none of a rule's many channels, and `any` tells so without writing a value.
+void require_own_fields(EventRule& rule) {
+  const auto needs_field = [](const ValueRule& v) { return v.text.empty() && v.fallback.empty(); };
+  if (rule.others != Others::none || !rule.any.empty() || !std::ranges::all_of(rule.value, needs_field)) return;
+  for (const ValueRule& value : rule.value)
+    for (const std::string* field : {&value.field, &value.or_field})
+      if (!field->empty()) rule.any.push_back(*field);
 }
 
 EventRule read_event(const Table& table, const TopicPattern* pattern, const Shared& shared, std::string_view channel) {
@@ -168,6 +182,7 @@ EventRule read_event(const Table& table, const TopicPattern* pattern, const Shar
   rule.value = read_values(table.table("value"), pattern);
   add_shared_values(table, shared, channel, rule.value);
   rule.others = read_others(table, rule);
+  if (!channel.empty()) require_own_fields(rule);
   return rule;
 }
 
@@ -184,7 +199,8 @@ std::vector<Table> event_tables(const Table& topic, const Shared& shared) {
   return tables;
 }
 
-TopicRule read_topic(const Table& table, Shared& shared) {
+// `first_events` go before its own.
+TopicRule read_topic(const Table& table, Shared& shared, const std::vector<Table>& first_events = {}) {
   TopicRule rule;
   auto pattern = TopicPattern::parse(table.required_text("pattern"));
   if (pattern)
@@ -209,6 +225,7 @@ TopicRule read_topic(const Table& table, Shared& shared) {
   append_json_string(rule.split_raw, rule.split);
   rule.common = table.texts("common", {});
   std::vector<Table> events = event_tables(table, shared);
+  events.insert(events.begin(), first_events.begin(), first_events.end());
   for (const Table& event : events)
     for (const std::string& channel : event.texts("channels", {""}))
       rule.events.push_back(read_event(event, known, shared, channel));
@@ -301,42 +318,106 @@ void check_whole(const Table& root, const Mapping& mapping) {
   }
 }
 
+// What `root` does not set stays as it is.
+void read_settings(const Table& root, Mapping& mapping) {
+  mapping.name = root.required_text("name");
+  mapping.snapshots = root.boolean("snapshots", mapping.snapshots);
+  if (root.has("source")) mapping.source = read_source(root.table("source"));
+  auto position = mapping.identities.begin();
+  for (const Table& identity : root.tables("identity"))
+    position = mapping.identities.insert(position, read_identity(identity)) + 1;
+  mapping.charset = root.text("charset", mapping.charset);
+  if (!mapping.charset.empty() && !is_known_charset(mapping.charset)) root.refuse("charset", expected_charset);
+  if (root.has("time")) mapping.time = read_time(root.table("time"));
+  if (root.has("republished")) mapping.republished = read_republished(root.table("republished"));
+  mapping.ignore_empty = root.boolean("ignore_empty", mapping.ignore_empty);
+  mapping.advice = root.text("advice", mapping.advice);
+  mapping.device_classes = root.boolean("device_classes", mapping.device_classes);
+  mapping.successor = root.text("successor", mapping.successor);
+  mapping.missed_alarms = root.text("missed_alarms", mapping.missed_alarms);
+  for (const std::string& secret : root.texts("secrets", {})) {
+    if (secret.find_first_not_of("*#:") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
+    mapping.secrets.push_back(secret);
+  }
+  if (root.boolean("hide_secrets", false)) add_common_secrets(mapping.secrets);
+}
+
+// The lines of a table that is there already go before its present ones.
+void read_shared_values(const Table& root, Shared& shared) {
+  for (const auto& named : root.named_tables("values")) {
+    std::vector<ValueRule> lines = read_values(named.second, nullptr);
+    const auto known = std::ranges::find_if(shared.values, [&](const auto& one) { return one.first == named.first; });
+    if (known == shared.values.end())
+      shared.values.emplace_back(named.first, std::move(lines));
+    else
+      known->second.insert(known->second.begin(), lines.begin(), lines.end());
+  }
+}
+
+bool is_same_topic(const Table& one, const Table& other) {
+  return one.text("pattern", "") == other.text("pattern", "") && one.has("bare") == other.has("bare");
+}
+
+// A topic that the base has too keeps its place, so that it does not take the commands which earlier topics ignore.
+// With nothing but events it adds those, and otherwise it replaces the base's. New topics go first.
+std::vector<TopicRule> read_topics(std::vector<Table> own, const std::vector<Table>& base, Shared& shared) {
+  const auto only_selects = [](const std::string& key) { return key == "pattern" || key == "bare" || key == "event"; };
+  std::vector<TopicRule> rules, new_rules;
+  for (const Table& shipped : base) {
+    const auto same = std::ranges::find_if(own, [&](const Table& one) { return is_same_topic(one, shipped); });
+    if (same == own.end()) {
+      rules.push_back(read_topic(shipped, shared));
+      continue;
+    }
+    if (std::ranges::all_of(same->keys(), only_selects) && !shipped.has("ignore") &&
+        same->text("bare", "") == shipped.text("bare", "")) {
+      rules.push_back(read_topic(shipped, shared, same->tables("event")));
+    } else {
+      read_topic(shipped, shared);  // later topics may be the `same_as` it
+      rules.push_back(read_topic(*same, shared));
+    }
+    own.erase(same);
+  }
+  for (const Table& topic : own) new_rules.push_back(read_topic(topic, shared));
+  rules.insert(rules.begin(), new_rules.begin(), new_rules.end());
+  return rules;
+}
+
+std::optional<Table> read_base(const Table& root, const FindShipped& find_shipped) {
+  if (!root.has("extends")) return std::nullopt;
+  const std::string name = root.text("extends", "");
+  if (const auto text = find_shipped ? find_shipped(name) : std::nullopt)
+    if (const auto document = config::Document::from_text(*text, name + ".toml")) return document->root();
+  root.refuse("extends", "the name of a mapping that ships, such as \"zigbee2mqtt-2\"");
+  return std::nullopt;
+}
+
 }  // namespace
 
-Result<Mapping> read_mapping(const config::Document& document) {
+Result<Mapping> read_mapping(const config::Document& document, const FindShipped& find_shipped) {
   const Table root = document.root();
-  Mapping mapping;
-  const std::int64_t format = root.required_integer("mapping");
-  if (format != mapping_format)
+  if (root.required_integer("mapping") != mapping_format)
     root.refuse("mapping", fmt::format("format {}, the one this version reads", mapping_format));
-  mapping.name = root.required_text("name");
-  mapping.snapshots = root.boolean("snapshots", false);
-  mapping.source = read_source(root.table("source"));
-  for (const Table& identity : root.tables("identity")) mapping.identities.push_back(read_identity(identity));
-  mapping.charset = root.text("charset", "");
-  if (!mapping.charset.empty() && !is_known_charset(mapping.charset)) root.refuse("charset", expected_charset);
-  mapping.time = read_time(root.table("time"));
-  mapping.republished = read_republished(root.table("republished"));
-  mapping.ignore_empty = root.boolean("ignore_empty", false);
-  mapping.advice = root.text("advice", "");
-  mapping.secrets = root.texts("secrets", {});
-  for (const std::string& secret : mapping.secrets)
-    if (secret.find_first_not_of("*#:") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
-  if (root.boolean("hide_secrets", false)) add_common_secrets(mapping.secrets);
+  Mapping mapping;
   Shared shared;
-  for (const auto& [name, values] : root.named_tables("values"))
-    shared.values.emplace_back(name, read_values(values, nullptr));
-  for (const Table& topic : root.tables("topic")) mapping.topics.push_back(read_topic(topic, shared));
+  const std::optional<Table> base = read_base(root, find_shipped);
+  if (base) {
+    read_settings(*base, mapping);
+    read_shared_values(*base, shared);
+  }
+  read_settings(root, mapping);
+  read_shared_values(root, shared);
+  mapping.topics = read_topics(root.tables("topic"), base ? base->tables("topic") : std::vector<Table>(), shared);
   mapping.positions = named_positions(mapping);
   check_whole(root, mapping);
   TRY(document.finish());
   return mapping;
 }
 
-Result<Mapping> load_mapping(const std::string& path) {
+Result<Mapping> load_mapping(const std::string& path, const FindShipped& find_shipped) {
   auto document = config::Document::from_file(path);
   if (!document) return std::move(document).error();
-  return read_mapping(*document);
+  return read_mapping(*document, find_shipped);
 }
 
 }  // namespace edgelog::agent

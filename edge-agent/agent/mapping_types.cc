@@ -4,9 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <limits>
+
+#include "edge-agent/agent/mapping_secrets.h"
 
 namespace edgelog::agent {
 namespace {
@@ -34,6 +37,16 @@ std::optional<double> finite_double(std::string_view number) {
   double value = 0;
   if (std::from_chars(number.data(), number.data() + number.size(), value).ec != std::errc{}) return std::nullopt;
   return value;
+}
+
+bool has_word(std::string_view text, const std::vector<std::string>& patterns) {
+  const auto in_word = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_'; };
+  for (auto at = text.begin(); (at = std::find_if(at, text.end(), in_word)) != text.end();) {
+    const auto end = std::find_if_not(at, text.end(), in_word);
+    if (fits_any(patterns, std::string_view(at, end))) return true;
+    at = end;
+  }
+  return false;
 }
 
 }  // namespace
@@ -72,6 +85,10 @@ std::string model_source_units() {
 }
 
 std::optional<std::string> as_model_type(const ValueRule& rule, const JsonField& field, std::string_view unit) {
+  if (!rule.words.empty()) {
+    if (has_word(field.text, rule.words)) return "true";
+    return has_word(field.text, rule.unsure) ? std::nullopt : std::optional<std::string>("false");
+  }
   if (!rule.map.empty()) {
     const auto entry = std::ranges::find_if(rule.map, [&](const auto& one) { return one.first == field.text; });
     return entry == rule.map.end() ? std::nullopt : std::optional(entry->second);

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/text/strings.h"
 #include "edge-agent/agent/json_text.h"
 #include "edge-agent/agent/mapping_types.h"
 
@@ -41,7 +42,7 @@ class ValueWriter {
     if (listed(written_, part.name) || !applies(part)) return;
     const std::size_t before = value_.size();
     const bool apart = rule_.others == Others::apart;
-    const bool null = apart && (is_null(part.field) || is_null(part.or_field));
+    const bool null = apart && !part.keep && (is_null(part.field) || is_null(part.or_field));
     if (!part.text.empty()) {
       named(part);
     } else if (!write_typed(part, find(part.field)) && !write_typed(part, find(part.or_field))) {
@@ -50,6 +51,18 @@ class ValueWriter {
       if (!null && !part.fallback.empty() && !present(*inputs_.payload, part.field)) write(part.name, part.fallback);
     }
     if (value_.size() > before) written_.push_back(part.name);
+  }
+
+  // What the detectors say that report in this field. "unavailable" neither raises nor ends an alarm.
+  void alarms(const JsonField& field) {
+    for (const Detector& detector : inputs_.detectors) {
+      if (detector.field.empty() ? !inputs_.payload->bare : detector.field != field.name) continue;
+      const std::string said = text::lower_case(field.text);
+      const bool on = said == text::lower_case(detector.on);
+      if (listed(written_, detector.alarm) || (!on && said != text::lower_case(detector.off))) continue;
+      write(detector.alarm, on ? "true" : "false");
+      written_.push_back(detector.alarm);
+    }
   }
 
   void extra() {
@@ -70,6 +83,8 @@ class ValueWriter {
       } else if (const auto state = as_json_text(field)) {
         write("state", *state);
         if (const auto number = as_measurement(field.text)) write("value", *number);
+        written_.clear();  // each reading is an event of its own
+        alarms(field);
       } else {
         write(extra_field, "{");
         const std::size_t empty = value_.size();
@@ -162,7 +177,7 @@ class ValueWriter {
     const auto json = as_model_type(part, *field, unit);
     if (!json) return false;
     write(part.name, *json);
-    mark_done(field);
+    if (!part.keep) mark_done(field);
     if (!unit.empty())
       for (const std::string& name : part.from.fields()) mark_done(inputs_.payload->find(name));
     return true;
@@ -252,7 +267,10 @@ ValueFault write_value(const EventRule& rule, const Template::Inputs& inputs, co
   }
   writer.leave_out(rule.drop);
   if (model || rule.rest) writer.leave_out(told);
-  if (rule.others == Others::extra) writer.extra();
+  if (rule.others == Others::extra) {
+    for (const JsonField& field : inputs.payload->fields) writer.alarms(field);
+    writer.extra();
+  }
   if (!model && (rule.value.empty() || rule.rest)) writer.others(0);
   value += '}';
   join_lines(value);

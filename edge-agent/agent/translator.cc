@@ -43,6 +43,7 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
     bytes_in_ += payload.bytes.size();
     if (!overflows()) translate_one(payload, retained);
   }
+  translate_missed_alarm();
   if (overflows()) {
     count_ = 0;
     add_message({payloads.front().bytes, bytes_in_})
@@ -91,13 +92,17 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
     return message.refuse("topic too long or not UTF-8");
   if (names_a_secret(mapping_->secrets, topic_)) return;
+  const bool discovery = mapping_->device_classes && DeviceClasses::is_discovery(topic_);
+  if (discovery || (mapping_->device_classes && DeviceClasses::is_attribute(topic_))) learn_classes(payload);
   const TopicRule* rule = mapping_->match(topic_, captures_, true);
+  if (rule == nullptr && discovery) return;
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore && rule->bare.empty()) return;
   message.snapshot = retained && !mapping_->snapshots;
   const bool cleared = payload.bytes.empty() && payload.fault.empty() &&
                        (mapping_->ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
   if (message.snapshot || cleared) return;
+  if (mapping_->device_classes) classes_.remember(topic_, trim_payload(as_text(payload.bytes)));
 
   mapping_->name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
   if (!payload.fault.empty()) return message.refuse(payload.fault);
@@ -114,6 +119,25 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   message.restarts = rule->sparkplug && Sparkplug::is_node_birth(topic_);
   if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list);
   apply(*rule);
+}
+
+bool Translator::may_make_events(std::string_view topic) {
+  const TopicRule* rule = mapping_->match(topic, captures_, true);
+  return rule != nullptr && (!rule->ignore || !rule->bare.empty()) && !names_a_secret(mapping_->secrets, topic);
+}
+
+// An empty message removes an entity. One that cannot be read changes nothing, as in Home Assistant.
+void Translator::learn_classes(const Payload& payload) {
+  if (payload.bytes.empty()) return classes_.learn(topic_, {});
+  if (parse_(payload.bytes, object_).empty()) classes_.learn(topic_, object_);
+}
+
+void Translator::translate_missed_alarm() {
+  const auto& missed = classes_.missed_alarm();
+  if (!missed) return;
+  const std::string_view own_topic = std::exchange(topic_, missed->first);
+  translate_one({as_bytes(missed->second)}, false);
+  topic_ = own_topic;
 }
 
 void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
@@ -146,7 +170,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
 
 void Translator::apply(const TopicRule& rule) {
   const std::size_t first = count_ - 1;
-  mapping_->apply(rule, {site_, topic_, &captures_, &object_}, now_, messages_[first]);
+  mapping_->apply(rule, {site_, topic_, &captures_, &object_, classes_.find(topic_)}, now_, messages_[first]);
   const std::size_t count = messages_[first].count;
   for (const MappedEvent& event : std::span(messages_[first].events).first(count))
     bytes_out_ += event.value.size() + event.key.size() - messages_[first].key.size();

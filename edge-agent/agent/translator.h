@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "edge-agent/agent/device_classes.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/sparkplug.h"
 
@@ -59,10 +60,15 @@ class Translator {
   const Mapping& mapping() const { return *mapping_; }
   const JsonObject& last_parsed() const { return object_; }  // only for a mapping with [republished]
   Sparkplug& sparkplug() { return sparkplug_; }
+  // The caller has it forget a missed alarm once the delivery that has revealed it is taken.
+  DeviceClasses& device_classes() { return classes_; }
+  bool may_make_events(std::string_view topic);
 
  private:
   Translated& add_message(const Payload& payload);
   void translate_one(const Payload& payload, bool retained);
+  void learn_classes(const Payload& payload);
+  void translate_missed_alarm();
   void translate_list(const TopicRule& rule, const JsonField& list);
   // Applies the rule to object_, for the last message. Events beyond the limit for one message get further ones.
   void apply(const TopicRule& rule);
@@ -81,6 +87,7 @@ class Translator {
   std::size_t message_bytes_max_;
   ParseJson parse_;
   Sparkplug sparkplug_;
+  DeviceClasses classes_;
   // Of the delivery at hand. Kept between deliveries, so that strings keep their memory.
   std::string_view topic_;
   WallMillis now_{0};

@@ -172,6 +172,8 @@ bool Agent::knows_identity(std::string_view input, std::uint64_t identity) const
 
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
 
+void Agent::keep_notes(NotesRow row) { parts_->state.journal.add(PutNotes{std::move(row)}); }
+
 bool Agent::is_busy() const {
   const State& state = parts_->state;
   return state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max;

@@ -76,8 +76,9 @@ class Agent {
   std::optional<std::uint32_t> find_receipt(std::uint64_t key) const;
   // Whether this input has taken a message with this identity, which may not be durable yet.
   bool knows_identity(std::string_view input, std::uint64_t identity) const;
-  // Stores it with the next transaction.
+  // These store it with the next transaction.
   void keep_birth(BirthRow row);
+  void keep_notes(NotesRow row);
   // Every message is blocked until a commit has finished.
   bool is_busy() const;
 

@@ -61,6 +61,9 @@ struct PutReceipts {
 struct PutBirth {
   BirthRow row;
 };
+struct PutNotes {
+  NotesRow row;
+};
 
 // Events that were taken: the driver has their payloads. [first, last].
 struct InsertEvents {
@@ -110,7 +113,7 @@ struct SetAside {
 
 using Op = std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource,
                         DeleteSource, PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch,
-                        DeleteBatch, SetAside, PutReceipts, PutBirth>;
+                        DeleteBatch, SetAside, PutReceipts, PutBirth, PutNotes>;
 
 struct Transaction {
   std::int64_t id = 0;

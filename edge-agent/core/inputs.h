@@ -43,6 +43,7 @@ struct Taken {
   std::optional<std::uint64_t> identity = {};
   bool stored_before = false;                 // its input knows its identity, so it is a repeat
   std::optional<std::int64_t> previous = {};  // the number that the source sent before, if it skips some by design
+  std::string notes = {};                     // NotesRow::entries of its input, which are stored with its events
 };
 
 // What became of a Taken, at once. The driver keeps the payloads of what was taken until the transaction that

@@ -186,6 +186,19 @@ struct BirthRow {
   std::string metrics;  // encoded by agent/sparkplug_births.h
 };
 
+// Changes to what an input remembers. The core only stores them.
+struct NotesRow {
+  std::string input;
+  std::string entries;    // encoded by agent/input_notes.h
+  bool replaces = false;  // the input's earlier rows are deleted
+};
+
+// What the log keeps for the inputs.
+struct InputRows {
+  std::vector<BirthRow> births;
+  std::vector<NotesRow> notes;  // oldest first
+};
+
 struct MetaRow {
   std::int64_t opening = 0;      // how often this log was opened
   std::int64_t source_used = 0;  // the greatest SourceRow::used
@@ -205,7 +218,7 @@ struct Persisted {
   std::vector<RecentRow> recents;
   ReceiptRows requests;                           // idempotency keys
   std::map<std::string, ReceiptRows> identities;  // by input
-  std::vector<BirthRow> births;
+  InputRows of_inputs;
   std::vector<Gap> lost;  // of a damaged log: what is known not to be in these rows
 };
 

@@ -104,6 +104,7 @@ Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdi
   if (verdict.judgement == Sources::Judgement::hole) name_hole(state, moment, in, verdict);
   state.sources.take(in, state.config);
   if (in.identity) state.identities_of(in.source.input).add({*in.identity, 0});
+  if (!in.notes.empty()) state.journal.add(PutNotes{{in.source.input, in.notes}});
   for (const TakenEvent& event : in.events) append(state, moment, event);
   for (const TakenEvent& event : in.events) {
     Stream& stream = state.stream(event.stream);

@@ -16,7 +16,7 @@ inline Result<Mapping> read_bundle_mapping(const fleet::Bundle& bundle, const st
                                            const std::string& folder) {
   std::string names;
   for (const ShippedMapping& shipped : shipped_mappings()) {
-    names.append(shipped.name).append(", ");
+    if (is_current(shipped)) names.append(shipped.name).append(", ");
     if (shipped.name != name) continue;
     const auto document = config::Document::from_text(shipped.text, name + ".toml");
     TRY(document);
@@ -26,7 +26,7 @@ inline Result<Mapping> read_bundle_mapping(const fleet::Bundle& bundle, const st
     return Error{Code::invalid, fmt::format("no mapping \"{}\" ships; expected {}or a .toml file", name, names)};
   const auto document = fleet::open_mapping_file(bundle, name, folder);
   TRY(document);
-  return read_mapping(*document);
+  return read_mapping(*document, find_shipped_mapping);
 }
 
 }  // namespace edgelog::agent

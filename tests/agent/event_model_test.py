@@ -79,7 +79,7 @@ class Table(harness.TestCase):
         for mapping in newest():
             for name, rule in value_rules(mapping):
                 made = {kind_of(one) for one in rule['map'].values()} if 'map' in rule else {
-                    'string' if 'text' in rule else rule.get('kind')}
+                    'string' if 'text' in rule else 'boolean' if 'words' in rule else rule.get('kind')}
                 self.assertEqual(made, {kinds.get(name)}, f'{mapping}: {name}')
 
     def test_no_rule_lets_a_device_choose_a_column(self):

@@ -13,6 +13,7 @@ from pathlib import Path
 from tests.compat import kafka
 
 KAFKAJS = 'kafkajs@2.2.4'
+ZIGBEE_CONVERTERS = 'zigbee-herdsman-converters@26.139.0'
 FRANZ_GO = 'github.com/twmb/franz-go@v1.22.3'
 KAFKA_GO = 'github.com/segmentio/kafka-go@v0.4.51'
 OLD_KAFKA_PYTHON, SIX = 'kafka-python==2.0.2', 'six==1.17.0'
@@ -57,6 +58,15 @@ def kafkajs():
         folder.mkdir()
         run('kafkajs', 'npm', 'install', '--no-audit', '--no-fund', '--prefix', str(folder), KAFKAJS)
     return made(KAFKAJS, install) / 'node_modules'
+
+
+def zigbee_converters():
+    """The folder of Zigbee2MQTT's definitions of devices."""
+    def install(folder):
+        folder.mkdir()
+        run(ZIGBEE_CONVERTERS, 'npm', 'install', '--no-audit', '--no-fund', '--ignore-scripts', '--prefix', str(folder),
+            ZIGBEE_CONVERTERS)
+    return made(ZIGBEE_CONVERTERS, install) / 'node_modules/zigbee-herdsman-converters'
 
 
 def franz_go():

@@ -20,7 +20,8 @@ DOWNLOADS = {
     'apache_kafka': [kafka.jars],
     **{get.__name__: [get] for get in (
         lake_readers.spark_jars, packages.kafkajs, packages.franz_go, packages.kafka_go, packages.confluent_kafka,
-        packages.old_kafka_python, packages.kafka_streams, packages.artemis, packages.bacnet_stacks, packages.modbus_tools,
+        packages.old_kafka_python, packages.kafka_streams, packages.artemis, packages.bacnet_stacks,
+        packages.zigbee_converters, packages.modbus_tools,
         packages.testcontainers)},
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "common/base/hash.h"
 #include "common/base/log.h"
 
 namespace edgelog::agent {
@@ -20,6 +21,7 @@ constexpr Duration test_timeout = seconds(10), test_pause = seconds(60);
 constexpr Duration refusal_disconnects_within = seconds(5);
 constexpr Duration first_confirmation_pause = seconds(600), confirmation_pause_max = seconds(86'400);
 constexpr int tests_cut_off_max = 2;
+constexpr Duration snapshots_pause = seconds(1);  // MQTT does not mark the last one
 
 // A topic that the filter matches, and that no device has; empty where the filter has no wildcard.
 std::string test_topic(std::string_view filter) {
@@ -50,7 +52,8 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
       driver_(driver),
       link_(loop, options_.server, session_options(), handlers()),
       test_timeout_(loop, [this] { evaluate_test(); }),
-      test_again_(loop, [this] { send_test_messages(); }) {
+      test_again_(loop, [this] { send_test_messages(); }),
+      snapshots_end_(loop, [this] { snapshots_ended(); }) {
   driver_.add_input(identity_, *this);
 }
 
@@ -70,14 +73,27 @@ io::SessionLinkHandlers MqttInput::handlers() {
   return out;
 }
 
+mqtt::SessionOptions::Filter MqttInput::filter_for(const std::string& text) const {
+  return {.text = text, .retained = true, .follows_retained = !intake_.mapping().snapshots};
+}
+
+// Those that the input's own filters lack. They are optional, since an older access list does not allow them.
+std::vector<mqtt::SessionOptions::Filter> MqttInput::discovery_filters() const {
+  std::vector<mqtt::SessionOptions::Filter> wanted;
+  if (!intake_.mapping().device_classes) return wanted;
+  for (const std::string& text : DeviceClasses::filters())
+    if (std::ranges::none_of(filters_, [&](const std::string& own) { return filters_meet(own, test_topic(text)); }))
+      wanted.push_back({text, mqtt::Qos::at_most_once, true, true});
+  return wanted;
+}
+
 mqtt::SessionOptions MqttInput::session_options() const {
   mqtt::SessionOptions out;
   out.expiry = options_.session_expiry;
   out.receive_maximum = unacknowledged_max;
   out.payload_bytes_max = intake_.options().message_bytes_max;
-  for (const std::string& filter : filters_) out.filters.push_back({filter, mqtt::Qos::at_least_once, true});
-  if (!intake_.mapping().snapshots)
-    for (auto& filter : out.filters) filter.retained = false;
+  out.filters = discovery_filters();
+  for (const std::string& filter : filters_) out.filters.push_back(filter_for(filter));
   out.filters.push_back({std::string(drops_topic), mqtt::Qos::at_most_once, true, true});
   if (const SessionNote* before = notes_.find(identity_); before != nullptr && before->server == address_)
     for (const std::string& filter : before->filters)
@@ -87,13 +103,17 @@ mqtt::SessionOptions MqttInput::session_options() const {
 
 void MqttInput::start() { link_.start(); }
 
-void MqttInput::stop() { stopping_ = true; }
+void MqttInput::stop() {
+  // Only with the second SUBSCRIBE is the answer known to come behind the snapshots.
+  if (session_.tells_retained()) snapshots_ended();
+  stopping_ = true;
+}
 
 void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
   std::vector<std::string> wanted;
   for (const std::string& filter : filters)
     if (!listed(wanted, filter)) wanted.push_back(filter);
-  if (wanted == filters_) return;
+  if (wanted == filters_) return subscribe_to_discovery();
   // The note comes first, so that a start after a crash takes back whatever the server may have got.
   if (const SessionNote* known = notes_.find(identity_)) {
     SessionNote note = *known;
@@ -102,12 +122,22 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
     notes_.put(identity_, std::move(note));
   }
   copies_.subscribing(++changes_);
-  for (const std::string& filter : wanted)
-    session_.subscribe({filter, mqtt::Qos::at_least_once, intake_.mapping().snapshots, false, changes_});
+  for (const std::string& text : wanted) {
+    mqtt::SessionOptions::Filter filter = filter_for(text);
+    filter.id = changes_;
+    session_.subscribe(filter);
+  }
   for (const std::string& filter : filters_)
     if (!listed(wanted, filter)) session_.unsubscribe(filter);
   filters_ = std::move(wanted);
+  subscribe_to_discovery();
+  await_snapshots();
   if (session_.ready()) send_test_messages();
+}
+
+void MqttInput::subscribe_to_discovery() {
+  if (filters_.empty()) return;
+  for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) session_.subscribe(filter);
 }
 
 void MqttInput::received() {
@@ -121,7 +151,7 @@ void MqttInput::received() {
 // What cannot be taken now stays in the connection, and behind that at the server.
 bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (stopping_) return false;
-  if (!options_.filters_change) return take(packet, payload_bytes);
+  if (!options_.filters_change || arrival_of(packet) == Arrival::snapshot) return take(packet, payload_bytes);
   if (!copies_.is_copy(packet) && !take(packet, payload_bytes)) return false;
   copies_.passed(packet);
   return true;
@@ -130,9 +160,45 @@ bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) 
 bool MqttInput::take(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
   if (is_test(packet.topic, as_text(packet.payload))) return test_message_came(packet.topic, packet.payload), true;
-  if (intake_.deliver(packet.topic, packet.payload, packet.retain, payload_bytes) == Outcome::blocked) return false;
+  if (is_unwanted_discovery(packet.topic)) return true;
+  const Arrival arrival = arrival_of(packet);
+  if (arrival == Arrival::snapshot) await_snapshots();
+  const std::uint64_t subscriptions = arrival == Arrival::snapshot ? subscriptions_digest() : 0;
+  if (intake_.deliver_subscribed(packet.topic, {packet.payload, payload_bytes}, arrival, subscriptions) ==
+      Outcome::blocked)
+    return false;
   window_.received(io::boottime_now(), session_.unacknowledged());
   return true;
+}
+
+Arrival MqttInput::arrival_of(const mqtt::Publish& packet) const {
+  if (session_.is_snapshot(packet)) return Arrival::snapshot;
+  if (packet.retain) return Arrival::retained;
+  return session_.tells_retained() ? Arrival::passing : Arrival::maybe_retained;
+}
+
+// The server's session may still have the subscriptions of an earlier mapping.
+bool MqttInput::is_unwanted_discovery(std::string_view topic) const {
+  return !intake_.mapping().device_classes && DeviceClasses::is_discovery(topic) &&
+         topic.starts_with("homeassistant/") &&
+         std::ranges::none_of(filters_, [&](const std::string& filter) { return filters_meet(filter, topic); });
+}
+
+std::uint64_t MqttInput::subscriptions_digest() const {
+  std::uint64_t digest = fnv1a(options_.server.user, fnv1a(address_));
+  for (const std::string& filter : filters_) digest = fnv1a(filter, digest);
+  for (const TopicRule& rule : intake_.mapping().topics)
+    digest = fnv1a(rule.pattern.text(), digest + (rule.ignore ? 1 : 0));
+  return digest;
+}
+
+void MqttInput::await_snapshots() { snapshots_end_.wake_at(io::boottime_now() + snapshots_pause); }
+
+// A filter that is refused, or whose messages are withheld, may still bring old ones.
+void MqttInput::snapshots_ended() {
+  if (stopping_ || !session_.ready()) return;
+  if (session_.blocked() || session_.subscribing() || !refused_.empty() || !tests_.empty()) return await_snapshots();
+  intake_.snapshots_ended(subscriptions_digest());
 }
 
 void MqttInput::durable(std::uint64_t message) {
@@ -159,6 +225,7 @@ void MqttInput::subscribed(bool kept) {
   notes_.put(identity_, {address_, filters_, known ? before->dropped : server_total_});
   LOG(info, "input {}: connected to {}{}", name_, address_,
       session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
+  await_snapshots();
   send_test_messages();
 }
 

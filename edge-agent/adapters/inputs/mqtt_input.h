@@ -46,11 +46,19 @@ class MqttInput : public Inlet {
 
  private:
   mqtt::SessionOptions session_options() const;
+  mqtt::SessionOptions::Filter filter_for(const std::string& text) const;
+  std::vector<mqtt::SessionOptions::Filter> discovery_filters() const;
   io::SessionLinkHandlers handlers();
+  void subscribe_to_discovery();
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
+  Arrival arrival_of(const mqtt::Publish& packet) const;
+  bool is_unwanted_discovery(std::string_view topic) const;
   void subscribed(bool kept);
+  std::uint64_t subscriptions_digest() const;
+  void await_snapshots();
+  void snapshots_ended();
   void server_dropped(std::string_view total);
   void send_test_messages();
   void test_message_came(std::string_view topic, Bytes payload);
@@ -67,7 +75,7 @@ class MqttInput : public Inlet {
   Driver& driver_;
   io::SessionLink link_;
   mqtt::Session& session_ = link_.session();
-  io::Alarm test_timeout_, test_again_;
+  io::Alarm test_timeout_, test_again_, snapshots_end_;
   WindowGuess window_;
   MessageCopies copies_;
   std::uint32_t changes_ = 0;  // of the filters

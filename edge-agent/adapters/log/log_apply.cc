@@ -184,6 +184,8 @@ Status LogApply::perform(const PutRecent& op) {
 Status LogApply::perform(const PutReceipts& op) { return write_receipts(store_.database(), op); }
 Status LogApply::perform(const PutBirth& op) { return write_birth(store_.database(), op.row); }
 
+Status LogApply::perform(const PutNotes& op) { return write_notes(store_.database(), op.row); }
+
 Status LogApply::perform(const InsertEvents& op) {
   ASSERT(next_run_ < work_->runs.size());
   const Run& run = work_->runs[next_run_++];

@@ -79,6 +79,18 @@ Status write_birth(Database& database, const BirthRow& row) {
                   as_bytes(row.metrics));
 }
 
+Status write_notes(Database& database, const NotesRow& row) {
+  const std::string_view input = row.input;
+  TRY(database.execute(
+      "CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, input TEXT, entries BLOB, crc INTEGER)"));
+  if (row.replaces) TRY(run_once(database, "DELETE FROM notes WHERE input = ?1", input));
+  if (row.entries.empty()) return Ok{};
+  return run_once(
+      database,
+      "INSERT INTO notes SELECT n, ?1, ?2, row_crc(n, ?1, ?2) FROM (SELECT ifnull(max(id), 0) + 1 n FROM notes)", input,
+      as_bytes(row.entries));
+}
+
 Status read_input_tables(Database& database, Persisted& out) {
   const auto add_requests = [&](const Statement& row) { add_receipts(row, out.requests); };
   const auto add_identities = [&](const Statement& row) {
@@ -86,9 +98,13 @@ Status read_input_tables(Database& database, Persisted& out) {
   };
   TRY(each_intact_row(database, "receipts", "next, hashes", add_requests));
   TRY(each_intact_row(database, "identities", "next, hashes, input", add_identities));
+  const auto add_notes = [&](const Statement& row) {
+    out.of_inputs.notes.push_back({std::string(row.text(2)), std::string(as_text(row.blob(3)))});
+  };
+  TRY(each_intact_row(database, "notes", "id, input, entries", add_notes));
   return each_intact_row(database, "births", "input, node, device, metrics", [&](const Statement& row) {
-    out.births.push_back({std::string(row.text(1)), std::string(row.text(2)), std::string(row.text(3)),
-                          std::string(as_text(row.blob(4)))});
+    out.of_inputs.births.push_back({std::string(row.text(1)), std::string(row.text(2)), std::string(row.text(3)),
+                                    std::string(as_text(row.blob(4)))});
   });
 }
 

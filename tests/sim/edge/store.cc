@@ -63,6 +63,7 @@ struct Applying {
   }
   void operator()(const PutReceipts&) {}  // no simulated device speaks HTTP or Sparkplug
   void operator()(const PutBirth&) {}
+  void operator()(const PutNotes&) {}
   void operator()(const PutRecent& op) { store.recents_[{op.row.source, op.row.slot}] = op.row; }
 
   void operator()(const PutGap& op) {

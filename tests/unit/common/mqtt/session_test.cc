@@ -94,6 +94,33 @@ TEST(Session, AsksTheServerToKeepItsSessionForADay) {
   EXPECT_EQ(connect.properties.session_expiry_s, 86'400u);
 }
 
+TEST(Session, TellsSnapshotsFromNewRetainedMessagesByASecondSubscribe) {
+  Server server;
+  server.accept(false);
+  server.session->subscribe({.text = "states/#", .retained = true, .follows_retained = true});
+  // Grants the next SUBSCRIBE, and returns whether a retained message under it counts as a snapshot.
+  const auto grant = [&](std::uint8_t options) {
+    const auto subscribe = server.next<Subscribe>();
+    const auto [filter, asked] = subscribe.subscriptions.at(0);
+    EXPECT_EQ(asked, options) << filter;
+    Publish message;
+    message.retain = true;
+    add_subscription_id(message.properties, only_subscription_id(subscribe.properties));
+    const std::byte granted[] = {std::byte{1}};
+    Suback suback;
+    suback.id = subscribe.id;
+    suback.reasons = granted;
+    server.say(suback);
+    return server.session->is_snapshot(message);
+  };
+  EXPECT_TRUE(grant(0x09));   // QoS 1, Retain As Published
+  EXPECT_FALSE(grant(0x29));  // and no retained messages
+  EXPECT_TRUE(server.sent_nothing());
+  Publish without_identifier;
+  without_identifier.retain = true;
+  EXPECT_TRUE(server.session->is_snapshot(without_identifier));
+}
+
 TEST(Session, AcknowledgesInOrderAndOnlyWhatItIsToldTo) {
   Server server;
   server.accept(true);

@@ -108,7 +108,7 @@ struct Bench {
     intake.reset();
     auto rows = log->store->read_all();
     EXPECT_TRUE(rows);
-    const std::vector<BirthRow> births = rows->births;
+    const InputRows input_rows = rows->of_inputs;
     driver = std::make_unique<Driver>(
         config, std::move(*rows), seed, false, "test",
         DriverPorts{*log, uplink, [this] { return moment; }, [this](Instant at) { wake_at = at; }});
@@ -120,7 +120,7 @@ struct Bench {
     intake =
         std::make_unique<Intake>(IntakeOptions{"site", "site-a", "edge-1", 64 << 10, dead_letters}, std::move(*loaded),
                                  *driver, [this](Bytes d, JsonObject& o) { return parser.parse(d, o); });
-    intake->restore(births);
+    intake->restore(input_rows);
     settle();
   }
 

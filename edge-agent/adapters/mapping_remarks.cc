@@ -1,0 +1,51 @@
+#include "edge-agent/adapters/mapping_remarks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+
+#include "common/base/log.h"
+#include "common/http/message.h"
+
+namespace edgelog::agent {
+
+void mention_successor(std::string_view input, const Mapping& mapping) {
+  if (!mapping.missed_alarms.empty())
+    LOG(warning, "input {}: {}", input, mapping.outdated());
+  else if (!mapping.successor.empty())
+    LOG(info, "input {}: {}", input, mapping.outdated());
+}
+
+std::vector<std::string> mapping_notes(const Intake& intake) {
+  constexpr std::size_t named_max = 5;
+  std::vector<std::string> notes;
+  if (!intake.mapping().missed_alarms.empty()) notes.push_back(intake.mapping().outdated());
+  if (!intake.follows_all_retained())
+    notes.push_back(
+        fmt::format("the input follows its limit of {} retained topics; on further ones, it misses a state "
+                    "that changes while the agent is away",
+                    retained_topics_max));
+  const auto topics = intake.unmatched();
+  if (topics.empty()) return notes;
+  std::string names;
+  for (const auto& topic : std::span(topics).first(std::min(topics.size(), named_max)))
+    names.append(names.empty() ? "" : ", ").append(topic.name);
+  notes.push_back(fmt::format("no rule fits these topics, so their messages are no events: {}{}", names,
+                              topics.size() > named_max ? " and others, which the agent's status page lists" : ""));
+  return notes;
+}
+
+std::string mapping_html(const Intake& intake) {
+  const std::string input = http::escape_html(intake.options().input), outdated = intake.mapping().outdated();
+  std::string html = outdated.empty() ? "" : fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(outdated));
+  const auto topics = intake.unmatched();
+  if (topics.empty()) return html;
+  html += fmt::format("<table><tr><th>topics of input {} without a rule in {}<th>messages</tr>", input,
+                      http::escape_html(intake.mapping().name));
+  for (const auto& topic : topics)
+    html += fmt::format("<tr><td>{}<td>{}</tr>", http::escape_html(topic.name), topic.messages);
+  return html + "</table>";
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,73 @@
+"""What a subscribing agent makes of the messages that a real Mosquitto has retained. The rule itself is tested in
+tests/unit/edge-agent/adapters/retained_states_test.cc."""
+import json
+import subprocess
+
+from procs import find_mosquitto, port_answers, write_text
+
+from tests.agent.device_site import DeviceCase
+from tests.support import harness
+
+
+class Retained(DeviceCase):
+    def setUp(self):
+        super().setUp()
+        self.site_port, self.marks = harness.free_port(), 0
+        settings = f'listener {self.site_port} 127.0.0.1\nallow_anonymous true\n'
+        self.start('site', find_mosquitto(), '-c', write_text(self.folder / 'site.conf', settings))
+        self.wait(lambda: port_answers(self.site_port), "the site's server listens")
+
+    def publish(self, topic, payload, *flags):
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.site_port), '-t', topic, '-m', payload, *flags],
+                       check=True, timeout=60)
+
+    def subscribe(self, mapping, topic):
+        self.start_site(f'[[input]]\nmapping = "{mapping}"\nport = {self.site_port}\n', [topic])
+
+    def stored(self, topic, marker_topic):
+        """The events so far. A last message shows that all earlier ones are stored."""
+        self.marks += 1
+        self.await_ready()
+        self.publish(marker_topic.format(f'mark{self.marks}'), '{"n":1}', '-q', '1')
+        events = self.await_events(topic, lambda found: any(f'mark{self.marks}' in key for key, _, _ in found), 'all is stored')
+        return [(key, value) for key, value, _ in events if 'mark' not in key]
+
+    def test_only_a_state_that_has_changed_is_stored(self):
+        def leak(name, wet, *flags):
+            self.publish(f'zigbee2mqtt/{name}', json.dumps({'water_leak': wet}), *flags)
+
+        def history():
+            return [(key, value['water_leak']) for key, value in self.stored('zigbee', 'zigbee2mqtt/{}')]
+
+        for name, wet in (('old', True), ('stale', True), ('returns', False)):
+            leak(name, wet, '-r')
+        self.subscribe('zigbee2mqtt-2', 'zigbee')
+        leak('stale', False)
+        for name, wet in (('returns', True), ('same', True), ('same', True), ('changes', False)):
+            leak(name, wet, '-r')
+        live = [('stale', False), ('returns', True), ('same', True), ('same', True), ('changes', False)]
+        self.assertEqual(history(), live)
+
+        self.assertEqual(self.agent.stop(60), 0)
+        for name, wet in (('returns', False), ('changes', True), ('new', True)):
+            leak(name, wet, '-r')
+        leak('queued', True, '-r', '-q', '1')
+        self.agent.start()
+        later = history()
+        self.assertCountEqual(later[len(live):], [('returns', False), ('changes', True), ('new', True), ('queued', True)])
+
+        self.agent.kill()
+        self.agent.start()
+        self.assertEqual(history(), later)
+
+    def test_a_detector_is_known_from_its_retained_discovery_also_after_a_restart(self):
+        state = 'hall/binary_sensor/optical/state'
+        self.publish('homeassistant/binary_sensor/hall/optical/config', json.dumps({'dev_cla': 'smoke', 'stat_t': state}), '-r')
+        self.subscribe('esphome-2', 'esphome')
+        self.publish(state, 'OFF', '-r', '-q', '1')
+        self.stored('esphome', '{}/light/a/state')
+        self.agent.kill()
+        self.publish(state, 'ON', '-r', '-q', '1')  # It waits in the session, and so comes before the discovery message.
+        self.agent.start()
+        self.assertEqual([value for _, value in self.stored('esphome', '{}/light/a/state')],
+                         [{'state': 'OFF', 'smoke': False}, {'state': 'ON', 'smoke': True}])
