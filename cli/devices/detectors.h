@@ -45,6 +45,8 @@ std::string warning_cause(std::string_view key, const Detector& detector);
 
 struct DetectorTable {
   static constexpr std::size_t keys_max = 500'000, key_bytes_max = 512, key_detectors_max = 64;
+  // A pattern may cover a million devices. Beyond this many keys, a rule's detector is kept only once it is alarming.
+  static constexpr std::size_t quiet_rule_keys_max = 250'000;
 
   Rules rules;
   std::map<std::string, std::vector<Detector>, std::less<>> by_key;

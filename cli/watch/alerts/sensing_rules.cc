@@ -31,8 +31,10 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
   const std::string_view key = seen.event.key(), field = rule.field_in(key);
   const auto value = find_value(fields_, field);
   if (!value) return;
-  Detector& detector = detector_of(seen, key, {std::string(field), rule.title(), entry.id});
   const Verdict verdict = rule.alarm == DeviceRule::no_alarm ? Verdict::nothing : rule.judge(*value);
+  if (verdict != Verdict::alarming && table_.by_key.size() >= DetectorTable::quiet_rule_keys_max && !table_.by_key.contains(key))
+    return;
+  Detector& detector = detector_of(seen, key, {std::string(field), rule.title(), entry.id});
   if (verdict == Verdict::nothing || !take_if_newer(detector, seen.event, seen.origin, seen.now)) return;
   // A sensor that says "error" once has still got a limit that works. A flag's other word may be its alarm.
   const bool is_limit = rule.test != DeviceRule::Test::when;
