@@ -9,8 +9,10 @@
 #include <map>
 
 #include "cli/model/format.h"
+#include "cli/watch/transfer.h"
 #include "common/base/hash.h"
-#include "common/curl/handle.h"
+#include "common/io/command.h"
+#include "common/json/object.h"
 #include "common/text/host.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
@@ -40,7 +42,7 @@ void read_mail_settings(const config::Table& table, Destination& d) {
     return table.refuse("to", "a list of plain addresses, such as [\"ops@example.org\"]");
   d.from = table.text("from", is_mail_address(d.user) ? d.user : d.to[0]);
   if (!is_mail_address(d.from)) table.refuse("from", "a plain address, such as \"edgelog@example.org\"");
-  if (d.user.empty() && !d.password.empty()) d.user = d.from;
+  if (d.user.empty() && (!d.password.empty() || !d.token_command.empty())) d.user = d.from;
 }
 
 void read_format(const config::Table& table, Destination& d) {
@@ -86,70 +88,28 @@ void read_audience(const config::Table& table, Destination& d) {
   audience.id = fmt::format("{:016x}", fnv1a(audience.level == Level::warning ? identity : identity + '\n' + level));
 }
 
-class Transfer : public curl::Handle {
- public:
-  Transfer(const std::string& url, const std::string& ca_file) {
-    reset({.url = url, .user_agent = "edgelog-watch", .ca_file = ca_file});
-    set(CURLOPT_TIMEOUT, 20L);
-    set(CURLOPT_WRITEDATA, &answer_);
-    set(CURLOPT_WRITEFUNCTION, keep_answer);
-    set(CURLOPT_HEADERDATA, &refusal_);
-    set(CURLOPT_HEADERFUNCTION, keep_refusal);
-  }
+// It may print the token alone, or the answer of an OAuth server or of `az account get-access-token`.
+Result<std::string> token_of(const std::string& command) {
+  const auto output = io::output_of_command(command);
+  if (!output)
+    return Error{Code::io,
+                 fmt::format("token_command: {}; run it as the service's user to see why", output.error().what)};
+  const auto object = json::Object::parse(*output);
+  const std::string token = !object ? std::string(text::trim(*output))
+                                    : object->text(object->has("access_token") ? "access_token" : "accessToken");
+  if (!token.empty() && std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) return token;
+  return Error{
+      Code::io,
+      fmt::format("token_command: expected one token, or JSON with access_token{}",
+                  object && object->has("error") ? ", got the error " + printable(object->text("error", 100)) : "")};
+}
 
-  Status perform() {
-    const CURLcode code = code_ = curl_easy_perform(get());
-    // A connector of Teams answers with status 200 even if Teams has refused the message.
-    const bool relay_refused = answer_.find("Microsoft Teams endpoint returned HTTP error") != std::string::npos;
-    if (code == CURLE_OK && status() / 100 == 2 && !relay_refused) return Ok{};
-    if (code == CURLE_OK)
-      return Error{Code::io, fmt::format("it answered with status {}{}", status(), quoted_answer())};
-    std::string why = describe(code);
-    if (!refusal_.empty()) why += fmt::format(" (\"{}\")", printable(refusal_));
-    if (code == CURLE_LOGIN_DENIED) why += "; check user and password_file";
-    if (code == CURLE_PEER_FAILED_VERIFICATION) why += "; for a private CA, set ca_file";
-    if (code == CURLE_SSL_CONNECT_ERROR) why += "; a mail server on port 25 or 587 needs smtp://";
-    if (code == CURLE_USE_SSL_FAILED) why += "; a password is sent only over TLS";
-    return Error{Code::io, why};
-  }
-
-  bool login_failed() const { return code_ == CURLE_LOGIN_DENIED; }
-  bool was_refused() const { return !refusal_.empty(); }
-  // The path of a webhook is its secret, and error pages tend to repeat it.
-  void hide(std::string secret) { secret_ = std::move(secret); }
-
- private:
-  static std::size_t keep_answer(char* data, std::size_t, std::size_t size, void* answer) {
-    constexpr std::size_t bytes_max = 2000;
-    auto& kept = *static_cast<std::string*>(answer);
-    kept.append(data, std::min(size, bytes_max - kept.size()));
-    return size;
-  }
-
-  std::string quoted_answer() const {
-    constexpr std::size_t bytes_max = 300, secret_bytes_min = 8;
-    std::string answer(text::trim(answer_));
-    std::ranges::replace_if(answer, [](char c) { return c == '\n' || c == '\r'; }, ' ');
-    for (std::string_view rest = secret_; !rest.empty();) {
-      const std::string_view word = rest.substr(0, rest.find_first_of("/?&= "));
-      rest.remove_prefix(std::min(rest.size(), word.size() + 1));
-      for (std::size_t at = 0; word.size() >= secret_bytes_min && (at = answer.find(word)) != std::string::npos;)
-        answer.replace(at, word.size(), "...");
-    }
-    return answer.empty() ? "" : fmt::format(" ({})", printable(answer.substr(0, bytes_max)));
-  }
-
-  // A mail server explains itself in a line that begins with a code of 400 or more.
-  static std::size_t keep_refusal(char* data, std::size_t, std::size_t size, void* refusal) {
-    const std::string_view line(data, std::min<std::size_t>(size, 200));
-    if (line.size() > 4 && (line[0] == '4' || line[0] == '5') && line[3] == ' ')
-      *static_cast<std::string*>(refusal) = line.substr(0, line.find('\r'));
-    return size;
-  }
-
-  std::string refusal_, answer_, secret_;
-  CURLcode code_ = CURLE_OK;
-};
+std::string login_advice(const Destination& d, const std::string& refusal) {
+  if (!d.token_command.empty()) return "; check user, and that the token of token_command lets it send mail by XOAUTH2";
+  if (refusal.find("5.7.139") != std::string::npos)
+    return "; Microsoft 365 takes no password here, so use token_command";
+  return "; check user and password_file";
+}
 
 std::size_t take_mail_bytes(char* to, std::size_t, std::size_t room, void* from) {
   auto& rest = *static_cast<std::string_view*>(from);
@@ -169,11 +129,14 @@ class RecipientAnswers {
     constexpr std::string_view command = "RCPT TO:<";
     if (type == CURLINFO_HEADER_OUT && line.starts_with(command))
       self.asked_ = line.substr(command.size(), line.find('>') - command.size());
+    if (type == CURLINFO_HEADER_IN && line.starts_with("354")) self.sent_content_ = true;
     if (type != CURLINFO_HEADER_IN || self.asked_.empty()) return 0;
     if (!line.starts_with('2')) self.refused_.emplace(self.asked_, printable(line.substr(0, 200)));
     self.asked_.clear();
     return 0;
   }
+
+  bool sent_content() const { return sent_content_; }
 
   Delivery delivery() const {
     Delivery delivery{destination_.to};
@@ -190,6 +153,7 @@ class RecipientAnswers {
   const Destination& destination_;
   std::string asked_;
   std::map<std::string, std::string> refused_;
+  bool sent_content_ = false;
 };
 
 // libcurl greets with the URL's path, or else with the host's short name, which strict servers refuse (RFC
@@ -209,7 +173,7 @@ struct MailManner {
   bool tls_on_loopback = false;
 };
 
-Result<Delivery> send_mail(const Destination& d, const Message& message, MailManner manner = {}) {
+Delivery send_mail(const Destination& d, const Message& message, MailManner manner = {}) {
   // MAIL_RCPT_ALLOWFAILS, which libcurl has spelled in two ways.
   constexpr auto allow_failing_recipients = static_cast<CURLoption>(CURLOPTTYPE_LONG + 290);
   RecipientAnswers answers(d);
@@ -220,11 +184,13 @@ Result<Delivery> send_mail(const Destination& d, const Message& message, MailMan
   const long tls = local ? CURLUSESSL_NONE : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY : CURLUSESSL_ALL;
   transfer.set(CURLOPT_USE_SSL, tls);
   if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
-  if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
+  const bool by_token = !d.token_command.empty();
+  if (!d.user.empty()) transfer.set(by_token ? CURLOPT_XOAUTH2_BEARER : CURLOPT_PASSWORD, d.password.c_str());
   // A certificate cannot name loopback, and nothing leaves the machine.
   if (manner.tls_on_loopback) transfer.set(CURLOPT_SSL_VERIFYPEER, 0L);
   if (manner.tls_on_loopback) transfer.set(CURLOPT_SSL_VERIFYHOST, 0L);
-  if (manner.password_logins) transfer.set(CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5");
+  if (manner.password_logins)
+    transfer.set(CURLOPT_LOGIN_OPTIONS, by_token ? "AUTH=XOAUTH2" : "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5");
   transfer.set(CURLOPT_MAIL_FROM, d.from.c_str());
   transfer.set_list(CURLOPT_MAIL_RCPT, d.to);
   transfer.set(CURLOPT_UPLOAD, 1L);
@@ -234,19 +200,23 @@ Result<Delivery> send_mail(const Destination& d, const Message& message, MailMan
   transfer.set(CURLOPT_DEBUGDATA, &answers);
   transfer.set(CURLOPT_DEBUGFUNCTION, RecipientAnswers::listen);
   transfer.set(CURLOPT_VERBOSE, 1L);
-  const Status sent = transfer.perform();
-  if (sent) return answers.delivery();
+  std::optional<Refusal> refusal = transfer.perform();
+  if (!refusal) return answers.delivery();
   constexpr int must_start_tls = 530;
   if (local && transfer.status() == must_start_tls && d.url.starts_with("smtp:"))
     return send_mail(d, message, {manner.password_logins, true});
   // No password was tried, so the server offers only other logins, such as NTLM.
-  if (manner.password_logins && transfer.login_failed() && !transfer.was_refused())
+  if (manner.password_logins && !by_token && transfer.login_failed() && transfer.mail_refusal().empty())
     return send_mail(d, message, {false, manner.tls_on_loopback});
-  return sent.error();
+  if (transfer.login_failed()) refusal->what += login_advice(d, transfer.mail_refusal());
+  // 552 is about the size, which a server may also refuse when it is announced.
+  if (transfer.status() == 552 || (answers.sent_content() && transfer.mail_refusal().starts_with('5')))
+    refusal->cause = Refusal::Cause::content;
+  return {.refusal = std::move(refusal)};
 }
 
-Result<Delivery> post_webhook(const Destination& d, const Message& message) {
-  auto [body, headers] = post_of(message, d.format);
+Delivery post_webhook(const Destination& d, const Message& message) {
+  auto [body, headers] = post_of(message, d.format, d.host);
   headers.emplace_back("Expect:");
   if (d.format != Format::alertmanager) headers.push_back("Idempotency-Key: " + message.id);
   if (d.user.empty() && !d.password.empty()) headers.push_back("Authorization: Bearer " + d.password);
@@ -256,7 +226,7 @@ Result<Delivery> post_webhook(const Destination& d, const Message& message) {
   transfer.set_list(CURLOPT_HTTPHEADER, headers);
   transfer.set_body(body);
   transfer.hide(fmt::format("{}?{} {}", url_part(d.url, CURLUPART_PATH), url_part(d.url, CURLUPART_QUERY), d.password));
-  TRY(transfer.perform());
+  if (auto refusal = transfer.perform()) return {.refusal = std::move(refusal)};
   return Delivery{{d.name()}};
 }
 
@@ -275,6 +245,7 @@ bool is_web_url(const std::string& url) {
 Destination read_destination(const config::Table& table) {
   Destination d{
       .user = table.text("user", ""), .password = secret_in(table, "password_file"), .ca_file = table.file("ca_file")};
+  d.token_command = table.text("token_command", "");
   const char* key = table.has("url_file") ? "url_file" : "url";
   d.url = table.has("url_file") ? secret_in(table, key) : table.required_text(key);
   d.host = url_part(d.url, CURLUPART_HOST);
@@ -291,17 +262,28 @@ Destination read_destination(const config::Table& table) {
   }
   read_audience(table, d);
   if (!url_part(d.url, CURLUPART_USER).empty()) table.refuse(key, "a URL without a login; use user and password_file");
-  if (!d.user.empty() && !table.has("password_file")) table.refuse("user", "password_file beside it");
+  if (!d.user.empty() && !table.has("password_file") && (!d.mail || d.token_command.empty()))
+    table.refuse("user", d.mail ? "password_file or token_command beside it" : "password_file beside it");
+  if (!d.token_command.empty() && table.has("password_file"))
+    table.refuse("token_command", "either this or password_file");
   if (!d.ca_file.empty() && !std::ifstream(d.ca_file)) table.refuse("ca_file", "a file that can be read");
   return d;
 }
 
-Result<Delivery> deliver(const Destination& destination, const Message& message) {
-  auto sent = destination.mail ? send_mail(destination, message) : post_webhook(destination, message);
-  if (sent) return sent;
-  return Error{Code::io, fmt::format("cannot send to {}: {}", destination.name(), sent.error().what)};
+Delivery deliver(const Destination& destination, const Message& message) {
+  Destination d = destination;
+  const Result<std::string> secret = d.token_command.empty() ? d.password : token_of(d.token_command);
+  if (secret) d.password = *secret;
+  Delivery sent = !secret  ? Delivery{.refusal = Refusal{secret.error().what}}
+                  : d.mail ? send_mail(d, message)
+                           : post_webhook(d, message);
+  if (sent.refusal) sent.refusal->what = fmt::format("cannot send to {}: {}", d.name(), sent.refusal->what);
+  return sent;
 }
 
-Status ping(const std::string& url) { return Transfer(url, "").perform(); }
+Status ping(const std::string& url) {
+  const auto refusal = Transfer(url, "").perform();
+  return refusal ? Error{Code::io, refusal->what} : Status(Ok{});
+}
 
 }  // namespace edgelog::cli

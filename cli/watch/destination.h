@@ -1,6 +1,7 @@
 #pragma once
 // Where alerts go: a webhook or a mail server, reached with libcurl. Any thread; each call has its own connection.
 #include "cli/watch/alerts/formats.h"
+#include "cli/watch/alerts/retries.h"
 #include "common/config/table.h"
 
 namespace edgelog::cli {
@@ -12,6 +13,7 @@ struct Destination {
   std::string from, user, password, ca_file;
   Format format = Format::json;  // of a webhook
   Audience audience = {};
+  std::string token_command = {};  // prints what takes the place of the password
 
   // Without the path, which is often a secret.
   std::string name() const;
@@ -23,12 +25,13 @@ bool is_web_url(const std::string& url);
 
 // A mail goes to the recipients that its server takes, so one closed mailbox does not silence the others.
 struct Delivery {
-  std::vector<std::string> reached;  // the recipients, or the webhook's name
-  std::string problem = {};          // about the other recipients; empty: there are none
+  std::vector<std::string> reached = {};  // the recipients, or the webhook's name
+  std::string problem = {};               // about the other recipients; empty: there are none
+  std::optional<Refusal> refusal = {};    // nobody has got it
 };
 
-// Both wait for at most 20 seconds.
-Result<Delivery> deliver(const Destination& destination, const Message& message);
+// Both wait for at most 20 seconds, and a token_command for 30 more.
+Delivery deliver(const Destination& destination, const Message& message);
 Status ping(const std::string& url);
 
 }  // namespace edgelog::cli

@@ -1,7 +1,10 @@
 #include "cli/watch/dispatcher.h"
 
+#include <fmt/core.h>
+
 #include <thread>
 
+#include "cli/model/format.h"
 #include "common/base/log.h"
 
 namespace edgelog::cli {
@@ -15,6 +18,8 @@ bool reaches_people(const Destination& destination) {
   return destination.mail || (destination.format != Format::json && destination.format != Format::alertmanager);
 }
 
+std::int64_t steady_now_ms() { return io::boottime_now().value() / 1'000'000; }
+
 void add_once(std::vector<std::string>& texts, const std::string& text) {
   if (!text.empty() && std::ranges::count(texts, text) == 0) texts.push_back(text);
 }
@@ -25,6 +30,8 @@ void add_once(std::vector<std::string>& texts, const std::string& text) {
 bool Dispatcher::is_free(const Line& line, const Destination& destination) const {
   const Instant now = io::boottime_now();
   if (board_.stopping || line.taken || now < line.free_at) return false;
+  const auto limit = rate_limits_.find(destination.url);
+  if (limit != rate_limits_.end() && limit->second.wait_ms(steady_now_ms()) > 0) return false;
   return !reaches_people(destination) || line.allowance_from <= now + people_allowance;
 }
 
@@ -33,38 +40,51 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
   // Receivers drop a message whose id they know, and one address may be in several tables with different filters.
   const Audience& audience = destination.audience;
   if (!audience.labels.empty() || audience.level != Level::warning) message.id += '-' + audience.id.substr(0, 8);
+  if (line.brief) message = brief_message(std::move(message));
   line.title = message.title;
   line.taken = std::move(taken);
   board_.has_unmarked_messages = true;
   line.free_at = io::boottime_now() + message_pause;
-  std::packaged_task<Result<Delivery>()> task(
-      [destination, sent = std::move(message)] { return deliver(destination, sent); });
+  std::packaged_task<Delivery()> task([destination, sent = std::move(message)] { return deliver(destination, sent); });
   line.sending = task.get_future();
   std::thread(std::move(task)).detach();
 }
 
-void Dispatcher::finish(Line& line, const Destination& destination, Channel channel) {
-  const Result<Delivery> sent = line.sending.get();
+void Dispatcher::retry_later(Line& line, const Destination& destination, Channel channel, const Refusal& refusal) {
   const Instant now = io::boottime_now();
-  line.arrived = static_cast<bool>(sent);
-  line.failure = sent ? "" : sent.error().what;
-  line.failures = sent ? 0 : std::min(line.failures + 1, 5);
-  if (!sent) {
-    const Duration usual = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
-    const Duration pause = channel == Channel::alarms ? std::min(usual, seconds(1 << (line.failures - 1))) : usual;
-    LOG(warning, "{}; retrying in {} s", line.failure, to_millis(pause) / 1000);
-    line.free_at = now + pause;
-    line.repost_at = std::min(line.repost_at, now);
-    line.taken = nullptr;
-    return;
-  }
+  RateLimit& limit = rate_limits_[destination.url];
+  limit.note_refusal(refusal, steady_now_ms());
+  const bool shortens = refusal.cause == Refusal::Cause::content && !std::exchange(line.brief, true);
+  line.failures = std::min(line.failures + 1, 5);
+  const Duration usual = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
+  const Duration pause = shortens                     ? message_pause
+                         : channel == Channel::alarms ? std::min(usual, seconds(1 << (line.failures - 1)))
+                                                      : usual;
+  const std::int64_t asked_ms = limit.wait_ms(steady_now_ms());
+  LOG(warning, "{}; retrying in {} s{}", refusal.what, (std::max(to_millis(pause), asked_ms) + 500) / 1000,
+      line.brief ? " with only the title and the link" : "");
+  line.failure = refusal.what + (asked_ms > 0 ? fmt::format("; it gets a pause of {}", duration_text(asked_ms)) : "");
+  line.free_at = now + pause;
+  line.repost_at = std::min(line.repost_at, now);
+  line.taken = nullptr;
+}
+
+void Dispatcher::finish(Line& line, const Destination& destination, Channel channel) {
+  const Delivery sent = line.sending.get();
+  const Instant now = io::boottime_now();
+  line.arrived = !sent.refusal;
+  if (sent.refusal) return retry_later(line, destination, channel, *sent.refusal);
+  line.failure.clear();
+  line.failures = 0;
+  line.brief = false;
+  rate_limits_[destination.url].note_success();
   // The title of an alarm names a device, which does not belong in a log.
   if (!line.title.empty())
     LOG(info, "sent to {}: {}", destination.name(), channel == Channel::alarms ? "news of alarms" : line.title);
   board_.messages.add();
   line.allowance_from = std::max(line.allowance_from, now) + people_pause;
-  refusals_[destination.audience.id] = sent->problem;
-  if (!sent->problem.empty()) LOG(warning, "{}", sent->problem);
+  refusals_[destination.audience.id] = sent.problem;
+  if (!sent.problem.empty()) LOG(warning, "{}", sent.problem);
 }
 
 void Dispatcher::collect(Journal& journal, Channel channel) {
@@ -82,20 +102,28 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   if (!is_free(line, destination)) return;
   News news = journal.news_for(audience);
   const bool changed = !news.empty();
-  if (destination.format == Format::alertmanager && io::boottime_now() >= line.repost_at) {
+  const bool keeps_state = destination.format == Format::alertmanager;
+  // What is repeated must not keep the news from a receiver that has refused all of it together.
+  if (keeps_state && io::boottime_now() >= line.repost_at && !(line.brief && changed)) {
     news.opened = journal.open_for(audience);
+    line.ends.add_to(news, steady_now_ms());
     line.repost_at = io::boottime_now() + repost_period;
   }
   if (news.empty()) {
     journal.mark_sent(audience, journal.last_id());
+    line.brief = false;
     return line.failure.clear();  // nothing waits for it any more, so no success would clear this
   }
   const Sender sender = config_.sender();
+  News told = keeps_state ? news : News{};
   Message message = channel == Channel::alarms ? alarm_message(std::move(news), sender, audience.personal)
                                                : fault_message(std::move(news), sender);
   if (!changed) message.title.clear();
   start(line, destination, std::move(message),
-        [&audience, id = journal.last_id()](Journal& its) { its.mark_sent(audience, id); });
+        [&line, &audience, id = journal.last_id(), taken = std::move(told)](Journal& its) {
+          its.mark_sent(audience, id);
+          line.ends.note_sent(taken, steady_now_ms());
+        });
 }
 
 void Dispatcher::send_news(Journal& journal, Channel channel) {

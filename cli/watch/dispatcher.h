@@ -32,12 +32,14 @@ class Dispatcher {
 
  private:
   struct Line {
-    std::future<Result<Delivery>> sending;
+    std::future<Delivery> sending;
     std::string title;                    // of that message
     std::function<void(Journal&)> taken;  // notes that it has arrived
     bool arrived = false;
     std::string failure;
     int failures = 0;
+    bool brief = false;  // its last message was refused for its content
+    RepeatedEnds ends;   // for Alertmanager
     Instant free_at{}, repost_at{};
     Instant allowance_from{};  // see is_free()
   };
@@ -46,12 +48,14 @@ class Dispatcher {
   bool is_free(const Line& line, const Destination& destination) const;
   void start(Line& line, const Destination& destination, Message message, std::function<void(Journal&)> taken);
   void finish(Line& line, const Destination& destination, Channel channel);
+  void retry_later(Line& line, const Destination& destination, Channel channel, const Refusal& refusal);
   void send_news_to(const Destination& destination, Journal& journal, Channel channel);
 
   const WatchConfig& config_;
   Board& board_;
   std::map<std::pair<std::string, Channel>, Line> lines_;
-  std::map<std::string, std::string> refusals_;  // of each destination's last mail
+  std::map<std::string, RateLimit> rate_limits_;  // by URL, which several destinations may share
+  std::map<std::string, std::string> refusals_;   // of each destination's last mail
 };
 
 }  // namespace edgelog::cli

@@ -30,6 +30,7 @@ constexpr const char* notify_sample = R"(# Where alerts go. Write one table for 
 # from = "edgelog@example.org"       # default: user, else the first of `to`
 # user = "edgelog@example.org"       # default for mail: from. Without one, a webhook gets the password as a bearer token
 # password_file = "smtp.password"
+# token_command = "/etc/edgelog/watch/token.sh"   # instead of password_file: prints an OAuth token for each message
 # ca_file = "mail-ca.pem"            # default: the system's CAs
 # format = "ntfy"                    # default: by the URL. json, slack, mattermost, teams, google-chat, discord, ntfy, alertmanager
 # labels = { region = "north" }      # only the sites with these labels; default: all, and the pipeline itself
@@ -202,8 +203,8 @@ int run_alert_test(int argc, const char* const* argv) {
   int exit_code = 0;
   for (const Destination& destination : w.config.destinations) {
     const auto sent = deliver(destination, test_message(w.config.sender()));
-    if (sent) print_line("Sent to " + joined(sent->reached));
-    const std::string& problem = sent ? sent->problem : sent.error().what;
+    if (!sent.refusal) print_line("Sent to " + joined(sent.reached));
+    const std::string& problem = sent.refusal ? sent.refusal->what : sent.problem;
     if (problem.empty()) continue;
     tell("edgelog: " + problem);
     exit_code = 1;

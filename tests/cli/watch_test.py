@@ -2,6 +2,7 @@
 import csv
 import io
 import json
+import re
 import subprocess
 import unittest
 
@@ -147,6 +148,41 @@ class Destinations(Case):
                 self.assertEqual((done.returncode, len(mail.messages)), (1, 1))
                 if starttls:  # a relay on loopback that insists on TLS needs no ca_file
                     self.assertEqual(alert_test(mail.notify_table() + 'password_file = "smtp.password"\n').stderr, '')
+
+    def test_mail_logs_in_with_a_token_from_a_command(self):
+        folder = world.folder / 'token-ca'
+        folder.mkdir()
+        ca = certificates.make_ca(folder)
+        certificates.make_server(folder, ['127.0.0.1'])
+        token = 'eyJ' + 'x' * 600
+        mail = self.enterContext(MailServer(None, folder, starttls=True, login=('ops@example.org', token)))
+
+        def tried(command):
+            return alert_test(f'{mail.notify_table()}ca_file = "{ca}"\ntoken_command = {json.dumps(command)}\n')
+
+        for printed in (token, json.dumps({'access_token': token})):
+            self.assertEqual(tried(f"echo '{printed}'").stderr, '')
+        self.assertEqual(len(mail.messages), 2)
+        self.assertRegex(tried('echo stale').stderr, 'The token has expired.*the manual.*token_command')
+        self.assertIn('token_command: it ended with status 3', tried('exit 3').stderr)
+        self.assertIn('got the error invalid_client', tried("""echo '{"error":"invalid_client"}'""").stderr)
+
+    def test_a_refused_message_is_shortened_and_retry_after_is_obeyed(self):
+        small, busy, mail = self.enterContext(Webhook()), self.enterContext(Webhook()), self.enterContext(MailServer())
+        small.bytes_max, mail.unwanted = 2000, b'smoke=3Dtrue'
+        busy.status, busy.headers = 429, {'Retry-After': '600'}
+        self.enterContext(Sites('storm'))
+        self.watch(''.join(one.notify_table() + 'level = "alarm"\n' for one in (small, busy, mail)), wait=False)
+        world.topic('storm', [event(f'storm/{i}', now_ms(), smoke=True) for i in range(20)])
+        self.addCleanup(world.run, 'topic', 'delete', 'storm', '--yes')
+        until(lambda: sum(post['opened_count'] for post in small.posts) == 20, 'the short message arrives')
+        self.assertRegex(small.posts[-1]['text'], r'alarms at storm: Smoke\n```\nhttp')
+        self.assertIn('storm', mail.wait_for(1)[0][0])
+        world.produce('storm', [event('storm/door', now_ms(), event='forced')])
+        until(lambda: 'storm/door' in small.posts[-1]['title'], 'the next alarm arrives')
+        self.assertEqual(small.posts[-1]['opened'][0]['key'], 'storm/door')
+        until(lambda: re.search('status 429.*a pause of (10|9) min', self.status()), 'the pause is shown')
+        self.assertEqual(len(busy.refused), 1)
 
     def test_a_refusal_is_shown_with_its_reason_and_without_the_secret(self):
         hook = self.enterContext(Webhook())

@@ -6,9 +6,11 @@
         subject, body = mail.wait_for(1)[0]
         watch.stop()
 """
+import base64
 import email
 import email.policy
 import json
+import math
 import ssl
 import threading
 import time
@@ -26,7 +28,7 @@ class MailServer:
     """With `certificates`, a folder of certificates.make_server(), it demands TLS and the login.
 
     It refuses the mailbox `gone`, and clients that greet with a short name. With `exchange` it offers the logins that
-    Microsoft Exchange does.
+    Microsoft Exchange does. XOAUTH2 takes the login's password as a token. It refuses a mail that holds `unwanted`.
     """
 
     def __init__(self, port=None, certificates=None, *, starttls=False, login=None, exchange=False):
@@ -38,7 +40,7 @@ class MailServer:
             options = {'tls_context': context, 'require_starttls': True} if starttls else {'ssl_context': context}
             options |= {'auth_require_tls': starttls, 'auth_required': starttls, 'authenticator': lambda *given: AuthResult(
                 success=(given[-1].login.decode(), given[-1].password.decode()) == login, handled=False)}
-        self.exchange = exchange
+        self.exchange, self.login, self.unwanted = exchange, login, None
         self.controller = Controller(self, hostname='127.0.0.1', port=self.port, server_hostname='localhost',
                                      ready_timeout=60, **options)
 
@@ -53,6 +55,14 @@ class MailServer:
         session.host_name = hostname
         return ['250-AUTH GSSAPI NTLM LOGIN' if self.exchange and line.startswith('250-AUTH') else line for line in responses]
 
+    async def auth_XOAUTH2(self, server, words):
+        given = base64.b64decode(words[1]) if len(words) > 1 else await server.challenge_auth('')
+        if given.decode() == 'user={}\1auth=Bearer {}\1\1'.format(*self.login):
+            return AuthResult(success=True)
+        await server.push('535-5.7.8 The token has expired. See')
+        await server.push('535 5.7.8 the manual')
+        return AuthResult(success=False, handled=True)
+
     async def handle_RCPT(self, _server, session, envelope, address, _options):
         if '.' not in session.host_name:
             return '504 5.5.2 Greet with a full name'
@@ -62,6 +72,8 @@ class MailServer:
         return '250 OK'
 
     async def handle_DATA(self, _server, _session, envelope):
+        if self.unwanted and self.unwanted in envelope.content:
+            return '554 5.7.1 Looks like spam'
         self.envelopes.append(envelope)
         self.mails.append(email.message_from_bytes(envelope.content, policy=email.policy.default))
         return '250 OK'
@@ -80,16 +92,19 @@ class MailServer:
 
 
 class Webhook:
-    """Answers with `status`, and keeps what it has accepted."""
+    """Answers with `status`, and keeps what it has accepted. It refuses bodies above `bytes_max`."""
 
     def __init__(self):
         self.reason, self.arrivals, self.delay = b'', [], 0
         self.status, self.posts, self.refused, self.pings, self.authorization = 200, [], [], 0, None
+        self.headers, self.bytes_max = {}, math.inf
         hook = self
 
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self):
                 status, hook.authorization = hook.status, self.headers['Authorization']
+                if int(self.headers['Content-Length']) > hook.bytes_max:
+                    status = 413
                 body = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
                 hook.arrivals.append(time.time())
                 (hook.posts if status == 200 else hook.refused).append(body)
@@ -102,6 +117,8 @@ class Webhook:
 
             def answer(self, status):
                 self.send_response(status)
+                for name, value in hook.headers.items():
+                    self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(hook.reason)
 

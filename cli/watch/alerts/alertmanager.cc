@@ -12,8 +12,8 @@ namespace {
 
 // An open alert is posted each minute. It lasts much longer, because a dead server must not resolve a fire.
 constexpr std::int64_t open_lifetime_ms = 7 * 86'400'000LL;
-// Alertmanager tells nobody of an alert that has ended before it arrives, or within its group_wait of 30 s.
-constexpr std::int64_t missed_lifetime_ms = 120'000;
+// Alertmanager ignores an end that is still ahead by its own clock, and keeps the later one that it has.
+constexpr std::int64_t end_age_ms_min = 60'000;
 
 std::string label_name(std::string name) {
   std::ranges::replace_if(name, [](char c) { return c < '0' || std::isalnum(c & 0xff) == 0; }, '_');
@@ -43,7 +43,8 @@ std::string alert_json(const Notice& notice, std::int64_t ends_ms, const Message
     });
     out.put_object("annotations", [&] {
       out.put("summary", without_links(printable(notice.title() + (where.empty() ? "" : ": " + where))));
-      out.put("description", without_links(printable(notice.is_alarm() ? values_text(details) : notice.note)));
+      if (!message.brief)
+        out.put("description", without_links(printable(notice.is_alarm() ? values_text(details) : notice.note)));
       out.put("source", message.sender.name);
       if (!notice.open && notice.ended_ms >= 0) out.put("ended", text::format_iso8601(WallMillis{notice.ended_ms}));
     });
@@ -63,7 +64,8 @@ std::string alertmanager_json(const Message& message) {
   };
   for (const Notice& notice : message.news.opened) add(notice, now_ms + open_lifetime_ms);
   for (const Notice& notice : message.news.missed) add(notice, now_ms + missed_lifetime_ms);
-  for (const Notice& notice : message.news.resolved) add(notice, now_ms);
+  for (const Notice& notice : message.news.resolved)
+    add(notice, std::min(notice.ended_ms > 0 ? notice.ended_ms : now_ms, now_ms - end_age_ms_min));
   if (message.type == "test") add({"test", "", message.body, now_ms}, now_ms + missed_lifetime_ms);
   return '[' + list + ']';
 }

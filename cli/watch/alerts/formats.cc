@@ -27,7 +27,8 @@ std::string full_title(const Message& message) {
 std::string code_block(const Message& message, Format format, std::size_t bytes_max) {
   const bool slack = format == Format::slack;
   std::string text;
-  for (const char c : fmt::format("{}\n\n{}", full_title(message), without_links(message.body))) {
+  for (const char c :
+       fmt::format("{}\n{}", full_title(message), message.brief ? "" : '\n' + without_links(message.body))) {
     if (slack && (c == '&' || c == '<' || c == '>'))
       text += c == '&' ? "&amp;" : c == '<' ? "&lt;" : "&gt;";
     else
@@ -56,7 +57,8 @@ void put_notices(Document& out, std::string_view name, const std::vector<Notice>
 }
 
 // Slack takes this body too, and shows its `text`.
-std::string plain_json(const Message& message, std::size_t listed_max) {
+std::string plain_json(const Message& message, std::size_t listed_max, std::size_t text_bytes_max) {
+  if (message.brief) listed_max = 0;
   std::vector<Notice> ended = message.news.missed;
   ended.insert(ended.end(), message.news.resolved.begin(), message.news.resolved.end());
   return document([&](Document& out) {
@@ -65,10 +67,11 @@ std::string plain_json(const Message& message, std::size_t listed_max) {
     out.put("source", message.sender.name);
     out.put("title", message.title);
     out.put("body", body_with_link(message));
-    out.put("text", code_block(message, Format::slack, 3600));
+    out.put("text", code_block(message, Format::slack, text_bytes_max));
     out.put("link", message.link);
     put_notices(out, "opened", message.news.opened, message, listed_max);
     put_notices(out, "resolved", ended, message, listed_max);
+    if (message.brief) out.put("brief", true);
     out.put("missed_count", std::ssize(message.news.missed));
   });
 }
@@ -89,7 +92,7 @@ std::string teams_json(const Message& message) {
       fmt::format(R"(,"weight":"Bolder","size":"Medium","color":"{}")", !level                    ? "Default"
                                                                         : *level > Level::warning ? "Attention"
                                                                                                   : "Warning"));
-  for (const std::string& line : text::split(without_links(message.body), '\n')) {
+  for (const std::string& line : text::split(message.brief ? "" : without_links(message.body), '\n')) {
     if (line.empty()) continue;
     const std::string block = text_run(cut_for_chat(line, 2000), "");
     const bool fits = blocks.size() + block.size() < blocks_bytes_max;
@@ -124,6 +127,10 @@ bool is_host_in(std::string_view host, std::string_view domain) {
   return host == domain || (host.ends_with(domain) && host[host.size() - domain.size() - 1] == '.');
 }
 
+bool is_discord(std::string_view host) {
+  return is_host_in(text::lower_case(host), "discord.com") || is_host_in(text::lower_case(host), "discordapp.com");
+}
+
 // Mattermost's ids have 26 letters and digits.
 bool is_mattermost_path(std::string_view path) {
   constexpr std::size_t id_bytes = 26;
@@ -147,8 +154,7 @@ Format format_of(const UrlParts& url) {
   if (url.path.ends_with("/api/v2/alerts")) return Format::alertmanager;
   if (host == "hooks.slack.com" || host == "hooks.slack-gov.com") return Format::slack;
   if (host == "chat.googleapis.com") return Format::google_chat;
-  if (is_host_in(host, "discord.com") || is_host_in(host, "discordapp.com"))
-    return url.path.ends_with("/slack") ? Format::slack : Format::discord;
+  if (is_discord(host)) return url.path.ends_with("/slack") ? Format::slack : Format::discord;
   if (is_host_in(host, "powerplatform.com") || is_host_in(host, "webhook.office.com") ||
       (is_host_in(host, "logic.azure.com") && url.path.find("/triggers/manual/") != std::string::npos))
     return Format::teams;
@@ -156,10 +162,12 @@ Format format_of(const UrlParts& url) {
   return is_mattermost_path(url.path) ? Format::mattermost : Format::json;
 }
 
-Post post_of(const Message& message, Format format) {
+Post post_of(const Message& message, Format format, std::string_view host) {
+  const std::size_t text_bytes_max = is_discord(host) ? 2000 : 3600;
   switch (format) {
-    case Format::json: return {plain_json(message, 1000)};
-    case Format::slack: return {plain_json(message, 20)};  // it ignores the lists, and a storm must not be too large
+    case Format::json: return {plain_json(message, 1000, text_bytes_max)};
+    // It ignores the lists, and a storm must not be too large.
+    case Format::slack: return {plain_json(message, 20, text_bytes_max)};
     case Format::mattermost:
     case Format::google_chat: return {fmt::format(R"({{"text":{}}})", json::quoted(code_block(message, format, 4000)))};
     case Format::discord:  // 2,000 characters; the flag suppresses previews of links

@@ -19,13 +19,15 @@ struct Post {
   std::string body;
   std::vector<std::string> headers{"Content-Type: application/json"};
 };
-Post post_of(const Message& message, Format format);
+Post post_of(const Message& message, Format format, std::string_view host = "");
 
 // As RFC 5322 has it, in ASCII and with short lines.
 std::string mail_text(const Message& message, const std::string& from, const std::vector<std::string>& to);
 
 // The parts that the formats share.
 std::string body_with_link(const Message& message);
+// Alertmanager tells nobody of an alert that has ended before it arrives, or within its group_wait of 30 s.
+inline constexpr std::int64_t missed_lifetime_ms = 120'000;
 std::string alertmanager_json(const Message& message);
 
 }  // namespace edgelog::cli

@@ -105,17 +105,26 @@ std::string alarm_name(const Notice& alarm, bool personal) {
   return inert_text(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120)));
 }
 
+// Nothing may hide smoke, so it comes before the doors in a long message.
+bool threatens_life(std::string_view title) {
+  return title == "Smoke" || title == "Gas" || title == "Carbon monoxide" || title == "Duress";
+}
+
 std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
   if (alarms.size() == 1) return alarm_name(alarms[0], personal);
+  constexpr std::size_t titles_bytes_max = 100;
   std::set<std::string> titles, sites;
   for (const Notice& alarm : alarms) {
     titles.insert(alarm.subject);
     sites.insert(alarm.site);
   }
+  std::vector<std::string> named(titles.begin(), titles.end());
+  if (joined(named).size() > titles_bytes_max)
+    std::ranges::stable_partition(named, [](const std::string& title) { return threatens_life(title); });
   const std::string where = sites.size() > 1 ? plural(std::ssize(sites), "site") : *sites.begin();
   return without_links(
       printable(fmt::format("{}{}{}: {}", plural(std::ssize(alarms), "alarm"), where.empty() ? "" : " at ", where,
-                            shortened(joined({titles.begin(), titles.end()}), 100))));
+                            shortened(joined(named), titles_bytes_max))));
 }
 
 std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const Message& message) {
@@ -146,12 +155,6 @@ std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view
     places.insert(alarm.subject + (alarm.site.empty() ? "" : " at " + alarm.site));
   return text + fmt::format("And {} more: {}\n\n", count_text(static_cast<std::int64_t>(alarms.size() - examples_max)),
                             without_links(printable(shortened(joined({places.begin(), places.end()}), 2000))));
-}
-
-// Nothing may hide smoke, so it comes before the doors in a long message.
-bool threatens_life(const Notice& alarm) {
-  return alarm.subject == "Smoke" || alarm.subject == "Gas" || alarm.subject == "Carbon monoxide" ||
-         alarm.subject == "Duress";
 }
 
 std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {
@@ -258,7 +261,7 @@ Message alarm_message(News news, const Sender& sender, bool personal) {
   message.personal = personal;
   for (auto* alarms : {&news.opened, &news.missed})
     std::ranges::sort(*alarms, {},
-                      [](const Notice& alarm) { return std::pair(!threatens_life(alarm), alarm.opened_id); });
+                      [](const Notice& alarm) { return std::pair(!threatens_life(alarm.subject), alarm.opened_id); });
   // The alarm that has replaced an earlier one says all that people need to know.
   std::vector<Notice> resolved = news.resolved;
   if (!news.opened.empty() || !news.missed.empty())
@@ -295,6 +298,13 @@ Message digest_message(const Digest& digest, const Sender& sender) {
               "`edgelog device set` exempts a device that is often quiet, and `edgelog device forget` removes one that "
               "is gone.\n",
           sender.console_url.empty() ? "" : sender.console_url + "/#/devices?show=attention"};
+}
+
+Message brief_message(Message message) {
+  message.brief = true;
+  message.id += "-brief";  // A receiver may remember its answer to the id.
+  message.body = without_links(message.title) + '\n';
+  return message;
 }
 
 Message test_message(const Sender& sender) {

@@ -20,6 +20,7 @@ struct Message {
   std::string link = {};  // to the page of the console that shows more
   News news = {};
   bool personal = false;  // it may say who was involved
+  bool brief = false;     // see brief_message()
 
   // The highest level of what is new in it; nothing if it has only good news.
   std::optional<Level> level() const;
@@ -29,6 +30,8 @@ Message fault_message(News news, const Sender& sender);
 Message alarm_message(News news, const Sender& sender, bool personal);
 Message digest_message(const Digest& digest, const Sender& sender);
 Message test_message(const Sender& sender);
+// For a destination that has refused the message: only its title and its link.
+Message brief_message(Message message);
 
 // What a message may show of an alarm's event.
 struct AlarmDetails {

@@ -32,7 +32,8 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
   const auto value = find_value(fields_, field);
   if (!value) return;
   const Verdict verdict = rule.alarm == DeviceRule::no_alarm ? Verdict::nothing : rule.judge(*value);
-  if (verdict != Verdict::alarming && table_.by_key.size() >= DetectorTable::quiet_rule_keys_max && !table_.by_key.contains(key))
+  if (verdict != Verdict::alarming && table_.by_key.size() >= DetectorTable::quiet_rule_keys_max &&
+      !table_.by_key.contains(key))
     return;
   Detector& detector = detector_of(seen, key, {std::string(field), rule.title(), entry.id});
   if (verdict == Verdict::nothing || !take_if_newer(detector, seen.event, seen.origin, seen.now)) return;
