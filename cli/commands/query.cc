@@ -5,6 +5,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <cstdlib>
+#include <ctime>
+#include <optional>
+
 #include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/kafka/options.h"
@@ -16,7 +20,29 @@ namespace {
 
 using QueryArguments = std::vector<std::string>;
 
+// Local times are those of this zone for as long as the object lives. No other thread runs yet.
+class ZoneScope {
+ public:
+  explicit ZoneScope(const std::string& zone) {
+    if (const char* const own = std::getenv("TZ")) outer_ = own;
+    if (!zone.empty()) use(zone);
+  }
+  ZoneScope(const ZoneScope&) = delete;
+  ~ZoneScope() { use(outer_); }
+
+ private:
+  static void use(const std::optional<std::string>& zone) {
+    zone ? ::setenv("TZ", zone->c_str(), 1) : ::unsetenv("TZ");
+    ::tzset();
+  }
+
+  std::optional<std::string> outer_;
+};
+
+// edgelog-streams refuses a zone that does not exist.
 Status add_query_period(const Call& call, QueryArguments& arguments) {
+  const ZoneScope zone(call.text("zone"));
+  if (call.has("arrival")) arguments.emplace_back("--time=arrival");
   std::int64_t from_ms = at_start, to_ms = at_end;
   TRY(call.time("from", from_ms));
   TRY(call.time("to", to_ms));
@@ -77,9 +103,10 @@ std::vector<Command> query_commands() {
   return {
     {"query", "SELECT", "Answer a question in SQL from the events of one or more topics", run_query,
      {{"from", "TIME", "an age (2h), a time (09:30, 2026-12-17T09:30:00Z) or start, which is the default"},
-      {"to", "TIME", "only events before this"},
+      {"to", "TIME", "only events that happened before this"},
+      {"arrival", "", "--from, --to, --window and time_ms go by arrival_time, not by event_time"},
       {"window", "DURATION", "answer for each 15m, 1h, 1d, 1w or 1mo; default: for the whole period"},
-      {"zone", "NAME", "the time zone of windows and of printed times; default: UTC"},
+      {"zone", "NAME", "the time zone of --from, --to, windows, dates and printed times"},
       {"table", "NAME=FILE", "a CSV or SQLite file to join with; may be repeated"},
       {"csv", "", "print a table for a spreadsheet"},
       {"semicolons", "", "with --csv: semicolons and decimal commas, as many European spreadsheets expect"},
@@ -87,7 +114,7 @@ std::vector<Command> query_commands() {
       {"memory", "SIZE", "the limit for groups and rows of the answer; default: 256MiB"},
       {"scratch", "SIZE", "the limit for temporary files, in $TMPDIR or /var/tmp; default: 8GiB"}},
      {R"("SELECT key, max(temperature_c) AS top FROM climate GROUP BY key ORDER BY top DESC LIMIT 10" --from 1d)",
-      R"("SELECT key, count(*) AS n FROM doors GROUP BY key" --from 7d --window 1d --zone Europe/Amsterdam --csv)",
+      R"("SELECT site, date(event_time) AS day, count(*) AS n FROM doors GROUP BY 1, 2" --zone Europe/Amsterdam --csv)",
       R"("SELECT key, temperature_c FROM climate WHERE temperature_c > 26" --from 1h --save too-warm.toml)"}},
   };
 }

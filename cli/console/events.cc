@@ -165,8 +165,10 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
 
   Series series(std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
+  // The period is one of event_time, and an event of that period may have arrived after its end.
+  const std::int64_t to_ms = std::exchange(filter.to_ms, INT64_MAX);
   const Reader::Visit add = [&](const EventView& event) {
-    if (filter.matches(event)) series.add(event);
+    if (filter.matches(event)) series.add(event, filter.from_ms, to_ms);
     return true;
   };
   Reader reader(cluster);

@@ -6,41 +6,24 @@
 
 #include "cli/model/object.h"
 #include "common/json/writer.h"
+#include "common/text/event_columns.h"
 #include "common/text/iso8601.h"
-#include "common/text/numbers.h"
-#include "common/text/strings.h"
-#include "common/uplink/names.h"
 
 namespace edgelog::cli {
 namespace {
 
-std::string_view header_of_event(const Event& event, std::string_view wanted) {
-  for (const auto& [name, value] : event.headers)
-    if (name == wanted && value) return *value;
-  return {};
-}
-
-std::int64_t header_ms(const Event& event, std::string_view header, std::int64_t otherwise) {
-  constexpr std::int64_t year_1_ms = -62'135'596'800'000, year_10000_ms = 253'402'300'800'000;
-  const auto ms = text::to_number<std::int64_t>(header_of_event(event, header));
-  return ms && *ms >= year_1_ms && *ms < year_10000_ms ? *ms : otherwise;
-}
-
-// When the agent took the event, which the record's timestamp no longer says once it was stamped again.
-std::int64_t arrived_at_ms(const Event& event) { return header_ms(event, uplink::header_taken, event.time_ms); }
-
-// The device's time if its clock can be trusted.
-std::int64_t happened_at_ms(const Event& event) {
-  const bool trusted = header_of_event(event, "edgelog.clock") == "ok";
-  return trusted ? header_ms(event, "edgelog.time", arrived_at_ms(event)) : arrived_at_ms(event);
+text::TimeHeaders time_headers_of(const Event& event) {
+  text::TimeHeaders headers;
+  for (const auto& [name, value] : event.headers) headers.note(name, value ? std::string_view(*value) : "");
+  return headers;
 }
 
 // A local time of an unknown zone is shown as the device gave it, without an offset.
-std::string device_time_text(const Event& event, const EventSheet::Options& options) {
-  const std::int64_t ms = header_ms(event, "edgelog.time", INT64_MIN);
-  if (ms == INT64_MIN) return std::string(header_of_event(event, "edgelog.time"));
-  if (header_of_event(event, "edgelog.clock") != "local") return options.time_text(ms);
-  return text::format_iso8601(WallMillis{ms}).substr(0, 23).replace(10, 1, " ");
+std::string device_time_text(std::optional<std::int64_t> ms, const text::TimeHeaders& headers,
+                             const EventSheet::Options& options) {
+  if (!ms) return std::string(headers.time);
+  if (headers.clock != "local") return options.time_text(*ms);
+  return text::format_iso8601(WallMillis{*ms}).substr(0, 23).replace(10, 1, " ");
 }
 
 void add_json_member(std::string& object, std::string_view name, std::string_view json) {
@@ -73,8 +56,8 @@ EventSheet::Cells EventSheet::cells_of(const Event& event, bool adds_columns) {
 
 void EventSheet::learn(const Event& event) {
   if (!cells_of(event, true).other.empty()) has_other_ = true;
-  if (!header_of_event(event, "edgelog.time").empty() || !header_of_event(event, "edgelog.clock").empty())
-    has_device_time_ = true;
+  const text::TimeHeaders headers = time_headers_of(event);
+  if (!headers.time.empty() || !headers.clock.empty()) has_device_time_ = true;
 }
 
 void EventSheet::write_header(csv::Writer& out) const {
@@ -98,13 +81,13 @@ Status EventSheet::write_row(const Event& event, csv::Writer& out) {
   const Cells cells = cells_of(event, false);
   if (!cells.other.empty() && !has_other_)
     return Error{Code::closed, "the topic changed while its columns were being found; run the command again"};
+  const text::TimeHeaders times_given = time_headers_of(event);
+  const text::EventTimes times = text::event_times(event.time_ms, times_given);
+  for (const auto& time : {times.event_time, times.arrival_time}) out.text(time ? options_.time_text(*time) : "");
   const std::string key = event.key.value_or("");
-  std::string_view device = key;
-  const std::string_view site = key.find('/') == std::string::npos ? "" : text::take_until(device, '/');
-  out.text(options_.time_text(happened_at_ms(event)))
-      .text(options_.time_text(arrived_at_ms(event)))
-      .text(site)
-      .text(device);
+  const text::EventPlace place = text::event_place(key);
+  // A sheet has no other column for a key that is not text.
+  out.text(place.site.value_or("")).text(place.device.value_or(key));
   if (options_.with_places) {
     std::string headers;
     for (const auto& [name, value] : event.headers)
@@ -118,7 +101,7 @@ Status EventSheet::write_row(const Event& event, csv::Writer& out) {
       out.text(value.kind == json::Kind::null ? "" : value.text);
   }
   if (has_other_) out.text(cells.other);
-  if (has_device_time_) out.text(device_time_text(event, options_)).text(header_of_event(event, "edgelog.clock"));
+  if (has_device_time_) out.text(device_time_text(times.device_time, times_given, options_)).text(times_given.clock);
   out.end_row();
   return Ok{};
 }

@@ -1,5 +1,6 @@
 #include "cli/model/series.h"
 
+#include "common/text/event_columns.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::cli {
@@ -14,8 +15,14 @@ std::optional<double> number_of(const json::Value& value) {
 
 }  // namespace
 
-void Series::add(const EventView& event) {
-  if (event.time_ms >= 0) add_fields(Object::parse(reader_, event.value()), "", event.time_ms);
+void Series::add(const EventView& event, std::int64_t from_ms, std::int64_t to_ms) {
+  text::TimeHeaders given;
+  record::HeaderReader headers(event.record);
+  for (record::HeaderView header; headers.next(header);)
+    given.note(header.key, as_text(header.value.value_or(Bytes{})));
+  const std::int64_t happened_ms = text::event_times(event.time_ms, given).event_time.value_or(-1);
+  if (happened_ms < 0 || happened_ms < from_ms || happened_ms >= to_ms) return;
+  add_fields(Object::parse(reader_, event.value()), "", happened_ms);
   while (buckets_.size() > buckets_max) {
     step_ms_ *= 2;
     for (const auto& [time_ms, bucket] : std::exchange(buckets_, {})) merge(time_ms, bucket);

@@ -17,7 +17,8 @@ class Series {
 
   // `field`: nested names joined by dots; empty: the first numeric one. True and false count as 1 and 0.
   Series(std::string field, std::int64_t step_ms) : field_(std::move(field)), step_ms_(step_ms) {}
-  void add(const EventView& event);
+  // At its event_time, if that is in [from_ms, to_ms).
+  void add(const EventView& event, std::int64_t from_ms = 0, std::int64_t to_ms = INT64_MAX);
 
   const std::string& field() const { return field_; }
   // The numeric fields that were seen.

@@ -1,5 +1,7 @@
 #include "streams/ask/answer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -44,7 +46,8 @@ Status Answer::open(const std::string& window, bool spans_period) {
   }
   Error error = select.error();
   if (const std::size_t hint = error.what.find("; declare each field"); hint != std::string::npos)
-    error.what = error.what.substr(0, hint) + "; text needs 'single quotes'. " + period_.describe_fields();
+    error.what = error.what.substr(0, hint) + "; text needs 'single quotes'. " + period_.describe_fields() +
+                 fmt::format("; each topic also has {}", event_column_names);
   return error;
 }
 
@@ -81,7 +84,10 @@ std::vector<std::string> Answer::columns() const {
 
 Result<std::uint64_t> Answer::print() {
   Evaluator evaluator(query_, *select_);
-  Printer printer(question_.format, columns(), query_.zone);
+  std::set<std::string> times{"time_ms", "window_start_ms", "window_end_ms"};
+  for (const ResultField& column : select_->columns())
+    if (column.milliseconds) times.insert(column.name);
+  Printer printer(question_.format, columns(), std::move(times), query_.zone);
   const bool is_plain = query_.windows && question_.window.empty() && !period_.has_results();
   Status status = is_plain ? run_period(evaluator, printer) : Ok{};
   if (!is_plain || (!status && status.error().code == Code::invalid))
@@ -89,6 +95,13 @@ Result<std::uint64_t> Answer::print() {
   TRY(status);
   TRY(printer.finish());
   return printer.rows();
+}
+
+std::vector<std::string> Answer::notes() const {
+  std::vector<std::string> all = select_->differences().sentences();
+  if (const std::size_t count = select_->non_numbers().count(); count > 0)
+    all.push_back(fmt::format("texts that are no numbers count as NULL; the SELECT met {} of them", count));
+  return all;
 }
 
 Status Answer::deliver(Outbox& outbox, Printer& printer) {

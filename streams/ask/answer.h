@@ -19,8 +19,8 @@ class Answer {
   Result<std::string> file_text() const;
   // After prepare(): prints the rows, and returns their number.
   Result<std::uint64_t> print();
-  // Whether the SELECT has used a text that is no number as one.
-  bool has_met_non_numbers() const { return select_->non_numbers().count() > 0; }
+  // After print(): what the rows do not show, such as texts that counted as NULL.
+  std::vector<std::string> notes() const;
   const Skipped& skipped() const { return skipped_; }
 
  private:

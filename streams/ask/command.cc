@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <system_error>
 
 #include "common/io/loop.h"
@@ -79,13 +80,62 @@ Result<Query> checked_outline(const Question& question, const std::vector<TopicF
   const std::atomic<bool> stop{false};
   if (const auto select = open_select(*outline, directory, stop); !select) {
     const std::string& what = select.error().what;
-    for (const char* mistake :
-         {"syntax error", "incomplete input", "unrecognized token", "expected one SELECT", ": tables."})
+    for (const char* mistake : {"syntax error", "incomplete input", "unrecognized token", "expected one SELECT",
+                                "no such function", ": tables."})
       if (what.find(mistake) != std::string::npos) return Error{Code::invalid, what};
   }
   if (topics.empty())
     return Error{Code::invalid, "expected a topic in the SELECT, as in: SELECT count(*) FROM climate"};
   return outline;
+}
+
+// Results must not land among the events of devices.
+Result<std::string> free_result_topic(const Question& question, KafkaReader& reader) {
+  const std::string name = std::filesystem::path(question.save).stem();
+  // These may not exist yet, because the first event creates them.
+  for (const char* shipped : {"alarms", "climate", "doors", "energy", "locks", "motion", "water"})
+    if (name == shipped)
+      return Error{
+          Code::invalid,
+          fmt::format(
+              "--save: the file's name gives the result topic, and {} is a topic of devices; choose another name",
+              name)};
+  const auto is_free = [&](const std::string& topic) -> Result<bool> {
+    const auto found = reader.partitions(topic);
+    if (found)
+      return Error{Code::invalid, fmt::format("--save: the file's name gives the result topic, and the topic {} exists "
+                                              "already; choose another name",
+                                              topic)};
+    if (found.error().code == Code::timeout) return found.error();
+    return found.error().code == Code::not_found;
+  };
+  const auto certain = is_free(name);
+  if (!certain) return certain.error();
+  if (*certain) return name;
+  // This login may not ask. No mapping gives a topic such a name.
+  TRY(is_free(name + "-results"));
+  return name + "-results";
+}
+
+// Whether the records that were read so far fill the LIMIT. Later records may correct the results of a query.
+bool fills_limit(Question question, const Period& period, std::uint64_t limit, const std::string& directory) {
+  if (period.has_results() || period.skipped().count > period.records()) return false;
+  question.format = AnswerFormat::none;
+  Answer answer(question, period, directory);
+  if (!answer.prepare()) return false;
+  const auto rows = answer.print();
+  return rows && *rows >= limit;
+}
+
+Status read_period(const Question& question, const Query& outline, KafkaReader& reader, Period& period,
+                   const std::string& directory) {
+  // A saved file needs the types of all records.
+  const bool may_stop = outline.sources.size() == 1 && question.window.empty() && question.save.empty();
+  const auto limit = may_stop ? plain_limit_of(question.sql, outline.sources[0].topic) : std::nullopt;
+  ProgressLine progress;
+  return period.read(
+      reader, [&](std::int64_t done, std::int64_t total) { progress.show(done, total); },
+      [&] { return limit && fills_limit(question, period, *limit, directory); });
 }
 
 Status save_query(const std::string& path, const std::string& text) {
@@ -102,8 +152,8 @@ Status report(const Question& question, const Query& outline, const Period& peri
                                     period.shortened_topic()));
   if (!question.window.empty() && question.from && outline.windows.pane_of(*question.from) != *question.from)
     tell_user(question, "the first window has only the events since --from");
-  for (const std::string& line : period.hidden_fields()) tell_user(question, line);
-  if (answer.has_met_non_numbers()) tell_user(question, "some values are texts and no numbers, and count as NULL");
+  for (const std::string& line : period.notes()) tell_user(question, line);
+  for (const std::string& line : answer.notes()) tell_user(question, line);
   if (skipped == 0) return Ok{};
   const std::uint64_t all = period.records() + period.skipped().count;
   const std::string& reason = period.skipped().count > 0 ? period.skipped().reason : answer.skipped().reason;
@@ -122,7 +172,7 @@ KafkaSettings with_large_fetches(KafkaSettings settings) {
   return settings;
 }
 
-Status ask(const Question& question) {
+Status ask(Question question) {
   const char* const temporary = std::getenv("TMPDIR");
   const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
   Query unnamed;
@@ -131,14 +181,16 @@ Status ask(const Question& question) {
   if (!reader) return reader.error();
   const auto topics = topics_read_by(question, **reader);
   if (!topics) return topics.error();
+  if (!question.save.empty()) {
+    const auto topic = free_result_topic(question, **reader);
+    if (!topic) return topic.error();
+    question.result_topic = *topic;
+  }
   const auto outline = checked_outline(question, *topics, directory);
   if (!outline) return outline.error();
 
   Period period(question, *outline, directory);
-  {
-    ProgressLine progress;
-    TRY(period.read(**reader, [&](std::int64_t done, std::int64_t total) { progress.show(done, total); }));
-  }
+  TRY(read_period(question, *outline, **reader, period, directory));
   Answer answer(question, period, directory);
   TRY(answer.prepare());
   const auto file = question.save.empty() ? std::string() : answer.file_text();
@@ -150,7 +202,8 @@ Status ask(const Question& question) {
   if (question.save.empty()) return Ok{};
   TRY(save_query(question.save, *file));
   tell_user(question,
-            fmt::format("saved; to run it continuously: edgelog-streams --queries {} --data DIR", question.save));
+            fmt::format("saved; to run it continuously into the topic {}: edgelog-streams --queries {} --data DIR",
+                        question.result_topic, question.save));
   return Ok{};
 }
 
@@ -164,9 +217,11 @@ int ask_command(int argc, const char* const* argv) {
   }
   const Status status = ask(*question);
   if (status) return EXIT_SUCCESS;
-  const bool is_limit = status.error().code == Code::full;
-  tell_user(*question, status.error().what +
-                           (is_limit ? " (here: --memory, --scratch, a shorter period, --window or LIMIT)" : ""));
+  std::string what = status.error().what;
+  if (status.error().code == Code::full)
+    what += what.find("scratch") == std::string::npos ? " (here: --memory, a shorter period, --window or LIMIT)"
+                                                      : " (here: --scratch, a shorter period or fewer fields)";
+  tell_user(*question, what);
   return status.error().code == Code::invalid ? 2 : EXIT_FAILURE;
 }
 

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
-#include "common/io/loop.h"
 #include "streams/query/cells.h"
 
 namespace edgelog::streams {
@@ -12,6 +12,8 @@ namespace {
 
 const std::atomic<bool> never_stop{false};  // Ctrl-C ends the process
 constexpr std::size_t period_chunk_bytes = 256 << 10;
+// The log is searched by timestamps. An agent trusts a device's clock that is up to five minutes ahead of its own.
+constexpr Millis trusted_ahead_max = 10 * 60'000;
 
 std::int64_t distance_between(const Positions& from, const Positions& to) {
   std::int64_t sum = 0;
@@ -26,16 +28,17 @@ Period::Period(const Question& question, const Query& outline, const std::string
       outline_(outline),
       heard_(outline.sources.size()),
       scratch_(directory, outline.scratch),
-      now_(io::wall_now().value()) {
+      now_(question.asked_at) {
   for (std::size_t i = 0; i < outline.sources.size(); ++i) surveys_.emplace_back(question.sql);
 }
 
 // A late record can stand anywhere behind the first one of the period, so the scan goes to the end of the log.
-Status Period::read(KafkaReader& reader, const Progress& progress) {
+Status Period::read(KafkaReader& reader, const Progress& progress, const std::function<bool()>& suffices) {
   const auto places = input_partitions(reader, outline_);
   if (!places) return places.error();
   const auto first = offsets_from(reader, *places, no_time), ends = offsets_from(reader, *places, end_of_time);
-  const auto from = offsets_from(reader, *places, question_.from.value_or(no_time));
+  const Millis margin = question_.by_arrival ? 0 : trusted_ahead_max;
+  const auto from = offsets_from(reader, *places, question_.from.value_or(no_time) - margin);
   for (const auto* positions : {&first, &ends, &from})
     if (!*positions) return positions->error();
   for (const auto& [place, offset] : *first)
@@ -44,9 +47,12 @@ Status Period::read(KafkaReader& reader, const Progress& progress) {
   auto scan = Scan::between(reader, *from, *ends);
   if (!scan) return scan.error();
   const std::int64_t total = distance_between(*from, *ends);
-  while (!scan->done()) {
+  for (std::uint64_t asked_at = 0; !scan->done();) {
     TRY(scan->step([&](const Record& record) { return take(reader, record); }, milliseconds(100)));
     progress(total - distance_between(reader.positions(), *ends), total);
+    if (records_ <= 8 * asked_at || scan->done()) continue;
+    if (suffices()) break;
+    asked_at = records_;
   }
   TRY(reader.read_from({}));
   return survey_silent_topics(reader, *first, *ends);
@@ -76,6 +82,7 @@ Status Period::take(const KafkaReader& reader, const Record& record) {
   newest_ = std::max(newest_, event.time);
   std::string& tail = events_.back().tail;
   pack(tail, event.time);
+  if (outline_.names_times) pack(tail, std::array{event.event_time, event.arrival_time});
   StoredRow{event.source, {event.partition, event.offset, event.key, reduced_}, event.revision}.pack_into(tail);
   return tail.size() < period_chunk_bytes ? Ok{} : make_room();
 }
@@ -115,6 +122,10 @@ Status Period::replay(const std::function<Status(const Event&)>& take) const {
   Event event;
   const auto take_next = [&](std::string_view& rest) {
     event.time = event.timestamp = unpack<Millis>(rest);
+    if (outline_.names_times) {
+      event.event_time = unpack<Millis>(rest);
+      event.arrival_time = unpack<Millis>(rest);
+    }
     const StoredRow stored = StoredRow::unpack_from(rest);
     event.source = stored.source;
     event.partition = stored.row.partition;
@@ -141,10 +152,16 @@ std::string Period::describe_fields() const {
   return text;
 }
 
-std::vector<std::string> Period::hidden_fields() const {
+std::vector<std::string> Period::notes() const {
   std::vector<std::string> all;
-  for (std::size_t i = 0; i < surveys_.size(); ++i)
-    for (const std::string& line : surveys_[i].hidden_fields()) all.push_back(outline_.sources[i].topic + ": " + line);
+  for (std::size_t i = 0; i < surveys_.size(); ++i) {
+    const auto add = [&](const std::vector<std::string>& lines) {
+      for (const std::string& line : lines) all.push_back(outline_.sources[i].topic + ": " + line);
+    };
+    add(surveys_[i].hidden_fields());
+    if (!has_results_) add(surveys_[i].hiding_fields());  // a query's author has chosen the names of its results
+    if (heard_[i]) add(surveys_[i].stray_words());
+  }
   return all;
 }
 

@@ -30,15 +30,16 @@ class Period {
   // `outline` is the question's query without any fields.
   Period(const Question& question, const Query& outline, const std::string& directory);
 
-  // Reads what is committed now; later records are not waited for.
-  Status read(KafkaReader& reader, const Progress& progress);
+  // Reads what is committed now; later records are not waited for. It stops as soon as `suffices` says so, which it
+  // asks whenever the number of records has grown severalfold.
+  Status read(KafkaReader& reader, const Progress& progress, const std::function<bool()>& suffices);
   Status replay(const std::function<Status(const Event&)>& take) const;
 
   std::vector<TopicFields> topics() const;
   // Says which fields each topic has.
   std::string describe_fields() const;
-  // One sentence for each field that the SELECT names and cannot read.
-  std::vector<std::string> hidden_fields() const;
+  // One sentence for each field that the SELECT names and cannot read as it may expect.
+  std::vector<std::string> notes() const;
   // From the question, or else from the records and the clock.
   Range range() const;
   std::uint64_t records() const { return records_; }

@@ -23,16 +23,18 @@ std::string_view plain_number(std::string_view raw) {
 
 }  // namespace
 
-Printer::Printer(AnswerFormat format, std::vector<std::string> columns, std::optional<Zone> zone)
+Printer::Printer(AnswerFormat format, std::vector<std::string> columns, std::set<std::string> times,
+                 std::optional<Zone> zone)
     : format_(format),
       columns_(std::move(columns)),
+      times_(std::move(times)),
       zone_(std::move(zone)),
       csv_(format == AnswerFormat::csv_with_semicolons ? ';' : ','),
       widths_(columns_.size()) {
   if (format_ == AnswerFormat::table) {
     auto& header = waiting_.emplace_back();
     for (const std::string& column : columns_) header.push_back(text::printable(column));
-  } else if (format_ != AnswerFormat::json) {
+  } else if (format_ != AnswerFormat::json && format_ != AnswerFormat::none) {
     for (const std::string& column : columns_) csv_.text(column);
     csv_.end_row();
     out_ = csv::byte_order_mark + csv_.take();
@@ -77,9 +79,8 @@ std::string Printer::table_cell(const std::string& column, const json::Value& va
   constexpr Millis year_10000 = 253'402'300'800'000;
   if (value.kind == json::Kind::null || value.text.empty()) return "-";
   if (value.kind != json::Kind::number) return text::printable(value.text);
-  const bool is_time = column == "time_ms" || column == "window_start_ms" || column == "window_end_ms";
   const Millis time = text::to_number<Millis>(value.raw).value_or(-1);
-  if (!is_time || time < 0 || time >= year_10000) return std::string(plain_number(value.raw));
+  if (!times_.contains(column) || time < 0 || time >= year_10000) return std::string(plain_number(value.raw));
   std::string shown = text::format_iso8601(WallMillis{zone_ ? zone_->to_local(time) : time});
   if (time % 1'000 == 0) shown.erase(shown.size() - 5, 4);
   if (zone_) shown.pop_back();
@@ -109,6 +110,7 @@ Status Printer::write_out() {
 Status Printer::print(const Output& result) {
   TRY(read_cells(result));
   ++rows_;
+  if (format_ == AnswerFormat::none) return Ok{};
   if (format_ == AnswerFormat::json) {
     add_json_row();
   } else if (format_ != AnswerFormat::table) {

@@ -1,5 +1,6 @@
 #pragma once
 // Prints the rows of an answer to standard output. One thread.
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,8 +12,9 @@ namespace edgelog::streams {
 
 class Printer {
  public:
-  // `columns` names the members to print, and perhaps the key. A table shows times in `zone`, or else in UTC.
-  Printer(AnswerFormat format, std::vector<std::string> columns, std::optional<Zone> zone);
+  // `columns` names the members to print, and perhaps the key. A table shows the milliseconds of `times` as times in
+  // `zone`, or else in UTC.
+  Printer(AnswerFormat format, std::vector<std::string> columns, std::set<std::string> times, std::optional<Zone> zone);
 
   Status print(const Output& result);
   // Prints what has waited, which is at least the header.
@@ -29,6 +31,7 @@ class Printer {
 
   const AnswerFormat format_;
   const std::vector<std::string> columns_;
+  const std::set<std::string> times_;
   const std::optional<Zone> zone_;
   Decoder decoder_;
   csv::Writer csv_;

@@ -7,6 +7,7 @@
 
 #include "common/config/flags.h"
 #include "common/config/kafka.h"
+#include "common/io/loop.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 
@@ -47,6 +48,7 @@ Status take_flag(const std::string& name, const std::string& value, Question& qu
   if (name == "memory") question.memory = value;
   if (name == "scratch") question.scratch = value;
   if (name == "save") question.save = value;
+  if (name == "time") question.by_arrival = value == "arrival";
   if (name == "format" && value == "json") question.format = AnswerFormat::json;
   if (name == "format" && value == "csv") question.format = AnswerFormat::csv;
   if (name == "format" && value == "semicolons") question.format = AnswerFormat::csv_with_semicolons;
@@ -68,11 +70,12 @@ Status check_save(const std::filesystem::path& path) {
 Result<Question> read_question(int argc, const char* const* argv) {
   std::vector<config::FlagSpec> specs;
   for (const std::string name : {"sql", "brokers", "kafka-config", "from-ms", "to-ms", "period", "window", "zone",
-                                 "memory", "scratch", "table", "format", "save"})
+                                 "memory", "scratch", "table", "format", "save", "time"})
     specs.push_back({name, "--" + name, false, name == "table"});
   const auto flags = config::parse_flags(specs, argc, argv);
   if (!flags) return flags.error();
   Question question;
+  question.asked_at = io::wall_now().value();
   for (const auto& [name, value] : flags->each) TRY(take_flag(name, value, question));
   if (question.sql.empty() || question.kafka.brokers.empty())
     return Error{Code::invalid, "`edgelog-streams ask` works for `edgelog query`; see edgelog query --help"};
@@ -86,7 +89,9 @@ std::string query_file_text(const Question& question, const std::vector<TopicFie
   const auto add = [&](const std::string& key, const std::string& value) {
     if (!value.empty()) text += fmt::format("{} = {}\n", key, config::write_text(value));
   };
-  add("to", question.save.empty() ? "edgelog.unwritten" : std::filesystem::path(question.save).stem().string());
+  add("to", question.result_topic);
+  add("time", question.by_arrival ? "arrival" : "event");
+  if (text::lower_case(question.sql).find("order") != std::string::npos) add("nulls", "last");
   add("window", window);
   add("zone", question.zone);
   add("memory", question.memory);
@@ -108,6 +113,7 @@ Result<Query> query_of(const Question& question, const std::vector<TopicFields>&
   if (!query) return Error{Code::invalid, query.error().what};
   query->timeout = seconds(86'400);  // Whoever asks can press Ctrl-C.
   query->resident_share = 8;
+  query->asked_at = question.asked_at;
   return query;
 }
 

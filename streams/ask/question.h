@@ -10,7 +10,7 @@
 
 namespace edgelog::streams {
 
-enum class AnswerFormat : unsigned char { table, csv, csv_with_semicolons, json };
+enum class AnswerFormat : unsigned char { table, csv, csv_with_semicolons, json, none };
 
 struct Question {
   std::string sql;
@@ -19,8 +19,11 @@ struct Question {
   std::string period;                                       // its length as a duration, if that is known
   std::string window, zone, memory, scratch;                // as in a query file; empty: not given
   std::vector<std::pair<std::string, std::string>> tables;  // name and file
+  bool by_arrival = false;                                  // otherwise the period and the windows go by event_time
+  Millis asked_at = 0;
   AnswerFormat format = AnswerFormat::table;
   std::string save;  // the path of the query file to write
+  std::string result_topic = "edgelog.unwritten";
 };
 
 struct TopicFields {

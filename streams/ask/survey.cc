@@ -6,18 +6,20 @@
 
 #include "common/json/writer.h"
 #include "common/text/numbers.h"
+#include "common/text/readings.h"
 #include "common/text/strings.h"
 #include "streams/query/flat_json.h"
+#include "streams/sql/event_columns.h"
 #include "streams/sql/tokens.h"
 
 namespace edgelog::streams {
 namespace {
 
-constexpr std::size_t surveyed_fields_max = 1'000, exact_digits_max = 15, names_shown_max = 60;
+constexpr std::size_t surveyed_fields_max = 1'000, exact_digits_max = 15, names_shown_max = 60, word_shown_max = 40;
 
 }  // namespace
 
-Survey::Survey(std::string_view sql) {
+Survey::Survey(std::string_view sql) : use_(field_use_of(sql)) {
   const std::vector<Token> tokens = tokens_of(sql);
   for (std::size_t i = 1; i < tokens.size(); ++i) {
     const Token& token = tokens[i];
@@ -30,7 +32,7 @@ Survey::Survey(std::string_view sql) {
 }
 
 void Survey::Seen::note(const json::Value& value) {
-  texts |= value.kind == json::Kind::string;
+  if (value.kind == json::Kind::string) note_text(value.text);
   booleans |= value.kind == json::Kind::boolean;
   nested |= value.kind == json::Kind::nested;
   if (value.kind != json::Kind::number) return;
@@ -43,13 +45,29 @@ void Survey::Seen::note(const json::Value& value) {
   }
 }
 
-// Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5.
-Type Survey::Seen::type() const {
-  if (nested || int{numbers} + int{texts} + int{booleans} > 1) return Type::json;
-  if (wide) return fractions || beyond_integers ? Type::json : Type::integer;
-  if (numbers) return Type::number;
-  if (texts) return Type::text;
-  return booleans ? Type::boolean : Type::json;
+void Survey::Seen::note_text(std::string_view value) {
+  texts = true;
+  if (codes) return;
+  if (std::ranges::any_of(value, text::is_digit)) {
+    codes = value.size() > exact_digits_max || !text::is_json_number(value);
+    return;
+  }
+  if (words++ == 0) first_word = value.substr(0, word_shown_max);
+  only_placeholders = only_placeholders && text::stands_for_no_reading(name, value);
+}
+
+// Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5. Words among numbers may be
+// states or names, so they stay unless they are such as "unavailable", or the SELECT computes with their field.
+Type Survey::type_of(const Seen& field) const {
+  const bool has_stray_words = field.numbers && field.words > 0 && !field.codes && !field.wide && !field.booleans;
+  if (has_stray_words && !field.nested && !use_.as_text.contains(field.lower) &&
+      (field.only_placeholders || use_.as_number.contains(field.lower)))
+    return Type::reading;
+  if (field.nested || int{field.numbers} + int{field.texts} + int{field.booleans} > 1) return Type::json;
+  if (field.wide) return field.fractions || field.beyond_integers ? Type::json : Type::integer;
+  if (field.numbers) return Type::number;
+  if (field.texts) return Type::text;
+  return field.booleans ? Type::boolean : Type::json;
 }
 
 // The records of a topic mostly have the same members in the same order.
@@ -108,10 +126,31 @@ std::vector<std::string> Survey::hidden_fields() const {
   return hidden;
 }
 
+std::vector<std::string> Survey::hiding_fields() const {
+  std::vector<std::string> lines;
+  for (const Seen& seen : seen_)
+    if (words_.contains(seen.lower) && event_column_named(seen.lower))
+      lines.push_back(fmt::format("{0} is a field of the events, and takes the place of the usual column {1}; {2}",
+                                  seen.name, seen.lower,
+                                  seen.lower.ends_with("time") ? "time_ms is not affected" : "key has SITE/DEVICE"));
+  return lines;
+}
+
+std::vector<std::string> Survey::stray_words() const {
+  std::vector<std::string> lines;
+  for (const Seen& seen : seen_)
+    if (seen.wanted && type_of(seen) == Type::reading && column_for(seen) == &seen)
+      lines.push_back(
+          fmt::format("words in {0} count as NULL; the period has {1} of them, which WHERE {0} = '{2}' or "
+                      "its like finds",
+                      seen.name, seen.words, seen.first_word));
+  return lines;
+}
+
 std::vector<Field> Survey::fields() const {
   std::vector<Field> wanted;
   for (const Seen& seen : seen_)
-    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, seen.type(), true});
+    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, type_of(seen), true});
   return wanted;
 }
 

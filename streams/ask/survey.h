@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "streams/ask/field_use.h"
 #include "streams/query/decoder.h"
 
 namespace edgelog::streams {
@@ -21,6 +22,10 @@ class Survey {
   std::vector<Field> fields() const;
   // Says which wanted fields SQL cannot reach, because another one has their name.
   std::vector<std::string> hidden_fields() const;
+  // Says which fields take the place of site, device or event_time.
+  std::vector<std::string> hiding_fields() const;
+  // Says how many values of each reading count as NULL.
+  std::vector<std::string> stray_words() const;
   // All fields, separated by commas.
   std::string names() const;
 
@@ -30,15 +35,21 @@ class Survey {
     bool wanted = false;
     bool numbers = false, texts = false, booleans = false, nested = false;
     bool fractions = false, wide = false, beyond_integers = false;  // of its numbers; wide: a double may round it
+    // Of its texts. A word has no digit, and a code has one without being a plain number.
+    bool codes = false, only_placeholders = true;
+    std::uint64_t words = 0;
+    std::string first_word = {};
 
     void note(const json::Value& value);
-    Type type() const;
+    void note_text(std::string_view value);
   };
+  Type type_of(const Seen& field) const;
   // Null if there are too many fields.
   Seen* find(std::string_view name, std::size_t position);
   // The field that the SELECT gets for this one's name; null if that is a column of every record.
   const Seen* column_for(const Seen& field) const;
 
+  const FieldUse use_;
   bool wants_all_ = false;
   std::set<std::string> words_;      // of the SELECT, in lower case
   std::set<std::string> spellings_;  // the same, as they are written

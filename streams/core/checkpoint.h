@@ -28,7 +28,7 @@ struct Checkpoint {
   std::string grid = {}, to = {};  // empty: written before version 0.5
   std::int64_t reads = 0;          // a hash of the keys that decide which records are usable
   std::int64_t edited = 0;         // `offset` when that last changed
-  Millis frozen = no_time;         // earlier windows were computed from other topics
+  Millis frozen = no_time;         // earlier windows were computed from other topics, or under another name
 
   // For the queries that read this one's results; see core/chain.h.
   Millis done = no_time, due = no_time, ends = no_time;

@@ -1,5 +1,7 @@
 #include "streams/engine/engine.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "streams/query/reach.h"
@@ -66,6 +68,7 @@ Status Engine::take(std::size_t index, const Event& event, Millis now) {
   if (fresh && windows_ && event.timestamp <= now + timeline_future_max)
     input.saved.timeline.add(event.offset, std::max<Millis>(event.timestamp, 0), windows_);
   Arrival arrival{input, event, fresh, after_origin && event.time >= query_.start};
+  if (fresh && after_origin && windows_ && event.time < query_.start) note_before_start(input.saved, event);
   if (!arrival.started && !looks_back_) return Ok{};
   arrival.fault = evaluator_.time_fault(event, now);
   if (arrival.fault.empty())
@@ -83,6 +86,20 @@ Status Engine::take(std::size_t index, const Event& event, Millis now) {
     evaluator_.rejections().accepted();
   }
   return make_room();
+}
+
+// Edits::follow_predecessor() marks a query that continues the results of another name.
+void Engine::note_before_start(const Checkpoint& saved, const Event& event) {
+  if (event.offset < saved.closed_at) return;  // the earlier name has counted it
+  ++counts_.late;
+  if (saved.frozen != query_.start) return;
+  const std::string remedy =
+      "; to compute the past again, remove `start`, and give the query a new name and a new topic in `to`";
+  evaluator_.reject(event, "too late: its window is before `start`, and was computed under an earlier name" + remedy);
+  complaint_ = fmt::format(
+      "the results of the query's earlier name lack late records from before `start` ({} so far, in topic {}){}; to "
+      "accept the loss, reload the service",
+      ++before_start_, dead_letter_topic, remedy);
 }
 
 Status Engine::take_row(Arrival& arrival, const StoredRow& row) {

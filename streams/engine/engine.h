@@ -76,6 +76,7 @@ class Engine {
     bool late = false;
     std::string fault = {};
   };
+  void note_before_start(const Checkpoint& saved, const Event& event);
   Status take_row(Arrival& arrival, const StoredRow& row);
   Status take_row_once(Arrival& arrival, const StoredRow& row);
   Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Millis until);
@@ -101,6 +102,7 @@ class Engine {
   bool past_deleted_ = false;
   Ranges dirty_;
   Counts counts_;
+  std::uint64_t before_start_ = 0;  // late records for the windows of an earlier name
   std::string complaint_;
 };
 

@@ -49,6 +49,7 @@ std::string Evaluator::time_fault(const Event& event, Millis now) const {
     return "field " + query_.sources[event.source].time.name + ", which gives the event time, " + event.time_fault;
   if (!query_.windows) return {};
   if (event.timestamp < 0) return "the record has no timestamp";
+  if (event.time < 0) return "the record's time is before 1970; check the clock of its device";
   if (event.time > now + future_max)
     return "the record's time is more than a day ahead; check the clocks of its producer and of this machine";
   return {};
@@ -71,6 +72,8 @@ Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
       return Error{Code::invalid,
                    "another query has retracted a result; give this query a window, so that it can follow"};
     TRY(decoded);
+    for (const EventColumn column : select_.event_columns(index))
+      add_event_cell(cells_, column, {event.key, event.event_time, event.arrival_time}, query_.zone);
   }
   const bool unrelated = source.last > 0 && !revision && !tombstone && has_no_field(decoder_, source);
   return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision, tombstone, unrelated};

@@ -31,9 +31,15 @@ Millis time_in_number(std::string_view text, std::int64_t per_second) {
 
 }  // namespace
 
-void Event::use_device_time(std::string_view clock, std::string_view device_time) {
-  const Millis parsed = text::to_number<Millis>(device_time).value_or(-1);
-  if (clock == "ok" && parsed >= 0) time = parsed;
+void Event::use_time_headers(TimeSource wanted, const text::TimeHeaders& headers) {
+  const text::EventTimes times = text::event_times(timestamp, headers);
+  event_time = times.event_time.value_or(no_time);
+  arrival_time = times.arrival_time.value_or(no_time);
+  if (wanted == TimeSource::event) time = times.event_time.value_or(timestamp);
+  if (wanted == TimeSource::arrival) time = times.arrival_time.value_or(timestamp);
+  // Running queries have counted records by this older rule, which does not know edgelog.taken.
+  if (wanted == TimeSource::device && headers.clock == "ok")
+    if (const Millis given = text::to_number<Millis>(headers.time).value_or(-1); given >= 0) time = given;
 }
 
 bool Event::looks_like_result() const { return value && value->starts_with(window_member); }

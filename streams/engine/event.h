@@ -4,6 +4,7 @@
 #include <optional>
 #include <string_view>
 
+#include "common/text/event_columns.h"
 #include "streams/query/query.h"
 
 namespace edgelog::streams {
@@ -26,10 +27,11 @@ struct Event {
   std::string_view key = {};
   std::optional<std::string_view> value = {};
   Revision revision = {};
-  const char* time_fault = nullptr;  // why the field that should have the time gives none
+  const char* time_fault = nullptr;                     // why the field that should have the time gives none
+  Millis event_time = no_time, arrival_time = no_time;  // as in the lake
 
-  // Given the headers edgelog.clock and edgelog.time.
-  void use_device_time(std::string_view clock, std::string_view device_time);
+  // Needed only if Query::reads_time_headers().
+  void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers);
   // Whether the value begins like the result of a window, so that use_result_headers() may have something to do.
   bool looks_like_result() const;
   // Given the headers edgelog.query and edgelog.row.

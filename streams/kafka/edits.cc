@@ -16,7 +16,8 @@ constexpr std::size_t result_writers_max = 1'000;
 
 // Optional fields count too, because a record may have them with another type.
 std::int64_t hash_of_reading(const Query& query) {
-  std::string text = fmt::format("{} {}", query.start, query.device_time);
+  std::string text = fmt::format("{} {}", query.start, query.time_source == TimeSource::device);
+  if (query.time_source > TimeSource::device) text += query.time_source == TimeSource::event ? " event" : " arrival";
   for (const Source& source : query.sources) {
     text += fmt::format("\n{} {}", source.topic, source.time.name);
     for (const Field& field : source.declared)
@@ -100,6 +101,28 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
                            "twice; name the file {2}.toml again, give it a new topic in `to`, or continue after them "
                            "with start = \"{3}\"",
                            query_.path, query_.to, name, text::format_iso8601(WallMillis{next}))};
+}
+
+// A late record may have arrived after the earlier name stopped, and before the first record from `start` on.
+Status Edits::follow_predecessor(std::vector<Checkpoint>& checkpoints, const Positions& first) const {
+  if (has_history_ || !query_.windows || query_.start == no_time) return Ok{};
+  const auto links = task_.environment.links();
+  for (const auto& [name, writer] : writers_) {
+    if (name == query_.name || !starts_after(writer) || links->knows(name)) continue;
+    const auto earlier = GroupReader(task_.environment.kafka).read(offsets_group(name));
+    if (!earlier) return earlier.error();
+    if (!earlier->empty() && !reads_any(query_, *earlier)) continue;
+    for (std::size_t i = 0; i < checkpoints.size(); ++i) {
+      Checkpoint& own = checkpoints[i];
+      own.frozen = query_.start;
+      const auto found = std::ranges::find(*earlier, task_.inputs[i], &GroupCheckpoints::value_type::first);
+      if (found != earlier->end()) own.closed_at = std::max(own.closed_at, found->second.offset);
+    }
+  }
+  for (std::size_t i = 0; i < checkpoints.size(); ++i)
+    if (Checkpoint& own = checkpoints[i]; own.closed_at > 0 && own.closed_at < own.offset)
+      own.offset = own.origin = own.from = std::max(own.closed_at, first.at(task_.inputs[i]));
+  return Ok{};
 }
 
 Result<bool> Edits::has_replaced_inputs() const {

@@ -20,6 +20,9 @@ class Edits {
   void take_result(const Record& record);
   // Refuses other windows over the query's own results, and a new name over those of an old one.
   Status check() const;
+  // At the first start of a renamed query, marks its checkpoints so that late records for the windows of its earlier
+  // name are reported. `first` has the starts of the partitions.
+  Status follow_predecessor(std::vector<Checkpoint>& checkpoints, const Positions& first) const;
   // Whether the query's group has offsets, but only of topics that the query no longer reads.
   Result<bool> has_replaced_inputs() const;
   // Stores what the file says now, and where an edit has changed which records are usable.

@@ -46,6 +46,7 @@ class Resumption {
     first_ = *first;
     TRY(stored.empty() ? start_without_offsets() : start_from(stored));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
+    TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
     TRY(fit_into_log(outbox));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;

@@ -69,8 +69,13 @@ Event event_of(const Query& query, const KafkaReader& reader, const Record& reco
   event.key = record.key.value_or("");
   event.value = record.value;
   while (event.source + 1 < query.sources.size() && query.sources[event.source].topic != place.topic) ++event.source;
-  if (query.device_time)
-    event.use_device_time(reader.header(record, "edgelog.clock"), reader.header(record, "edgelog.time"));
+  if (query.reads_time_headers()) {
+    using Names = text::TimeHeaders;
+    const std::string clock = reader.header(record, Names::clock_name),
+                      taken = reader.header(record, Names::taken_name);
+    const std::string time = clock.empty() ? "" : reader.header(record, Names::time_name);
+    event.use_time_headers(query.time_source, {clock, time, taken});
+  }
   if (event.looks_like_result())
     event.use_result_headers(reader.header(record, task_header), reader.header(record, row_header));
   event.use_time_field(query);

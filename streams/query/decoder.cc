@@ -52,6 +52,9 @@ bool add_value(std::string& row, Type type, const json::Value& value) {
     case Type::boolean: return add_boolean(row, value);
     case Type::text: add_cell(row, value.text); return value.kind == json::Kind::string;
     case Type::json: add_cell(row, value.raw); return true;
+    case Type::reading:
+      if (!add_real(row, value)) row += Cell::is_null;
+      return true;
   }
   return false;
 }

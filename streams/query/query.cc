@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "common/text/iso8601.h"
+#include "common/text/strings.h"
 #include "streams/query/alarm.h"
 #include "streams/query/keys.h"
 
@@ -24,6 +25,8 @@ TableSpec read_table(const config::Table& tables, const std::string& name, const
       check_topic(table, "topic", spec.topic);
       return spec;
     }
+    if (std::ranges::count(spec.fields, Type::reading, &Field::type) > 0)
+      table.refuse("fields", R"("number" for the numbers of a file; "reading" is for the fields of a topic)");
     spec.file = table.required_text("file");
     spec.table = table.text("table", name);
     spec.encoding = table.text("encoding", "");
@@ -100,6 +103,9 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   query.text = document.text_without({});
   query.sql = root.required_text("sql");
   query.sql_line = first_line_of_sql(root, query.sql);
+  for (const char* column : {"event_time", "arrival_time"})
+    query.names_times |= text::lower_case(query.sql).find(column) != std::string::npos;
+  query.nulls_last = root.choice("nulls", "least", {"least", "last"}) == "last";
   query.to = root.text("to", "");
   check_topic(root, "to", query.to);
   query.split = root.boolean("split", false);

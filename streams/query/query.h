@@ -15,7 +15,8 @@ namespace edgelog::streams {
 
 inline constexpr const char* dead_letter_topic = "edgelog.dead-letters";
 
-enum class Type : unsigned char { number, integer, boolean, text, json };
+// A reading is a number, and any other value in its place counts as NULL.
+enum class Type : unsigned char { number, integer, boolean, text, json, reading };
 std::string_view name_of(Type type);
 
 struct Field {
@@ -25,6 +26,9 @@ struct Field {
   // What the cells of an undeclared CSV column have looked like.
   enum class Guess : unsigned char { none, whole_numbers, dates } guess = Guess::none;
 };
+
+// What gives a record its time_ms, unless a field does. `event` and `arrival` are the lake's two times.
+enum class TimeSource : unsigned char { record, device, event, arrival };
 
 // The member of a record's value that holds its event time.
 struct TimeField {
@@ -82,14 +86,20 @@ struct Query {
   SessionSpec session;
   Millis after = 0;  // how far a window looks beyond its end, in any source
   Millis wait = 0, late = 0, keep = 0, early = 0;
-  bool device_time = false, empty = false, split = false;
+  TimeSource time_source = TimeSource::record;
+  bool names_times = false;  // the SELECT may read event_time or arrival_time
+  bool nulls_last = false;   // in ORDER BY, unless a term says otherwise
+  bool empty = false, split = false;
   bool start_latest = false;
   Millis start = no_time;
 
   Duration timeout{};
   std::size_t memory = 0, scratch = 0;  // bytes
   std::size_t resident_share = 128;     // of `memory`; the service runs many queries, so each takes little
+  Millis asked_at = no_time;            // of a question of `edgelog query`
 
+  bool is_question() const { return asked_at != no_time; }
+  bool reads_time_headers() const { return names_times || time_source != TimeSource::record; }
   std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.
   std::size_t resident_bytes_max() const { return memory / resident_share; }

@@ -9,7 +9,8 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::string_view, 5> type_names{"number", "integer", "boolean", "text", "json"};
+constexpr std::array<std::string_view, 6> type_names{"number", "integer", "boolean", "text", "json", "reading"};
+constexpr std::array<std::string_view, 4> time_source_names{"record", "device", "event", "arrival"};
 constexpr std::size_t views_max = 64;
 
 void declare_fields(const config::Table& table, Source& source) {
@@ -54,9 +55,11 @@ TimeField read_time_field(const config::Table& times, const std::string& topic) 
 void read_time_keys(const config::Table& root, Query& query) {
   if (!root.is_table("time")) {
     const std::string time = root.text("time", "record");
-    query.device_time = time == "device";
-    if (time != "record" && time != "device")
-      root.refuse("time", R"("record", "device", or a field of each topic: time.climate = "measured_at")");
+    if (const auto found = std::ranges::find(time_source_names, time); found != time_source_names.end())
+      query.time_source = static_cast<TimeSource>(found - time_source_names.begin());
+    else
+      root.refuse("time",
+                  R"("event", "arrival", "record", "device", or a field of each topic: time.climate = "measured_at")");
     return;
   }
   const config::Table times = root.table("time");
@@ -95,7 +98,8 @@ std::vector<Field> read_fields(const config::Table& table) {
     else if (table.is_table(name))
       table.refuse(name, R"(a type; a nested object has the type "json", and a name with dots needs quotes)");
     else
-      table.refuse(name, R"("number", "integer", "boolean", "text" or "json", with ? at the end if it is optional)");
+      table.refuse(
+          name, R"("reading", "number", "integer", "boolean", "text" or "json", with ? at the end if it is optional)");
   }
   return fields;
 }

@@ -1,6 +1,7 @@
 #include "streams/runtime/settings.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -21,24 +22,56 @@ config::Program streams_program() {
       "edgelog-streams",
       "Runs SQL queries over topics and writes their results to other topics. A query is a TOML file with one SELECT.",
       {"edgelog-streams --brokers log:9092 --queries /etc/edgelog/queries --data /var/lib/edgelog-streams",
-       "edgelog-streams --queries examples/queries --check-config    checks each query and its tables",
+       "edgelog-streams --queries examples/queries --check-config    checks each query, its tables and topics",
        "edgelog-streams try overheating.toml < climate.jsonl         without a broker; see try --help"}};
 }
 
 Status check_query(const Result<Query>& query) {
   if (!query) return query.error();
   const std::atomic<bool> uninterrupted{false};
-  TRY(open_select(*query, "", uninterrupted));
+  const auto select = open_select(*query, "", uninterrupted);
+  if (!select) return select.error();
+  if (!(*select)->doubt().empty()) fmt::print(stderr, "edgelog-streams: warning: {}\n", (*select)->doubt());
   return Ok{};
 }
 
-Status check_queries(const std::vector<std::string>& files) {
-  std::string errors;
+// Adds an error for each topic that a query reads, that no query writes, and that the log lacks.
+Status check_topics(const std::vector<Result<Query>>& queries, KafkaSettings kafka, std::vector<std::string>& errors) {
+  kafka.request_ms = 3'000;
+  const auto reader = KafkaReader::open_alone(kafka);
+  if (!reader) return reader.error();
+  for (const Result<Query>& query : queries) {
+    std::vector<std::string> topics = query->topics();
+    for (const TableSpec& table : query->tables) topics.push_back(table.topic);
+    for (const std::string& topic : topics) {
+      if (topic.empty() || std::ranges::any_of(queries, [&](const auto& other) { return other->to == topic; }))
+        continue;
+      const auto found = (*reader)->partitions(topic);
+      if (!found && found.error().code != Code::not_found) return found.error();
+      if (!found)
+        errors.push_back(
+            fmt::format("{}: the query would wait for the topic {}, which does not exist; correct its "
+                        "name, or run `edgelog topic create {}` if its first event is yet to come",
+                        query->path, topic, topic));
+    }
+  }
+  return Ok{};
+}
+
+// Files are also checked where there is no log, so that is only a warning.
+Status check_queries(const std::vector<std::string>& files, const KafkaSettings& kafka) {
+  std::vector<std::string> errors;
   Links links;
-  for (const Result<Query>& query : read_queries(files, {}, links))
-    if (const Status status = check_query(query); !status) errors += (errors.empty() ? "" : "\n") + status.error().what;
+  const std::vector<Result<Query>> queries = read_queries(files, {}, links);
+  for (const Result<Query>& query : queries)
+    if (const Status status = check_query(query); !status) errors.push_back(status.error().what);
+  if (const Status status = errors.empty() ? check_topics(queries, kafka, errors) : Ok{}; !status)
+    fmt::print(
+        stderr,
+        "edgelog-streams: warning: the topics were not checked: {}; pass --brokers and --kafka-config, or --config\n",
+        status.error().what);
   if (errors.empty()) return Ok{};
-  return Error{Code::invalid, errors};
+  return Error{Code::invalid, fmt::format("{}", fmt::join(errors, "\n"))};
 }
 
 Status read_access(const std::string& admin, const std::string& token_file, StreamsConfig& config) {
@@ -87,7 +120,7 @@ std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig&
   if (std::find(argv, argv + argc, std::string_view("--check-config")) != argv + argc)
     settings.check([&]() -> Status {
       const auto files = query_files(config.queries);
-      return files ? check_queries(*files) : files.error();
+      return files ? check_queries(*files, environment.kafka) : files.error();
     });
   const auto code = settings.start(argc, argv);
   if (guarantee != "auto")

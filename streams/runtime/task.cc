@@ -228,6 +228,7 @@ void Task::update_progress() {
 std::string Task::problem() {
   if (!feed_->problem().empty()) return feed_->problem();
   if (!engine_->complaint().empty()) return query_.path + ": " + engine_->complaint();
+  if (!select_->doubt().empty()) return select_->doubt() + "; the query keeps running";
   if (!retention_problem_.empty()) return retention_problem_;
   if (std::string problem = upstream_->problem(); !problem.empty()) return problem;
   for (const TableFeed& table : tables_)

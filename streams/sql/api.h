@@ -45,11 +45,12 @@ using sqlite::identifier;
 
 inline constexpr std::string_view json_column_type = "JSON_TEXT";  // SQLite treats it as TEXT
 inline constexpr std::string_view date_column_type = "DATE_TEXT", whole_column_type = "WHOLE_INT";  // Field::Guess
+inline constexpr std::string_view instant_column_type = "TIME_TEXT";                                // see instants.h
 inline constexpr const char* boolean_column_type = "BOOLEAN";
 
 inline std::string column_definition(const Field& field) {
   std::string_view type = "INTEGER";
-  if (field.type == Type::number) type = "REAL";
+  if (field.type == Type::number || field.type == Type::reading) type = "REAL";
   if (field.type == Type::text) type = "TEXT";
   if (field.type == Type::boolean) type = boolean_column_type;
   if (field.type == Type::json) type = json_column_type;

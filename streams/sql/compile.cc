@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/text/strings.h"
 #include "streams/sql/api.h"
+#include "streams/sql/other_dialects.h"
 #include "streams/sql/rules.h"
 #include "streams/sql/source_table.h"
 
@@ -37,16 +39,35 @@ std::string known_columns(sqlite::Database& database) {
 
 std::string hint_for(sqlite::Database& database, std::string_view message) {
   if (message.starts_with("no such column"))
-    return "declare each field in `from`, and put text in 'single quotes'. The query has " + known_columns(database);
+    return fmt::format(
+        "declare each field in `from`, and put text in 'single quotes'. The query has {}, and each topic "
+        "also has {}",
+        known_columns(database), event_column_names);
   if (message.starts_with("no such table"))
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
   if (message.ends_with("function local_time()") || message.ends_with("function local_hour()"))
     return "it takes time_ms and a zone such as 'Europe/Amsterdam', unless the query has a `zone`";
   if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
+  if (message.starts_with("row value misused")) return "to count pairs, write count(DISTINCT json_array(a, b))";
+  if (text::lower_case(message).starts_with("near \"offset\"")) return "OFFSET needs a LIMIT: write LIMIT -1 OFFSET 10";
   if (message.starts_with("no such function"))
     return "a query has SQLite's functions, and latest, earliest, median, percentile, stddev, local_time, local_hour, "
            "previous and split_part";
   return "the dialect is SQLite's; a name with '-' or '.', or that is a keyword, needs \"double quotes\"";
+}
+
+// For names that exist, but not in the way that the SELECT asks for them.
+std::string hint_for_name(const Query& query, std::string_view message) {
+  if (missing_event_column(message))
+    return "a subquery or WITH passes on only what it selects, and * leaves this column out; name it there too";
+  const std::string name = unknown_column_in(message);
+  const std::size_t dot = name.find('.');
+  for (const Source& source : query.sources)
+    for (const Field& field : source.declared)
+      if (dot != std::string::npos && field.type == Type::json && text::lower_case(field.name) == name.substr(0, dot))
+        return fmt::format("for a nested value write {} ->> '$.{}'", field.name,
+                           message.substr(message.find('.') + 1, name.size() - dot - 1));
+  return {};
 }
 
 Error explain_failure(sqlite::Database& database, const Query& query) {
@@ -57,7 +78,14 @@ Error explain_failure(sqlite::Database& database, const Query& query) {
   // Where SQLite gives no position, its message often ends with the name that it means.
   const std::size_t at =
       offset >= 0 ? static_cast<std::size_t>(offset) : query.sql.find(message.substr(message.rfind(' ') + 1));
-  return query.sql_error(Code::invalid, message + "; " + hint_for(database, message), at == std::string::npos ? 0 : at);
+  std::string what = message;
+  const std::string of_name = hint_for_name(query, message), of_dialect = advice_on_other_dialects(query.sql);
+  for (const std::string* advice : {&of_name, &of_dialect})
+    if (!advice->empty()) what += "; " + *advice;
+  if (of_name.empty() &&
+      (of_dialect.empty() || message.starts_with("no such column") || message.starts_with("ambiguous")))
+    what += "; " + hint_for(database, message);
+  return query.sql_error(Code::invalid, what, at == std::string::npos ? 0 : at);
 }
 
 struct PlanStep {
@@ -172,6 +200,7 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
   Draft draft(query);
   TRY(rewrite(database, draft));
   if (!query.alarm.empty()) mark_conditions(draft.tree->cores.front().results, compiled.results);
+  compiled.doubt = std::move(draft.first_doubt);
   add_may_equal(database, draft.joined_expressions.size());
   auto statement = database.prepare(draft.text());
   if (!statement) {
@@ -194,6 +223,7 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
   for (std::size_t i = 0; i < compiled.results.size(); ++i) {
     compiled.results[i].json |= draft.tree->columns[i].kind == Kind::json;
     compiled.results[i].boolean |= draft.tree->columns[i].kind == Kind::boolean;
+    compiled.results[i].milliseconds = draft.tree->columns[i].unit == TimeUnit::milliseconds;
   }
   return Ok{};
 }
@@ -206,7 +236,7 @@ Error needs_window(const Query& query, std::string_view action) {
       fmt::format(R"(the SELECT {}, but sees one record at a time; add a window, such as window = "5m")", action));
 }
 
-Result<Compiled> compile(sqlite::Database& database, const Query& query) {
+Result<Compiled> compile(sqlite::Database& database, const Query& query, std::string& complaint) {
   // The first use of a table-valued function counts as a change of the schema.
   TRY(database.execute("SELECT 1 FROM json_each('[]'), json_tree('[]')"));
   Compiled compiled;
@@ -216,11 +246,12 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   const bool one_select = prepared && is_one_select(database, compiled.statement.handle(), query.sql);
   sqlite3_set_authorizer(database.handle(), nullptr, nullptr);
   if (!prepared) {
-    const auto sql = query.windows ? with_window_calls(query, sqlite3_errmsg(database.handle())) : std::nullopt;
+    complaint = sqlite3_errmsg(database.handle());
+    const auto sql = query.windows ? with_window_calls(query, complaint) : std::nullopt;
     if (!sql) return explain_failure(database, query);
     Query changed = query;
     changed.sql = *sql;
-    return compile(database, changed);
+    return compile(database, changed, complaint);
   }
   if (!one_select) return query.sql_error(Code::invalid, only_select);
   if (compiled.uses_previous && query.windows.every != query.windows.size)

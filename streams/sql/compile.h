@@ -12,6 +12,7 @@ namespace edgelog::streams {
 struct ResultField {
   std::string name;
   bool json = false, boolean = false;
+  bool milliseconds = false;  // since 1970
 };
 
 struct Compiled {
@@ -19,12 +20,14 @@ struct Compiled {
   std::vector<sqlite::Statement> joined_expressions;  // see SourceTable
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
+  std::string doubt;  // a mistake with which a query file keeps running
   bool uses_previous = false;
   bool reads_clock = false;    // 'now' is the machine's time, not the record's
   bool takes_batches = false;  // one run over many records gives the results of a run for each, in the same order
 };
 
-Result<Compiled> compile(sqlite::Database& database, const Query& query);
+// If SQLite refuses the SELECT, `complaint` gets its own words.
+Result<Compiled> compile(sqlite::Database& database, const Query& query, std::string& complaint);
 // `action` continues "the SELECT".
 Error needs_window(const Query& query, std::string_view action);
 

@@ -132,7 +132,7 @@ void settle_compound(Draft& draft, SelectTree& tree, const CoreColumns& columns)
       draft.replace(term, fmt::format("comparable(edgelog_{})", place));
     else if (matched.any || (is_certain && fits))
       draft.replace(term, std::to_string(place + 1));
-    sort_numbers_by_value(draft, whole);
+    settle_order(draft, whole);
   }
 }
 

@@ -33,6 +33,7 @@ class Comparison {
 
   Status align() {
     TRY(check_date_literals(draft_, operands_, orders_));
+    if (const Expression* instant = find(Kind::instant)) return with_instant(*instant);
     for (const Expression* operand : operands_)
       if (!orders_ && plain(*operand).form == Expression::Form::number && is_wide_integer(plain(*operand).name) &&
           find([](auto& each) { return may_spell_number(each.kind); }) != nullptr)
@@ -65,11 +66,31 @@ class Comparison {
     draft_.wrap(operand, "(WITH edgelog_list(item) AS ", fmt::format(" SELECT {}(item) FROM edgelog_list)", function));
   }
 
+  // Equal instants have equal texts, and a join can look those up.
+  Status with_instant(const Expression& instant) {
+    if (!orders_ && !find([](auto& each) {
+          return each.kind != Kind::null && (each.kind != Kind::instant || plain(each).column == nullptr);
+        }))
+      return Ok{};
+    for (const Expression* operand : operands_) {
+      const bool no_time = is_text_literal(*operand) ? !text::parse_iso8601(literal_text(*operand))
+                                                     : calls(plain(*operand), {"time"}) || gives_seconds(*operand);
+      if (no_time || is_numeric(operand->kind))
+        return draft_.refuse(*operand,
+                             "{0} is a date with a time, and {1} is not; compare it with '2026-03-01', "
+                             "'2026-03-01 08:30' or datetime('now', '-1 hour'), or compare time({0}) with '08:30'",
+                             draft_.written(instant), draft_.written(*operand));
+      if (operand->kind == Kind::json) convert("unquoted", *operand);
+      convert("instant_ms", *operand);
+    }
+    return Ok{};
+  }
+
   Status with_number(const Expression& operand, const Expression& number) {
     if (operand.kind == Kind::time)
       return draft_.refuse(operand,
                            "{} is a date or time as text, and {} is a number; compare it with a text "
-                           "such as '06:00', or use local_hour() or unixepoch()",
+                           "such as '06:00', use local_hour() or unixepoch(), or write event_time for time_ms",
                            draft_.written(operand), draft_.written(number));
     if (const Column* column = plain(operand).column; orders_ && column != nullptr && column->has_dates)
       return draft_.refuse(operand,
@@ -120,7 +141,7 @@ class Comparison {
     if (!orders_ && !never_equal) return Ok{};
     return draft_.refuse(literal,
                          "{} is a number, and {} is not; write a number such as 21.5, true or false, or for a "
-                         "time unixepoch('2026-03-01 08:00') * 1000",
+                         "time event_time > '2026-03-01 08:00' or unixepoch('2026-03-01 08:00') * 1000",
                          draft_.written(number), draft_.written(literal));
   }
 
@@ -137,6 +158,9 @@ class Comparison {
         convert("comparable_time", *operand);
       else if (literal.size() > 10 && literal.find_first_not_of(" T0:.Z", 10) == std::string_view::npos)
         draft_.call("date", *operand);  // midnight would sort after its day
+      else if (literal.size() > 10 && draft_.query.is_question())
+        return draft_.refuse(*operand, "{} has no time of day; compare event_time with {}, or leave the time out",
+                             draft_.written(time), draft_.written(*operand));
     }
     return Ok{};
   }
@@ -216,7 +240,14 @@ bool is_row_value(const Expression& expression) {
   return inner.select ? inner.select->columns.size() > 1 : inner.form == Expression::Form::list;
 }
 
-// The subject comes first. Empty if the expression compares nothing.
+// min(x) <> max(x) asks whether x has several values, and SQLite's own order tells that for any texts.
+bool equates_extremes(const Expression& expression) {
+  return is_operation(expression, {"=", "is"}) &&
+         std::ranges::all_of(expression.operands, [](const Expression& each) { return calls(each, {"min", "max"}); });
+}
+
+}  // namespace
+
 std::vector<const Expression*> compared_operands(const Expression& expression) {
   const auto& operands = expression.operands;
   if (operands.empty() || is_row_value(operands[0])) return {};
@@ -233,13 +264,11 @@ std::vector<const Expression*> compared_operands(const Expression& expression) {
   return all;
 }
 
-// min(x) <> max(x) asks whether x has several values, and SQLite's own order tells that for any texts.
-bool equates_extremes(const Expression& expression) {
-  return is_operation(expression, {"=", "is"}) &&
-         std::ranges::all_of(expression.operands, [](const Expression& each) { return calls(each, {"min", "max"}); });
+// SQLite takes every type that it does not know for a number, so that a date would become its year.
+bool is_cast_to_missing_type(const Expression& expression) {
+  return expression.form == Expression::Form::cast &&
+         std::ranges::count(types_that_sqlite_lacks, std::string_view(expression.name)) > 0;
 }
-
-}  // namespace
 
 Status compare_like_with_like(Draft& draft, const Expression& expression) {
   if (auto operands = compared_operands(expression); !operands.empty())
@@ -256,9 +285,11 @@ Status compare_like_with_like(Draft& draft, const Expression& expression) {
   if (calls(expression, {"nullif"}) && std::ranges::any_of(operands, is_numeric, &Expression::kind) &&
       std::ranges::any_of(operands, may_spell_number, &Expression::kind))
     draft.replace(expression.first, "nullif_by_value");
-  // SQLite takes every type that it does not know for a number, so that a date would become its year.
-  if (expression.form == Expression::Form::cast &&
-      std::ranges::count(types_that_sqlite_lacks, std::string_view(expression.name)) > 0)
+  if (expression.form == Expression::Form::cast && draft.query.is_question() &&
+      (expression.name == "numeric" || expression.name == "decimal") && draft.tokens[expression.last - 1].is(")"))
+    return draft.refuse(expression, "SQLite ignores the digits of {}, and would not round; write round(1.0 * x, 2)",
+                        draft.written(expression));
+  if (is_cast_to_missing_type(expression))
     return draft.refuse(expression,
                         "SQLite has no type {}, and would make a number of this; write "
                         "date(x), time(x), datetime(x), json(x) or CAST(x AS TEXT)",
@@ -280,6 +311,10 @@ void compute_with_numbers(Draft& draft, const Expression& expression, const Expr
         is_operation(expression, {"and", "or", "not"}) || (i == 0 && calls(expression, {"iif"})) ||
         (expression.is(Expression::Form::choice, "case") && i % 2 == 0 && i + 1 < operands.size());
     const bool is_sign = is_operation(expression, {"+"}) && operands.size() == 1;
+    if (extreme && expression.kind == Kind::instant) {
+      collated = true;
+      draft.wrap(operand, "(", ") COLLATE by_instant");
+    }
     if (!may_spell_number(operand.kind) || is_sign) continue;
     if (is_condition || takes_numbers(expression) ||
         (extreme && std::ranges::any_of(operands, is_numeric, &Expression::kind))) {
@@ -299,8 +334,10 @@ void compute_with_numbers(Draft& draft, const Expression& expression, const Expr
   }
   // SQLite would pass the collation on to every comparison of the result.
   if (collated) draft.wrap(expression, "(", " COLLATE BINARY)");
-  if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos)
+  if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos) {
     draft.call("within_integers", operands[0]);
+    if (draft.query.is_question()) draft.call("noted_cast", operands[0]);
+  }
   // SQLite's % cuts off fractions.
   if (is_operation(expression, {"%"})) {
     draft.replace(operands[0].last + 1, ",");
@@ -312,10 +349,19 @@ void test_as_number(Draft& draft, const Expression& condition) {
   if (may_spell_number(condition.kind)) draft.call("as_number", condition);
 }
 
-void sort_numbers_by_value(Draft& draft, const Expression& term) {
+void settle_order(Draft& draft, const Expression& term) {
   const Kind kind = plain(term).kind;
-  if (kind == Kind::text || kind == Kind::json || kind == Kind::from_json)
+  const bool descends = draft.tokens[term.last + 1].is("desc");
+  const std::size_t end = term.last + (descends || draft.tokens[term.last + 1].is("asc") ? 1 : 0);
+  const bool empty_last = draft.query.nulls_last && !draft.tokens[end + 1].is("nulls");
+  // A word in the place of a reading is no greater than the numbers. A text field may be a name, though.
+  const bool has_readings = kind != Kind::text || calls(plain(term), {"min", "max", "latest", "earliest"});
+  if (kind == Kind::instant) draft.wrap(term, "(", ") COLLATE by_instant");
+  if (empty_last && descends && has_readings && (kind == Kind::text || kind == Kind::json))
+    draft.wrap(term, "(", ") COLLATE numbers_last");
+  else if (kind == Kind::text || kind == Kind::json || kind == Kind::from_json)
     draft.wrap(term, "(", ") COLLATE numbers_first");
+  if (empty_last && !descends) draft.wrap({end, end}, "", " NULLS LAST");
 }
 
 // ->> and json_extract() round an integer beyond 64 bits, while -> gives all its digits.

@@ -38,12 +38,6 @@ bool is_seconds(const Expression& expression) {
   return is_operation(inner, {"/"}) && is_milliseconds(inner.operands[0]);
 }
 
-bool gives_seconds(const Expression& expression) {
-  const Expression& inner = plain(expression);
-  return calls(inner, {"unixepoch"}) ||
-         (calls(inner, {"strftime"}) && !inner.operands.empty() && inner.operands[0].name == "'%s'");
-}
-
 // Whoever sets TZ, even to UTC, has chosen the zone.
 bool has_local_zone(sqlite::Database& database) {
   return std::getenv("TZ") != nullptr ||  // NOLINT(concurrency-mt-unsafe): it is set only before threads start
@@ -66,9 +60,12 @@ Status check_modifier(const Draft& draft, sqlite::Database& database, const Expr
 Status check_time_value(const Draft& draft, sqlite::Database& database, std::span<const Expression> arguments) {
   const Expression& value = arguments[0];
   if (is_milliseconds(value) || (is_seconds(value) && arguments.size() == 1))
-    return draft.refuse(value,
-                        "SQLite's date functions take no milliseconds; write datetime(time_ms / 1000, "
-                        "'unixepoch') for UTC, or local_time(time_ms, 'Europe/Amsterdam')");
+    return draft.refuse(
+        value,
+        "SQLite's date functions take no milliseconds; give them event_time, or write datetime(time_ms / 1000, "
+        "'unixepoch') for UTC, or local_time(time_ms, 'Europe/Amsterdam')");
+  if (literal_text(value).starts_with('%'))
+    return draft.refuse(value, "the format comes first: strftime({}, event_time)", draft.written(value));
   if (value.form == Expression::Form::text && arguments.size() == 1 &&
       yields_null(database, "julianday(" + value.name + ")"))
     return draft.refuse(value, "{} is not a date; write it like '2026-03-01 08:30'", value.name);
@@ -83,7 +80,9 @@ Status check_local_time(Draft& draft, const Expression& call) {
   if (gives_seconds(time))
     return draft.refuse(time, "{}() takes milliseconds; multiply these seconds by 1000", call.name);
   const Column* const column = plain(time).column;
-  if (!is_window_start(plain(time)) && (column == nullptr || !column->is_of_topic("time_ms")))
+  if (time.kind == Kind::instant)
+    draft.call("instant_ms", time);
+  else if (!is_window_start(plain(time)) && (column == nullptr || !column->is_of_topic("time_ms")))
     draft.call("checked_millis", time);
   if (&zone == &time || zone.form != Expression::Form::text || Zone::named(std::string(literal_text(zone))))
     return Ok{};
@@ -119,11 +118,6 @@ bool is_now(const Expression& value) {
   return value.form == Expression::Form::text && text::lower_case(literal_text(value)) == "now";
 }
 
-bool is_clock_keyword(const Expression& name) {
-  return name.form == Expression::Form::column && name.column == nullptr && name.aliased == nullptr &&
-         (name.name == "current_timestamp" || name.name == "current_date" || name.name == "current_time");
-}
-
 // Without a time, a date function takes the present.
 bool lacks_time(const Expression& call) {
   return is_date_function(call) && call.operands.size() == (call.name == "strftime" ? 1U : 0U);
@@ -140,6 +134,10 @@ bool has_part(const Expression& expression, bool (*wanted)(const Expression&)) {
          });
 }
 
+bool is_record_time(const Expression& expression) {
+  return is_milliseconds(expression) || expression.kind == Kind::instant;
+}
+
 void replace_now(Draft& draft, const Expression& value) {
   if (is_now(value)) draft.replace(value.first, " event_now() ");
   for (const Expression* each : alternatives(value)) replace_now(draft, *each);
@@ -150,7 +148,7 @@ void replace_now(Draft& draft, const Expression& value) {
 void use_event_time(Draft& draft, const Expression& expression) {
   draft.reads_clock |= !draft.query.windows &&
                        is_operation(expression, {"-", "=", "is", "in", "<", "<=", ">", ">=", "between"}) &&
-                       has_part(expression, reads_clock) && has_part(expression, is_milliseconds);
+                       has_part(expression, reads_clock) && has_part(expression, is_record_time);
   if (is_clock_keyword(expression))
     draft.replace(expression.first,
                   fmt::format("{}(event_now())",

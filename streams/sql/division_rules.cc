@@ -20,6 +20,13 @@ bool rounds_to_multiple(const Draft& draft, const Expression& division) {
          draft.written({next + 1, next + size}) == divisor;
 }
 
+// See differences.h. Whoever divides a point in time means to lose the fraction.
+void watch_division(Draft& draft, const Expression& division, std::string_view ending) {
+  if (!draft.query.is_question() || time_unit_of(division.operands[0]) != TimeUnit::none) return;
+  draft.replace(division.operands[0].last + 1, ",");
+  draft.wrap(division, "noted_quotient(", ending);
+}
+
 }  // namespace
 
 bool has_whole_numbers(const Expression& expression) {
@@ -43,11 +50,18 @@ bool is_reading(const Expression& expression) {
 }
 
 void keep_fraction(Draft& draft, const Expression& expression) {
-  if (!is_operation(expression, {"/"}) || rounds_to_multiple(draft, expression)) return;
+  if (!is_operation(expression, {"/"})) return;
+  if (rounds_to_multiple(draft, expression)) {
+    const bool says_how = draft.tokens[expression.first - 1].is("(") &&
+                          draft.tokens[expression.first - 2].is_any({"floor", "ceil", "ceiling", "round", "trunc"});
+    if (!says_how) watch_division(draft, expression, ", 1)");
+    return;
+  }
   // In `room / 100`, the author counts on losing the fraction too.
   const bool with_table = plain(expression.operands[1]).form != Expression::Form::number &&
                           std::ranges::any_of(expression.operands, has_whole_numbers);
-  if (!with_table && !is_reading(expression) && std::ranges::none_of(expression.operands, is_text_literal)) return;
+  if (!with_table && !is_reading(expression) && std::ranges::none_of(expression.operands, is_text_literal))
+    return watch_division(draft, expression, ")");
   draft.replace(expression.operands[0].last + 1, ",");
   draft.call("quotient_of", expression);
 }

@@ -42,7 +42,17 @@ class Draft {
     return query.sql_error(Code::invalid, fmt::format(why, values...), tokens[range.first].at);
   }
 
+  // For a mistake that an earlier release let pass. It refuses a question, while a query file runs and reports it.
+  template <class... Values>
+  Status doubt(TokenRange range, fmt::format_string<const Values&...> why, const Values&... values) {
+    Error error = refuse(range, why, values...);
+    if (query.is_question()) return error;
+    if (first_doubt.empty()) first_doubt = std::move(error.what);
+    return Ok{};
+  }
+
   const Query& query;
+  std::string first_doubt;
   std::vector<Token> tokens;
   std::optional<SelectTree> tree;               // nothing if the parser does not know the syntax
   ColumnNames compared_as_numbers;              // columns of tables that need an index on comparable()

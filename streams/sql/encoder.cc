@@ -53,7 +53,7 @@ Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query
   auto& fields = encoder.fields_;
   if (query.windows) fields.emplace_back("window_start_ms");
   for (int column = 0; column < std::ssize(results); ++column) {
-    const auto& [name, is_json, is_boolean] = results[static_cast<std::size_t>(column)];
+    const auto& [name, is_json, is_boolean, is_milliseconds] = results[static_cast<std::size_t>(column)];
     const bool key = sqlite3_stricmp(name.c_str(), "key") == 0;
     if (query.windows && name == "window_start_ms") continue;
     if (name == "retracted" || (key ? encoder.has_key() : std::count(fields.begin(), fields.end(), name) > 0))

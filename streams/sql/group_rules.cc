@@ -258,6 +258,7 @@ Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression
   if (calls(expression, {"percentile"})) return check_percent(draft, expression.operands[1]);
   if (!calls(expression, {"latest", "earliest"})) return Ok{};
   if (expression.operands.size() == 1) return add_time_argument(draft, core, expression);
+  if (expression.operands[1].kind == Kind::instant) draft.call("instant_ms", expression.operands[1]);
   if (may_spell_number(expression.operands[1].kind)) draft.call("comparable", expression.operands[1]);
   return Ok{};
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/text/iso8601.h"
+
 namespace edgelog::streams {
 namespace {
 
@@ -81,6 +83,17 @@ bool is_cast_to_number(const Expression& expression) {
   return expression.form == Expression::Form::cast && !has("char") && !has("clob") && !has("text") && !has("blob");
 }
 
+bool gives_seconds(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  return calls(inner, {"unixepoch"}) ||
+         (calls(inner, {"strftime"}) && !inner.operands.empty() && inner.operands[0].name == "'%s'");
+}
+
+bool is_clock_keyword(const Expression& name) {
+  return name.form == Expression::Form::column && name.column == nullptr && name.aliased == nullptr &&
+         (name.name == "current_timestamp" || name.name == "current_date" || name.name == "current_time");
+}
+
 bool is_truth_value(const Expression& expression) {
   if (is_operation(expression, {"<", "<=", ">", ">=", "=", "is", "isnull", "in", "between", "like", "glob", "regexp",
                                 "and", "or", "not", "exists"}))
@@ -122,7 +135,9 @@ Kind common_kind(Kind one, Kind other) {
   if (one == Kind::null) return other;
   if (is_numeric(one) && is_numeric(other)) return Kind::number;
   if (one == Kind::unknown || other == Kind::unknown) return Kind::unknown;
-  const auto is_text = [](Kind kind) { return kind == Kind::text || kind == Kind::name || kind == Kind::time; };
+  const auto is_text = [](Kind kind) {
+    return kind == Kind::text || kind == Kind::name || kind == Kind::time || kind == Kind::instant;
+  };
   return is_text(one) && is_text(other) ? Kind::text : Kind::from_json;
 }
 
@@ -130,8 +145,13 @@ Kind infer_kind(const Expression& expression) {
   if (const auto chosen = alternatives(expression); !chosen.empty()) {
     Kind kind = Kind::null;
     const bool has_json = std::ranges::count(chosen, Kind::json, &Expression::kind) > 0;
-    for (const Expression* each : chosen)
-      kind = common_kind(kind, has_json && looks_nested(*each) ? Kind::json : each->kind);
+    const bool has_instant = std::ranges::count(chosen, Kind::instant, &Expression::kind) > 0;
+    for (const Expression* each : chosen) {
+      if (has_instant && (each->kind == Kind::time || text::parse_iso8601(literal_text(*each))))
+        kind = common_kind(kind, Kind::instant);
+      else
+        kind = common_kind(kind, has_json && looks_nested(*each) ? Kind::json : each->kind);
+    }
     // As the result of a comparison, that of max() or CASE is written as 1 or 0.
     const bool keeps_boolean = expression.form == Expression::Form::list || calls(expression, {"latest", "earliest"});
     return kind == Kind::boolean && !keeps_boolean ? Kind::number : kind;

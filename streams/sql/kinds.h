@@ -20,6 +20,8 @@ bool is_aggregate(const Expression& expression);
 bool takes_numbers(const Expression& expression);  // such as +, abs() and avg()
 bool is_date_function(const Expression& expression);
 bool is_cast_to_number(const Expression& expression);
+bool gives_seconds(const Expression& expression);   // since 1970
+bool is_clock_keyword(const Expression& name);      // such as CURRENT_DATE
 bool is_truth_value(const Expression& expression);  // such as a comparison, which SQLite gives as 1 or 0
 inline bool is_window_start(const Expression& name) {
   return name.column && name.column->is_of_topic("window_start_ms");

@@ -3,15 +3,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "streams/sql/api.h"
 #include "streams/sql/compile.h"
+#include "streams/sql/event_columns.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
 namespace {
+
+constexpr std::array<std::string_view, 6> columns_in_milliseconds{"time_ms",  "window_start_ms",  "window_end_ms",
+                                                                  "until_ms", "session_start_ms", "session_end_ms"};
 
 // https://sqlite.org/datatype3.html#determination_of_column_affinity
 Kind kind_of_declared(std::string_view declared, Column::Origin origin) {
@@ -20,6 +25,7 @@ Kind kind_of_declared(std::string_view declared, Column::Origin origin) {
   const bool topic = origin == Column::Origin::topic;
   if (type == json_column_type) return Kind::json;
   if (type == boolean_column_type) return Kind::boolean;
+  if (topic && type == instant_column_type) return Kind::instant;
   if (has("INT")) return Kind::number;
   if (has("CHAR") || has("CLOB") || has("TEXT")) return topic ? Kind::text : Kind::name;
   return has("REAL") || has("FLOA") || has("DOUB") ? Kind::real : Kind::unknown;
@@ -42,7 +48,11 @@ std::vector<Column> stored_columns(sqlite::Database& database, const Query& quer
     column.hidden = list->integer(2) != 0;
     column.has_whole_numbers = list->text(1) == whole_column_type;
     column.has_dates = list->text(1) == date_column_type;
-    if (origin == Column::Origin::topic && column.name == "key") column.kind = Kind::name;
+    // The hidden texts of a topic are the parts of its key.
+    if (origin == Column::Origin::topic && (column.name == "key" || (column.hidden && column.kind == Kind::text)))
+      column.kind = Kind::name;
+    if (origin == Column::Origin::topic && std::ranges::count(columns_in_milliseconds, column.name) > 0)
+      column.unit = TimeUnit::milliseconds;
     if (origin == Column::Origin::computed && column.name == "value") column.kind = Kind::from_json;  // json_each()
     column.is_reading = origin == Column::Origin::topic && (column.kind == Kind::text || column.kind == Kind::json);
   }
@@ -56,6 +66,22 @@ struct Scope {
   const SelectCore* core = nullptr;
   enum class Aliases : unsigned char { hidden, after_columns, before_columns } aliases = Aliases::hidden;
 };
+
+// In `device NOT IN (SELECT device FROM climate)`, SQLite finds the outer table's column, so the topic gets none. That
+// is the author's intent in a subquery that compares it with the key.
+Status check_outer_name(Draft& draft, const SelectCore& core, const Expression& name, const Expression* parent) {
+  if (!name.correlated || !name.table.empty() || !event_column_named(name.name)) return Ok{};
+  const auto topic = std::ranges::find_if(core.from, &FromItem::is_topic);
+  if (topic == core.from.end()) return Ok{};
+  const bool is_pointless = parent == nullptr || std::ranges::count(parent->operands, name.name, &Expression::name) > 1;
+  const bool reads_key = std::ranges::any_of(core.conditions, [](const Expression& condition) {
+    return find_part(condition, [](const Expression& part) { return part.is(Expression::Form::column, "key"); }) !=
+           nullptr;
+  });
+  if (!is_pointless && (reads_key || !draft.query.is_question())) return Ok{};
+  return draft.doubt(name, "{0} would be the column of the outer SELECT here; write {1}.{0} for that of the topic",
+                     name.name, topic->alias);
+}
 
 class Resolver {
  public:
@@ -105,7 +131,7 @@ class Resolver {
     const bool is_outermost = scope.outer->outer == nullptr, is_compound = tree.cores.size() > 1;
     TRY(settle_bare_columns(draft_, core, order,
                             is_outermost && !is_compound && !tree.has_limit && core.having.empty()));
-    for (const Expression& term : order) sort_numbers_by_value(draft_, term);
+    for (const Expression& term : order) settle_order(draft_, term);
     for (const auto* clause : {&core.conditions, &core.having})
       for (const Expression& condition : *clause) test_as_number(draft_, condition);
     for (const Expression& condition : core.conditions) index_joined_expressions(draft_, core, condition);
@@ -161,13 +187,15 @@ class Resolver {
     if (expression.over && !draft_.query.windows && std::ranges::any_of(core.from, &FromItem::is_topic))
       return needs_window(draft_.query, "has a function with OVER");
     read_window_start(draft_, expression, parent);
+    TRY(check_outer_name(draft_, core, expression, parent));
+    TRY(check_times(draft_, expression));
     TRY(compare_like_with_like(draft_, expression));
     compute_with_numbers(draft_, expression, parent);
     keep_fraction(draft_, expression);
     extract_exactly(draft_, expression);
     nest_json(draft_, expression);
     for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
-    for (const Expression& term : expression.order) sort_numbers_by_value(draft_, term);
+    for (const Expression& term : expression.order) settle_order(draft_, term);
     TRY(check_dates(draft_, database_, expression, parent != nullptr && tests_null(*parent)));
     return complete_aggregate(draft_, core, expression);
   }
@@ -245,6 +273,7 @@ class Resolver {
       column.hidden = false;
       column.has_whole_numbers = has_whole_numbers(result.expression);
       column.is_reading = is_reading(result.expression);
+      column.unit = time_unit_of(result.expression);
       if (result.alias && tree.cores.size() == 1 && calls(result.expression, {"json_extract"}) && column.name != "key")
         column.extraction = &result.expression;
     }
@@ -254,6 +283,7 @@ class Resolver {
       if (&core != tree.cores.data() && columns[i].extraction != nullptr) ++draft_.other_uses[columns[i].extraction];
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
       tree.columns[i].is_reading |= columns[i].is_reading;
+      if (tree.columns[i].unit != columns[i].unit) tree.columns[i].unit = TimeUnit::none;
       const bool mixes_window = tree.columns[i].stored_name == "window_start_ms" && &core != tree.cores.data();
       if (tree.columns[i].origin != columns[i].origin || mixes_window)
         tree.columns[i].origin = Column::Origin::computed;

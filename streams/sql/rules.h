@@ -12,10 +12,13 @@ Status rewrite(sqlite::Database& database, Draft& draft);
 
 // conversion_rules.cc
 Status compare_like_with_like(Draft& draft, const Expression& expression);
+// The subject comes first. Empty if the expression compares nothing.
+std::vector<const Expression*> compared_operands(const Expression& expression);
+bool is_cast_to_missing_type(const Expression& expression);  // such as DATE
 // `parent` is the expression that has it as an operand, if there is one.
 void compute_with_numbers(Draft& draft, const Expression& expression, const Expression* parent);
 void test_as_number(Draft& draft, const Expression& condition);
-void sort_numbers_by_value(Draft& draft, const Expression& term);
+void settle_order(Draft& draft, const Expression& term);  // of ORDER BY
 void extract_exactly(Draft& draft, const Expression& expression);
 void nest_json(Draft& draft, const Expression& expression);
 // Whether `use` is a subquery's json_extract(). If so, it is taken out of Draft::other_uses.
@@ -25,6 +28,10 @@ bool passes_extracted_json(Draft& draft, const Expression& use);
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected);
 // Refuses to compare what strftime() gives with a text of another form. `orders`: by < or its like.
 Status check_date_literals(const Draft& draft, const std::vector<const Expression*>& operands, bool orders);
+
+// time_rules.cc
+TimeUnit time_unit_of(const Expression& expression);
+Status check_times(Draft& draft, const Expression& expression);
 
 // division_rules.cc. The first two tell whether a value is computed from a column with the flag of the same name.
 bool is_reading(const Expression& expression);

@@ -19,7 +19,7 @@ Result<std::unique_ptr<Select>> Select::open(const Query& query, const std::stri
                                              const std::atomic<bool>& stop) {
   std::unique_ptr<Select> select(new Select(query, directory, stop));
   TRY(select->set_up(directory));
-  TRY(select->prepare());
+  TRY(select->prepare_with_event_columns());
   TRY(select->check_without_rows());
   return select;
 }
@@ -36,6 +36,8 @@ Status Select::set_up(const std::string& directory) {
   TRY(database_.execute("PRAGMA journal_mode = OFF; BEGIN"));
   add_functions(database_, query_, previous_);
   add_conversions(database_, non_numbers_);
+  add_instant_functions(database_, query_);
+  if (query_.is_question()) differences_.watch(database_);
   add_time_values();
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
@@ -46,6 +48,7 @@ Status Select::set_up(const std::string& directory) {
 }
 
 Millis Select::now() const {
+  if (reads_instants_ && query_.is_question()) return query_.asked_at;
   if (query_.windows) return query_.windows.end_of(sources_.front().window);
   if (compiled_.reads_clock) return io::wall_now().value();
   if (timed_by_ == nullptr) return 0;
@@ -60,7 +63,7 @@ void Select::add_time_values() {
   };
   const SqlFunction event_now = [](sqlite3_context* call, int, sqlite3_value**) {
     const std::string iso = text::format_iso8601(WallMillis{self(call)->now()});
-    return_text(call, std::string_view(iso).substr(0, iso.size() - 1));
+    return_text(call, std::string_view(iso).substr(0, iso.size() - (self(call)->zoned_dates_ ? 0 : 1)));
   };
   sqlite3_create_function(database_.handle(), "event_now", 0, SQLITE_UTF8, this, event_now, nullptr, nullptr);
   if (!query_.windows) return;
@@ -68,14 +71,39 @@ void Select::add_time_values() {
     sqlite3_result_int64(call, self(call)->sources_.front().window);
   };
   const SqlFunction end = [](sqlite3_context* call, int, sqlite3_value**) {
-    sqlite3_result_int64(call, self(call)->now());
+    sqlite3_result_int64(call, self(call)->query_.windows.end_of(self(call)->sources_.front().window));
   };
   add_function(database_, "window_start_ms", 0, start, this);
   add_function(database_, "window_end_ms", 0, end, this);
 }
 
-Status Select::prepare() {
-  auto compiled = compile(database_, query_);
+// Only here may the columns of a topic change, because no row is stored yet.
+Status Select::prepare_with_event_columns() {
+  while (true) {
+    std::string complaint;
+    Status status = prepare(complaint);
+    const auto column = status ? std::nullopt : missing_event_column(complaint);
+    if (!column) return status;
+    const auto added = add_event_column(*column);
+    if (!added) return added.error();
+    if (!*added) return status;
+  }
+}
+
+Result<bool> Select::add_event_column(EventColumn column) {
+  bool any = false;
+  for (SourceTable& source : sources_) {
+    const auto added = source.add(database_, column);
+    if (!added) return added.error();
+    any |= *added;
+  }
+  if (any && is_time(column) && !std::exchange(reads_instants_, true) && query_.zone)
+    TRY(zoned_dates_.emplace(*query_.zone).replace_functions_of(database_));
+  return any;
+}
+
+Status Select::prepare(std::string& complaint) {
+  auto compiled = compile(database_, query_, complaint);
   if (!compiled) return compiled.error();
   compiled_ = std::move(*compiled);
   for (SourceTable& source : sources_) source.joined_expressions = compiled_.joined_expressions;
@@ -107,7 +135,7 @@ Status Select::refresh_tables() {
     TRY(table.load());
     changed = true;
   }
-  if (changed) TRY(prepare());
+  if (std::string complaint; changed) TRY(prepare(complaint));
   // A file that changes all the time gets at most a tenth of the thread.
   next_refresh_ = begin + milliseconds(10 + 10 * to_millis(io::boottime_now() - begin));
   return Ok{};

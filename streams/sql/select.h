@@ -9,9 +9,11 @@
 
 #include "streams/sql/compile.h"
 #include "streams/sql/conversions.h"
+#include "streams/sql/differences.h"
 #include "streams/sql/encoder.h"
 #include "streams/sql/functions.h"
 #include "streams/sql/heap.h"
+#include "streams/sql/instants.h"
 #include "streams/sql/source_table.h"
 #include "streams/sql/table.h"
 #include "streams/sql/temporary_files.h"
@@ -25,6 +27,8 @@ class Select {
                                               const std::atomic<bool>& stop);
 
   KeyedRows& rows(std::size_t source) { return sources_[source].rows; }
+  // Those that the SELECT reads. Each row has their cells after those of its declared fields.
+  const std::vector<EventColumn>& event_columns(std::size_t source) const { return sources_[source].event_columns; }
   // Runs over rows(), empties them, and appends all results or none. `time` is the window's start.
   // Code::invalid: a row may be the cause.
   Status run(Millis time, std::vector<Output>& results);
@@ -44,6 +48,9 @@ class Select {
   Table& table(std::size_t index) { return tables_[index]; }
   bool uses_previous() const { return compiled_.uses_previous; }
   NonNumbers& non_numbers() { return non_numbers_; }
+  const Differences& differences() const { return differences_; }  // of a question
+  // A mistake in the SELECT with which a query file keeps running; empty if there is none.
+  const std::string& doubt() const { return compiled_.doubt; }
   Previous& previous() { return previous_; }
 
  private:
@@ -57,7 +64,9 @@ class Select {
   Status set_up(const std::string& directory);
   void add_time_values();
   Millis now() const;  // what 'now' stands for in this run
-  Status prepare();
+  Status prepare_with_event_columns();
+  Result<bool> add_event_column(EventColumn column);
+  Status prepare(std::string& complaint);
   Status check_without_rows();
   Output& add_result(Millis time, std::vector<Output>& results);
   Status collect(Millis time, std::vector<Output>& results);
@@ -70,6 +79,9 @@ class Select {
   TemporaryFiles files_;
   Previous previous_;
   NonNumbers non_numbers_;
+  Differences differences_;
+  bool reads_instants_ = false;
+  std::optional<ZonedDates> zoned_dates_;  // if the query also has a zone
   std::deque<SourceTable> sources_;
   sqlite::Database database_;
   std::deque<Table> tables_;

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "streams/sql/api.h"
 
 namespace edgelog::streams {
@@ -17,7 +18,7 @@ enum Lookup { by_scan, by_key, by_first_index };
 class SourceCursor : public sqlite3_vtab_cursor {
  public:
   explicit SourceCursor(SourceTable& table)
-      : sqlite3_vtab_cursor{}, table_(table), cells_(table.source.fields.size() + 1) {}
+      : sqlite3_vtab_cursor{}, table_(table), cells_(1 + table.source.fields.size() + table.event_columns.size()) {}
 
   int start(int lookup, std::span<sqlite3_value*> wanted) {
     rest_ = {};
@@ -131,7 +132,10 @@ int connect_source(sqlite3* database, void* data, int, const char* const*, sqlit
   auto& table = *static_cast<SourceTable*>(data);
   // HIDDEN keeps a column out of SELECT *; the results of a window get this one anyway.
   std::string schema = "CREATE TABLE x(key TEXT, window_start_ms INTEGER HIDDEN, time_ms INTEGER";
-  for (const Field& field : table.source.fields) schema += ", " + column_definition(field);
+  const std::span<const Field> fields = table.source.fields;
+  for (const Field& field : table.source.declared) schema += ", " + column_definition(field);
+  for (const EventColumn column : table.event_columns) schema += ", " + column_definition(column);
+  for (const Field& field : fields.subspan(table.source.declared.size())) schema += ", " + column_definition(field);
   if (const int result = sqlite3_declare_vtab(database, (schema + ")").c_str())) {
     *error = sqlite3_mprintf("%s", sqlite3_errmsg(database));
     return result;
@@ -250,6 +254,15 @@ void SourceTable::clear() {
   if (!windowed) return;
   rows.clear();
   for (RowIndex& index : indexes) index.clear();
+}
+
+Result<bool> SourceTable::add(sqlite::Database& database, EventColumn column) {
+  const auto has_name = [&](const Field& field) { return text::lower_case(field.name) == name_of(column); };
+  if (std::ranges::count(event_columns, column) > 0 || std::ranges::any_of(source.fields, has_name)) return false;
+  event_columns.push_back(column);
+  TRY(database.execute("DROP TABLE " + identifier(source.name)));
+  TRY(create(database));
+  return true;
 }
 
 Status SourceTable::create(sqlite::Database& database) {

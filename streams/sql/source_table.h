@@ -4,6 +4,7 @@
 
 #include "common/sqlite/database.h"
 #include "streams/query/keyed_rows.h"
+#include "streams/sql/event_columns.h"
 #include "streams/sql/row_index.h"
 
 namespace edgelog::streams {
@@ -21,11 +22,14 @@ struct SourceTable {
 
   // This object outlives the database.
   Status create(sqlite::Database& database);
+  // Before the first row. False if the table has a column of that name already.
+  Result<bool> add(sqlite::Database& database, EventColumn column);
   void clear();  // after each run
 
   const Source& source;
   const bool windowed;
   const std::size_t memory;
+  std::vector<EventColumn> event_columns;  // their cells follow those of the declared fields
   KeyedRows rows;
   std::deque<RowIndex> indexes;                     // that the query planner has asked for
   std::span<sqlite::Statement> joined_expressions;  // each gives one value for each row of a table

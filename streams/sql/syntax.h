@@ -24,9 +24,13 @@ enum class Kind : unsigned char {
   text,      // may spell a number
   name,      // a key, or text of a table: it sorts as text
   time,      // what date() or local_time() gives
+  instant,   // event_time; see instants.h
   json,      // JSON as text
   from_json  // a number or a text, whichever the device sent
 };
+
+// Of a number that is a point in time, such as time_ms.
+enum class TimeUnit : unsigned char { none, milliseconds, seconds, days };
 
 struct Expression;
 struct FromItem;
@@ -45,6 +49,7 @@ struct Column {
   const Expression* extraction = nullptr;             // the json_extract() of a subquery that gives it
   bool has_whole_numbers = false, has_dates = false;  // as Field::Guess says, for a column of a CSV table
   bool is_reading = false;                            // a device may write it as 27 now and as 27.5 next
+  TimeUnit unit = TimeUnit::none;
 
   bool is_of_topic(std::string_view stored) const { return origin == Origin::topic && stored_name == stored; }
 };

@@ -1,15 +1,13 @@
 // window_start_ms and window_end_ms are values of the window, so they also exist where it has no row. The SELECT reads
 // them through two functions of the same names.
-#include "common/text/strings.h"
+#include "streams/sql/event_columns.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
 
-// A complaint may read: no such column: "t.x" - should this be a string literal in single-quotes?
 std::optional<std::string> with_window_calls(const Query& query, std::string_view complaint) {
-  if (!complaint.starts_with("no such column: ") && !complaint.starts_with("ambiguous column name: ")) return {};
-  std::string unknown = text::lower_case(complaint.substr(0, complaint.find(" - ")).substr(complaint.find(':') + 2));
-  std::erase(unknown, '"');
+  const std::string unknown = unknown_column_in(complaint);
+  if (unknown.empty() || complaint.starts_with("cannot join")) return {};
   Draft draft(query);
   if (!draft.tree) return {};
   for_each_expression(*draft.tree, [&](const Expression& each) {

@@ -99,6 +99,7 @@ int try_command(int argc, const char* const* argv) {
   const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
   const auto select = open_select(*query, directory, trial_stop);
   if (!select) return exit_with(config::exit_bad_config, select.error());
+  if (!(*select)->doubt().empty()) fmt::print(stderr, "warning: {}\n", (*select)->doubt());
   Expectation expectation;
   const bool compares = !options.expect.empty();
   if (const Status read = compares ? expectation.read(options.expect) : Ok{}; !read)

@@ -81,6 +81,7 @@ void JsonLines::read_headers(std::string_view headers, LineRecord& record) {
   for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
     if (parts[i] == "edgelog.clock") record.clock = parts[i + 1];
     if (parts[i] == "edgelog.time") record.device_time = parts[i + 1];
+    if (parts[i] == "edgelog.taken") record.taken = parts[i + 1];
     if (parts[i] == task_header) record.task = parts[i + 1];
     if (parts[i] == row_header) record.row = parts[i + 1];
     record.fence |= parts[i] == "edgelog.fence";

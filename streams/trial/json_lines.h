@@ -18,8 +18,8 @@ struct LineRecord {
   Millis timestamp = -1;
   std::string key;
   std::optional<std::string> value;
-  std::string clock, device_time, task, row;  // from the headers
-  bool wrapped = false;                       // the value is a member of the line
+  std::string clock, device_time, taken, task, row;  // from the headers
+  bool wrapped = false;                              // the value is a member of the line
   bool fence = false;
 };
 

@@ -40,7 +40,7 @@ Status Trial::take(const LineRecord& record) {
   for (std::size_t i = 0; i < query_.sources.size(); ++i) {
     if (!record.topic.empty() && query_.sources[i].topic != record.topic) continue;
     Event event{i, record.partition, record.offset, record.timestamp, record.timestamp, record.key, record.value};
-    if (query_.device_time) event.use_device_time(record.clock, record.device_time);
+    event.use_time_headers(query_.time_source, {record.clock, record.device_time, record.taken});
     event.use_result_headers(record.task, record.row);
     event.use_time_field(query_);
     return take(event);

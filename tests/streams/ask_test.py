@@ -7,6 +7,7 @@ import json
 import os
 import pty
 import subprocess
+import time
 
 import pytest
 
@@ -17,6 +18,10 @@ from tests.support import harness
 
 TOP = 'SELECT key, max(temperature_c) AS top FROM climate GROUP BY key ORDER BY top DESC LIMIT 10'
 MIDNIGHT = now() // DAY * DAY - 3 * DAY
+
+
+def iso(ms):
+    return time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(ms // 1000))
 
 
 class Ask(live.TestCase):
@@ -93,7 +98,75 @@ class Ask(live.TestCase):
         self.assertEqual(self.rows('SELECT sum("Temp") FROM cases'), [(1,)])
         self.assertRegex(self.stderr, '^edgelog: cases: the field temp is not read, because SQL takes it for Temp\n$')
 
+    def test_the_period_and_the_windows_go_by_when_events_happened(self):
+        self.stage.topic('doors')
+        arrived = now()
+        for at in (MIDNIGHT - HOUR, MIDNIGHT, MIDNIGHT + DAY, arrived + 240_000):
+            self.stage.send('doors', {}, arrived, headers=[('edgelog.time', str(at)), ('edgelog.clock', 'ok')])
+        self.stage.flush()
+        count, day = 'SELECT count(*) AS n FROM doors', iso(MIDNIGHT)[:10]
+        self.assertEqual(self.rows(count, '--window', '1d', '--to', '1h'), [(MIDNIGHT + n * DAY, 1) for n in (-1, 0, 1)])
+        self.assertEqual(self.rows(count, '--window', '1d', '--arrival'), [(arrived // DAY * DAY, 4)])
+        self.assertEqual(self.rows(count, '--from', iso(arrived + 1000)), [(1,)])
+        in_tokyo = '--from', day, '--to', iso(MIDNIGHT + DAY)[:10], '--zone', 'Asia/Tokyo', '--window', '1d'
+        self.assertEqual((self.rows(count, *in_tokyo), self.stderr), ([(MIDNIGHT - 9 * HOUR, 2)], ''))
+        recent = self.rows(count + " WHERE event_time > datetime('now', '-1 hour')", '--window', '1d')
+        self.assertEqual(sum(n for _, n in recent), 1)
+        first = 'SELECT min(time_ms) AS ms, min(event_time) AS at FROM doors'
+        shown = f'{iso(MIDNIGHT - HOUR)[:10]} 23:00:00.000+00:00'
+        self.assertEqual(self.ask(first), f'ms\tat\n{iso(MIDNIGHT - HOUR)}\t{shown}\n')
+        self.assertEqual(self.ask(first, '--csv').splitlines()[1], f'{MIDNIGHT - HOUR},{shown}')
+        for name, flags in (('event', []), ('arrival', ['--arrival'])):
+            self.ask(count, '--window', '1d', '--save', self.folder / f'{name}.toml', *flags)
+            self.assertIn(f'time = "{name}"', (self.folder / f'{name}.toml').read_text())
+
+    def test_stray_words_count_as_null_unless_the_select_is_about_words(self):
+        self.stage.topic('states')
+        for word in ('unavailable', 'offline'):
+            self.stage.send('climate', {'temperature_c': word}, key='c')
+        self.stage.send('climate', {'device': 'own'}, key='d')
+        for value in (7, 'open', 9):
+            self.stage.send('states', {'state': value})
+        self.stage.flush()
+        self.assertEqual([top for _, top in self.rows(TOP)], [30, 26.5, None, None])
+        self.assertRegex(self.stderr, "words in temperature_c count as NULL; the period has 2 .*= 'unavailable'")
+        coldest = 'SELECT key, min(temperature_c) AS low FROM climate GROUP BY key ORDER BY low LIMIT 1'
+        self.assertEqual(self.rows(coldest, '--window', '520w', '--save', self.folder / 'low.toml')[0][1:], ('b', 9))
+        self.assertRegex((self.folder / 'low.toml').read_text(), '(?s)nulls = "last".*temperature_c = "reading')
+        self.assertEqual(self.rows("SELECT key FROM climate WHERE temperature_c = 'unavailable'"), [('c',)])
+        self.assertEqual(self.rows('SELECT state FROM states'), [(7,), ('open',), (9,)])
+        self.assertEqual(self.rows('SELECT count(state), max(state) FROM states'), [(2, 9)])
+        self.assertEqual(self.rows('SELECT max(device) FROM climate'), [('own',)])
+        self.assertIn('device is a field of the events', self.stderr)
+
+    def test_a_plain_limit_stops_reading(self):
+        self.stage.topic('long')
+        for n in range(12_000):
+            self.stage.send('long', {'n': n, 'padding': 'x' * 200})
+        self.stage.flush()
+        small = '--memory', '1MiB', '--scratch', '1MiB'
+        self.assertEqual([row[2] for row in self.rows('SELECT * FROM long LIMIT 2', *small)], [0, 1])
+        self.ask('SELECT * FROM long ORDER BY n LIMIT 2', *small, code=1)
+        self.assertNotIn('LIMIT', self.stderr)
+        self.assertEqual(self.rows('SELECT n FROM long WHERE n % 11999 = 0 LIMIT 2'), [(0,), (11_999,)])
+        self.assertEqual(self.rows('SELECT count(*) FROM long LIMIT 1'), [(12_000,)])
+
+    def test_the_check_of_a_query_file_asks_the_log_for_its_topics(self):
+        def check(*flags):
+            done = self.call('edgelog-streams', '--queries', self.stage.dir, '--check-config', *flags)
+            return done.returncode, done.stderr
+
+        self.stage.query('first', 'SELECT key FROM climate', 'from.climate = {}')
+        self.stage.query('second', 'SELECT key FROM first', 'from.first = {}')
+        self.assertEqual(check('--brokers', self.stage.brokers), (0, ''))
+        self.stage.query('typo', 'SELECT key FROM climat', 'from.climat = {}')
+        code, said = check('--brokers', self.stage.brokers)
+        self.assertEqual((code, 'typo.toml: the query would wait for the topic climat,' in said), (2, True), said)
+        code, said = check('--brokers', f'127.0.0.1:{harness.free_port()}')
+        self.assertEqual((code, 'the topics were not checked' in said), (0, True), said)
+
     def test_mistakes_are_named(self):
+        self.stage.topic('lifts')
         for sql, flags, message in [
             ('SELECT temp FROM climate', [], 'no such column: temp.*climate has key, time_ms, temperature_c'),
             ('SELECT 1 FROM weather', [], 'no topic weather'),
@@ -108,6 +181,10 @@ class Ask(live.TestCase):
             (TOP, ['--save', self.folder / 'top.toml'], 'needs a window'),
             (TOP, ['--from', '1d', '--save', self.folder / 'absent/top.toml'], 'no folder'),
             (TOP, ['--save', self.folder / 'climate.toml'], '--save'),
+            (TOP, ['--from', '1d', '--save', self.folder / 'lifts.toml'], 'the topic lifts exists'),
+            (TOP, ['--from', '1d', '--save', self.folder / 'energy.toml'], 'a topic of devices'),
+            ("SELECT key FROM climate WHERE time_ms > unixepoch('now', '-1 hour')", [], 'milliseconds, but .* in seconds'),
+            ('DESCRIBE climate', [], r'SELECT \* FROM topic LIMIT 5'),
         ]:
             with self.subTest(sql=sql, flags=flags):
                 self.assertEqual(self.ask(sql, *flags, code=2), '')
@@ -176,3 +253,6 @@ class Reader(harness.TestCase):
         done = self.call('edgelog', 'query', 'SELECT count(*) FROM doors', *self.login('analyst', outside))
         self.assertEqual((done.returncode, done.stdout), (1, ''))
         self.assertRegex(done.stderr, 'doors.*(?i:authori|right)')
+        # This login cannot tell whether a topic of the file's name exists.
+        self.call('edgelog', 'query', TOP, '--from', '1d', '--save', self.folder / 'top.toml', *self.login('analyst', outside))
+        self.assertIn('to = "top-results"', (self.folder / 'top.toml').read_text())

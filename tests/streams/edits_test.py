@@ -12,6 +12,7 @@ import shutil
 import sqlite3
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 
 import pytest
 
@@ -87,6 +88,40 @@ def a_new_name_is_refused_until_it_starts_after_the_old_results(stage):
     runs(instance, 'new')
     stage.send('named', {'kwh': 5}, NOON + HOUR)
     eventually(lambda: found.values('kwh') + copies.values('kwh'), [2, 5, 2])
+
+
+def late_records_for_the_windows_of_an_earlier_name_are_reported(stage):
+    stage.topic('handed')
+    stage.send('handed', {'kwh': 2}, NOON)
+    sums(stage, 'former', 'handed', 'window = "1h"', to='handed-over')
+    instance, found = stage.start(), stage.results('handed-over')
+    eventually(lambda: found.values('kwh'), [2])
+    assert instance.stop() == 0
+    (stage.dir / 'former.toml').unlink()
+    stage.send('handed', {'kwh': 30}, NOON)  # Neither name is running.
+    stage.flush()
+    start = datetime.fromtimestamp((NOON + HOUR) / 1000, UTC).isoformat()
+    sums(stage, 'latter', 'handed', 'window = "1h"', f'start = "{start}"', to='handed-over')
+    instance.start()
+    says(instance, 'latter', r'earlier name lack late records .*\(1 so far')
+    letters = stage.results('edgelog.dead-letters')
+    eventually(lambda: [value['offset'] for key, value in letters.all() if key == 'latter'], [1])
+    assert instance.stop() == 0
+    instance.start()
+    runs(instance, 'latter')
+    stage.send('handed', {'kwh': 400}, NOON)
+    stage.send('handed', {'kwh': 5}, NOON + HOUR)
+    eventually(lambda: [value['offset'] for key, value in letters.all() if key == 'latter'], [1, 2])
+    eventually(lambda: (found.values('kwh'), instance.json('/queries/latter')['late']), ([2, 5], 1))
+
+
+def a_query_that_compares_seconds_with_milliseconds_runs_and_says_so(stage):
+    stage.topic('mixed')
+    stage.send('mixed', {'kwh': 2}, NOON)
+    stage.query('units', "SELECT kwh FROM mixed WHERE time_ms > unixepoch('now') - 60", 'from.mixed = { kwh = "integer" }')
+    instance, found = stage.start(), stage.results('units')
+    says(instance, 'units', 'units.toml:1: sql: time_ms is in milliseconds.*keeps running')
+    eventually(lambda: found.values('kwh'), [2])
 
 
 def different_queries_share_a_topic(stage):
@@ -179,6 +214,8 @@ class Scenarios(live.TestCase):
         scenarios = [
             other_windows_are_refused_even_without_offsets,
             a_new_name_is_refused_until_it_starts_after_the_old_results,
+            late_records_for_the_windows_of_an_earlier_name_are_reported,
+            a_query_that_compares_seconds_with_milliseconds_runs_and_says_so,
             different_queries_share_a_topic,
             a_new_field_retracts_nothing,
             another_input_retracts_nothing,

@@ -857,7 +857,8 @@ class ValuesOfTheWindow(Queries):
         (self.folder / 'days.toml').write_text(sql.format('t') + 'to = "days"\n' + WINDOW + zone)
         for more, code in (('', 2), (zone, 0), ('zone = "Europe/Berlin"', 0)):
             (self.folder / 'months.toml').write_text(sql.format('days') + 'to = "months"\nwindow = "1mo"\n' + more)
-            done = self.call('edgelog-streams', '--queries', self.folder, '--check-config')
+            no_log = f'127.0.0.1:{harness.free_port()}'
+            done = self.call('edgelog-streams', '--queries', self.folder, '--check-config', '--brokers', no_log)
             self.assertEqual((done.returncode, 'same `zone`' in done.stderr), (code, code != 0), done.stderr)
 
 

@@ -131,7 +131,8 @@ class Try(harness.TestCase):
             ]:
                 text = f'sql = "{sql}"\nto = "{name}"\nfrom.{source} = {{ n = "integer" }}\n{more}'
                 (self.folder / f'{name}.toml').write_text(text)
-            done = self.call('edgelog-streams', '--queries', self.folder, '--check-config')
+            no_log = f'127.0.0.1:{harness.free_port()}'
+            done = self.call('edgelog-streams', '--queries', self.folder, '--check-config', '--brokers', no_log)
             return done.stderr if done.returncode else ''
 
         self.assertIn('give middle the window of first', check('', 'SELECT sum(n) AS n FROM middle'))

@@ -1,0 +1,155 @@
+"""Model-written questions in PostgreSQL's manner. `edgelog query` gives DuckDB's answer, says how it differs, or refuses
+with advice that leads to DuckDB's answer."""
+
+import json
+import random
+from datetime import UTC, date, datetime
+from decimal import Decimal
+
+import pytest
+
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.stage import now
+from tests.support import lake_readers
+
+pytestmark = pytest.mark.needs('lake_readers')
+
+ZONE = 'Europe/Amsterdam'
+FIRST = 1729893600000  # 2024-10-26 00:00 in Amsterdam, the day before its clocks go back
+ROOMS = [('Hall', 0), ('lab', 1), ('attic', 2), ('unused', 2)]
+
+SAME = [
+    'SELECT site, device, count(*), count(temperature_c), avg(temperature_c) FROM climate GROUP BY 1, 2 ORDER BY 1, 2',
+    'SELECT device, max(temperature_c) AS top FROM climate GROUP BY device ORDER BY top DESC LIMIT 2',
+    'SELECT device, min(temperature_c) AS low FROM climate GROUP BY device ORDER BY low LIMIT 3',
+    'SELECT date(event_time) AS day, count(*) FROM climate GROUP BY day ORDER BY day',
+    "SELECT count(*) FROM climate WHERE event_time >= '2024-10-27' AND event_time < '2024-10-28'",
+    "SELECT count(*) FROM climate WHERE event_time BETWEEN '2024-10-26 08:00' AND '2024-10-27'",
+    "SELECT count(*) FROM climate WHERE date(event_time) = '2024-10-27' AND site <> 'ams'",
+    'SELECT count(*) FROM climate WHERE date(event_time) = current_date',
+    'SELECT count(*) FROM climate WHERE event_time < current_timestamp',
+    'SELECT count(*) FROM climate WHERE arrival_time > event_time',
+    'SELECT site, min(event_time), max(event_time) FROM climate GROUP BY site ORDER BY site',
+    "SELECT event_time, lux FROM climate WHERE event_time > '2024-10-27 01:00' ORDER BY event_time LIMIT 20",
+    'SELECT floor, avg(lux) FROM climate c JOIN rooms r ON r.device = c.device GROUP BY floor ORDER BY floor',
+    'SELECT r.device, count(c.device) FROM rooms r LEFT JOIN climate c USING (device) GROUP BY 1 ORDER BY 1',
+    'SELECT lux, rank() OVER (ORDER BY temperature_c) FROM climate ORDER BY event_time LIMIT 30',
+    'SELECT lux - lag(lux) OVER (PARTITION BY site, device ORDER BY event_time) FROM climate ORDER BY event_time LIMIT 30',
+    'SELECT 100.0 * count(*) FILTER (WHERE lux > 500) / count(*), sum(lux) / count(*), median(lux), stddev(lux) FROM climate',
+    'SELECT floor(lux / 250) * 250 AS bucket, count(*) FROM climate GROUP BY bucket ORDER BY bucket',
+    "SELECT DISTINCT device FROM climate WHERE device LIKE '%a_' ORDER BY device",
+    'WITH d AS (SELECT site, date(event_time) AS day, count(*) AS n FROM climate GROUP BY 1, 2) '
+    'SELECT site, max(n) FROM d GROUP BY site ORDER BY site',
+]
+
+# The question, and what standard error must say.
+NOTED = [
+    ('SELECT count(temperature_c) / count(*) FROM climate', 'dropped its fraction'),
+    ('SELECT lux / 250 * 250 FROM climate LIMIT 50', 'makes no buckets'),
+    ("SELECT count(*) FROM climate WHERE device LIKE 'hall'", 'another case'),
+    ('SELECT sum(CAST(temperature_c AS INTEGER)) FROM climate', 'would round'),
+]
+
+# The question, a part of the advice, and the question as that advice has it.
+ADVISED = [
+    ("SELECT count(*) FROM climate WHERE event_time > now() - INTERVAL '2 hours'", "datetime('now', '-7 days')",
+     "SELECT count(*) FROM climate WHERE event_time > datetime('now', '-2 hours')"),
+    ('SELECT count(*) FROM climate WHERE event_time >= current_date - 7', "date(current_date, '-7 days')",
+     "SELECT count(*) FROM climate WHERE event_time >= date(current_date, '-7 days')"),
+    ("SELECT event_time::date, avg(lux)::int FROM climate WHERE device ILIKE 'hall' GROUP BY 1 ORDER BY 1", 'lower(x) LIKE',
+     "SELECT date(event_time), CAST(round(avg(lux)) AS INTEGER) FROM climate "
+     "WHERE lower(device) LIKE 'hall' GROUP BY 1 ORDER BY 1"),
+    ('SELECT EXTRACT(hour FROM event_time), count(*) FROM climate GROUP BY 1 ORDER BY 1', "CAST(strftime('%H', event_time)",
+     "SELECT CAST(strftime('%H', event_time) AS INTEGER), count(*) FROM climate GROUP BY 1 ORDER BY 1"),
+    ("SELECT date_trunc('week', event_time)::date, count(*) FROM climate GROUP BY 1 ORDER BY 1", "'-6 days', 'weekday 1'",
+     "SELECT date(event_time, '-6 days', 'weekday 1'), count(*) FROM climate GROUP BY 1 ORDER BY 1"),
+    ("SELECT count(*) FROM climate WHERE event_time < TIMESTAMP '2024-10-27 12:00'", 'as plain text',
+     "SELECT count(*) FROM climate WHERE event_time < '2024-10-27 12:00'"),
+    ("SELECT EXTRACT(epoch FROM max(event_time) - min(event_time)) FROM climate WHERE event_time < '2024-10-27'",
+     'unixepoch(b) - unixepoch(a)',
+     "SELECT unixepoch(max(event_time)) - unixepoch(min(event_time)) FROM climate WHERE event_time < '2024-10-27'"),
+    ("SELECT count(*) OVER (ORDER BY event_time RANGE BETWEEN INTERVAL '1 hour' PRECEDING AND CURRENT ROW) FROM climate "
+     'ORDER BY event_time', 'ORDER BY unixepoch(event_time) RANGE',
+     'SELECT count(*) OVER (ORDER BY unixepoch(event_time) RANGE BETWEEN 3600 PRECEDING AND CURRENT ROW) FROM climate '
+     'ORDER BY event_time'),
+    ('SELECT count(DISTINCT (site, device)) FROM climate', 'count(DISTINCT json_array(a, b))',
+     'SELECT count(DISTINCT json_array(site, device)) FROM climate'),
+    ('SELECT DISTINCT device FROM climate ORDER BY 1 OFFSET 2', 'LIMIT -1 OFFSET',
+     'SELECT DISTINCT device FROM climate ORDER BY 1 LIMIT -1 OFFSET 2'),
+    ("SELECT count(*) FROM climate WHERE date(event_time) >= '2024-10-27 10:00'", 'leave the time out',
+     "SELECT count(*) FROM climate WHERE date(event_time) >= '2024-10-27'"),
+    ('SELECT percentile_cont(0.9) WITHIN GROUP (ORDER BY lux) FROM climate', 'percentile(x, 95)',
+     'SELECT percentile(lux, 90) FROM climate'),
+    ('SELECT CAST(avg(lux) AS DECIMAL(10, 1)) FROM climate', 'round(1.0 * x, 2)', 'SELECT round(1.0 * avg(lux), 1) FROM climate'),
+    ('SELECT device FROM rooms WHERE device NOT IN (SELECT device FROM climate)', 'write climate.device',
+     'SELECT device FROM rooms WHERE device NOT IN (SELECT climate.device FROM climate)'),
+    ('SELECT DISTINCT ON (device) device, lux FROM climate ORDER BY device, event_time DESC', 'row_number() OVER',
+     'SELECT device, lux FROM (SELECT device, lux, row_number() OVER (PARTITION BY device ORDER BY event_time DESC) AS n '
+     'FROM climate) WHERE n = 1 ORDER BY device'),
+    ('SELECT count(DISTINCT extra.loc) FROM climate', "extra ->> '$.loc'",
+     "SELECT count(DISTINCT extra ->> '$.loc') FROM climate"),
+]  # fmt: skip
+
+
+def comparable(value):
+    if isinstance(value, datetime):
+        return value.isoformat(' ', 'milliseconds')
+    if isinstance(value, date):
+        return value.isoformat()
+    return round(float(value), 6) if isinstance(value, int | float | Decimal) else value
+
+
+class Questions(live.TestCase):
+    def setUp(self):
+        super().setUp()
+        lake_readers.require()
+        import duckdb
+
+        self.duck = duckdb.connect(config={'autoinstall_known_extensions': False})
+        self.duck.execute(f"""SET TimeZone = '{ZONE}'; CREATE TABLE rooms (device TEXT, floor INT);
+            CREATE TABLE climate (site TEXT, device TEXT, event_time TIMESTAMPTZ, arrival_time TIMESTAMPTZ,
+                                  temperature_c DOUBLE, lux DOUBLE, extra STRUCT(loc TEXT))""")
+        self.duck.executemany('INSERT INTO rooms VALUES (?, ?)', ROOMS)
+        (self.folder / 'rooms.csv').write_text('device,floor\n' + ''.join(f'{name},{floor}\n' for name, floor in ROOMS))
+        self.stage = self.open_stage(self.open_log())
+        self.stage.topic('climate')
+        chance = random.Random(1)
+        for happened in [FIRST + n * 1_021_000 for n in range(250)] + [now() // 1000 * 1000 - HOUR * n for n in (1, 3)]:
+            site, device = chance.choice(['ams', 'rtm']), chance.choice(['Hall', 'lab', 'attic', 'broken', 'humid'])
+            celsius = None if device in ('broken', 'humid') else round(chance.uniform(15, 30), 1)
+            value = {'lux': chance.randrange(1000), 'extra': {'loc': chance.choice('ab')}}
+            if device != 'humid':
+                value['temperature_c'] = celsius or 'unavailable'
+            arrived = min(happened + chance.choice([0, 2 * DAY]), now())
+            headers = [('edgelog.time', str(happened)), ('edgelog.clock', 'ok')]
+            self.stage.send('climate', value, arrived, key=f'{site}/{device}', headers=headers)
+            times = [datetime.fromtimestamp(at / 1000, UTC) for at in (happened, arrived)]
+            row = [site, device, *times, celsius, value['lux'], value['extra']]
+            self.duck.execute('INSERT INTO climate VALUES (?, ?, ?, ?, ?, ?, ?)', row)
+        self.stage.flush()
+
+    def ask(self, sql, code=0):
+        flags = '--json', '--zone', ZONE, '--table', f'rooms={self.folder}/rooms.csv', '--brokers', self.stage.brokers
+        done = self.call('edgelog', 'query', sql, *flags)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.stderr = done.stderr
+        return [[comparable(value) for value in json.loads(line).values()] for line in done.stdout.splitlines()]
+
+    def expected(self, sql):
+        return [[comparable(value) for value in row] for row in self.duck.execute(sql).fetchall()]
+
+    def test_no_answer_differs_in_silence(self):
+        for sql in SAME:
+            with self.subTest(sql):
+                self.assertEqual(self.ask(sql), self.expected(sql))
+                self.assertRegex(self.stderr, r'\A(edgelog: climate: words in temperature_c .*\n)?\Z')
+        for sql, note in NOTED:
+            with self.subTest(sql):
+                self.ask(sql)
+                self.assertIn(note, self.stderr)
+        for sql, advice, again in ADVISED:
+            with self.subTest(sql):
+                self.ask(sql, code=2)
+                self.assertIn(advice, self.stderr)
+                self.assertEqual(self.ask(again), self.expected(sql))
