@@ -2,7 +2,8 @@
 follows, the time from a smoke detector to a webhook meanwhile, and the peak of their memory.
 
 The broker and its topics are real. The fleet's records are generated, and keep arriving as one gateway writes them.
-kcat writes the events of all devices in turn. The detectors send through a real agent and gateway.
+kcat writes the events of all devices in turn, and each is compared with the limits of `edgelog device set`.
+The detectors send through a real agent and gateway.
 `--rounds 10 --topics 100` is a short form."""
 import itertools
 import os
@@ -27,7 +28,7 @@ from tests.support.alerting import Webhook
 PATHS = [*(f'api/v1/{path}' for path in (
     'overview', 'agents?sort=-urgency', 'agents?sort=-backlog&limit=500', 'agents?text=99&show=backlog',
     'devices?sort=-urgency', 'devices?sort=-seen&limit=500', 'devices?text=Sensor-7&show=battery',
-    'devices?sort=-urgency&values=1', 'devices?site=building-00007&values=1',
+    'devices?show=detectors', 'devices?sort=-urgency&values=1', 'devices?site=building-00007&values=1',
     'topics?sort=-bytes&limit=500', 'groups?sort=-time_lag', 'losses?sort=-latest', 'alerts?values=1',
     'topics/topic-0/messages')), 'metrics']
 
@@ -49,6 +50,18 @@ def populate(args, fleet):
     world.topic('edgelog.gaps', [{'value': f'{{"agent":"building-{i:05}","reason":"overflow","stream":"doors","count":9}}'}
                                  for i in range(0, args.agents, 10)])
     world.topic('edgelog.fleet', itertools.islice(fleet, 3 * args.agents))
+
+
+def set_rules(args):
+    """Half of them cover a site, and half one device. None raises an alarm. Call it while the list of devices is short."""
+    def set_rule(i):
+        site = f'building-{i % args.agents:05}'
+        devices = f'{site}/*' if i % 2 else f'*{site[3:]}/sensor-{i // args.agents}'
+        world.run('device', 'set', devices, '--field', 'temperature_c', '--above', '30', '--for', '10m')
+
+    print(f'Setting {args.rules:,} rules', file=sys.stderr)
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        list(pool.map(set_rule, range(args.rules)))
 
 
 def milliseconds(path):
@@ -80,6 +93,7 @@ def arguments():
     parser.add_argument('--devices', type=int, default=1_000_000)
     parser.add_argument('--rate', type=int, default=100_000, help='events a second')
     parser.add_argument('--topics', type=int, default=1000, help='of 3 partitions; every twentieth has a group')
+    parser.add_argument('--rules', type=int, default=1000, help='limits on the temperature, each with a pattern')
     parser.add_argument('--rounds', type=int, default=45, help='each takes a second and asks for every list')
     return parser.parse_args()
 
@@ -140,12 +154,13 @@ def main():
     args = arguments()
     with world.opened(programs(args.bin)), ThreadPoolExecutor() as pool:
         fleet, times, portions = reports(args.agents), {path: [] for path in PATHS}, turns(args)
-        populate(args, fleet)
         world.topic('climate', partitions=3)
         detectors = Detectors()
         watch = Watch(world.bin, world.log.brokers, BASE + 801, world.folder, flags=['--config', detectors.config])
         world.started.callback(watch.stop)
         watch.start()
+        set_rules(args)
+        populate(args, fleet)
         world.start_console('--refresh', '5s')
         assert world.api('agents')['matching'] >= args.agents and world.api('topics')['matching'] > args.topics
 
@@ -158,6 +173,7 @@ def main():
         print(f'Listing {args.devices:,} devices', file=sys.stderr)
         write_events(portions, 0)
         until(lambda: beat() or time.sleep(0.75) or world.api('devices')['matching'] == args.devices, 'all are listed', 600)
+        until(lambda: not args.rules or world.api('devices', show='detectors')['matching'] >= args.rules, 'the rules apply', 600)
         detectors.smoke('first')
         detectors.delays()
         detectors.sent.clear()
@@ -174,8 +190,8 @@ def main():
         until(lambda: followed() >= before + events, 'watch has read all events')
         behind, cpu = time.monotonic() - start - offered, cpu_seconds(watch.process) - cpu
 
-        print(f'{args.agents:,} agents, {args.devices:,} devices, {args.topics:,} topics; ms, median and range; '
-              'goal for lists: 100')
+        print(f'{args.agents:,} agents, {args.devices:,} devices, {args.topics:,} topics, {args.rules:,} rules; '
+              'ms, median and range; goal for lists: 100')
         for path in PATHS:
             print(f'  {path:<48}{Figure(times[path]):.1f}')
         print(f'watch: {events:,} events in {offered:.1f} s ({events / offered:,.0f} a second), all read {behind:.1f} s later; '
