@@ -40,6 +40,29 @@ std::vector<DetectorRow> detectors_of(const Registry& registry, const std::strin
   return rows;
 }
 
+// A list asks this of a million devices, so it first narrows the search to those of one site.
+class SiteDetectors {
+ public:
+  SiteDetectors() = default;
+  SiteDetectors(const DetectorTable& table, const std::string& site) {
+    const std::string start = site + '/';
+    for (auto at = table.by_key.lower_bound(start); at != table.by_key.end() && at->first.starts_with(start); ++at)
+      if (std::ranges::any_of(at->second, &Detector::is_listed))
+        names_.push_back(std::string_view(at->first).substr(start.size()));
+  }
+
+  bool has_any(const WholeDevice& device) const {
+    return !names_.empty() && std::ranges::any_of(device.keys, [this](const Device* key) {
+      const std::string_view name = key->name;
+      return std::ranges::binary_search(names_, name) ||
+             (name.ends_with("/action") && std::ranges::binary_search(names_, name.substr(0, name.rfind('/'))));
+    });
+  }
+
+ private:
+  std::vector<std::string_view> names_;  // sorted, and without the site
+};
+
 // In the order of device_filters.
 std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state, bool has_detectors) {
   const bool low = device.low_battery();
@@ -186,12 +209,13 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
     const SiteDevices* summary = find_named(sites, site.first);
     if (!summary && query.senders) continue;
     search.enter(site.first);
+    const SiteDetectors detectors = wants_detectors ? SiteDetectors(registry.detectors(), site.first) : SiteDetectors();
     for_each_device(site.second, [&](const WholeDevice& device) {
       if (!query.key.empty() && !has_key(device, std::string_view(query.key).substr(site_of_key.size() + 1))) return;
       if (!search.finds_any(device.keys)) return;
       if (query.senders && std::ranges::any_of(device.keys, is_foreign)) return;
       const DeviceState state = device_state(summary, device);
-      const auto passed = passes(device, state, wants_detectors && !detectors_of(registry, site.first, device).empty());
+      const auto passed = passes(device, state, detectors.has_any(device));
       for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
       if (passed[shown])
         shortlist.add({sign * figure_of(device, state, sorted_by), order_sign * counts[0], &site, device.name,

@@ -63,7 +63,7 @@ void Dispatcher::retry_later(Line& line, const Destination& destination, Channel
   const std::int64_t asked_ms = limit.wait_ms(steady_now_ms());
   LOG(warning, "{}; retrying in {} s{}", refusal.what, (std::max(to_millis(pause), asked_ms) + 500) / 1000,
       line.brief ? " with only the title and the link" : "");
-  line.failure = refusal.what + (asked_ms > 0 ? fmt::format("; it gets a pause of {}", duration_text(asked_ms)) : "");
+  line.failure = refusal.what + (asked_ms > 0 ? fmt::format(" (it gets a pause of {})", duration_text(asked_ms)) : "");
   line.free_at = now + pause;
   line.repost_at = std::min(line.repost_at, now);
   line.taken = nullptr;
