@@ -136,9 +136,11 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
   const auto messages = trial_ ? trial_->translate(topic, payloads, retained, time)
                                : translator_.translate(topic, payloads, retained, time);
   if (trial_) republished_.use(mapping().republished);
-  if (messages.front().reason == reason_no_rule || topic_.empty()) {
+  // Snapshots and discovery messages do not show whether the mapping fits the devices that send now.
+  const bool telling = !messages.front().snapshot && !(mapping().device_classes && DeviceClasses::is_discovery(topic));
+  if (telling && (messages.front().reason == reason_no_rule || topic_.empty())) {
     note_unmatched(topic);
-  } else {
+  } else if (telling) {
     topics_.matched();
   }
   for (BirthRow& row : translator_.sparkplug().births().take_changes()) {

@@ -89,16 +89,16 @@ Translated& Translator::add_message(const Payload& payload) {
 
 void Translator::translate_one(const Payload& payload, bool retained) {
   Translated& message = add_message(payload);
+  message.snapshot = retained && !mapping_->snapshots;  // it comes at every connection, so it is no dead letter either
   if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
-    return message.refuse("topic too long or not UTF-8");
+    return message.snapshot ? void() : message.refuse("topic too long or not UTF-8");
   if (names_a_secret(mapping_->secrets, topic_)) return;
   const bool discovery = mapping_->device_classes && DeviceClasses::is_discovery(topic_);
   if (discovery || (mapping_->device_classes && DeviceClasses::is_attribute(topic_))) learn_classes(payload);
   const TopicRule* rule = mapping_->match(topic_, captures_, true);
-  if (rule == nullptr && discovery) return;
+  if (rule == nullptr && (discovery || message.snapshot)) return;
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore && rule->bare.empty()) return;
-  message.snapshot = retained && !mapping_->snapshots;
   const bool cleared = payload.bytes.empty() && payload.fault.empty() &&
                        (mapping_->ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
   if (message.snapshot || cleared) return;

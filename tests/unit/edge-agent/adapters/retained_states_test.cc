@@ -62,6 +62,17 @@ TEST(RetainedStates, AnUnknownTopicIsNewsOnlyAfterAllSnapshotsOfTheSameSubscript
   EXPECT_FALSE(s.gets(Arrival::snapshot, "c", s.wet));
 }
 
+TEST(RetainedStates, ASnapshotWithoutARuleIsNoDeadLetter) {
+  Subscriber s;
+  s.intake->snapshots_ended(s.subscriptions);
+  s.intake->deliver_subscribed("z2m/cellar", {as_bytes(s.wet)}, Arrival::snapshot, s.subscriptions);
+  s.driver->settle();
+  EXPECT_EQ(s.stored(), std::vector<std::string>{});
+  s.intake->deliver_subscribed("z2m/cellar", {as_bytes(s.wet)}, Arrival::retained, 0);
+  s.driver->settle();
+  EXPECT_EQ(s.stored().size(), 1u);
+}
+
 TEST(RetainedStates, OnlyRetainedEventsCostANote) {
   Subscriber s;
   s.gets(Arrival::passing, "cellar", s.wet);
