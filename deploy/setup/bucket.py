@@ -5,6 +5,7 @@ import os
 import pwd
 import subprocess
 from pathlib import Path
+from typing import Any
 
 import machine
 from machine import Service, SetupError, say
@@ -15,7 +16,7 @@ FILES = {'credentials_file': ETC / 'broker/bucket.credentials', 'ca_file': ETC /
 DROP_IN = Path('/etc/systemd/system/edgelog-broker.service.d/bucket.conf')
 HIDDEN = '/home', '/root', '/tmp', '/var/tmp', '/run/user'  # from the service
 
-Remote = dict[str, str]  # as the table [remote], but with the text of each file in place of its path
+Remote = dict[str, Any]  # as the table [remote], but with the text of each file in place of its path
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -26,6 +27,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     group.add_argument('--bucket-region', metavar='NAME', help='default: us-east-1')
     group.add_argument('--bucket-credentials', metavar='FILE', type=Path,
                        help='with aws_access_key_id and aws_secret_access_key; setup copies it')
+    group.add_argument('--bucket-credentials-command', metavar='COMMAND',
+                       help='prints keys that expire, such as those of an instance role, instead')
     group.add_argument('--bucket-ca', metavar='FILE', type=Path, help="the CA of the S3 server's certificate")
 
 
@@ -36,22 +39,24 @@ def file_text(path: Path) -> str:
 
 def wanted(args: argparse.Namespace) -> Remote:
     given = {'url': args.bucket, 'endpoint': args.bucket_endpoint, 'region': args.bucket_region,
-             'credentials_file': args.bucket_credentials, 'ca_file': args.bucket_ca}
+             'credentials_file': args.bucket_credentials, 'credentials_command': args.bucket_credentials_command,
+             'ca_file': args.bucket_ca}
     remote = {key: file_text(value) if key in FILES else value for key, value in given.items() if value}
     if remote and 'url' not in remote:
         raise SetupError('The options of a bucket need --bucket URL.')
     if remote and '://' not in (folder := remote['url'].removeprefix('file://')):
         remote['url'] = str(Path(folder).absolute())
-    elif remote and not args.bucket_credentials:
-        raise SetupError('--bucket needs --bucket-credentials FILE, with aws_access_key_id and aws_secret_access_key.')
+    elif remote and ('credentials_file' in remote) == ('credentials_command' in remote):
+        raise SetupError('--bucket needs either --bucket-credentials FILE, with aws_access_key_id and aws_secret_access_key, '
+                         'or --bucket-credentials-command COMMAND.')
     return remote
 
 
 def present() -> Remote:
-    """What a joining server needs in order to use the same bucket."""
+    """The whole table, so that a joining server uses the bucket in the same way."""
     table = machine.read_toml(BROKER).get('remote', {})
     return {key: file_text(ETC / value) if key in FILES else value for key, value in table.items()
-            if key in ('url', 'endpoint', 'region', *FILES) and value}
+            if table.get('url') and value != ''}
 
 
 def open_folder(folder: Path, user: pwd.struct_passwd) -> None:
@@ -71,7 +76,8 @@ def probe(remote: Remote, user: pwd.struct_passwd) -> None:
     try:
         for key, path in trial.items():
             machine.replace(path, remote[key], user.pw_gid)
-        flags = [f'--remote-{key.replace("_", "-")}={trial.get(key, value)}' for key, value in remote.items()]
+        texts = {key: value if isinstance(value, str) else json.dumps(value) for key, value in remote.items()}
+        flags = [f'--remote-{key.replace("_", "-")}={trial.get(key, text)}' for key, text in texts.items()]
         done = subprocess.run(['edgelog-broker', '--check-config', '--data=/var/lib/edgelog-broker', *flags], cwd='/',
                               user=user.pw_uid, group=user.pw_gid, extra_groups=[], capture_output=True, text=True,
                               check=False)
@@ -85,7 +91,7 @@ def probe(remote: Remote, user: pwd.struct_passwd) -> None:
 def configure_broker(remote: Remote) -> None:
     """Call it once broker.toml exists, and start the broker afterwards."""
     table = machine.read_toml(BROKER).get('remote')
-    values = {key: str(FILES.get(key, value)) for key, value in remote.items()}
+    values = {key: str(FILES[key]) if key in FILES else value for key, value in remote.items()}
     if table is not None and any(table.get(key) != value for key, value in values.items()):
         raise SetupError(f'{BROKER} already has another [remote]. History does not move by itself, so change it there.')
     say(f'Trying {remote["url"]}')
@@ -105,6 +111,16 @@ def configure_broker(remote: Remote) -> None:
     Service('broker').stop()  # first, so that a broker that runs always has the file's settings
     lines = ''.join(f'{key} = {json.dumps(value, ensure_ascii=False)}\n' for key, value in values.items())
     machine.edit(BROKER, f'{BROKER.read_text()}\n[remote]\n{lines}')
+
+
+def join(invited: Remote) -> None:
+    """A joining server whose own settings name the cluster's bucket keeps them, with its own way to get keys."""
+    own = present()
+    if own.get('url') != invited['url']:
+        configure_broker(invited)
+        return
+    say(f'Trying {own["url"]}')
+    probe(own, pwd.getpwnam(Service('broker').show('User')))
 
 
 def configure_gateway() -> None:

@@ -138,7 +138,7 @@ def join(code: str, host: str, names: list[str]) -> Place:
         create_private(path, bundle[path.name])
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
     if bundle.get('remote'):
-        bucket.configure_broker(bundle['remote'])
+        bucket.join(bundle['remote'])
     if has_our_logins():
         create(GATEWAY, texts.gateway(place, bundle['gateway']), mode=0o644)
     return place

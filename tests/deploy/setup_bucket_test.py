@@ -12,6 +12,7 @@ import machine
 import pytest
 
 from tests.support import buckets, harness
+from tests.support.quirky_s3 import QuirkyS3
 
 pytestmark = pytest.mark.needs('buckets')
 
@@ -74,6 +75,25 @@ class SetupBucket(Setup):
         bucket.configure_broker(json.loads(bundle))
         self.assertEqual(bucket.BROKER.read_text(), first)
         self.assertEqual(self.call('edgelog-broker', '--config', bucket.BROKER, '--check-config').returncode, 0)
+
+
+class SetupCommand(Setup):
+    def test_a_joining_server_gets_the_command_for_keys_and_all_other_settings(self):
+        store = self.enterContext(QuirkyS3(self.folder))
+        keys = json.dumps({'Version': 1, 'AccessKeyId': store.access_key, 'SecretAccessKey': store.secret_key})
+        flags = '--bucket', 's3://edgelog/log', '--bucket-endpoint', store.endpoint
+        with self.assertRaisesRegex(machine.SetupError, 'needs either'):
+            self.wanted(*flags)
+        empty = bucket.BROKER.read_text()
+        bucket.configure_broker(self.wanted(*flags, '--bucket-credentials-command', f"echo '{keys}'"))
+        first = bucket.BROKER.read_text() + 'keep_deleted = "7d"\ncache_bytes = 67108864\n'
+        bucket.BROKER.write_text(first)
+        invitation = json.loads(json.dumps(bucket.present()))
+        bucket.BROKER.write_text(empty)
+        bucket.join(invitation)
+        self.assertEqual(bucket.BROKER.read_text(), first)
+        bucket.join(invitation | {'credentials_command': 'false'})  # Its own command counts now.
+        self.assertEqual(bucket.BROKER.read_text(), first)
 
 
 class SetupFolder(Setup):
