@@ -8,6 +8,7 @@ import subprocess
 import time
 import urllib.parse
 
+import pytest
 from brokers import Brokers
 from confluent_kafka import Consumer, Producer, TopicPartition
 from console import Console
@@ -121,7 +122,8 @@ class Probes(harness.TestCase):
         self.watch = start_watch(self.bin, self.folder, self.address, self.hook.notify_table() + 'level = "alarm"\n')
         self.addCleanup(self.watch.stop)
         until(lambda: self.hook.posts and len(self.edgelog('device list --names').stdout.split()) == 2, 'watch knows all')
-        self.watch.stop()
+        self.watch.stop()  # It would fill the broker's cache. This record keeps its lists from counting as old.
+        self.produce('edgelog.watch', [{'key': 'state', 'value': '{"v":1,"destinations":1}', 'timestamp': now_ms() + 3_000_000}])
 
     def start_console(self, timeout):
         self.console = Console(self.bin, self.address, harness.free_port(), self.folder,
@@ -140,10 +142,10 @@ class Probes(harness.TestCase):
         """False if it has failed, in which case it must have named the topic that it lacks."""
         words, take, whole = probe
         done = self.edgelog(words, timeout)
-        if done.returncode != 0 and 'has stopped' not in done.stderr:
+        if done.returncode != 0:
             self.assertRegex(done.stderr, r'doors|edgelog\.gaps|edgelog\.audit|no leader', words)
             return False
-        if 'incomplete' in done.stderr or 'missing' in done.stderr:
+        if 'incomplete' in done.stderr or 'are missing' in done.stderr:
             self.assertNotEqual(done.returncode, 0, words)
             return False
         self.assertEqual(take(done.stdout), whole, words)
@@ -194,26 +196,34 @@ class Bucket(Probes):
         self.broker.start()
         until(lambda: self.edgelog('topic list').returncode == 0, 'the broker is back', SECONDS)
 
-    def test_a_cold_or_slow_bucket_is_awaited_and_a_dead_one_is_named(self):
+    def furnish_the_bucket(self):
         self.must('topic create edgelog.audit --partitions 1')
         self.furnish('', 1)
         self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.audit')
-        for self.store.delay in (0, 0.6):  # which is longer than one fetch waits
-            for probe in (*COMMANDS, AUDIT):
-                self.empty_the_cache()
-                self.assertTrue(self.command_is_whole(probe, '60s'), probe[0])
-            self.empty_the_cache()
-            self.start_console('20s')
-            self.await_devices()
-            for probe in FIGURES:
-                self.route_is_whole(probe)
-            for probe in ROUTES:
-                self.empty_the_cache()
-                # Lists wait for two seconds, and the page then asks again.
-                until(lambda probe=probe: self.route_is_whole(probe), probe[0])
-            self.console.stop()
 
-        self.store.delay, self.store.dead = 0, True
+    def test_a_cold_bucket_is_awaited(self):
+        self.furnish_the_bucket()
+        for probe in (*COMMANDS, AUDIT):
+            self.empty_the_cache()
+            self.assertTrue(self.command_is_whole(probe, '60s'), probe[0])
+        self.empty_the_cache()
+        self.start_console('20s')
+        self.await_devices()
+        for probe in FIGURES:
+            self.route_is_whole(probe)
+        for probe in ROUTES:
+            self.empty_the_cache()
+            # Lists wait for two seconds, and the page then asks again.
+            until(lambda probe=probe: self.route_is_whole(probe), probe[0])
+
+    @pytest.mark.full
+    def test_a_slow_bucket_is_awaited(self):
+        self.store.delay = 0.6  # which is longer than one fetch waits
+        self.test_a_cold_bucket_is_awaited()
+
+    def test_a_dead_bucket_is_named(self):
+        self.furnish_the_bucket()
+        self.store.dead = True
         self.empty_the_cache()
         self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
         self.assertIn('partition 0, offsets 0 to 300: the bucket has not', self.edgelog('consume doors', '2s').stderr)

@@ -19,4 +19,5 @@ export const columns = [
 ];
 
 export const render = (data, context) => list(data, context, { title: 'Losses', columns, key,
-  filters: { all: 'All', lost: 'Lost events', dead_letters: 'Dead letters' }, none: 'No lost events, no dead letters.' });
+  filters: { all: 'All', lost: 'Lost events', dead_letters: 'Dead letters' },
+  none: data.unreadable.length ? 'The console could not read all losses yet.' : 'No lost events, no dead letters.' });
