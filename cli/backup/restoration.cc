@@ -7,6 +7,7 @@
 
 #include "cli/backup/report.h"
 #include "cli/model/format.h"
+#include "cloud-broker/cluster/left_cluster.h"
 #include "cloud-broker/restore/drivers/perform.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "common/config/table.h"
@@ -59,28 +60,39 @@ Status Restoration::check() {
     if (!names) return Error{Code::io, names.error().what + "; run the restore with sudo"};
     if (!names->empty()) occupied_.push_back(folder);
     const auto is_broker_file = [](const std::string& name) {
-      return name == "meta" || name == "partitions" || name == "lock";
+      return name == "meta" || name == "partitions" || name == "lock" || name == broker::cluster::left_cluster_file;
     };
     if (folder == options_.data && !names->empty() && std::ranges::none_of(*names, is_broker_file) &&
         !has_staging(folder))
       return Error{Code::invalid, folder.string() + " is neither empty nor a broker's data directory"};
   }
+  read_present_log();
+  draw_balance();
   return options_.joins() ? Ok{} : check_room();
 }
 
-Status Restoration::read_file() {
+Result<std::int64_t> check_archive_file(const std::string& path, ServerFiles& files, restore::Outline& outline,
+                                        const Restoration::Progress& progress) {
   std::error_code failure;
-  file_bytes_ = static_cast<std::int64_t>(std::filesystem::file_size(options_.file, failure));
+  const auto bytes = static_cast<std::int64_t>(std::filesystem::file_size(path, failure));
   if (failure)  // a pipe could not be read twice
-    return Error{Code::io, fmt::format("{}: expected a backup file: {}", options_.file, failure.message())};
-  return read_archive_file(options_.file, [this](const Frame& frame, std::int64_t position) -> Status {
-    progress_("Checking", position, file_bytes_);
+    return Error{Code::io, fmt::format("{}: expected a backup file: {}", path, failure.message())};
+  TRY(read_archive_file(path, [&](const Frame& frame, std::int64_t position) -> Status {
+    progress("Checking", position, bytes);
     const auto* const file = std::get_if<ServerFile>(&frame);
-    const Status added = file ? files_.add(*file) : outline_.add(frame);
+    const Status added = file ? files.add(*file) : outline.add(frame);
     return added ? added
                  : Error{added.error().code == Code::unsupported ? Code::unsupported : Code::corrupt,
-                         options_.file + ": " + added.error().what};
-  });
+                         path + ": " + added.error().what};
+  }));
+  return bytes;
+}
+
+Status Restoration::read_file() {
+  const auto bytes = check_archive_file(options_.file, files_, outline_, progress_);
+  if (!bytes) return bytes.error();
+  file_bytes_ = *bytes;
+  return Ok{};
 }
 
 restore::Sources Restoration::sources() const {
@@ -119,9 +131,32 @@ Status Restoration::find_bucket() {
   return Ok{};
 }
 
-std::vector<restore::Events> Restoration::replaced_events() const {
-  const auto present = options_.joins() ? std::nullopt : inventory_of_log(options_.data);
-  return present ? backup::replaced_events(plan_, *present) : std::vector<restore::Events>();
+void Restoration::read_present_log() {
+  auto opened = PresentLog::open(options_.data);
+  uncounted_ = opened || opened.error().code == Code::not_found ? "" : opened.error().what;
+  present_ = opened ? std::move(*opened) : nullptr;
+}
+
+void Restoration::draw_balance() {
+  const restore::Holdings* const log = present_ ? &present_->holdings() : nullptr;
+  if (options_.joins())
+    balance_ = log != nullptr ? restore::balance_of_joining(*log) : std::vector<restore::Balance>();
+  else
+    balance_ = restore::balance_of(plan_, sources().file, {log, !uncounted_.empty()});
+}
+
+std::vector<std::string> Restoration::verify(const restore::Plan& promised) const {
+  const auto result = PresentLog::open(options_.data);
+  if (!result) return {"the restored log cannot be read: " + result.error().what};
+  return restore::broken_promises(promised, plan_, (*result)->holdings());
+}
+
+// The old cluster may still be running, and an empty broker would otherwise join whichever it meets first.
+Status Restoration::leave_cluster(const Path& staging) const {
+  std::string id = present_ ? present_->cluster_id() : uncounted_.empty() ? "" : cluster_of_log(options_.data);
+  if (const auto earlier = io::read_file(options_.data / broker::cluster::left_cluster_file); id.empty() && earlier)
+    id = *earlier;
+  return id.empty() ? Ok{} : io::replace_file(staging / broker::cluster::left_cluster_file, id);
 }
 
 Result<WallMillis> Restoration::in_use_until() const {
@@ -162,10 +197,9 @@ Status Restoration::check_room() const {
 }
 
 Result<std::vector<std::string>> Restoration::carry_out() {
-  TRY(lock_out_brokers(options_.data));
-  if (!options_.joins()) replaced_ = inventory_of_log(options_.data);  // takes the lock itself
   const auto lock = lock_out_brokers(options_.data);
   if (!lock) return lock.error();
+  read_present_log();  // Its broker may have taken events since the check.
   if (const Status staged = stage(); !staged) {
     for (const Path& folder : folders()) abandon_staging(folder);
     std::ignore = hand_to_owner(options_.data);
@@ -174,6 +208,7 @@ Result<std::vector<std::string>> Restoration::carry_out() {
                                    : "";
     return Error{staged.error().code, staged.error().what + ". Nothing was replaced" + halted};
   }
+  draw_balance();
   if (const Status swapped = swap_in(); !swapped)
     return Error{Code::io, swapped.error().what + ". The restore is incomplete: run it again"};
   return report_;
@@ -186,7 +221,7 @@ Status Restoration::stage() {
   if (const passwd* const user = is_new && options_.data == usual_data ? ::getpwnam("edgelog-broker") : nullptr)
     if (::chown(options_.data.c_str(), user->pw_uid, user->pw_gid) != 0)
       return io::system_error("chown", options_.data);
-  if (options_.joins()) return Ok{};
+  if (options_.joins()) return leave_cluster(*staging);
   TRY(build_log(*staging));
   if (restores_settings()) {
     report_.push_back(revocation_line(files_.merge_register(options_.root)));
@@ -226,12 +261,13 @@ Status Restoration::build_log(const Path& staging) {
       }};
   const auto rollbacks = restore::perform(plan_, performance, builder);
   if (!rollbacks) return rollbacks.error();
-  const auto restored = builder.finish(replaced_);
+  const auto replaced = present_ ? std::optional(present_->inventory()) : std::nullopt;
+  const auto restored = builder.finish(replaced);
   if (!restored) return restored.error();
-  std::vector<std::string> losses = loss_lines(plan_, *rollbacks, !options_.file.empty());
+  std::vector<std::string> losses = rollback_lines(*rollbacks);
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {partition_lines(*restored, replaced_), losses, user_lines(*restored, replaced_)})
+  for (const auto& lines : {losses, user_lines(*restored, replaced)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return Ok{};
 }

@@ -39,8 +39,11 @@ class Restoration {
   // After check(): the folders whose content would be replaced.
   const std::vector<std::string>& occupied() const { return occupied_; }
   const restore::Plan& plan() const { return plan_; }
-  // The events that only the present log has, as far as that can be read now.
-  std::vector<restore::Events> replaced_events() const;
+  // After check() it is what the plan promises, and after carry_out() what has happened.
+  const std::vector<restore::Balance>& balance() const { return balance_; }
+  // Why the events of the present log cannot be counted. It is empty if they can, or there is no log.
+  const std::string& uncounted() const { return uncounted_; }
+  bool leaves_cluster() const { return present_ && present_->has_other_brokers(); }
   bool uses_bucket() const { return findings_.has_value(); }
   // The time until which another cluster may be using the history that the plan takes over, or 0.
   Result<WallMillis> in_use_until() const;
@@ -48,6 +51,8 @@ class Restoration {
 
   // No broker may run on the data directory. Returns what went back, in sentences.
   Result<std::vector<std::string>> carry_out();
+  // After carry_out(): opens the new log, and says what it lacks of that plan. It is empty if nothing is missing.
+  std::vector<std::string> verify(const restore::Plan& promised) const;
 
  private:
   Status read_file();
@@ -56,6 +61,9 @@ class Restoration {
   Status survey();
   restore::Sources sources() const;
   Status check_room() const;
+  void read_present_log();
+  void draw_balance();
+  Status leave_cluster(const Path& staging) const;
   Status stage();
   Status build_log(const Path& staging);
   Status swap_in();
@@ -72,7 +80,13 @@ class Restoration {
   restore::Plan plan_;
   std::int64_t file_bytes_ = 0;
   std::vector<std::string> occupied_, report_;
-  std::optional<Inventory> replaced_;
+  std::unique_ptr<PresentLog> present_;  // null: there is none, or it cannot be read
+  std::string uncounted_;
+  std::vector<restore::Balance> balance_;
 };
+
+// Reads and checks a whole backup file, and returns its size.
+Result<std::int64_t> check_archive_file(const std::string& path, ServerFiles& files, restore::Outline& outline,
+                                        const Restoration::Progress& progress);
 
 }  // namespace edgelog::backup

@@ -91,7 +91,8 @@ void add_events(Consequences& consequences, const std::vector<restore::Events>& 
   if (all.empty()) return;
   loses ? consequences.warn(std::move(heading)) : consequences.tell(std::move(heading));
   std::vector<std::string> rows;
-  for (const restore::Events& each : all) rows.push_back(each.name + ": " + events_text(each.count, each.since_ms));
+  for (const restore::Events& each : restore::by_topic(all))
+    rows.push_back(each.name + ": " + events_text(each.count, each.since_ms));
   consequences.list(rows);
 }
 
@@ -111,14 +112,32 @@ Error choice_needed(const restore::Plan& plan) {
       "take-over; or --keep bucket, and the file's events stay in the file"};
 }
 
+// What the restore does to each topic, and what only the bucket's losses explain.
+std::vector<std::string> table_lines(const backup::Restoration& restoration) {
+  if (restoration.balance().empty()) return {};
+  std::vector<std::string> lines = restore::balance_lines(restoration.balance(), second_text);
+  for (std::string& line : backup::loss_lines(restoration.plan())) lines.push_back(std::move(line));
+  return lines;
+}
+
 Consequences consequences_of(const backup::RestoreOptions& options, const backup::Restoration& restoration) {
   const restore::Plan& plan = restoration.plan();
   Consequences all;
-  if (!restoration.occupied().empty())
-    all.warn(fmt::format(
-        "This replaces {} by {}.", joined(restoration.occupied()),
-        options.joins() ? "a copy from the restored server" : "the backup of " + moment_text(plan.reaches)));
-  add_events(all, restoration.replaced_events(), "Only the present log, which is moved aside, has these:", true);
+  const std::string source =
+      options.joins() ? "a copy from the restored server" : "the backup of " + moment_text(plan.reaches);
+  if (restoration.occupied().empty())
+    all.tell(fmt::format("This server gets {}.", source));
+  else
+    all.warn(fmt::format("This replaces {} by {}.", joined(restoration.occupied()), source));
+  for (std::string& line : table_lines(restoration)) all.tell(std::move(line));
+  if (!restoration.uncounted().empty())
+    all.tell("The present log cannot be read, so its events are not counted: " + restoration.uncounted());
+  if (options.joins() && !restoration.balance().empty())
+    all.tell("Only the events that the restored server lacks are lost. This broker will refuse its present cluster.");
+  else if (restoration.leaves_cluster())
+    all.warn(
+        "This server LEAVES its cluster. The other brokers keep the old log until you run `edgelog restore --join` "
+        "on each. To repair only this broker, restore nothing, and start it with an empty data directory.");
   if (!plan.continued.empty())
     all.tell("Untiered topics come back as they were in the file, on " + second_text(plan.heading.at.value()) + ".");
   add_events(all, plan.continued, "The bucket adds these to the file:", false);
@@ -143,9 +162,48 @@ Result<std::vector<std::string>> carry_out_restore(const Call& call, backup::Res
   return restoration.carry_out();
 }
 
+// Reads the result, and sets the exit code if it is not what the plan promised.
+void add_verdict(Call& call, const backup::Restoration& restoration, const restore::Plan& promised,
+                 std::vector<std::string>& lines) {
+  const std::vector<std::string> broken = restoration.verify(promised);
+  if (broken.empty()) return lines.push_back("Checked: the restored log has every event that the plan promised.");
+  Consequences list;
+  list.tell("Checked: the restored log is NOT what the plan promised.");
+  list.list(broken);
+  lines.insert(lines.end(), list.lines().begin(), list.lines().end());
+  call.exit_code = 1;
+}
+
+Status carry_out_and_report(Call& call, const backup::RestoreOptions& options, backup::Restoration& restoration,
+                            std::vector<std::string> lines) {
+  const restore::Plan promised = restoration.plan();
+  const std::vector<std::string> promised_table = table_lines(restoration);
+  const bool whole_server = options.root == "/" && options.data.empty();
+  const auto services = whole_server ? backup::stop_services() : std::vector<std::string>();
+  if (!services) return services.error();
+  const auto report = carry_out_restore(call, restoration);
+  if (!report && !services->empty()) tell("These services stay stopped: " + joined(*services));
+  if (!report) return report.error();
+
+  lines.push_back(options.joins() ? "This broker is empty, and copies the restored one."
+                                  : "The log went back to " + moment_text(restoration.plan().reaches) + ".");
+  if (const auto table = table_lines(restoration); table != promised_table) {
+    lines.emplace_back("These figures have changed since the plan:");
+    lines.insert(lines.end(), table.begin(), table.end());
+  }
+  if (!options.joins()) add_verdict(call, restoration, promised, lines);
+  lines.insert(lines.end(), report->begin(), report->end());
+  Status started = backup::start_services(*services);
+  if (started && !services->empty()) lines.push_back("Started: " + joined(*services) + ". Check: edgelog status");
+  for (std::string& line : next_steps(options, restoration, !services->empty())) lines.push_back(std::move(line));
+  TRY(print_lines(call, lines));
+  return started;
+}
+
 }  // namespace
 
 Status restore_command(Call& call) {
+  if (call.has("topic") || call.has("as")) return restore_topic_command(call);
   const auto options = restore_options(call);
   if (!options) return options.error();
   if (call.words.empty() && options->choices.take_over) return take_over_command(call, options->root);
@@ -153,29 +211,12 @@ Status restore_command(Call& call) {
   backup::Restoration restoration(*options, ByteProgress());
   TRY(restoration.check());
   if (!restoration.plan().conflicts.empty()) return choice_needed(restoration.plan());
-  Consequences consequences = consequences_of(*options, restoration);
-  if (call.has("dry-run") || consequences.asks(call))  // Otherwise the report names them in a moment.
-    for (std::string& line : backup::loss_lines(restoration.plan(), {}, !options->file.empty()))
-      consequences.tell(std::move(line));
+  const Consequences consequences = consequences_of(*options, restoration);
   const auto agreed = consequences.agreed(call, "restore");
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   if (!consequences.asks(call) && !call.has("json")) TRY(print_lines(call, consequences.lines()));
-
-  const bool whole_server = options->root == "/" && options->data.empty();
-  const auto services = whole_server ? backup::stop_services() : std::vector<std::string>();
-  if (!services) return services.error();
-  auto lines = carry_out_restore(call, restoration);
-  if (!lines && !services->empty()) tell("These services stay stopped: " + joined(*services));
-  if (!lines) return lines.error();
-  lines->insert(lines->begin(), options->joins()
-                                    ? "This broker is empty, and copies the restored one."
-                                    : "The log went back to " + moment_text(restoration.plan().reaches) + ".");
-  if (call.has("json")) lines->insert(lines->begin(), consequences.lines().begin(), consequences.lines().end());
-  const Status started = backup::start_services(*services);
-  if (started && !services->empty()) lines->push_back("Started: " + joined(*services) + ". Check: edgelog status");
-  for (std::string& line : next_steps(*options, restoration, !services->empty())) lines->push_back(std::move(line));
-  TRY(print_lines(call, *lines));
-  return started;
+  return carry_out_and_report(call, *options, restoration,
+                              call.has("json") ? consequences.lines() : std::vector<std::string>());
 }
 
 }  // namespace edgelog::cli

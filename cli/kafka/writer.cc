@@ -18,6 +18,11 @@ Writer::Writer(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(
 
 Status Writer::add(PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
                    std::span<const record::HeaderView> headers) {
+  return add_at(io::wall_now().value(), partition, key, value, headers);
+}
+
+Status Writer::add_at(std::int64_t time_ms, PartitionIndex partition, std::optional<Bytes> key,
+                      std::optional<Bytes> value, std::span<const record::HeaderView> headers) {
   const std::size_t pending_bytes_max =
       std::min<std::size_t>(256 << 10, batch_bytes_max_ / 2);  // leaves room for framing
   const std::size_t bytes = record::BatchBuilder::record_bytes(key, value, headers);
@@ -26,7 +31,7 @@ Status Writer::add(PartitionIndex partition, std::optional<Bytes> key, std::opti
     return Error{Code::full,
                  fmt::format("{} bytes are more than max.message.bytes={}, which `edgelog topic set` can raise", bytes,
                              batch_bytes_max_)};
-  pending_[partition].batch.append(io::wall_now().value(), key, value, headers);
+  pending_[partition].batch.append(time_ms, key, value, headers);
   pending_bytes_ += bytes;
   return Ok{};
 }
@@ -43,7 +48,7 @@ Status Writer::get_producer_id() {
   if (!response) return response.error();
   TRY(check(response->error_code, "get a producer id"));
   producer_.producer_id = response->producer_id;
-  producer_.producer_epoch = response->producer_epoch;
+  producer_.producer_epoch = std::max(producer_.producer_epoch, response->producer_epoch);
   return Ok{};
 }
 

@@ -12,7 +12,12 @@ class Writer {
   // Gathers the event; may flush() those before it. Code::full: the event is too large for the topic.
   Status add(PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
              std::span<const record::HeaderView> headers = {});
+  // The same with a timestamp other than the present.
+  Status add_at(std::int64_t time_ms, PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
+                std::span<const record::HeaderView> headers);
   Status flush();
+  // Call it before the first event. A producer without transactions may choose a later epoch than it got (KIP-360).
+  void use_epoch(ProducerEpoch epoch) { producer_.producer_epoch = epoch; }
 
   struct Stored {
     std::int64_t events = 0;

@@ -28,10 +28,6 @@ Otherwise choose:
                      Lost: everything that is not listed above, even if it was acknowledged.
 )";
 
-constexpr std::string_view uncounted_losses = R"(
-This broker cannot count events that were acknowledged after the times above. They are lost{}.
-)";
-
 constexpr const char* recovered_together = R"(
 Once all brokers run, each partition continues from its best replica, or from the bucket if that has more. The log names the offsets.
 Lost: topics that no broker has, and records and offsets that the bucket lacks too, even if they were acknowledged.
@@ -39,6 +35,7 @@ A damaged replica counts as empty and is overwritten, even by a shorter one: cop
 The brokers lower group offsets beyond a partition's end and abort transactions that no coordinator knows; they log each.
 Users, passwords and rights are those of the newest copy: repeat any later removal.
 Next: repeat this on every other broker that lost data or was restored, start all, and restart the clients.
+Then check the result: `edgelog topic list` shows the events of each topic, and `edgelog losses` what sites miss.
 )";
 
 constexpr const char* recovered_alone = R"(
@@ -121,7 +118,9 @@ struct StoppedBroker {
 
 // Prints what this broker and the bucket hold. A broker without usable metadata gives no partitions. Only `alone` fails
 // for that, or for a bucket that cannot be read, since nothing else would make up for them.
-Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, bool alone) {
+Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, Recovery::Mode mode) {
+  using cluster::RecoveryMode;
+  const bool alone = mode == Recovery::Mode::alone;
   const auto metadata =
       stopped.store ? cluster::surviving_metadata(*stopped.store) : Error{Code::not_found, "it holds no data"};
   if (!metadata && alone) return metadata.error();
@@ -129,7 +128,11 @@ Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, bool alone) {
   cluster::Survivor survivor;
   if (metadata) survivor.partitions = cluster::surviving_partitions(*stopped.store, metadata->controller);
   const Status found = read_histories(stopped.loop, stopped.bucket, survivor);
-  if (metadata) print_holdings(*stopped.store, survivor);
+  if (metadata) {
+    const StoreIdentity& identity = stopped.store->identity();
+    fmt::print("This is broker {} of cluster {}.\n", identity.node.value(), identity.cluster_id);
+    print_balance(survivor, mode == Recovery::Mode::together ? RecoveryMode::together : RecoveryMode::alone);
+  }
   if (!found && alone) return found.error();
   if (!found) fmt::print("{}.\n", found.error().what);
   if (!found || !stopped.bucket) return survivor;
@@ -141,20 +144,16 @@ Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, bool alone) {
   return survivor;
 }
 
-// Prints the losses, and asks if there are any. False: the operator only wants to see them.
+// Asks if there are losses. False: the operator only wants to see them.
 Result<bool> agree_to_losses(const Recovery& how, const cluster::Survivor& survivor) {
   using cluster::RecoveryMode;
   if (how.mode == Recovery::Mode::show) {
-    for (const RecoveryMode each : {RecoveryMode::together, RecoveryMode::alone})
-      print_losses(cluster::losses_of(survivor, each), each);
     fmt::print("{}", recovery_choices);
     return false;
   }
   const bool alone = how.mode == Recovery::Mode::alone;
   const RecoveryMode mode = alone ? RecoveryMode::alone : RecoveryMode::together;
   const std::vector<cluster::SurvivorLoss> losses = cluster::losses_of(survivor, mode);
-  print_losses(losses, mode);
-  if (!survivor.partitions.empty()) fmt::print(uncounted_losses, alone ? "" : " unless another broker has them");
   if (how.dry_run) fmt::print("Nothing was changed.\n");
   if (!how.dry_run && !how.yes && !losses.empty()) TRY(ask_for_consent(alone ? "alone" : "together"));
   return !how.dry_run;
@@ -213,7 +212,7 @@ Status recover(Recovery how, const std::string& directory, NodeId node, const Re
   TRY(check_owner(directory));
   std::optional<StoppedBroker> stopped(std::in_place);
   TRY(stopped->open(directory, node, remote, true));
-  const auto survivor = list_holdings(*stopped, how.mode == Recovery::Mode::alone);
+  const auto survivor = list_holdings(*stopped, how.mode);
   if (!survivor) return survivor.error();
   const auto agreed = agree_to_losses(how, *survivor);
   if (!agreed) return agreed.error();
@@ -221,7 +220,11 @@ Status recover(Recovery how, const std::string& directory, NodeId node, const Re
   if (how.mode == Recovery::Mode::together) return recover_together(*stopped, *survivor);
   // Opening the store for writing counts as a start, so it has to wait for the consent.
   TRY(stopped.emplace().open(directory, node, remote, false));
-  return recover_alone(*stopped, *survivor);
+  TRY(recover_alone(*stopped, *survivor));
+  TRY(stopped.emplace().open(directory, node, remote, true));
+  const auto metadata = cluster::surviving_metadata(*stopped->store);
+  if (!metadata) return metadata.error();
+  return check_recovered(*survivor, cluster::surviving_partitions(*stopped->store, metadata->controller));
 }
 
 }  // namespace edgelog::broker

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <map>
 
+#include "cloud-broker/restore/balance.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "cloud-broker/tier/forgotten.h"
 #include "cloud-broker/tier/inheritance.h"
@@ -37,25 +38,44 @@ std::string arrival_text(std::string_view words, std::int64_t ms) {
 
 std::string event_count_text(std::int64_t count) { return fmt::format("{} event{}", count, count == 1 ? "" : "s"); }
 
-std::string holding_text(const cluster::SurvivingPartition& partition) {
+// The offsets that the partition will have, from this broker and the bucket. Nothing: neither has it.
+std::optional<std::pair<Offset, Offset>> recovered_range(const cluster::Survivor& survivor, std::size_t index) {
   using State = cluster::SurvivingPartition::State;
-  if (partition.state == State::absent) return "NOTHING: not on this broker";
-  if (partition.state == State::damaged) return "NOTHING: damaged";
-  const std::string records =
-      partition.start == partition.end
-          ? "no records"
-          : fmt::format("offsets {} to {}{}", partition.start.value(), partition.end.value() - 1,
-                        arrival_text(" until", partition.last_append_ms));
-  return partition.state == State::whole ? records : records + " (an old or unfinished copy)";
+  const cluster::SurvivingPartition& own = survivor.partitions[index];
+  const bool is_usable = own.state == State::whole || own.state == State::incomplete;
+  const tier::Manifest* const history =
+      index < survivor.histories.size() && survivor.histories[index] ? &*survivor.histories[index] : nullptr;
+  if (history != nullptr && (!is_usable || history->end > own.end)) return std::pair(history->start, history->end);
+  return is_usable ? std::optional(std::pair(own.start, own.end)) : std::nullopt;
 }
 
-std::string loss_text(const cluster::SurvivorLoss& loss) {
+restore::Balance surviving_balance(const cluster::Survivor& survivor, std::size_t index, cluster::RecoveryMode mode) {
+  const cluster::SurvivingPartition& own = survivor.partitions[index];
+  const bool others_may_help = mode == cluster::RecoveryMode::together && !own.only_replica;
+  const auto range = recovered_range(survivor, index);
+  restore::Balance balance{.topic = own.name.substr(0, own.name.rfind('-')),
+                           .now = own.end < Offset{0} ? -1 : own.end - own.start,
+                           .afterwards = range             ? range->second - range->first
+                                         : others_may_help ? -1
+                                                           : 0,
+                           .at_most = others_may_help};
+  // The only replica knows all that was acknowledged.
+  balance.uncounted = !own.only_replica || own.state != cluster::SurvivingPartition::State::whole;
+  if (range && range->second == own.end) balance.uncounted_after_ms = own.last_append_ms;
+  if (range && range->second != own.end && !survivor.histories[index]->entries.empty())
+    balance.uncounted_after_ms = survivor.histories[index]->entries.back().last_append_ms;
+  return balance;
+}
+
+void add_loss(restore::Balance& balance, const cluster::SurvivorLoss& loss) {
   using Cause = cluster::SurvivorLoss::Cause;
-  if (loss.cause == Cause::no_copy) return "all events; no copy is left to count them";
-  if (loss.cause == Cause::unfinished)
-    return fmt::format("the events that this unfinished copy lacks{}", arrival_text(", since", loss.since_ms));
-  if (loss.events < 0) return "the events in its damaged files, which cannot be counted";
-  return fmt::format("{}{}, in damaged files", event_count_text(loss.events), arrival_text(" since", loss.since_ms));
+  balance.cause = loss.cause == Cause::no_copy      ? "no copy is left"
+                  : loss.cause == Cause::unfinished ? "an unfinished copy"
+                                                    : "damaged files";
+  balance.lost = std::max<std::int64_t>(0, loss.events);
+  balance.lost_since_ms = loss.since_ms;
+  balance.uncounted = loss.events < 0;
+  balance.uncounted_after_ms = loss.since_ms;
 }
 
 // The generation in which this broker's cluster was last at work. Empty: the bucket has nothing of that cluster.
@@ -98,25 +118,45 @@ std::map<std::string, ForgottenTopic> forgotten_topics(const restore::Findings& 
 
 }  // namespace
 
-void print_holdings(const Store& store, const cluster::Survivor& survivor) {
-  fmt::print("Broker {} of cluster {} holds:\n", store.identity().node.value(), store.identity().cluster_id);
+// An empty partition has no time of its own. The broker has been its replica at least until its latest record.
+void print_balance(const cluster::Survivor& survivor, cluster::RecoveryMode mode) {
+  std::map<std::string, cluster::SurvivorLoss> losses;
+  for (const cluster::SurvivorLoss& loss : cluster::losses_of(survivor, mode)) losses.emplace(loss.partition, loss);
+  std::int64_t latest_ms = -1;
+  for (const auto& partition : survivor.partitions) latest_ms = std::max(latest_ms, partition.last_append_ms);
+  std::vector<restore::Balance> all;
   for (std::size_t index = 0; index < survivor.partitions.size(); ++index) {
-    std::string line = holding_text(survivor.partitions[index]);
-    if (index < survivor.histories.size())
-      if (const auto& history = survivor.histories[index]; history && history->start < history->end)
-        line +=
-            fmt::format("; the bucket has offsets {} to {}{}", history->start.value(), history->end.value() - 1,
-                        arrival_text(" until", history->entries.empty() ? -1 : history->entries.back().last_append_ms));
-    fmt::print("  {:<32} {}\n", survivor.partitions[index].name, line);
+    const cluster::SurvivingPartition& own = survivor.partitions[index];
+    restore::Balance& balance = all.emplace_back(surviving_balance(survivor, index, mode));
+    if (own.state == cluster::SurvivingPartition::State::whole && balance.afterwards == 0)
+      balance.uncounted_after_ms = latest_ms;
+    if (const auto loss = losses.find(own.name); loss != losses.end()) add_loss(balance, loss->second);
   }
+  fmt::print("{}:\n", mode == cluster::RecoveryMode::alone ? "With `recover alone`"
+                                                           : "With `recover together`, unless another broker has more");
+  const auto time_text = [](std::int64_t ms) { return text::format_iso8601(WallMillis{ms}); };
+  for (const std::string& line : restore::balance_lines(all, time_text)) fmt::print("{}\n", line);
 }
 
-void print_losses(const std::vector<cluster::SurvivorLoss>& losses, cluster::RecoveryMode mode) {
-  if (losses.empty()) return;
-  fmt::print("\n{}:\n", mode == cluster::RecoveryMode::alone
-                            ? "`recover alone` loses"
-                            : "Unless another broker has them, `recover together` loses");
-  for (const cluster::SurvivorLoss& loss : losses) fmt::print("  {:<32} {}\n", loss.partition, loss_text(loss));
+// A partition without a replica here is made once the broker runs.
+Status check_recovered(const cluster::Survivor& planned, const std::vector<cluster::SurvivingPartition>& result) {
+  using State = cluster::SurvivingPartition::State;
+  std::vector<std::string> broken;
+  for (std::size_t index = 0; index < planned.partitions.size(); ++index) {
+    const cluster::SurvivingPartition& own = planned.partitions[index];
+    const auto range = recovered_range(planned, index);
+    if (!range || own.state == State::absent) continue;
+    const auto found = std::ranges::find(result, own.name, &cluster::SurvivingPartition::name);
+    if (found == result.end() || found->state == State::damaged || found->end < range->second)
+      broken.push_back(own.name);
+  }
+  if (!broken.empty())
+    return Error{Code::io,
+                 fmt::format("the result is NOT what the plan promised: {} ended too early or cannot be read. "
+                             "Repeat the command to see what is left",
+                             fmt::join(broken, ", "))};
+  fmt::print("Checked: this broker has every event that the plan promised.\n");
+  return Ok{};
 }
 
 Status print_forgotten_topics(bucket::Bucket& bucket, const tier::Snapshot& metadata, const std::string& cluster_id) {

@@ -9,9 +9,10 @@
 
 namespace edgelog::broker {
 
-// One line for each partition, with what this broker and the bucket have of it.
-void print_holdings(const Store& store, const cluster::Survivor& survivor);
-void print_losses(const std::vector<cluster::SurvivorLoss>& losses, cluster::RecoveryMode mode);
+// One line for each topic, with what this broker and the bucket have of it and what is lost.
+void print_balance(const cluster::Survivor& survivor, cluster::RecoveryMode mode);
+// Fails unless the partitions after `recover alone` have all that print_balance() has promised.
+Status check_recovered(const cluster::Survivor& planned, const std::vector<cluster::SurvivingPartition>& result);
 
 // Names the history in the bucket that `metadata` does not know, and the commands that bring it back. `cluster_id` is
 // empty if this broker has no data. It changes nothing, and blocks.

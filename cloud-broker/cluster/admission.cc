@@ -1,13 +1,20 @@
 // Which brokers this one works with, and which cluster an empty broker joins. A mistake on one broker ends here.
 #include <fmt/format.h>
 
+#include "cloud-broker/cluster/left_cluster.h"
 #include "cloud-broker/cluster/state.h"
+#include "cloud-broker/log/sealed.h"
 #include "common/base/log.h"
 
 namespace edgelog::broker::cluster {
 
 namespace {
 constexpr Duration shunned_for = seconds(600);  // unless it is restarted
+
+bool has_left_cluster(port::Disk& disk, const std::string& cluster_id) {
+  const auto left = disklog::read_file(disk, left_cluster_file, 256);
+  return left && as_text(*left) == cluster_id;
+}
 }  // namespace
 
 // Empty: nothing speaks against this process.
@@ -16,6 +23,11 @@ std::string Cluster::objection_to(const Introduction& peer) const {
   if (shunned != state_->shunned.end() && shunned->second.life == peer.life &&
       ports_.timer.now() < shunned->second.until)
     return shunned->second.why;
+  if (self_.stage == Stage::empty && peer.stage != Stage::empty && has_left_cluster(ports_.disk, peer.cluster_id))
+    return fmt::format(
+        "Broker {} belongs to the cluster that broker {} left with `edgelog restore --join`. Run that command there "
+        "too. To return to that cluster instead, delete the file `{}` in the data directory of broker {}.",
+        peer.node.value(), self_.node.value(), left_cluster_file, self_.node.value());
   if (std::string twin = state_->listener.twin_of(peer); !twin.empty()) return twin;
   // A copy of a directory looks like a restart, except that the original still answers at its address.
   if (state_->peers.heard(peer.node) && state_->peers.at(peer.node).known.life != peer.life)

@@ -33,11 +33,12 @@ bool was_rehearsal(const FoundGeneration& generation, const std::vector<FoundGen
 }
 
 std::string generation_text(const FoundGeneration& generation) {
-  if (!generation.backup) return fmt::format("{} ({})", generation.name, generation.damage);
+  if (!generation.backup)
+    return fmt::format("one that cannot be read ({}): --generation {}", generation.damage, generation.name);
   const tier::Backup& backup = *generation.backup;
-  return fmt::format("{} (cluster {}, backup of {}{})", generation.name, backup.cluster_id,
-                     text::format_iso8601(backup.at),
-                     backup.generation.borrowed.empty() ? "" : ", restored without --take-over");
+  return fmt::format("the one that ran until {} (id {}{}): --generation {}", text::format_iso8601(backup.at),
+                     backup.cluster_id, backup.generation.borrowed.empty() ? "" : ", restored without --take-over",
+                     generation.name);
 }
 
 }  // namespace
@@ -47,15 +48,14 @@ Result<FoundGeneration> choose_generation(const std::vector<FoundGeneration>& al
   std::string choices;
   for (const FoundGeneration& each : all) {
     if (!has_backup(each)) continue;
-    choices += (choices.empty() ? "" : "; ") + generation_text(each);
+    choices += (choices.empty() ? "" : " or ") + generation_text(each);
     if (wanted.empty() ? !is_taken_over(each, all) && !was_rehearsal(each, all) : each.name == wanted)
       candidates.push_back(&each);
   }
   if (choices.empty())
     return Error{Code::not_found,
                  "there is no backup. Expected the url under [remote] of a cluster that had a tiered topic"};
-  if (candidates.size() != 1)
-    return Error{Code::invalid, "choose the cluster to restore with --generation: " + choices};
+  if (candidates.size() != 1) return Error{Code::invalid, "choose the cluster to restore, of " + choices};
   if (!candidates.front()->backup) return Error{Code::corrupt, candidates.front()->damage};
   return *candidates.front();
 }

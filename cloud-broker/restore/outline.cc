@@ -19,6 +19,7 @@ Status add_metadata_batch(broker::tier::Snapshot& metadata, Bytes batch, const r
 
 Status add_batches(Outline& outline, const Batches& frame) {
   Outline::Held& range = outline.held[key_of(frame.partition)];
+  EpochRuns& runs = outline.epochs[key_of(frame.partition)];
   if (frame.partition.topic == wire::transaction_topic_id)
     append(outline.coordinators[frame.partition.index], frame.batches);
   for (Bytes rest = frame.batches; const auto batch = record::next_batch(rest);) {
@@ -31,6 +32,9 @@ Status add_batches(Outline& outline, const Batches& frame) {
       range.append_ms = frame.append_ms;
     }
     range.end = header->next_offset();
+    if (runs.empty() || runs.back().epoch != header->leader_epoch)
+      runs.push_back({header->leader_epoch, header->base_offset, range.end});
+    runs.back().to = range.end;
     if (frame.partition.topic == broker::metadata_topic_id && !header->control() && header->count > 0)
       TRY(add_metadata_batch(outline.metadata, *batch, *header));
   }

@@ -7,6 +7,13 @@
 
 namespace edgelog::restore {
 
+// The offsets [from, to) were written in this epoch.
+struct EpochRun {
+  LeaderEpoch epoch;
+  Offset from, to;
+};
+using EpochRuns = std::vector<EpochRun>;
+
 struct Outline {
   // The partition's log reached from `start` to `end`, and the file has its records from `unbroken` on. The earlier
   // ones were only in the bucket.
@@ -19,6 +26,7 @@ struct Outline {
   broker::tier::Snapshot metadata;
   std::map<broker::TierKey, Held> held;           // A partition that was offline is absent.
   std::map<PartitionIndex, Buffer> coordinators;  // the batches of the transaction coordinators' log
+  std::map<broker::TierKey, EpochRuns> epochs;    // of the file's batches
 
   // Takes the file's frames in order. Errors: corrupt, unsupported.
   Status add(const Frame& frame);

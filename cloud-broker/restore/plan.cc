@@ -6,6 +6,7 @@
 
 #include "cloud-broker/restore/plan_parts.h"
 #include "cloud-broker/tier/inheritance.h"
+#include "common/text/iso8601.h"
 #include "common/wire/reserved_topics.h"
 
 namespace edgelog::restore {
@@ -106,10 +107,11 @@ void name_what_is_left(Plan& plan, const Findings& bucket, const Outline* file) 
     const bool has_run = other.backup || !other.damage.empty();
     if (!has_run || continued.descends_from(other.name) || !plan.metadata.generation.descends_from(other.name))
       continue;
-    plan.left_in_bucket.push_back({"generation " + other.name, -1});
+    const std::string until = other.backup ? " that ran until " + text::format_iso8601(other.backup->at) : "";
+    plan.left_in_bucket.push_back({"all topics of a later cluster" + until, -1, -1, false});
     if (!other.backup)
-      plan.notes.push_back(fmt::format("Generation {} continued this history, but its metadata is damaged: {}.",
-                                       other.name, other.damage));
+      plan.notes.push_back(
+          fmt::format("A later cluster continued this history, but its metadata is damaged: {}.", other.damage));
   }
   if (!bucket.timeline.damage.empty())
     plan.notes.push_back(fmt::format(
@@ -119,9 +121,9 @@ void name_what_is_left(Plan& plan, const Findings& bucket, const Outline* file) 
     if (other.backup && other.backup->at > plan.reaches && other.name != bucket.timeline.name &&
         std::ranges::count(other.backup->generation.borrowed, bucket.timeline.name) > 0)
       plan.notes.push_back(
-          fmt::format("Generation {0} is newer, and is left out as a rehearsal since it never took "
-                      "over. If it was in real use, pass --generation {0}.",
-                      other.name));
+          fmt::format("A restored cluster ran until {}, and is left out as a rehearsal since it never took over. If it "
+                      "was in real use, pass --generation {}.",
+                      text::format_iso8601(other.backup->at), other.name));
 }
 
 }  // namespace

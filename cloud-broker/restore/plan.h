@@ -24,6 +24,7 @@ struct Events {
   std::string name;
   std::int64_t count = 0;      // -1: unknown
   std::int64_t since_ms = -1;  // when the oldest arrived; -1: unknown
+  bool of_partition = true;    // The name is like doors-3.
 };
 
 // The file and the bucket cannot be joined here.

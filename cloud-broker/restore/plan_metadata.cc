@@ -51,7 +51,7 @@ Topic merged_topic(Plan& plan, const Topic& saved, Topic topic) {
 }
 
 Events events_of_topic(const Topic& topic, const Outline& file) {
-  Events sum{topic.name};
+  Events sum{.name = topic.name, .of_partition = false};
   for (const auto& [partition, held] : file.held) {
     if (partition.first != topic.id) continue;
     sum.count += held.end - held.start;
@@ -61,7 +61,7 @@ Events events_of_topic(const Topic& topic, const Outline& file) {
 }
 
 Events events_of_topic(const Topic& topic, const Histories& histories) {
-  Events sum{topic.name};
+  Events sum{.name = topic.name, .of_partition = false};
   for (const auto& [partition, history] : histories) {
     if (partition.first != topic.id || history.tier.empty()) continue;
     const Events part = events_from({}, history, history.tier.start);

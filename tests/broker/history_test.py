@@ -139,7 +139,7 @@ class Joined(Single):
         self.original.kill()
         for path in first_objects:
             path.unlink()
-        self.assertRegex(self.restore_file('joined', 'file', '--dry-run'), r'(?s)adds these.*history-0: 100 events since')
+        self.assertRegex(self.restore_file('joined', 'file', '--dry-run'), r'(?s)adds these.*history: 100 events since')
         self.assertFalse((self.folder / 'joined').exists())
         self.assertNotIn('no longer has', self.restore_file('joined', 'file'))
         joined = self.launch('joined').address
@@ -154,7 +154,7 @@ class Joined(Single):
         self.put(range(100, 150))
         self.edgelog('topic', 'set', 'history', '--retention', '1s', '--yes')
         wait_until(lambda: not self.objects() and not keys_in(self.bootstrap, 'history'), 'all is erased', TIMEOUT)
-        self.assertRegex(self.restore_file('first', 'file'), r'come BACK:\n  history-0: 100 events')
+        self.assertRegex(self.restore_file('first', 'file'), r'come BACK:\n  history: 100 events')
         first = self.launch('first')
         self.assertEqual(keys_in(first.address, 'history'), {0: [*range(100)]})
         first.stop()
@@ -321,7 +321,7 @@ class Damage(Single):
         self.original.kill()
         for path in self.objects('.backup'):
             path.write_bytes(b'damaged')
-        self.assertIn('history-0: continues at offset 200', self.restore('spare', self.bucket))
+        self.assertRegex(self.restore('spare', self.bucket), r'history +0 +200 ')
         for path in self.objects('.backup.spare'):
             path.write_bytes(b'damaged')
         self.assertIn('metadata is damaged', self.restore_file('restored', 'file'))
@@ -391,7 +391,7 @@ class Recovered(Commands):
             self.put(range(first, first + 100))
             self.await_upload(first + 100)
         self.cluster.stop()
-        self.assertIn('the bucket has offsets 0 to 299', self.recover(0, 'alone'))
+        self.assertRegex(self.recover(0, 'alone'), r'(?s)history +100 +300  any after 20.*Checked: this broker has every')
         self.cluster.processes[0].start()
         self.cluster.await_ready(0, TIMEOUT)
         self.put([300])
@@ -409,15 +409,15 @@ class Recovered(Commands):
         self.await_upload(30)
         self.cluster.stop()
         directory = self.cluster.directory(0)
-        self.assertNotIn('loses', self.recover(0, 'together', '--dry-run'))
+        self.assertNotIn('damaged', self.recover(0, 'together', '--dry-run'))
         [segment] = [path for path in (directory / 'partitions').glob('*/*.log') if b'event-1049' in path.read_bytes()]
         segment.unlink()
 
-        self.assertRegex(self.recover(0, 'together', code=1), r'(?s)plain-\d +50 events since 20.*--yes')
+        self.assertRegex(self.recover(0, 'together', code=1), r'(?s)plain +50 +\S+  50 since 20.*damaged files.*--yes')
         self.assertFalse((directory / 'recovering').exists())
         identity = self.recover(0).splitlines()[0]
         for said in (self.recover(0, 'alone', '--dry-run'), self.recover(0, 'alone', code=1)):
-            self.assertEqual(said.count('all events; no copy is left'), 2, said)
+            self.assertRegex(said, r'plain +50 +0  50 since 20.*, and an unknown number \(damaged files; no copy is left\)')
             self.assertRegex(said, r'(?s)late +20 events since 20.*restore --take-over.*topic undelete')
         self.assertEqual(self.recover(0).splitlines()[0], identity)
 

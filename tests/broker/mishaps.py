@@ -126,7 +126,7 @@ def last_survivor(cluster: Cluster) -> None:
     survivor = cluster.leading()
     cluster.stop()
     cluster.lose_disks(*{0, 1, 2} - {survivor})
-    cluster.expect_exit(survivor, ['recover'], 0, 'offsets 0 to 99')
+    cluster.expect_exit(survivor, ['recover'], 0, ' 100  any after 20')
     cluster.expect_exit(survivor, ['recover', 'alone'], 0, 'Lost: ')
     cluster.start().check()
 

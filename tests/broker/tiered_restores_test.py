@@ -97,7 +97,7 @@ class Transactions(OneBroker):
         self.edgelog('backup', self.folder / 'file', '--root', self.folder)
         self.transact(teller, 2, everywhere)
         self.await_backup_of(4)
-        wait_until(lambda: 'aborted' not in (report := self.rehearse('restored')) and 'copies-0: continues at offset 4' in report,
+        wait_until(lambda: 'aborted' not in (report := self.rehearse('restored')) and re.search('copies +0 +4 ', report),
                    'the bucket has the whole second transaction', PATIENCE)
         blocker.begin_transaction()
         blocker.produce('copies', b'x', '0', partition=0)  # Nothing behind it is uploaded.
@@ -273,7 +273,7 @@ class Tls(OneBroker):
         self.original.stop()
 
         unknown = self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'x', *flags, '--generation', 'none')
-        generation = re.search(r'--generation: (\S+) \(cluster', unknown.stderr)[1]
+        generation = re.search(r'\): --generation (\S+)', unknown.stderr)[1]
         self.restore('restored', self.bucket, *flags, '--generation', generation, '--take-over')
         self.assertEqual(keys_in(self.launch('restored', trusted).address, 'history'), {0: [*range(100)]})
 

@@ -241,7 +241,7 @@ class LostDisks(restore.Pipeline):
 
         report = self.edgelog('restore', self.remote['url'], '--take-over', '--root', self.root_with_settings('root'),
                               '--data', self.cluster.directory(0))
-        self.assertRegex(report, r'(?s)all events of these partitions.*scratch-0')
+        self.assertRegex(report, r'scratch +0 +0  an unknown number \(not in the bucket\)')
         self.cluster.start(PATIENCE)
         self.send_batches(2)
         rounds = metrics(self.stack.admins()[0])['edgelog_gateway_look_rounds_total'] - rounds
@@ -280,7 +280,7 @@ class OneBroker(Base):
             shutil.rmtree(self.folder / 'trial', ignore_errors=True)
             time.sleep(0.2)
             return self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'trial', *flags).stdout
-        wait_until(lambda: f'history-0: continues at offset {offset}\n' in report(), 'a backup has it', PATIENCE)
+        wait_until(lambda: re.search(rf'history +0 +{offset:,} ', report()), 'a backup has it', PATIENCE)
 
     def restore(self, name, source, *flags):
         return self.edgelog('restore', source, '--root', self.folder / 'root', '--data', self.folder / name, *flags)

@@ -66,7 +66,8 @@ class Backup(harness.TestCase):
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         self.broker.stop()
         self.root.rename(self.folder / 'old')
-        self.assertIn('doors-0: continues at offset 5', self.restore())
+        self.assertRegex(self.restore('--dry-run'), r'gets the backup of 20.*\n.*TOPIC +NOW +AFTERWARDS +LOST\n')
+        self.assertRegex(self.restore(), r'(?s)doors +0 +5  any after 20.*Checked: the restored log has every event')
         self.assertEqual((self.root / 'etc/edgelog/broker/admin.password').stat().st_mode & 0o777, 0o640)
         self.assertEqual(os.readlink(self.root / 'etc/edgelog/link'), '/nowhere')
         self.start_broker()
@@ -91,11 +92,36 @@ class Backup(harness.TestCase):
         sites = self.call('edgelog-enrol', 'list', *places).stdout
         self.broker.stop()
         report = self.restore('--yes')
-        for line in ('doors-0: went back from offset 8 to 5', 'lifts-0: created after the backup', 'remove them again: left\n',
-                     'Added since, and gone: came\n', 'were kept: ams.'):
-            self.assertIn(line, report)
+        for line in ('doors +8 +5  3 since 20', 'lifts +0 +0  none', 'remove them again: left\n', 'Added since, and gone: came\n',
+                     'were kept: ams.'):
+            self.assertRegex(report, line)
         self.assertEqual(self.call('edgelog-enrol', 'list', *places).stdout, sites)
         self.assertTrue(list(self.data.glob('replaced-*/meta')))
+
+    def test_the_plan_counts_the_events_of_a_running_broker(self):
+        self.back_up()
+        plan = self.restore('--dry-run')
+        self.assertRegex(plan, r'doors +5 +5  none\n')
+        self.assertNotIn('Lost', plan)
+        self.produce('doors', range(1234))
+        self.assertRegex(self.restore('--dry-run'), r'doors +1,239 +5  1,234 since 20')
+        self.broker.kill()
+        before = snapshot(self.root)
+        self.assertRegex(self.restore('--dry-run'), r'doors +1,239 +5  1,234 since 20')
+        self.assertEqual(snapshot(self.root), before)
+        write_text(self.data / 'meta', 'unreadable')
+        self.assertRegex(self.restore('--dry-run'), r'(?s)doors +\? +5  any after 20.*cannot be read, so')
+
+    def test_the_plan_counts_the_events_between_two_restores(self):
+        self.back_up()
+        monday = self.file.rename(self.folder / 'monday')
+        self.produce('doors', range(500))
+        self.back_up()
+        self.broker.stop()
+        self.edgelog('restore', monday, '--root', self.root, '--yes')
+        self.start_broker()
+        self.produce('doors', range(200))
+        self.assertRegex(self.restore('--dry-run'), r'doors +205 +505  200 since 20')
 
     def test_a_log_is_neither_replaced_unasked_nor_under_a_broker(self):
         self.back_up()

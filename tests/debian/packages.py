@@ -210,7 +210,7 @@ def quick_start(base, packages):
         events.send(site)
         events.check(server)
 
-        (_, back_up), (_, restore) = blocks('backup.md', 'With tar')
+        (_, back_up), (_, restore) = blocks('reference.md', 'Copies with tar and snapshots')
         server.type('\n'.join([*back_up, WIPE, INSTALL_SERVER]))
         events.send(site)
         server.type('\n'.join(restore))

@@ -137,10 +137,11 @@ TEST_F(RestorePlan, AnEarlierTimelineNamesTheHeirThatItLeavesBehind) {
   bucket_has(0, 10);
   bucket.timeline.listing.successors = {"heir"};
   bucket.generations = {bucket.timeline, {"heir", tier::Backup{}}};
-  EXPECT_EQ(make_plan({nullptr, &bucket}, {}, "new").left_in_bucket.at(0).name, "generation heir");
+  EXPECT_EQ(make_plan({nullptr, &bucket}, {}, "new").left_in_bucket.at(0).name,
+            "all topics of a later cluster that ran until 1970-01-01T00:00:00.000Z");
   bucket.generations.back() = {"heir", std::nullopt, "all its backups are damaged"};
   file_has(0, 0, 10);
-  EXPECT_EQ(make_plan({&file, &bucket}, {}, "new").left_in_bucket.at(0).name, "generation heir");
+  EXPECT_EQ(make_plan({&file, &bucket}, {}, "new").left_in_bucket.at(0).name, "all topics of a later cluster");
 }
 
 TEST_F(RestorePlan, WithoutTheBucketItNamesTheHistoryAsLost) {
