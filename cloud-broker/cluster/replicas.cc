@@ -24,6 +24,12 @@ void save_vote(Partition& partition, const raft::Vote& vote, const std::optional
   else
     partition.note_vote(vote.epoch, vote.candidate);
 }
+
+// A catch-up with the bucket begins a compacted log again below its committed end. The core keeps what it knew of the
+// old log, until log_replaced() makes a new one.
+bool is_being_replaced(const Replica& replica) {
+  return replica.truncating() && replica.partition->end() < replica.core.committed();
+}
 }  // namespace
 
 Replicas::Replicas(Store& store, NodeId self, std::uint64_t seed, Events events)
@@ -35,6 +41,7 @@ std::vector<NodeId> Replicas::voters_of(const disklog::EpochStart& marker) const
 }
 
 void Replicas::update(Replica& replica) {
+  if (is_being_replaced(replica)) return;
   const LogPosition position = replica.partition->position();
   const bool other_marker = position.epoch != replica.core.log().epoch;
   replica.core.appended(to_raft(position));
@@ -124,7 +131,7 @@ void Replicas::receive(Instant now, NodeId from, const VotesRequest& votes) {
 void Replicas::flushed(std::span<Partition* const> partitions) {
   for (Partition* const partition : partitions) {
     Replica* const replica = find(partition->id());
-    if (replica == nullptr || !partition->damage().empty()) continue;
+    if (replica == nullptr || !partition->damage().empty() || is_being_replaced(*replica)) continue;
     step(*replica,
          [&](raft::Core& core, raft::Effects& out) { core.flushed(to_raft(partition->flushed_position()), out); });
   }
