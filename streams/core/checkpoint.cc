@@ -10,22 +10,16 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 16> checkpoint_numbers{{
-    {"back", &Checkpoint::back},
-    {"origin", &Checkpoint::origin},
-    {"from", &Checkpoint::from},
-    {"open", &Checkpoint::open},
-    {"closed_at", &Checkpoint::closed_at},
-    {"newest", &Checkpoint::newest},
-    {"ahead", &Checkpoint::ahead},
-    {"split", &Checkpoint::split},
-    {"first", &Checkpoint::first},
-    {"done", &Checkpoint::done},
-    {"due", &Checkpoint::due},
-    {"tasks", &Checkpoint::tasks},
-    {"ends", &Checkpoint::ends},
-    {"reads", &Checkpoint::reads},
-    {"edited", &Checkpoint::edited},
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 19> checkpoint_numbers{{
+    {"back", &Checkpoint::back},           {"origin", &Checkpoint::origin},
+    {"from", &Checkpoint::from},           {"open", &Checkpoint::open},
+    {"closed_at", &Checkpoint::closed_at}, {"newest", &Checkpoint::newest},
+    {"ahead", &Checkpoint::ahead},         {"unmarked", &Checkpoint::unmarked},
+    {"again", &Checkpoint::again},         {"again_open", &Checkpoint::again_open},
+    {"split", &Checkpoint::split},         {"first", &Checkpoint::first},
+    {"done", &Checkpoint::done},           {"due", &Checkpoint::due},
+    {"tasks", &Checkpoint::tasks},         {"ends", &Checkpoint::ends},
+    {"reads", &Checkpoint::reads},         {"edited", &Checkpoint::edited},
     {"frozen", &Checkpoint::frozen},
 }};
 
@@ -51,11 +45,20 @@ bool read_timeline(std::string_view text, Timeline& timeline) {
   return true;
 }
 
+bool read_wrote(std::string_view text, std::vector<Checkpoint::Written>& wrote) {
+  for (text.remove_prefix(1); !text.empty();) {
+    auto& [epoch, time] = wrote.emplace_back();
+    if (!take_number(text, epoch) || !take_number(text, time)) return false;
+  }
+  return true;
+}
+
 bool read_member(const json::Field& field, Checkpoint& checkpoint) {
   std::string_view text = field.value.raw;
   for (const auto& [name, member] : checkpoint_numbers)
     if (field.name == name) return take_number(text, checkpoint.*member);
   if (field.name == "timeline") return read_timeline(text, checkpoint.timeline);
+  if (field.name == "wrote") return read_wrote(text, checkpoint.wrote);
   for (const auto& [name, member] : checkpoint_texts)
     if (field.name == name) checkpoint.*member = field.value.text;
   if (field.name != "dirty") return true;
@@ -85,6 +88,11 @@ std::string write_metadata(const Checkpoint& checkpoint) {
     text += R"(,"timeline":[)";
     for (const auto& [end, newest, behind] : checkpoint.timeline.stretches)
       text += fmt::format("{},{},{},", end, newest, behind);
+    text.back() = ']';
+  }
+  if (!checkpoint.wrote.empty()) {
+    text += R"(,"wrote":[)";
+    for (const auto& [epoch, time] : checkpoint.wrote) text += fmt::format("{},{},", epoch, time);
     text.back() = ']';
   }
   return text + '}';

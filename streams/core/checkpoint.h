@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "streams/core/ranges.h"
@@ -36,6 +37,17 @@ struct Checkpoint {
   std::string writer = {};  // the query that wrote this partition's newest record, if one did
 
   Millis back = 0;  // for `edgelog lake erase`: how long before its window a record can still shape a result
+
+  // For a recovery that loses results; see core/marks.h. Only the first input has `wrote` and `unmarked`.
+  struct Written {
+    std::int64_t epoch = 0;  // the partition's leader epoch when the task started
+    Millis time = 0;         // of the latest commit that wrote there
+    bool operator==(const Written&) const = default;
+  };
+  std::vector<Written> wrote = {};  // for each result partition
+  std::int64_t unmarked = 0;        // 1 if the task may have written results before its first mark
+  std::int64_t again = 0;           // the records before this offset have had results already
+  Millis again_open = no_time;      // and so have the windows before this one
 
   static Checkpoint starting_at(std::int64_t offset) { return {offset, offset, offset}; }
   bool operator==(const Checkpoint&) const = default;

@@ -58,15 +58,23 @@ Status Feed::take_records(const std::function<Status()>& between) {
   if (reader_.outages() != outages_) return records_.empty() ? reader_.usable() : back_from_outage();
   const Millis now = io::wall_now().value();
   const auto take = [&](std::size_t input, const Event& event) -> Status {
+    if (replay_->turns_at(input, event.offset)) {
+      TRY(send_());
+      replay_->turn();
+    }
     TRY(engine_.take(input, event, now));
     return between();
   };
+  // What another query has computed again must raise no alarm here, or further on. Looking costs time on each record.
+  const bool looks_for_repeats = !records_.empty() && !task_.query.windows &&
+                                 (!task_.query.alarm.empty() || task_.environment.links()->is_read(task_.query.name));
   for (const Record& record : records_) {
     while (inputs_.size() <= record.place)
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
     const Event event = event_of(task_.query, reader_, record);
     if (event.revision && upstream_.note(input, record, event)) follow_upstream();
+    if (looks_for_repeats && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
     if (merge_)
       merge_->add(input, event, now);
     else

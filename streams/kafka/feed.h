@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "streams/core/replay.h"
 #include "streams/engine/engine.h"
 #include "streams/kafka/time_merge.h"
 #include "streams/kafka/upstream.h"
@@ -17,6 +18,11 @@ class Feed {
   // `in_time_order`: the results depend on the order of records from different partitions.
   Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order);
 
+  // Before the first step. `send` empties the outbox, as Replay::turns_at() requires.
+  void follow(Replay& replay, std::function<Status()> send) {
+    replay_ = &replay;
+    send_ = std::move(send);
+  }
   // Takes one batch, and calls `between` after each record.
   Status step(Duration wait, const std::function<Status()>& between);
 
@@ -54,6 +60,8 @@ class Feed {
   KafkaReader& reader_;
   Engine& engine_;
   Upstream& upstream_;
+  Replay* replay_ = nullptr;
+  std::function<Status()> send_;
   std::optional<TimeMerge> merge_;
   const std::uint64_t generation_, outages_;
   std::vector<Partition> partitions_;

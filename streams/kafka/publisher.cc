@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
+#include "common/uplink/names.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
 
@@ -112,20 +113,75 @@ Status Publisher::ensure_result_topic() {
   return ensure_topic(query_.to, task_.topic_partitions, settings);
 }
 
-Status Publisher::send(const Output& result, Millis now, bool newest) {
-  // A broker refuses timestamps far in the future, so one wrong clock would stop the query. To librdkafka, 0 means now.
-  const Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
-  rdkafka::Outgoing record{.key = std::nullopt, .value = result.value, .at_ms = timestamp};
-  if (!result.key.empty()) record.key = result.key;
-  if (uses_previous_ && task_.partition) record.partition = *task_.partition;
-  // One header in a batch shows that the query has run, should its offsets expire.
-  if (newest && headers_.empty()) return writer_->send(query_.to, record, {{writer_header, task_.name()}});
-  if (!newest && result.row == 0 && result.replaces == 0) return writer_->send(query_.to, record, headers_);
+// The same partition as librdkafka's murmur2 would choose. -1 leaves the choice to it.
+std::int32_t Publisher::partition_of(const Output& result) const {
+  if (uses_previous_ && task_.partition) return *task_.partition;
+  return marks_.partitions() == 0 ? -1 : static_cast<std::int32_t>(uplink::murmur2(result.key) % marks_.partitions());
+}
+
+std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool newest) const {
   std::vector<rdkafka::Header> headers = headers_;
+  // One header in a batch shows that the query has run, should its offsets expire.
+  if (newest && headers_.empty()) headers.emplace_back(writer_header, task_.name());
   if (result.row > 0) headers.emplace_back(row_header, std::to_string(result.row));
   if (result.replaces > 0) headers.emplace_back(replaces_header, std::to_string(result.replaces));
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
+  if (!replay_.repeats(result.time)) return headers;
+  std::erase_if(headers, [](const rdkafka::Header& header) { return header.first == alarm_header; });
+  headers.emplace_back(again_header, "1");
+  return headers;
+}
+
+Status Publisher::send(const Output& result, rdkafka::Outgoing record, const std::vector<rdkafka::Header>& headers) {
+  record.value = result.value;
+  if (!result.key.empty()) record.key = result.key;
   return writer_->send(query_.to, record, headers);
+}
+
+Status Publisher::send_results(const std::vector<Output>& results) {
+  std::vector<std::int32_t> partitions;
+  partitions.reserve(results.size());
+  std::vector<const Output*> last(marks_.partitions());  // for each partition
+  for (const Output& result : results)
+    if (const auto partition = static_cast<std::size_t>(partitions.emplace_back(partition_of(result)));
+        partition < last.size())
+      last[partition] = &result;
+  for (std::size_t partition = 0; partition < last.size(); ++partition)
+    if (last[partition] != nullptr)
+      if (const auto held = held_.extract(static_cast<std::int32_t>(partition)))
+        TRY(send(held.mapped().result, held.mapped().record, held.mapped().headers));
+
+  const Millis now = io::wall_now().value();
+  const auto newest = std::ranges::max_element(results, {}, &Output::time);
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const Output& result = results[i];
+    // A broker refuses timestamps far in the future, so one wrong clock would stop the query. To librdkafka, 0 means
+    // now.
+    const Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
+    const rdkafka::Outgoing record{std::nullopt, std::nullopt, partitions[i], timestamp};
+    const bool is_newest = &result == &*newest;
+    if (const auto partition = static_cast<std::size_t>(partitions[i]);
+        partition < last.size() && last[partition] == &result)
+      held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
+    else if (!is_newest && result.row == 0 && result.replaces == 0 && !replay_.repeats(result.time))
+      TRY(send(result, record, headers_));
+    else
+      TRY(send(result, record, headers_of(result, is_newest)));
+  }
+  return Ok{};
+}
+
+Status Publisher::send_marked(const std::vector<Checkpoint>& checkpoints) {
+  if (held_.empty()) return Ok{};
+  std::vector<std::size_t> written;
+  for (const auto& [partition, held] : held_) written.push_back(static_cast<std::size_t>(partition));
+  const std::string mark = marks_.mark(written, checkpoints, io::wall_now().value());
+  for (auto& [partition, held] : held_) {
+    held.headers.emplace_back(mark_header, mark);
+    TRY(send(held.result, held.record, held.headers));
+  }
+  held_.clear();
+  return Ok{};
 }
 
 Status Publisher::send(const Outbox& outbox) {
@@ -134,9 +190,7 @@ Status Publisher::send(const Outbox& outbox) {
     writer_->look_up(dead_letter_topic);
   }
   if (transactions_) TRY(transactions_->begin());
-  const Millis now = io::wall_now().value();
-  const auto newest = std::ranges::max_element(outbox.results, {}, &Output::time);
-  for (const Output& result : outbox.results) TRY(send(result, now, &result == &*newest));
+  TRY(send_results(outbox.results));
   for (const std::string& letter : outbox.dead_letters)
     TRY(writer_->send(dead_letter_topic, rdkafka::Outgoing{.key = query_.name, .value = letter}, {}));
   return Ok{};
@@ -158,7 +212,13 @@ Result<rdkafka::GroupOffsets> Publisher::committed() {
   return stored;
 }
 
-Status Publisher::commit(const std::vector<Checkpoint>& checkpoints) {
+Status Publisher::commit(std::vector<Checkpoint> checkpoints) {
+  constexpr Duration refresh_interval = seconds(300);  // as librdkafka's
+  TRY(send_marked(checkpoints));
+  if (const Instant now = io::boottime_now(); now >= refresh_at_ && marks_.partitions() > 0)
+    if (std::exchange(refresh_at_, now + refresh_interval) != Instant{}) TRY(marks_.refresh());
+  marks_.stamp(checkpoints);
+  replay_.stamp(checkpoints);
   rdkafka::GroupOffsets offsets;
   for (std::size_t i = 0; i < checkpoints.size(); ++i)
     offsets[task_.inputs[i]] = {checkpoints[i].offset, write_metadata(checkpoints[i])};

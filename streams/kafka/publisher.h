@@ -1,13 +1,14 @@
 #pragma once
 // Writes a task's results and dead letters, and commits them with its checkpoints: in one transaction, or on a log
 // without transactions one after the other. One thread.
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "common/rdkafka/transactions.h"
-#include "streams/core/checkpoint.h"
-#include "streams/kafka/assignment.h"
+#include "streams/core/replay.h"
+#include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
 
@@ -24,23 +25,38 @@ class Publisher {
   // After open(), when no earlier owner can commit any more. After an error, do not commit.
   Result<rdkafka::GroupOffsets> committed();
   Status send(const Outbox& outbox);
-  Status commit(const std::vector<Checkpoint>& checkpoints);
+  Status commit(std::vector<Checkpoint> checkpoints);
   bool exactly_once() const { return transactions_.has_value(); }
+  ResultMarks& marks() { return marks_; }
+  Replay& replay() { return replay_; }
 
  private:
+  struct Prepared {
+    Output result;
+    rdkafka::Outgoing record;  // without key and value
+    std::vector<rdkafka::Header> headers;
+  };
   Status open_as_guaranteed(const std::atomic<bool>& stop);
   Status open_writer(rdkafka::KafkaProperties fixed);
   Status open_transactional(const std::atomic<bool>& stop);
   Status ensure_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
   Result<Millis> input_retention();
   Status ensure_result_topic();
-  Status send(const Output& result, Millis now, bool newest);
+  std::int32_t partition_of(const Output& result) const;
+  std::vector<rdkafka::Header> headers_of(const Output& result, bool newest) const;
+  Status send(const Output& result, rdkafka::Outgoing record, const std::vector<rdkafka::Header>& headers);
+  Status send_results(const std::vector<Output>& results);
+  Status send_marked(const std::vector<Checkpoint>& checkpoints);
 
   const Assignment& task_;
   const Query& query_;
   KafkaReader& reader_;
   const bool uses_previous_;
   std::vector<rdkafka::Header> headers_;
+  ResultMarks marks_{task_, reader_};
+  Replay replay_;
+  std::map<std::int32_t, Prepared> held_;  // the latest result for each partition, which may get the commit's mark
+  Instant refresh_at_{};
   bool has_dead_letter_topic_ = false;
   std::unique_ptr<rdkafka::KafkaWriter> writer_;
   std::optional<rdkafka::Transactions> transactions_;

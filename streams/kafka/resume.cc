@@ -32,7 +32,8 @@ class Resumption {
   Resumption(const Assignment& task, KafkaReader& reader, Select& select)
       : task_(task), query_(task.query), reader_(reader), select_(select), edits_(task, reader) {}
 
-  Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, Outbox& outbox, const std::atomic<bool>& stop) {
+  Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, ResultMarks& marks, Outbox& outbox,
+                          const std::atomic<bool>& stop) {
     const bool moved =
         query_.windows && std::ranges::any_of(stored, [](const auto& each) { return each.second.metadata.empty(); });
     for (const auto& [place, committed] : stored)
@@ -45,6 +46,7 @@ class Resumption {
     if (!first) return first.error();
     first_ = *first;
     TRY(stored.empty() ? start_without_offsets() : start_from(stored));
+    TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
@@ -219,6 +221,7 @@ class Resumption {
                                                 "topic was replaced, delete the group {}",
                                                 place.topic, place.partition, ends->at(place), checkpoint.offset,
                                                 offsets_group(query_))};
+      checkpoint.again = std::min(checkpoint.again, ends->at(place));
       if (checkpoint.from >= first) continue;
       const std::string reason =
           fmt::format("retention deleted offsets {} to {} while the query needed them; results lack these records",
@@ -244,8 +247,9 @@ class Resumption {
 }  // namespace
 
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
-                                       Select& select, Outbox& outbox, const std::atomic<bool>& stop) {
-  return Resumption(task, reader, select).run(stored, outbox, stop);
+                                       Select& select, ResultMarks& marks, Outbox& outbox,
+                                       const std::atomic<bool>& stop) {
+  return Resumption(task, reader, select).run(stored, marks, outbox, stop);
 }
 
 }  // namespace edgelog::streams

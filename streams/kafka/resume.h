@@ -4,12 +4,13 @@
 
 #include "common/rdkafka/transactions.h"
 #include "streams/core/checkpoint.h"
-#include "streams/kafka/assignment.h"
+#include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
 
 // Gives a checkpoint for each input, and fills previous(). Records that retention took are reported in `outbox`.
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
-                                       Select& select, Outbox& outbox, const std::atomic<bool>& stop);
+                                       Select& select, ResultMarks& marks, Outbox& outbox,
+                                       const std::atomic<bool>& stop);
 
 }  // namespace edgelog::streams

@@ -21,7 +21,7 @@ void read_alarm(const config::Table& root, Query& query) {
 
 std::vector<std::pair<const char*, std::string>> alarm_headers(const Query& query) {
   if (query.alarm.empty()) return {};
-  std::vector<std::pair<const char*, std::string>> headers{{"edgelog.alarm", query.alarm}};
+  std::vector<std::pair<const char*, std::string>> headers{{alarm_header, query.alarm}};
   // A column's name does not show where its values come from, so any mention of these fields marks the results.
   const std::string file = text::lower_case(query.text);
   if (file.find("person") != std::string::npos || file.find("card") != std::string::npos)

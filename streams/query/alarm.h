@@ -9,6 +9,7 @@
 
 namespace edgelog::streams {
 
+inline constexpr const char* alarm_header = "edgelog.alarm";
 inline constexpr std::string_view alarm_column = "alarm";
 
 // Reads the key `alarm`, after `to` and `start`.

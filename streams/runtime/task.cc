@@ -40,13 +40,15 @@ Status Task::open() {
   evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = publisher_->committed();
   if (!stored) return stored.error();
-  const auto checkpoints = resume(task_, *reader_, *stored, *select_, evaluator_->outbox(), stop_);
+  const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->marks(), evaluator_->outbox(), stop_);
   if (!checkpoints) return checkpoints.error();
   engine_.emplace(*evaluator_, *checkpoints, environment.data,
                   [this] { return retention_.complete_from(*engine_, seconds(5)); });
   if (query_.early > 0) TRY(read_early_results());
   upstream_.emplace(task_, *reader_, *checkpoints);
   feed_.emplace(task_, *reader_, *engine_, *upstream_, !query_.windows && select_->uses_previous());
+  publisher_->replay() = Replay(*checkpoints, static_cast<bool>(query_.windows));
+  feed_->follow(publisher_->replay(), [this] { return send(); });
   is_read_ = environment.links()->is_read(query_.name);
   corrector_.emplace(task_, *engine_, *evaluator_, retention_);
   return commit();  // fixes the place that start = "latest" means
