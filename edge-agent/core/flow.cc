@@ -348,6 +348,9 @@ void pump(State& state, Moment moment, Stream& stream, Effects& out) {
   const bool taken_by_restore = restore_took_topic(state, stream, listed);
   stream.lacks_topic = !listed && (taken_by_restore || oldest_index(stream) < stream.row.next);
   if (stream.lacks_topic) stream.waits_for = why_not_listed(state, stream);
+  // A restart would send an acknowledged batch that still lingers to the next topic of this name, even after a purge.
+  if (!listed && stream.row.acknowledged.any() && state.journal.lingering().ops > 0 && stream.dirty)
+    state.urgent = true;
   if (!listed) return;
   if (stream.in_state(Flowing{})) flow(state, moment, stream, out);
   if (!stream.in_state(Flowing{})) pump_recovery(state, moment, stream, out);

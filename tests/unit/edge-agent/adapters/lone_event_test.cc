@@ -43,6 +43,12 @@ TEST_F(LoneEventTest, ItsDeletionWaitsNoLongerThanTheLinger) {
   EXPECT_EQ(stored_batches(), 0u);
 }
 
+TEST_F(LoneEventTest, ItsDeletionDoesNotOutlastItsTopic) {
+  bench.list_topics({"other"});
+  bench.settle(seconds(1));
+  EXPECT_EQ(stored_batches(), 0u);
+}
+
 TEST_F(LoneEventTest, ItsDeletionDoesNotOutlastAStop) {
   bench.driver->hurry();
   bench.settle(Duration{0});
