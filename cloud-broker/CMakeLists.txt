@@ -10,7 +10,7 @@ edgelog_library(cloud-broker/access DEPENDS common_audit common_sasl common_wire
 edgelog_library(cloud-broker/server SUBFOLDERS tiering transactions DEPENDS cloud-broker_tier_drivers cloud-broker_access cloud-broker_transaction cloud-broker_partition cloud-broker_controller cloud-broker_group ${RE2_LIBRARY})
 edgelog_library(cloud-broker/server/handlers DEPENDS cloud-broker_server common_uplink)
 edgelog_library(cloud-broker/cluster DEPENDS cloud-broker_server common_raft common_client OpenSSL::Crypto)
-edgelog_library(cloud-broker/restore DEPENDS cloud-broker_access cloud-broker_tier cloud-broker_transaction)
+edgelog_library(cloud-broker/restore DEPENDS common_text cloud-broker_access cloud-broker_group cloud-broker_tier cloud-broker_transaction)
 edgelog_library(cloud-broker/restore/drivers DEPENDS cloud-broker_restore cloud-broker_cluster common_bucket)
 edgelog_library(cloud-broker/adapters DEPENDS common_bucket common_http cloud-broker_server cloud-broker_cluster cloud-broker_restore_drivers common_net common_config)
 edgelog_program(edgelog-broker cloud-broker/main.cc DEPENDS cloud-broker_adapters cloud-broker_server_handlers common_net common_config)

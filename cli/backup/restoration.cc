@@ -9,6 +9,7 @@
 #include "cli/model/format.h"
 #include "cloud-broker/cluster/left_cluster.h"
 #include "cloud-broker/restore/drivers/perform.h"
+#include "cloud-broker/restore/drivers/reader_notes.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "common/config/table.h"
 #include "common/io/files.h"
@@ -54,6 +55,7 @@ Status Restoration::check() {
   TRY(find_bucket());
   generation_ = restore::tier::generation_name(io::wall_now(), io::random_seed());
   if (!options_.joins()) plan_ = restore::make_plan(sources(), options_.choices, generation_);
+  if (findings_) TRY(restore::name_readers_ahead(*bucket_, sources(), plan_));
   TRY(find_target_folders());
   for (const Path& folder : folders()) {
     const auto names = content_of(folder);

@@ -85,6 +85,8 @@ void add_deletion(Consequences& consequences, Cluster& cluster, const std::strin
   if (uploaded > 0)
     consequences.tell(
         fmt::format("The {} in the bucket can be undeleted {}.", plural(uploaded, "event"), kept_until_text(keep_ms)));
+  if (uploaded > 0)
+    consequences.tell(fmt::format("New events wait at the sites until you undelete, create or purge {}.", name));
   if (uploaded < events)
     consequences.tell(
         fmt::format("{} only on the disks, and cannot be brought back.",

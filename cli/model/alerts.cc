@@ -6,6 +6,7 @@
 
 #include "cli/model/format.h"
 #include "common/text/strings.h"
+#include "common/wire/operator_configs.h"
 
 namespace edgelog::cli {
 namespace {
@@ -29,6 +30,10 @@ constexpr Rule critical_rules[] = {
      "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
     {"two_clusters", "Two clusters claim one bucket", "", "topics",
      "Stop the copy, and run `edgelog restore --take-over` on the cluster that stays. Neither deletes until then."},
+    {"held_name", "Events wait for a deleted topic", "", "topics",
+     "They may be alarms. Sites keep them until you undelete the topic, or create it afresh."},
+    {"hole", "A recovery has left a hole in what a group wrote", "", "groups",
+     "Stop its consumers, and move it back to before the hole with `edgelog group seek`. This alert ends after a week."},
     {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
      "Start the brokers that hold them. Sites keep their events meanwhile."},
     {"node_offline", "{} offline", "broker", "",
@@ -112,6 +117,14 @@ Finding finding_by_reason(std::string kind, std::string subject, std::string rea
   return {std::move(kind), std::move(subject), std::move(reason), since_ms, std::move(cause)};
 }
 
+// Which broker reports a held name or a hole does not matter, and may change.
+Finding finding_of_tier(const std::string& node, const std::string& problem) {
+  if (problem.starts_with(wire::held_name_problem)) return {"held_name", "", problem, unknown, problem};
+  if (problem.starts_with(wire::hole_problem))
+    return {"hole", "", problem, unknown, problem.substr(0, problem.rfind(" continues from "))};
+  return finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", node, problem);
+}
+
 void examine_disk(const Node& node, const std::string& name, Findings& findings) {
   constexpr std::int64_t day_ms = 86'400'000, notice_ms = 14 * day_ms;  // enough to order a disk
   if (node.disk_free_bytes < 0) return;
@@ -134,9 +147,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (!node.limits.empty()) findings.push_back(finding_by_reason("limit", name, node.limits));
     if (!node.audit_problem.empty()) findings.push_back({"audit", name, node.audit_problem});
     examine_disk(node, name, findings);
-    for (const std::string& problem : node.bucket_problem)
-      findings.push_back(
-          finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", name, problem));
+    for (const std::string& problem : node.bucket_problem) findings.push_back(finding_of_tier(name, problem));
   }
   for (const Topic& topic : snapshot.topics) {
     const std::size_t first = findings.size();

@@ -10,6 +10,7 @@
 #include "cloud-broker/cluster/salvager.h"
 #include "cloud-broker/cluster/survivor_history.h"
 #include "cloud-broker/partition/start_record.h"
+#include "cloud-broker/restore/drivers/reader_notes.h"
 #include "common/io/loop.h"
 #include "common/io/posix_disk.h"
 
@@ -32,6 +33,7 @@ constexpr const char* recovered_together = R"(
 Once all brokers run, each partition continues from its best replica, or from the bucket if that has more. The log names the offsets.
 Lost: topics that no broker has, and records and offsets that the bucket lacks too, even if they were acknowledged.
 A damaged replica counts as empty and is overwritten, even by a shorter one: copy its files first to keep them.
+Queries compute lost results again; `edgelog status` names other groups that are ahead of what they wrote.
 The brokers lower group offsets beyond a partition's end and abort transactions that no coordinator knows; they log each.
 Users, passwords and rights are those of the newest copy: repeat any later removal.
 Next: repeat this on every other broker that lost data or was restored, start all, and restart the clients.
@@ -116,6 +118,13 @@ struct StoppedBroker {
   }
 };
 
+void print_readers_ahead(bucket::Bucket& bucket, const Controller& metadata, const cluster::Survivor& survivor) {
+  const auto notes = restore::readers_ahead_of(bucket, metadata, survivor);
+  if (!notes) return fmt::print("Groups that are ahead of what they wrote cannot be listed: {}.\n", notes.error().what);
+  if (!notes->empty()) fmt::print("\nUnless another broker has later records:\n");
+  for (const std::string& note : *notes) fmt::print("  {}\n", note);
+}
+
 // Prints what this broker and the bucket hold. A broker without usable metadata gives no partitions. Only `alone` fails
 // for that, or for a bucket that cannot be read, since nothing else would make up for them.
 Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, Recovery::Mode mode) {
@@ -141,6 +150,7 @@ Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, Recovery::Mode m
       metadata ? print_forgotten_topics(*stopped.blocking_bucket, *metadata, stopped.store->identity().cluster_id)
                : print_forgotten_topics(*stopped.blocking_bucket, {}, "");
   if (!named) fmt::print("Topics that only the bucket knows cannot be listed: {}.\n", named.error().what);
+  if (metadata) print_readers_ahead(*stopped.blocking_bucket, metadata->controller, survivor);
   return survivor;
 }
 

@@ -13,6 +13,7 @@ tier::Settings RemoteConfig::tier_settings() const {
   else
     made.scrub_bytes_per_second = 0;
   made.keep_deleted = keep_deleted;
+  made.tier_new_topics = tier_new_topics;
   made.cache_bytes = static_cast<std::uint64_t>(cache_bytes.value());
   made.copy_bytes_per_second = static_cast<std::uint64_t>(copy_bytes_per_second.value());
   return made;
@@ -47,6 +48,9 @@ void describe_remote(config::Settings& settings, RemoteConfig& config) {
                "a store that bills downloads makes a longer time cheaper");
   settings.add("remote.ca_file", config.bucket.ca_file, "the CAs that sign the S3 server's certificate (PEM)",
                "empty: those of the system");
+  settings.add("remote.tier_new_topics", config.tier_new_topics,
+               "tier each new topic, unless it is compacted or sets remote.storage.enable; the same on all brokers",
+               "an upgrade uploads nothing new; setup turns it on for a new installation with a bucket");
   settings.add("remote.upload_interval", config.upload_interval,
                "longest time for which a record of a tiered topic is only on the brokers' disks",
                "a quiet partition then costs about 13,000 PUT requests a month");

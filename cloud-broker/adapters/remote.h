@@ -13,6 +13,7 @@ struct RemoteConfig {
   Duration upload_interval = tier::Settings{}.upload_interval;
   Duration scrub_every = tier::Settings{}.scrub_period;
   Duration keep_deleted = tier::Settings{}.keep_deleted;
+  bool tier_new_topics = false;
   config::ByteSize cache_bytes{static_cast<std::int64_t>(tier::Settings{}.cache_bytes)};
   config::ByteSize copy_bytes_per_second{0};
 

@@ -31,6 +31,17 @@ bool wants_tiering(const TopicConfig& config) {
   return config_flag(config, "remote.storage.enable") && !is_compacted(config);
 }
 
+bool is_uploaded(const TopicConfig& config) {
+  return is_compacted(config) || (wants_tiering(config) && !config_flag(config, "remote.log.copy.disable"));
+}
+
+// The programs that create edgelog's own topics decide about those.
+TopicConfig tiered_by_default(const std::string& name, TopicConfig config) {
+  if (!name.starts_with("edgelog.") && !name.starts_with("__") && !is_compacted(config))
+    config.try_emplace("remote.storage.enable", "true");
+  return config;
+}
+
 std::optional<std::string> refuse_tiering(const TopicConfig& before, const TopicConfig& after, TierFacts facts) {
   const bool was_set = config_flag(before, "remote.storage.enable"),
              is_set = config_flag(after, "remote.storage.enable");

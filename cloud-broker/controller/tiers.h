@@ -70,6 +70,11 @@ bool follows(const Tiers& tiers, const TierKey& partition, const Tier& next);
 // Whether a topic asks for its history to move to the bucket. Earlier versions let compacted topics say so, too.
 bool wants_tiering(const TopicConfig& config);
 
+// Whether the bucket gets a topic's new records, as its history or as the copy of a compacted log.
+bool is_uploaded(const TopicConfig& config);
+// The settings of a new topic where new topics are tiered by default.
+TopicConfig tiered_by_default(const std::string& name, TopicConfig config);
+
 struct TierFacts {
   bool has_bucket = false;   // this broker
   bool has_history = false;  // the topic, in the bucket

@@ -36,10 +36,9 @@ class InternalLog {
   Status replay(Partition& partition, const Take& take);
   // A piece of what lies in [from, to); gives the offset where the next piece begins.
   Result<Offset> replay_some(Partition& partition, Offset from, Offset to, const Take& take);
-
- private:
   Status replay_batches(Bytes run, const Take& take);
 
+ private:
   record::BatchBuilder builder_;
   record::Compressor compressor_;
   record::Scratch scratch_;

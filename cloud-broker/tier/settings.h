@@ -1,5 +1,5 @@
 #pragma once
-// How a broker uses its bucket. Operators set the first four under [remote]; tests shrink the others.
+// How a broker uses its bucket. Operators set the first five under [remote]; tests shrink the others.
 #include <cstddef>
 #include <cstdint>
 
@@ -12,6 +12,7 @@ struct Settings {
   std::uint64_t cache_bytes = 48 << 20;         // of blocks, footers and manifests
   std::uint64_t copy_bytes_per_second = 0;      // of this broker's uploads; 0: unlimited
   Duration keep_deleted = seconds(3 * 86'400);  // for which history that was set aside stays
+  bool tier_new_topics = false;
 
   std::uint64_t block_bytes = 1 << 20;           // of batches that are compressed together
   std::uint64_t object_bytes = 64 << 20;         // of batches in one object

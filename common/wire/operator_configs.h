@@ -17,6 +17,9 @@ inline constexpr std::string_view limits_state = "edgelog.state.limits";    // a
 // in the bucket, what those take there, what is not uploaded yet, and the age of the oldest such record.
 inline constexpr std::string_view tier_state = "edgelog.state.tier";
 inline constexpr std::string_view tier_problem_state = "edgelog.state.tier.trouble";  // sentences, one to a line
+// Those that begin with these words are alerts of their own.
+inline constexpr std::string_view held_name_problem = "Events wait for the deleted topic";
+inline constexpr std::string_view hole_problem = "After the recovery, group";
 // The first line has `remote.keep_deleted` in ms. Each other one describes history that is set aside in the bucket:
 // ID TOPIC CAUSE EVENTS SINCE_MS DELETED_MS UNTIL_MS, where UNTIL_MS is 0 while it is being erased. A last line `more`
 // says that the list was cut. With `.TOPIC` appended to this name, it has only that topic's lines.

@@ -22,7 +22,7 @@ Remote = dict[str, Any]  # as the table [remote], but with the text of each file
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group('history in a bucket')
     group.add_argument('--bucket', metavar='URL', help='s3://BUCKET/PREFIX, or a folder that all servers share; '
-                       'topics that the gateway creates from now on keep their history there')
+                       'new topics of sites keep their history there, and in a new installation all other topics too')
     group.add_argument('--bucket-endpoint', metavar='URL', help="the S3 server's address; default: Amazon's")
     group.add_argument('--bucket-region', metavar='NAME', help='default: us-east-1')
     group.add_argument('--bucket-credentials', metavar='FILE', type=Path,
@@ -57,6 +57,13 @@ def present() -> Remote:
     table = machine.read_toml(BROKER).get('remote', {})
     return {key: file_text(ETC / value) if key in FILES else value for key, value in table.items()
             if table.get('url') and value != ''}
+
+
+def with_default_tiering(remote: Remote) -> Remote:
+    """A new installation tiers all new topics. One whose broker has run uploads nothing that it did not upload before."""
+    settings = machine.read_toml(BROKER)
+    has_run = (ETC / settings.get('data', '/var/lib/edgelog-broker') / 'meta').exists()
+    return remote if has_run or 'remote' in settings else {**remote, 'tier_new_topics': True}
 
 
 def open_folder(folder: Path, user: pwd.struct_passwd) -> None:

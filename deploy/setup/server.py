@@ -182,7 +182,7 @@ def make_broker(place: Place, names: list[str], remote: bucket.Remote) -> None:
         create_private(path, logins.new_secret())
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
     if remote:
-        bucket.configure_broker(remote)
+        bucket.configure_broker(bucket.with_default_tiering(remote))
     if former := former_host(place.host):
         rename(Place(former), place)
     ports = sorted({member.rpartition(':')[2] for member in place.cluster})

@@ -112,3 +112,20 @@ class SetupFolder(Setup):
         self.assertEqual(bucket.present(), {'url': str(folder)})
         checked = self.call('edgelog-broker', '--config', bucket.BROKER, '--check-config')
         self.assertEqual(checked.returncode, 0, checked.stderr)
+
+    def test_only_a_new_installation_and_its_joining_servers_tier_all_topics(self):
+        self.enterContext(mock.patch.multiple(bucket, HIDDEN=(), DROP_IN=self.folder / 'units/bucket.conf'))
+        self.enterContext(mock.patch.multiple(machine, run=mock.Mock(), shutil=mock.Mock()))
+        self.enterContext(mock.patch.object(os, 'chown'))
+        bare, wanted = bucket.BROKER.read_text(), self.wanted('--bucket', f'{self.folder}/history')
+
+        def tiers_all(remote):
+            bucket.BROKER.write_text(bare)
+            bucket.configure_broker(remote)
+            return 'tier_new_topics = true' in self.call('edgelog-broker', '--config', bucket.BROKER, '--print-config').stdout
+        self.assertTrue(tiers_all(bucket.with_default_tiering(wanted)))
+        self.assertTrue(tiers_all(json.loads(json.dumps(bucket.present()))))
+        bucket.BROKER.write_text(bare)
+        (self.folder / 'data').mkdir(exist_ok=True)
+        (self.folder / 'data/meta').touch()
+        self.assertFalse(tiers_all(bucket.with_default_tiering(wanted)))

@@ -110,7 +110,8 @@ std::vector<Ledger::Due> Ledger::waiting_changes(const SiteFacts& facts, Now now
   std::vector<Due> changes;
   for (const auto& [key, suspect] : suspects_)
     if (suspect.found && !facts.mutes.mutes(suspect.finding.site, Level::critical, now.wall_ms))
-      changes.push_back({key, suspect.weight_ms});
+      // The events that wait for a deleted topic may be alarms.
+      changes.push_back({key, suspect.finding.kind == "held_name" ? 2 * wait_ms_ : suspect.weight_ms});
   for (const auto& [key, since_ms] : absent_since_) changes.push_back({key, now.steady_ms - since_ms});
   return changes;
 }

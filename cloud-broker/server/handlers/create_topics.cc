@@ -2,7 +2,7 @@
 // partitions or replication factor means the default. v5+ gives partitions, factor
 // and configs back, v7 the topic id. validate_only does every check and nothing else.
 // Refuses per topic: 29, 17 (name, collision, internal), 36, 37, 38, 39, 40 (unknown or bad config), 42 (named
-// twice), 44 (the broker's bound on topics and partitions), 56.
+// twice), 44 (the broker's bound on topics and partitions, or a name that is held for an undelete), 56.
 #include "common/wire/create_topics.h"
 
 #include <map>
@@ -13,6 +13,8 @@
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/tiering/tier_service.h"
+#include "common/base/client_names.h"
 
 namespace edgelog::broker {
 
@@ -50,7 +52,12 @@ MetadataDecision check_assignments(const World& world, const Request::Topic& top
   return {};
 }
 
-MetadataDecision decide(World& world, const Request::Topic& topic, bool twice) {
+// The gateway, queries and connectors create the topics that they miss.
+bool creates_on_demand(const Context& context) {
+  return context.client_id.starts_with("edgelog-") && context.client_id != monitor_client_id;
+}
+
+MetadataDecision decide(World& world, const Context& context, const Request::Topic& topic, bool twice) {
   if (twice) return refuse(ErrorCode::invalid_request, "Duplicate topic name.");
   NewTopic wanted{topic.name, topic.num_partitions, topic.replication_factor, {}, {}};
   MetadataDecision bad;
@@ -62,7 +69,7 @@ MetadataDecision decide(World& world, const Request::Topic& topic, bool twice) {
       return refuse(ErrorCode::invalid_config, "Null value not supported for topic configs: " + config.name);
     wanted.config[config.name] = *config.value;
   }
-  if (bad.error == ErrorCode::none) return world.controller.create(wanted, world.metadata.fresh_id());
+  if (bad.error == ErrorCode::none) return world.tier->create_topic(wanted, creates_on_demand(context), context.at.now);
   // What is wrong with the name or the configuration is said first.
   MetadataDecision other = world.controller.create({wanted.name, 1, 1, wanted.config, {}}, Uuid{});
   return other.error == ErrorCode::none || other.error == ErrorCode::policy_violation ? bad : other;
@@ -95,7 +102,7 @@ void handle_create_topics(World& world, const Context& context, const wire::Crea
     out.name = topic.name;
     out.configs.emplace();  // where there is an error, Kafka sends an empty list and not null
     MetadataDecision decision = i < response_resources_max
-                                    ? decide(world, topic, times > 1)
+                                    ? decide(world, context, topic, times > 1)
                                     : refuse(ErrorCode::policy_violation, "More topics than one request may make.");
     std::optional<TopicRecord::Value> made;
     if (decision.error == ErrorCode::none) made = std::get<TopicRecord>(*decision.record).value;

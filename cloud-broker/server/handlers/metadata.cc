@@ -14,6 +14,8 @@
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/tiering/tier_service.h"
+#include "common/wire/operator_configs.h"
 
 namespace edgelog::broker {
 
@@ -100,13 +102,15 @@ void create_missing(World& world, std::vector<Wanted>& wanted, const std::shared
       world.groups.when_ready(context.at, [](bool) {});
       continue;
     }
+    MetadataDecision decision = world.tier->create_topic({*each.name, -1, -1, {}}, true, context.at.now);
+    // The topic stays unknown, so that producers keep their records and ask again.
+    if (decision.message.starts_with(wire::held_name_problem)) continue;
     collected->expect();
-    world.trail->perform(context, world.controller.create({*each.name, -1, -1, {}}, world.metadata.fresh_id()),
-                         [&each, collected](ErrorCode error, const std::string&) {
-                           if (error != ErrorCode::topic_already_exists) each.refused = error;
-                           if (error != ErrorCode::none) each.answer.reset();
-                           collected->arrive();
-                         });
+    world.trail->perform(context, std::move(decision), [&each, collected](ErrorCode error, const std::string&) {
+      if (error != ErrorCode::topic_already_exists) each.refused = error;
+      if (error != ErrorCode::none) each.answer.reset();
+      collected->arrive();
+    });
   }
 }
 

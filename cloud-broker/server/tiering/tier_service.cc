@@ -147,6 +147,7 @@ void TierService::State::tick() {
   take_overs.tick(at);
   deleted_topics.tick(at);
   undeletions.tick(at);
+  holes.tick();
 }
 
 TierService::TierService(World& world, InternalLog& log, Replication* cluster, tier::Bucket* bucket, std::uint64_t seed,
@@ -235,6 +236,15 @@ bool TierService::is_caught_up(const PartitionId& partition, const tier::Replace
 const Tier* TierService::history(const PartitionId& partition) const {
   const Tier* const tier = state_->environment.tier(partition);
   return tier != nullptr && !tier->whole ? tier : nullptr;
+}
+
+MetadataDecision TierService::create_topic(NewTopic wanted, bool on_demand, Instant now) {
+  World& world = state_->world;
+  if (auto why = on_demand ? state_->held_names.refuse(wanted.name, now) : std::nullopt)
+    return {wire::ErrorCode::policy_violation, std::move(*why), std::nullopt};
+  if (state_->bucket.configured() && world.settings.tier.tier_new_topics)
+    wanted.config = tiered_by_default(wanted.name, std::move(wanted.config));
+  return world.controller.create(wanted, world.metadata.fresh_id());
 }
 
 tier::ColdReads& TierService::cold_reads() { return state_->cold_reads; }

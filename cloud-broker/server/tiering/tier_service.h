@@ -40,6 +40,8 @@ class TierService {
   // ---- For handlers.
   const Tier* history(const PartitionId& partition) const;  // null: none of its records are read from the bucket
   tier::ColdReads& cold_reads();
+  // Controller::create() with the tier's rules. `on_demand`: a program needs the topic, and no person has asked for it.
+  MetadataDecision create_topic(NewTopic wanted, bool on_demand, Instant now);
 
   // The committed TierRecords, as of the metadata below committed_end().
   const Tiers& committed() const;

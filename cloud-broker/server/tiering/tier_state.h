@@ -5,6 +5,8 @@
 
 #include "cloud-broker/server/tiering/bucket_backups.h"
 #include "cloud-broker/server/tiering/deleted_topics.h"
+#include "cloud-broker/server/tiering/held_names.h"
+#include "cloud-broker/server/tiering/holes.h"
 #include "cloud-broker/server/tiering/take_overs.h"
 #include "cloud-broker/server/tiering/tier_folders.h"
 #include "cloud-broker/server/tiering/tier_service.h"
@@ -65,6 +67,8 @@ struct TierService::State {
   TakeOvers take_overs{world, generations, backups, bucket};
   DeletedTopics deleted_topics{world, generations, backups, sweeper, bucket};
   Undeletions undeletions{world, cluster, generations, bucket};
+  HeldNames held_names{world.controller};
+  Holes holes{world, log, environment};
 
   std::string halted;          // why this broker neither uploads, nor trims, nor deletes
   bool knew_metadata = false;  // it has been current since the start

@@ -7,7 +7,8 @@ namespace edgelog::broker {
 
 namespace {
 
-constexpr std::size_t tier_notes_max = 5;            // of one kind
+constexpr std::size_t tier_notes_max = 5;  // of one kind
+constexpr std::ptrdiff_t tier_alerts_max = 25;
 constexpr std::size_t tier_text_bytes_max = 30'000;  // of a string in the protocol's older versions
 
 std::string waiting_text(std::int64_t ms) {
@@ -80,6 +81,9 @@ void TierService::State::survey() {
   const bool is_overdue = !worst.second.problem.empty() && worst.second.age_ms >= late_ms && all.pending_ms >= late_ms;
   overdue = is_overdue ? notes.back() : std::string();
   add_tier_notes(notes, backups.notes());
+  // Each of these is an alert, and no line of the broker's log repeats them.
+  for (const auto& all : {held_names.problems(environment.now), holes.problems()})
+    notes.insert(notes.end(), all.begin(), all.begin() + std::min(std::ssize(all), tier_alerts_max));
   add_tier_notes(notes, {halted, folders.obstacle(), trims.problem(), sweeper.problem(), bucket.warning()});
   add_tier_notes(notes, {recoveries.problem(), take_overs.problem(), deleted_topics.problem()});
   add_tier_notes(notes, cold_reads.problems());

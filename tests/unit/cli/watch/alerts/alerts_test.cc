@@ -68,6 +68,21 @@ struct Office {
 using Titles = std::vector<std::string>;
 using enum AgentState;
 
+TEST(HeldName, IsToldAtOnceAndAHoleAfterTheUsualWait) {
+  const Node node{.id = NodeId{1},
+                  .online = true,
+                  .bucket_problem = {"Events wait for the deleted topic doors. Bring it back.",
+                                     "After the recovery, group \"copier\" continues from today."}};
+  const auto snapshot = [&node](std::int64_t) { return Snapshot{.nodes = {node}}; };
+  Office office;
+  office.watch(5 * second, snapshot);
+  ASSERT_EQ(office.messages.size(), 1u);
+  EXPECT_NE(office.messages[0].title.find("Events wait for a deleted topic"), std::string::npos);
+  office.watch(6 * minute, snapshot);
+  ASSERT_EQ(office.messages.size(), 2u);
+  EXPECT_NE(office.messages[1].title.find("hole"), std::string::npos);
+}
+
 TEST(Alerts, TenThousandSitesThatFailTogetherSendOneMessageAndOneResolve) {
   // The failure takes two minutes to reach all of them, and they come back within four.
   const auto fleet = [](std::int64_t first_offline, std::int64_t first_online) {

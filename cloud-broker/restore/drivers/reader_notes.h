@@ -1,0 +1,15 @@
+#pragma once
+// Reads the groups' offsets in the bucket, for the sentences of restore/readers.h. These calls block.
+#include "cloud-broker/cluster/survivor_history.h"
+#include "cloud-broker/restore/drivers/bucket_objects.h"
+#include "cloud-broker/restore/plan.h"
+
+namespace edgelog::restore {
+
+// Adds them to the plan's notes.
+Status name_readers_ahead(bucket::Bucket& bucket, Sources sources, Plan& plan);
+// For a recovery that continues from this broker and the bucket.
+Result<std::vector<std::string>> readers_ahead_of(bucket::Bucket& bucket, const broker::Controller& metadata,
+                                                  const broker::cluster::Survivor& survivor);
+
+}  // namespace edgelog::restore

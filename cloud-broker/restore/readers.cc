@@ -1,0 +1,76 @@
+#include "cloud-broker/restore/readers.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "common/text/iso8601.h"
+
+namespace edgelog::restore {
+namespace {
+
+using Names = std::vector<std::string>;
+
+std::string short_list(Names names) {
+  constexpr std::size_t named_max = 10;
+  const std::size_t more = names.size() - std::min(names.size(), named_max);
+  names.resize(names.size() - more);
+  // A client chooses its group's name, and this text goes to a terminal.
+  for (std::string& name : names)
+    if (std::ranges::any_of(name, [](char c) { return (c & 0xff) < ' '; })) name = fmt::format("{:?}", name);
+  return fmt::format("{}{}", fmt::join(names, ", "), more > 0 ? fmt::format(" and {} more", more) : "");
+}
+
+Names topics_going_back(const GoingBack& back) {
+  Names names;
+  for (const auto& [name, topic] : back.metadata.topics())
+    if (!name.starts_with("__") && !name.starts_with("edgelog.") &&
+        (!broker::is_uploaded(topic.config) || !back.aborts_torn_transactions))
+      names.push_back(name);
+  return names;
+}
+
+}  // namespace
+
+std::vector<std::string> reader_notes(const broker::group::GroupReaders& readers, const GoingBack& back) {
+  const Names behind = topics_going_back(back);
+  Names queries, recomputed, repeating, writers, others;
+  for (const auto& [name, reader] : readers.all()) {
+    const auto may_write = [&reader = reader](const std::string& topic) {
+      return reader.results.empty() ? !reader.reads(topic) : topic == reader.results;
+    };
+    if (reader.committed_at <= back.moment || std::ranges::none_of(behind, may_write)) continue;
+    if (reader.checks_results()) {
+      queries.push_back(name.substr(name.find('.') + 1));
+      recomputed.push_back(reader.results);
+    } else if (reader.transacted_at > back.moment) {
+      writers.push_back(name);
+    } else if (!name.starts_with("edgelog-") && !name.starts_with("connect-")) {
+      others.push_back(name);
+    }
+  }
+  for (const auto& [name, reader] : readers.all())
+    if (std::ranges::any_of(recomputed, [&reader = reader](const std::string& topic) { return reader.reads(topic); }))
+      repeating.push_back(name);
+
+  const std::string since = back.moment.value() > 0 ? " since " + text::format_iso8601(back.moment) : "";
+  std::vector<std::string> notes;
+  if (!queries.empty())
+    notes.push_back(fmt::format("These queries compute their lost results{} again, and repeat no alarm: {}.", since,
+                                short_list(queries)));
+  if (!repeating.empty())
+    notes.push_back(
+        fmt::format("These sinks and groups may get those results a second time: {}.", short_list(repeating)));
+  if (!writers.empty())
+    notes.push_back(fmt::format(
+        "These groups keep their offsets, but what they wrote{} may be missing in {}. Move them back with `edgelog "
+        "group seek`: {}.",
+        since, short_list(behind), short_list(writers)));
+  if (!others.empty())
+    notes.push_back(fmt::format("These groups keep their offsets too. Move back any that writes to {}: {}.",
+                                short_list(behind), short_list(others)));
+  return notes;
+}
+
+}  // namespace edgelog::restore

@@ -1,0 +1,22 @@
+#pragma once
+// What a plan says of the groups whose offsets come from the bucket while topics that they may have written go back
+// further (R5). Pure.
+#include <string>
+#include <vector>
+
+#include "cloud-broker/controller/controller.h"
+#include "cloud-broker/group/readers.h"
+
+namespace edgelog::restore {
+
+struct GoingBack {
+  const broker::Controller& metadata;
+  WallMillis moment;  // to which the topics that are not uploaded go back; 0: they begin empty
+  // Otherwise an uploaded topic may lack a part of a transaction too.
+  bool aborts_torn_transactions = true;
+};
+
+// Sentences for the operator.
+std::vector<std::string> reader_notes(const broker::group::GroupReaders& readers, const GoingBack& back);
+
+}  // namespace edgelog::restore

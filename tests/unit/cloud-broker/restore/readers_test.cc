@@ -1,0 +1,69 @@
+#include "cloud-broker/restore/readers.h"
+
+#include <gtest/gtest.h>
+
+namespace edgelog::restore {
+namespace {
+
+class ReaderNotes : public ::testing::Test {
+ protected:
+  static constexpr WallMillis file_at{1'000};
+  static constexpr const char* of_query = R"({"v":1,"to":"passed","wrote":[1,2]})";
+
+  void add_topic(const std::string& name, broker::TopicConfig config) {
+    Uuid id{};
+    id[0] = static_cast<std::byte>(metadata.topics().size() + 1);
+    metadata.replay(broker::TopicRecord{name, broker::TopicRecord::Value{id, 1, std::move(config)}});
+  }
+  // `outcome` is that of its transaction.
+  void commit(const std::string& group, const std::string& topic, std::int64_t at, std::optional<bool> outcome,
+              const std::string& text = "") {
+    const ProducerId producer = outcome ? ProducerId{5} : ProducerId{-1};
+    readers.add({{group, topic, PartitionIndex{0}},
+                 broker::group::CommittedOffset{Offset{9}, LeaderEpoch{-1}, text, WallMillis{at}, std::nullopt}},
+                producer);
+    if (outcome) readers.end_transaction(producer, *outcome);
+  }
+  std::vector<std::string> named(bool aborts_torn = true) const {
+    std::vector<std::string> lists;
+    for (const std::string& note : reader_notes(readers, {metadata, file_at, aborts_torn}))
+      lists.push_back(note.substr(note.rfind(": ") + 2));
+    return lists;
+  }
+
+  const broker::TopicConfig tiered{{"remote.storage.enable", "true"}};
+  broker::Controller metadata{{}};
+  broker::group::GroupReaders readers;
+};
+
+TEST_F(ReaderNotes, NameQueriesTheirSinksAndOtherGroupsApart) {
+  add_topic("doors", tiered);
+  add_topic("passed", {});
+  commit("edgelog-streams.pass", "doors", 2'000, true, of_query);
+  commit("edgelog-streams.old", "doors", 2'000, true, R"({"v":1,"to":"passed"})");
+  commit("connect-table", "passed", 500, std::nullopt);
+  commit("connect-raw", "doors", 2'000, std::nullopt);
+  commit("copier", "doors", 2'000, true);
+  commit("aborted", "doors", 2'000, false);
+  commit("earlier", "doors", 900, true);
+  commit("billing", "doors", 2'000, std::nullopt);
+  EXPECT_EQ(named(), (std::vector<std::string>{"pass.", "connect-table.", "copier, edgelog-streams.old.", "billing."}));
+}
+
+TEST_F(ReaderNotes, ARestoreOfUploadedTopicsHasOneMoment) {
+  add_topic("doors", tiered);
+  add_topic("copy", broker::tiered_by_default("copy", {}));
+  commit("copier", "doors", 2'000, true);
+  EXPECT_TRUE(named().empty());
+  EXPECT_EQ(named(false), std::vector<std::string>{"copier."});
+}
+
+TEST(TieredByDefault, LeavesCompactedAndOwnTopicsAndAChoiceAlone) {
+  for (const broker::TopicConfig& config :
+       {broker::TopicConfig{{"cleanup.policy", "compact,delete"}}, {{"remote.storage.enable", "false"}}})
+    EXPECT_EQ(broker::tiered_by_default("doors", config), config);
+  EXPECT_TRUE(broker::tiered_by_default("edgelog.questions", {}).empty());
+}
+
+}  // namespace
+}  // namespace edgelog::restore
