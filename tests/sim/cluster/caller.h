@@ -11,8 +11,9 @@ namespace edgelog::sim::cluster {
 
 class Caller final : public client::LinkOwner {
  public:
-  Caller(Events& events, Net& net, Prng& random)
-      : links_(net, outside),
+  Caller(Events& events, Net& net, Prng& random, std::string client_id = "sim")
+      : client_id_(std::move(client_id)),
+        links_(net, outside),
         timer_(events, net, outside, [this] { tick(); }),
         to_(static_cast<std::size_t>(net.size())) {
     for (int broker = 0; broker < net.size(); ++broker)
@@ -30,8 +31,9 @@ class Caller final : public client::LinkOwner {
     call.deadline = timer_.now() + within;
     Buffer body;
     wire::encode(request, version, body);
-    call.encode = [body = std::move(body), version](wire::Version, std::int32_t correlation, Buffer& out) {
-      const std::size_t start = wire::begin_request({Request::api.key, version, correlation, "sim"}, out);
+    call.encode = [body = std::move(body), version, id = client_id_](wire::Version, std::int32_t correlation,
+                                                                     Buffer& out) {
+      const std::size_t start = wire::begin_request({Request::api.key, version, correlation, id}, out);
       append(out, body);
       wire::finish_frame(start, out);
     };
@@ -59,6 +61,7 @@ class Caller final : public client::LinkOwner {
   }
 
   const client::LinkOptions options_{.client_id = "sim", .pause_min = milliseconds(10), .pause_max = milliseconds(200)};
+  const std::string client_id_;
   LinkPort links_;
   SimTimer timer_;
   std::vector<std::unique_ptr<client::BrokerLink>> to_;

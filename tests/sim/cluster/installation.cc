@@ -13,7 +13,16 @@
 namespace edgelog::sim::cluster {
 
 void add_event_numbers(EventNumbers& numbers, Bytes batches) {
-  while (const auto batch = record::next_batch(batches)) numbers.insert(record::parse_header(*batch)->max_timestamp);
+  while (const auto batch = record::next_batch(batches))
+    if (const std::int64_t number = record::parse_header(*batch)->max_timestamp; number < first_site_event)
+      numbers.insert(number);
+}
+
+Buffer numbered_batch(std::int64_t number, const record::BatchBuilder::Finish& options) {
+  record::BatchBuilder builder;
+  record::Compressor compressor;
+  builder.append(number, std::nullopt, as_bytes("event"));
+  return builder.finish(options, compressor);
 }
 
 Installation::Installation(Events& events, Prng& random, SimBucket& bucket, int size, const Node::Told& told)
@@ -74,23 +83,8 @@ std::vector<std::string> Installation::topics() {
   std::vector<std::string> names;
   const edgelog::broker::Controller state = metadata();
   for (const auto& [name, topic] : state.topics())
-    if (!name.starts_with("__")) names.push_back(name);
+    if (!name.starts_with("__") && !is_of_site(name)) names.push_back(name);
   return names;
-}
-
-template <class Response, class Request>
-bool Installation::insist(const Request& request, wire::Version version,
-                          const std::function<bool(const Response&)>& succeeded) {
-  for (const Instant until = events_.now() + seconds(30); events_.now() < until; pass(milliseconds(100))) {
-    std::optional<bool> outcome;
-    callers_.back()->call<Response>(asked_, request, version, seconds(5), [&](const Response* response) {
-      outcome = response != nullptr && succeeded(*response);
-    });
-    while (!outcome) pass(milliseconds(1));
-    if (*outcome) return true;
-    asked_ = (asked_ + 1) % net_.size();
-  }
-  return false;
 }
 
 bool Installation::create(const std::string& topic, std::int16_t replicas, bool trims) {
@@ -171,6 +165,13 @@ wire::ErrorCode Installation::act(const Action& action) {
       return **outcome;
   }
   return ErrorCode::request_timed_out;
+}
+
+std::string Installation::problems() {
+  std::string all;
+  for (const auto& each : nodes_)
+    if (each->running()) all += each->shard().tier().problem_text() + '\n';
+  return all;
 }
 
 std::string Installation::backup_file() {

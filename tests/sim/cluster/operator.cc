@@ -1,17 +1,22 @@
 // The simulator `operator`: somebody runs the documented commands in random order, and some by mistake. Restores use
 // the real planner and driver. An acknowledged event that has reached the bucket or the file must stay readable, or be
-// set aside so that it can be brought back, unless the operator agreed to lose it.
+// set aside so that it can be brought back, unless the operator agreed to lose it. Meanwhile a site keeps
+// sending, and a reader copies its events in transactions.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <sstream>
 
 #include "cloud-broker/cluster/salvager.h"
+#include "cloud-broker/partition/start_record.h"
 #include "cloud-broker/restore/drivers/histories.h"
 #include "cloud-broker/restore/drivers/perform.h"
+#include "cloud-broker/restore/drivers/reader_notes.h"
 #include "cloud-broker/restore/drivers/survey.h"
+#include "common/wire/operator_configs.h"
 #include "tests/sim/cluster/cluster.h"
-#include "tests/sim/cluster/installation.h"
+#include "tests/sim/cluster/copier.h"
+#include "tests/sim/cluster/sending_site.h"
 #include "tests/support/map_bucket.h"
 
 namespace edgelog::sim::cluster {
@@ -28,12 +33,15 @@ class Operator {
     is_cluster_ = random_.chance(1, 5);
     real_ = &install();
     real_->start();
+    site_.send_to(*real_);
     create_topic();
     for (int count = 0; count < 7 && result_.failure.empty(); ++count) {
       write_some(*real_);
+      copy_events();
       take_stock();
       take_step();
       take_stock();
+      copy_events();
     }
     while (result_.failure.empty() && undelete()) take_stock();
     result_.simulated = events_.now() - Instant{};
@@ -53,9 +61,11 @@ class Operator {
     purge,
     truncation,
     damage,
+    deletion_in_use,
+    hole,
     steps
   };
-  enum Rule : std::size_t { kept, knows_bucket, names_losses, sole_owner, works, rules };
+  enum Rule : std::size_t { kept, knows_bucket, names_losses, sole_owner, works, site_whole, copy_whole, rules };
   using ErrorCode = wire::ErrorCode;
   using TakeOver = edgelog::broker::TakeOver;
 
@@ -136,11 +146,32 @@ class Operator {
     must_stay_.merge(set_aside);
   }
 
+  bool has_problem(std::string_view words) { return real_->problems().find(words) != std::string::npos; }
+
+  // The operator follows the alert's advice.
+  void copy_events() {
+    if (!result_.failure.empty()) return;
+    const std::optional<bool> planned = std::exchange(plan_names_copier_, std::nullopt);
+    const bool is_named = has_problem(wire::hole_problem);
+    Copier copier(*real_);
+    auto lacking = copier.run();
+    if (!expect(lacking.has_value(), works, "the copier cannot work")) return;
+    expect(lacking->empty() || is_named, copy_whole, "the copy has a hole that status does not name");
+    if (!is_named) return;
+    note(hole, real_->problems() + "group seek --to start");
+    expect(planned.value_or(true), copy_whole, "status names a hole that the plan did not");
+    expect(has_problem(wire::hole_problem), copy_whole, "the hole is forgotten once the group goes on");
+    lacking = copier.seek_to_start() ? copier.run() : std::nullopt;
+    real_->pass(seconds(2));
+    expect(lacking && lacking->empty() && !has_problem(wire::hole_problem), copy_whole, "the hole stays after a seek");
+  }
+
   // ---- The steps.
 
   void take_step() {
     if (!result_.failure.empty()) return;
-    const std::uint64_t choice = random_.below(12);
+    const std::uint64_t choice = random_.below(13);
+    if (choice == 12) return delete_topic_in_use();
     if (choice == 0) return delete_topic();
     if (choice == 1) return void(undelete());
     if (choice == 2) return random_.chance(1, 2) ? purge_one() : delete_records();
@@ -164,6 +195,32 @@ class Operator {
     real_->pass(seconds(10));
   }
 
+  void delete_topic_in_use() {
+    const std::string topic = SendingSite::topic;
+    note(deletion_in_use, "topic delete " + topic + ", and topic undelete");
+    const auto before = real_->read(topic);
+    real_->pass(seconds(4));  // for the upload
+    if (!expect(before && real_->remove(topic), works, topic + " cannot be deleted")) return;
+    real_->pass(seconds(8));
+    const std::int64_t waiting = site_.next();
+    expect(has_problem(wire::held_name_problem), site_whole, "no alert says that events wait");
+    const edgelog::broker::Asides all = asides();
+    const auto aside = std::ranges::max_element(all, {}, [&topic](const auto& each) {
+      return std::pair(each.second.name == topic && !each.second.purged, each.second.at);
+    });
+    const auto bring_back = [&](auto& service, const auto& done) { service.undelete(aside->first, topic, done); };
+    if (!expect(aside != all.end() && real_->act(bring_back) == ErrorCode::none, site_whole, "the undelete fails"))
+      return;
+    real_->pass(seconds(10));
+    const std::int64_t acknowledged = site_.next();
+    std::map<std::int64_t, int> times;
+    for (const auto& [offset, number] : real_->read(topic).value_or(*before)) ++times[number];
+    for (const auto& [offset, number] : *before) expect(times[number] > 0, site_whole, "an old event is missing");
+    for (std::int64_t number = waiting; number < std::max(acknowledged, waiting + 1); ++number)
+      expect(times[number] == 1, site_whole, fmt::format("event {} is there {} times", number, times[number]));
+    expect(!has_problem(wire::held_name_problem), site_whole, "the alert outlasts the undelete");
+  }
+
   void delete_records() {
     const std::string topic = any_topic(*real_);
     const auto found = real_->read(topic);
@@ -179,7 +236,8 @@ class Operator {
   std::string any_aside() {
     std::vector<std::string> ids;
     for (const auto& [id, aside] : asides())
-      if (aside.events() > 0 && !aside.purged) ids.push_back(id);
+      if (aside.events() > 0 && !aside.purged && !is_of_site(aside.name) && !aside.name.starts_with("__"))
+        ids.push_back(id);
     return ids.empty() ? std::string() : ids[random_.below(ids.size())];
   }
 
@@ -244,6 +302,7 @@ class Operator {
                       choices.keep == restore::Keep::file ? "file" : "bucket"));
       plan = restore::make_plan(sources, choices, generation);
     }
+    TRY(restore::name_readers_ahead(direct_, sources, plan));
     TRY(restore::stop_predecessors(direct_, plan));
     testing::SimDisk& disk = target.disk();
     restore::LogBuilder builder(
@@ -307,11 +366,16 @@ class Operator {
     real_->node().disk().kill();
     real_->node().restored = true;
     real_->start();
-    if (plan->left_in_bucket.empty()) must_be_readable_ = uploaded_;
+    site_.send_to(*real_);
+    plan_names_copier_ = std::ranges::any_of(
+        plan->notes, [](const std::string& note) { return note.ends_with(std::string(Copier::group) + "."); });
+    const auto is_of_operator = [](const restore::Events& left) { return !is_of_site(left.name); };
+    if (std::ranges::none_of(plan->left_in_bucket, is_of_operator)) must_be_readable_ = uploaded_;
     std::int64_t named = 0;
-    for (const restore::Events& left : plan->left_in_bucket) named += left.count;
+    for (const restore::Events& left : plan->left_in_bucket) named += is_of_operator(left) ? left.count : 0;
     const EventNumbers before = uploaded_;
-    if (file != nullptr && plan->left_in_file.empty()) must_be_readable_.merge(events_in(*file));
+    if (file != nullptr && std::ranges::none_of(plan->left_in_file, is_of_operator))
+      must_be_readable_.merge(events_in(*file));
     take_over_for_good();
     take_stock();
     const auto left = std::ranges::count_if(before, [this](std::int64_t each) { return !readable_.contains(each); });
@@ -384,8 +448,16 @@ class Operator {
     real_->pass(seconds(5));
     if (!expect(real_->create(topic, 3, false) && real_->write(topic, next_event_), works, topic + " takes no event"))
       return;
+    copy_events();
     real_->pass(seconds(6));
     must_stay_.insert(next_event_++);
+    if (random_.chance(1, 2)) {
+      say("the command runs on the survivor too");
+      Node& survivor = real_->node(stale);
+      survivor.kill(false);
+      ASSERT(edgelog::broker::mark_as_restored(survivor.disk()));
+      ASSERT(edgelog::broker::cluster::consent_to_loss(survivor.disk()));
+    }
     lose_disks(stale + 1, 2);
     real_->pass(seconds(15));
     for (const auto& [id, aside] : asides())
@@ -411,6 +483,8 @@ class Operator {
   testing::MapBucket direct_{bucket_.objects};
   std::vector<std::unique_ptr<Installation>> all_;
   Installation* real_ = nullptr;
+  SendingSite site_{events_, random_};
+  std::optional<bool> plan_names_copier_;  // after a restore
   bool is_cluster_ = false;
   std::vector<std::string> files_;
   std::int64_t next_event_ = 1;
@@ -423,9 +497,10 @@ class Operator {
 Kind operator_kind() {
   return {"operator",
           {"backup", "restore", "rehearsal", "cloned disk", "recover together", "stale survivor", "deleted topic",
-           "undelete", "purge", "DeleteRecords", "damaged metadata"},
+           "undelete", "purge", "DeleteRecords", "damaged metadata", "deleted topic in use", "hole in a copy"},
           {"events are readable or set aside", "a recovery knows what file and bucket have",
-           "a plan names what it leaves", "only a sole owner deletes", "commands work"},
+           "a plan names what it leaves", "only a sole owner deletes", "commands work",
+           "a site's events wait for an undelete", "a copy is whole or its hole is named"},
           [](std::uint64_t seed, Trace& trace) { return Operator(seed, trace).run(); }};
 }
 
