@@ -72,7 +72,8 @@ class Readers(Single):
         self.copy(range(20, 40))
         self.send(range(40, 50))
         self.await_upload(50)
-        wait_until(lambda: 'group seek`: copier.' in self.restore_file('restored', 'file', '--dry-run'), 'it is uploaded', TIMEOUT)
+        wait_until(lambda: 'group seek`: copier.' in self.restore_file('restored', 'file', '--dry-run'),
+                   'the offsets are uploaded', TIMEOUT)
         self.original.stop()
         self.assertIn('repeat no alarm: alarms, sums.', self.restore_file('restored', 'file', '--dry-run'))
         self.restore_file('restored', 'file')
@@ -97,7 +98,8 @@ class Readers(Single):
         self.await_upload(10)
         self.edgelog('topic', 'delete', 'history', '--yes')
         service = AdminClient({'bootstrap.servers': self.bootstrap, 'client.id': 'edgelog-gateway', 'log_level': 0})
-        self.assertIn('topic undelete history', str(service.create_topics([NewTopic('history', 1)])['history'].exception(TIMEOUT)))
+        refusal = service.create_topics([NewTopic('history', 1)])['history'].exception(TIMEOUT)
+        self.assertIn('topic undelete history', str(refusal))
         wait_until(lambda: 'Events wait for a deleted topic' in self.status(), 'status says so', TIMEOUT)
         self.edgelog('topic', 'create', 'history')
         wait_until(lambda: 'Events wait' not in self.status(), 'the alert ends', TIMEOUT)
@@ -105,6 +107,7 @@ class Readers(Single):
 
     def test_new_topics_are_tiered_only_where_the_broker_is_told_so(self):
         fresh = self.launch('fresh', {'url': self.folder / 'other', 'tier_new_topics': 'true'}).address
-        for brokers, tiered in (self.bootstrap, False), (fresh, True):
+        for brokers, tiered in (self.bootstrap, 'false'), (fresh, 'true'):
             self.edgelog('topic', 'create', 'results', brokers=brokers)
-            self.assertEqual('remote.storage.enable' in self.edgelog('topic', 'describe', 'results', brokers=brokers), tiered)
+            described = self.edgelog('topic', 'describe', 'results', brokers=brokers)
+            self.assertRegex(described, rf'remote\.storage\.enable\W+{tiered}')
