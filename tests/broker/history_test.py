@@ -135,7 +135,7 @@ class Joined(Single):
         self.put(range(3), 'later')
         self.put(range(100, 200))
         self.await_upload(203)
-        wait_until(lambda: 'later-0: 3 events' in self.restore_file('joined', 'file', '--dry-run'), 'its name is saved', TIMEOUT)
+        wait_until(lambda: 'later: 3 events' in self.restore_file('joined', 'file', '--dry-run'), 'its name is saved', TIMEOUT)
         self.original.kill()
         for path in first_objects:
             path.unlink()
@@ -202,7 +202,7 @@ class Sequences(Single):
         self.edgelog('topic', 'delete', 'history', '--yes')
         self.edgelog('topic', 'undelete', 'history')
         self.put(range(100, 150))
-        self.await_plan('history-0: 150 events')
+        self.await_plan('history: 150 events')
         for name, flags, events in (('joined', (), 150), ('moment', ('--as-of-file',), 100)):
             self.assertNotIn('neither in the file', self.restore_file(name, 'file', *flags))
             self.assertEqual(keys_in(self.launch(name).address, 'history'), {0: [*range(events)]})
@@ -211,7 +211,7 @@ class Sequences(Single):
         self.edgelog('topic', 'set', 'history', 'remote.storage.enable=false', 'remote.log.delete.on.disable=true', '--yes')
         self.edgelog('topic', 'set', 'history', 'remote.storage.enable=true', '--yes')
         self.put(range(100, 150))
-        self.await_plan('history-0: 50 events')
+        self.await_plan('history: 50 events')
         report = self.restore_file('restored', 'file')
         self.assertIn('100 events of history are set aside', report)
         self.assertNotIn('neither in the file', report)

@@ -21,7 +21,6 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from datetime import datetime
 from pathlib import Path
 
 import pytest
@@ -198,7 +197,6 @@ class LostDisks(restore.Pipeline):
             while seen.total() < count and time.monotonic() < deadline:
                 if (message := consumer.poll(1)) and not message.error() and message.value():
                     seen[message.key().decode().partition('/')[0], int(json.loads(message.value())['n'])] += 1
-            self.committed_at = time.time()
             consumer.commit(asynchronous=False)
             return seen
 
@@ -225,10 +223,10 @@ class LostDisks(restore.Pipeline):
         uploaded = self.all_sent()
 
         def is_all_in_the_bucket():
-            report = self.rehearsal_report()
-            copied = re.findall(r'__consumer_offsets-\d: after (\S+),', report)
-            return sum(map(int, re.findall(r'doors-\d: after .* offset (\d+)', report))) >= uploaded.total() \
-                and any(datetime.fromisoformat(at).timestamp() >= self.committed_at - 0.001 for at in copied)
+            doors = re.search(r'doors +0 +([\d,]+) ', self.rehearsal_report())
+            # The group has committed once.
+            return doors and int(doors[1].replace(',', '')) >= uploaded.total() \
+                and any(b'billing' in path.read_bytes() for path in (self.folder / 'trial').rglob('*.log'))
         wait_until(is_all_in_the_bucket, 'a backup names the events and the offsets', PATIENCE)
         self.assertIn('leave the other servers alone', self.rehearsal_report())
         self.relay.dead, dead_ms = 'drop', int(time.time() * 1000)

@@ -25,8 +25,9 @@ class OneTopic(Single):
                       key=lambda row: row['partition'])
 
     def send(self, topic, records, producer=None):
-        producer = producer or Producer({'bootstrap.servers': self.bootstrap, 'log_level': 0, 'compression.type': 'zstd',
-                                         'message.max.bytes': 9_000_000})
+        if producer is None:
+            producer = Producer({'bootstrap.servers': self.bootstrap, 'log_level': 0, 'compression.type': 'zstd',
+                                 'message.max.bytes': 9_000_000})
         for record in records:
             producer.produce(topic, **record)
         self.assertEqual(producer.flush(TIMEOUT), 0)
