@@ -127,7 +127,10 @@ def join(invited: Remote) -> None:
         configure_broker(invited)
         return
     say(f'Trying {own["url"]}')
-    probe(own, pwd.getpwnam(Service('broker').show('User')))
+    user = pwd.getpwnam(Service('broker').show('User'))
+    if own['url'].startswith('/'):
+        open_folder(Path(own['url']), user)
+    probe(own, user)
 
 
 def configure_gateway() -> None:
