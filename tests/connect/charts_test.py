@@ -77,7 +77,8 @@ class Dashboard(harness.TestCase):
         midnight = ms('2026-10-24T22:00:00Z')
         self.send('energy', *[('ams/meter', midnight + hour * 3_600_000 + 60_000,
                                {'energy_wh': 1000 * (hour + 100 if hour < 10 else hour - 9)}) for hour in range(-1, 50)],
-                  ('ams/meter', midnight + 120_000, {'power_w': 5}), ('ams/meter', midnight + 180_000, {'energy_wh': 'unavailable'}))
+                  ('ams/meter', midnight + 120_000, {'power_w': 5}),
+                  ('ams/meter', midnight + 180_000, {'energy_wh': 'unavailable'}))
         self.send('doors', *[('ams/front', one + n, event) for n, event in enumerate([
             {'result': 'granted'}, {'result': 'granted', 'direction': 'in'}, {'result': 'granted', 'direction': 'out'},
             {'result': 'denied'}, {'open': True}])])
