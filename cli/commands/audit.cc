@@ -73,7 +73,7 @@ Status check_trail_action(const std::string& action) {
   const std::vector<std::string> known = text::split(
       "login logout failed-login view search chart download read create-topic change-topic delete-topic delete-records "
       "change-user change-rights change-quota change-cluster restore invite revoke order erase backup ask-site forget "
-      "change-device mute unmute acknowledge dry-run lost unreadable",
+      "change-site change-device mute unmute acknowledge dry-run lost unreadable",
       ' ');
   if (action.empty() || std::ranges::count(known, action) > 0) return Ok{};
   return Error{Code::invalid, fmt::format("--action: expected one of {}, got \"{}\"", joined(known), action)};
@@ -83,7 +83,7 @@ Result<TrailQuery> trail_query_of(const Call& call) {
   TRY(check_trail_action(call.text("action")));
   if (call.has("csv") && call.has("json")) return Error{Code::invalid, "--csv cannot be combined with --json"};
   if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
-  TrailQuery query{call.text("user"), call.text("topic"), call.text("action")};
+  TrailQuery query{call.text("user"), call.text("topic"), call.text("action"), call.text("site")};
   TRY(call.time("from", query.from_ms));
   TRY(call.time("to", query.to_ms));
   if (query.from_ms == at_end) query.from_ms = io::wall_now().value();
@@ -92,7 +92,7 @@ Result<TrailQuery> trail_query_of(const Call& call) {
 }
 
 Status enable_audit(Call& call) {
-  for (const char* flag : {"user", "topic", "action", "from", "to", "csv"})
+  for (const char* flag : {"user", "topic", "site", "action", "from", "to", "csv"})
     if (call.has(flag)) return Error{Code::invalid, fmt::format("--enable cannot be combined with --{}", flag)};
   TRY(call.await_cluster());
   const auto changed = enable_trail(call.cluster());

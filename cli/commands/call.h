@@ -14,6 +14,9 @@ class Call {
   std::vector<std::string> words;  // after the command's name
   std::multimap<std::string, std::string> flags;
   int exit_code = 0;
+  // For the audit trail, where the words do not tell: the sites that the command has changed, and what it changed.
+  std::vector<std::string> concerned_sites;
+  std::string concerned;
 
   bool has(const std::string& flag) const { return flags.contains(flag); }
   std::string text(const std::string& flag, const std::string& fallback = "") const;

@@ -6,6 +6,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/help.h"
 #include "cli/commands/recorded.h"
+#include "cli/commands/site_change.h"
 #include "common/config/flags.h"
 #include "common/config/nearest.h"
 #include "common/config/quantity.h"
@@ -49,9 +50,29 @@ Status check_arguments(const Command& command, const Call& call) {
   return Ok{};
 }
 
+// The other program checks them.
+void take_arguments(const Command& command, const std::vector<std::string>& arguments, Call& call) {
+  for (auto word = arguments.begin(); word < arguments.end(); ++word) {
+    if (!word->starts_with('-')) call.words.push_back(*word);
+    if (!word->starts_with("--")) continue;
+    const std::size_t equals = word->find('=');
+    const std::string name = word->substr(2, equals - 2);
+    const auto flag = std::ranges::find(command.flags, name, &Flag::name);
+    const bool takes_next = flag != command.flags.end() && !flag->value.empty() && word + 1 < arguments.end();
+    call.flags.emplace(name, equals != std::string::npos ? word->substr(equals + 1) : takes_next ? *++word : "");
+  }
+}
+
 Status run_program(const Command& command, std::vector<std::string> arguments, Call& call) {
+  const bool invites = command.name == "agent invite";
+  take_arguments(command, arguments, call);
+  if (invites && call.has("dry-run")) return place_invited(call);
   if (const auto code = is_recorded_program(command, arguments) ? continue_in_child() : std::nullopt) {
-    if (*code == 0) record_program(command, arguments);
+    if (*code == 0) record_program(command, call);
+    if (const Status placed = *code == 0 && invites ? place_invited(call) : Ok{}; !placed && call.has("site"))
+      tell(printable(fmt::format("edgelog: warning: the code works, but its site is not recorded: {}. Run `edgelog "
+                                 "agent move {} --site NAME` later",
+                                 placed.error().what, call.words.at(0))));
     call.exit_code = *code;
     return Ok{};
   }

@@ -7,6 +7,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/device.h"
+#include "cli/commands/site_change.h"
 #include "cli/kafka/options.h"
 #include "cli/kafka/table_writer.h"
 #include "cli/kafka/topics.h"
@@ -29,6 +30,7 @@ std::string health_text(const Agent& agent) {
   if (agent.silent_devices > 0) lines.push_back(plural(agent.silent_devices, "silent device"));
   if (agent.low_batteries > 0)
     lines.push_back(fmt::format("{} with a low battery", plural(agent.low_batteries, "device")));
+  if (agent.misplaced()) lines.insert(lines.begin(), claim_text(agent));
   if (agent.twin()) lines.insert(lines.begin(), "two machines use this name");
   if (!agent.failed_order().empty()) lines.push_back(agent.failed_order());
   return !lines.empty() ? joined(lines) : agent.health_name() == "ok" ? "OK" : "Unknown";
@@ -210,7 +212,12 @@ Status agent_forget(Call& call) {
   const Agent* agent = find_named(snapshot->agents, name);
   if (!agent) return no_agent(name);
   if (agent->connected()) return Error{Code::locked, fmt::format("agent {} is online; stop it first", name)};
+  auto change = SiteChange::begin(call, *snapshot);
+  TRY(change);
+  change->sites().release(*agent);
+  change->tell_effects();
   TRY(call.confirmed(fmt::format("No list or alert will show {} until it connects again. Its events stay.", name)));
+  TRY(change->store("forgot agent " + name));
   Writer writer(call.cluster(), std::string(uplink::fleet_topic));
   TRY(writer.add(PartitionIndex{0}, as_bytes(name), std::nullopt));
   TRY(writer.flush());
@@ -221,7 +228,8 @@ Status agent_forget(Call& call) {
   TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::forgotten, name)),
                 as_bytes(fleet::forgotten_mark)));
   TRY(sites.flush());
-  if (find_named(snapshot->sites, agent->site()))
+  const Building* site = find_named(snapshot->buildings, agent->site());
+  if (site && site->agent_names(false).size() == 1 && find_named(snapshot->sites, agent->site()))
     tell(fmt::format("Its devices stay listed until `edgelog device forget {}/`.", agent->site()));
   return call.done("Forgot agent " + name);
 }

@@ -3,6 +3,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/site_change.h"
 #include "cli/fleet/rollout.h"
 #include "common/config/quantity.h"
 #include "common/text/strings.h"
@@ -65,6 +66,26 @@ Status agent_try(Call& call) {
   return ask_site(call, std::move(question));
 }
 
+// Labels decide who sees a building and who is told of its alarms.
+Status explain_labels(Call& call, const Snapshot& before, const std::vector<PlannedSite>& rows) {
+  auto change = SiteChange::begin(call, before);
+  TRY(change);
+  std::set<std::string> unlisted;
+  for (const auto& [agent, labels] : change->sites().labels()) unlisted.insert(agent);
+  for (const PlannedSite& site : rows) {
+    unlisted.erase(site.row.agent);
+    if (!site.row.labels.empty() || change->sites().labels().contains(site.row.agent))
+      change->sites().set_labels(site.row.agent, std::make_shared<const fleet::Labels>(site.row.labels));
+  }
+  change->tell_effects();
+  if (!unlisted.empty())
+    tell(printable(fmt::format("sites.csv has no row for {}. Their labels, viewers and alerts stay as they are; a row "
+                               "with empty cells removes the labels.",
+                               first_of({unlisted.begin(), unlisted.end()}))));
+  if (!call.has("dry-run")) change->record("edgelog fleet apply");
+  return Ok{};
+}
+
 Status fleet_apply(Call& call) {
   const bool dry_run = call.has("dry-run");
   const auto trial = duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", dry_run ? "30s" : "10m");
@@ -77,7 +98,8 @@ Status fleet_apply(Call& call) {
   TRY(call.connect());
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
-  const auto code = roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json")},
+  const auto explain = [&](const Snapshot& before) { return explain_labels(call, before, *sites); };
+  const auto code = roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json"), explain},
                              {call.cluster(), log, signer, *trial, *timeout, call.has("allow-loss")},
                              {call.cluster(), log, signer, *timeout});
   TRY(code);

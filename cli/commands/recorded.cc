@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "cli/kafka/options.h"
+#include "cli/kafka/sites.h"
 #include "cli/kafka/trail.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
@@ -13,7 +14,7 @@ namespace edgelog::cli {
 namespace {
 
 // What a command's words are. The names of devices and files are left out, since they may be people's.
-enum class RecordedWords : std::uint8_t { left_out, site, topics };
+enum class RecordedWords : std::uint8_t { left_out, site, keys, topics };
 
 struct RecordedCommand {
   std::string_view name;
@@ -26,21 +27,42 @@ constexpr RecordedCommand recorded_commands[] = {
     {"agent forget", "forget", RecordedWords::site},          {"agent logs", "ask-site", RecordedWords::site},
     {"agent settings", "ask-site", RecordedWords::site},      {"agent try", "ask-site", RecordedWords::site},
     {"fleet apply", "order", RecordedWords::left_out},        {"lake erase", "erase", RecordedWords::topics},
-    {"device forget", "forget", RecordedWords::left_out},     {"backup", "backup", RecordedWords::left_out},
-    {"device set", "change-device", RecordedWords::left_out}, {"alert mute", "mute", RecordedWords::site},
-    {"alert unmute", "unmute", RecordedWords::site},          {"alert ack", "acknowledge", RecordedWords::left_out}};
+    {"device forget", "forget", RecordedWords::keys},     {"backup", "backup", RecordedWords::left_out},
+    {"device set", "change-device", RecordedWords::keys}, {"alert mute", "mute", RecordedWords::site},
+    {"alert unmute", "unmute", RecordedWords::site},          {"alert ack", "acknowledge", RecordedWords::keys}, {"agent move", "change-site", RecordedWords::site}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);
   return found == std::end(recorded_commands) ? nullptr : found;
 }
 
+// An agent stands for the site that it serves, and a key for the site that it begins with.
+void name_sites(const RecordedCommand& kind, Call& call, audit::Entry& entry) {
+  const SiteRegister known = call.cluster().topic(audit::topic) ? read_sites(call.cluster()) : SiteRegister{};
+  const std::vector<Building> buildings = known.buildings();
+  std::vector<std::string> sites, agents;
+  for (const std::string& word : call.words) {
+    const Assignment* agent = known.present(word);
+    const auto in_key = std::find_if(buildings.rbegin(), buildings.rend(),
+                                     [&](const Building& one) { return is_key_of(one.name, word); });
+    if (agent || call.has("site")) {
+      sites.push_back(call.text("site", agent ? agent->site : ""));
+      if (sites.back() != word) agents.push_back(word);
+    } else if (in_key != buildings.rend()) {
+      sites.push_back(in_key->name);
+    } else if (kind.words == RecordedWords::site) {
+      sites.push_back(word.substr(0, word.find('/')));
+    }
+  }
+  entry.site = trail_sites(sites);
+  if (!agents.empty()) entry.detail = "agent " + joined(agents);
+}
+
 // A mistyped command may have the value to erase among its words. So a word is recorded only if it names a topic.
 std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, Call& call) {
-  audit::Entry entry{.source = "command", .action = call.has("dry-run") ? "dry-run" : kind.action};
-  entry.site = joined(kind.words == RecordedWords::site ? call.words : call.texts("label"));
-  if (kind.words == RecordedWords::site && call.has("alarm"))  // The word is SITE/DEVICE.
-    entry.site = entry.site.substr(0, entry.site.find('/'));
+  audit::Entry entry{.action = call.has("dry-run") ? "dry-run" : kind.action};
+  entry.site = joined(call.texts("label"));
+  if (kind.words == RecordedWords::site || kind.words == RecordedWords::keys) name_sites(kind, call, entry);
   if (kind.words != RecordedWords::topics) return {entry};
   std::vector<audit::Entry> entries;
   for (const std::string& word : call.words)
@@ -63,26 +85,36 @@ void warn_of_missing_entry(const Error& cause) {
   tell(printable("edgelog: warning: this command is not in the audit trail: " + cause.what));
 }
 
-// Returns false if there is no trail, or it cannot be written.
 bool write_command_entries(const RecordedCommand& kind, Call& call, std::vector<audit::Entry> entries,
                            const char* outcome) {
-  const char* const person = std::getenv("SUDO_USER");
-  const auto& login = call.cluster().options().security.login;
-  std::vector<std::string> records;
-  for (audit::Entry& entry : entries) {
-    entry.id = fmt::format("{:016x}", io::random_seed());
-    entry.time_ms = io::wall_now().value();
-    entry.user = login ? login->user : "";
-    entry.detail =
-        fmt::format("edgelog {} {}{}{}", kind.name, outcome, person ? "; sudo by " : "", person ? person : "");
-    records.push_back(audit::encode(entry));
-  }
-  const Status written = write_trail(call.cluster(), records);
-  if (!written && written.error().code != Code::not_found) warn_of_missing_entry(written.error());
-  return static_cast<bool>(written);
+  for (audit::Entry& entry : entries)
+    entry.detail = fmt::format("edgelog {} {}{}{}", kind.name, outcome, entry.detail.empty() ? "" : "; ", entry.detail);
+  return record_entries(call.cluster().options(), std::move(entries));
 }
 
 }  // namespace
+
+bool record_entries(const ClusterOptions& options, std::vector<audit::Entry> entries) {
+  constexpr std::size_t batch_bytes_max = 256 << 10;
+  const char* const person = std::getenv("SUDO_USER");
+  Cluster cluster(options);
+  std::vector<std::string> records;
+  std::size_t bytes = 0;
+  for (audit::Entry& entry : entries) {
+    entry.id = fmt::format("{:016x}", io::random_seed());
+    entry.time_ms = io::wall_now().value();
+    entry.source = "command";
+    entry.user = options.security.login ? options.security.login->user : "";
+    if (person) entry.detail += fmt::format("; sudo by {}", person);
+    bytes += records.emplace_back(audit::encode(entry)).size();
+    if (bytes < batch_bytes_max && &entry != &entries.back()) continue;
+    bytes = 0;
+    const Status written = write_trail(cluster, std::exchange(records, {}));
+    if (!written && written.error().code != Code::not_found) warn_of_missing_entry(written.error());
+    if (!written) return false;
+  }
+  return true;
+}
 
 Status run_recorded(const Command& command, Call& call) {
   const RecordedCommand* const kind = find_recorded(command);
@@ -95,7 +127,11 @@ Status run_recorded(const Command& command, Call& call) {
   if (!write_command_entries(*kind, recording, entries, "started")) return command.run(call);
   Status outcome = command.run(call);
   const bool finished = outcome && call.exit_code != 1;
-  for (audit::Entry& entry : entries) entry.fields = finished ? fields_of_conditions(call) : "";
+  for (audit::Entry& entry : entries) {
+    entry.fields = finished ? fields_of_conditions(call) : "";
+    if (!call.concerned_sites.empty()) entry.site = trail_sites(call.concerned_sites);
+    entry.detail += (entry.detail.empty() || call.concerned.empty() ? "" : "; ") + call.concerned;
+  }
   write_command_entries(*kind, recording, std::move(entries), finished ? "finished" : "failed");
   return outcome;
 }
@@ -105,18 +141,10 @@ bool is_recorded_program(const Command& command, const std::vector<std::string>&
   return find_recorded(command) && std::ranges::none_of(arguments, asks_for_help) && names_a_log({.local_login = true});
 }
 
-void record_program(const Command& command, const std::vector<std::string>& arguments) {
-  Call recording;
-  for (auto word = arguments.begin(); word < arguments.end() && recording.words.empty(); ++word) {
-    if (!word->starts_with('-')) recording.words.push_back(*word);
-    const auto takes_value = [&](const Flag& flag) {
-      return !flag.value.empty() && *word == fmt::format("--{}", flag.name);
-    };
-    if (std::ranges::any_of(command.flags, takes_value) && word + 1 < arguments.end()) ++word;
-  }
-  if (const Status connected = recording.connect(); !connected) return warn_of_missing_entry(connected.error());
+void record_program(const Command& command, Call& call) {
+  if (const Status connected = call.connect(); !connected) return warn_of_missing_entry(connected.error());
   const RecordedCommand& kind = *find_recorded(command);
-  write_command_entries(kind, recording, entries_of_call(kind, recording), "finished");
+  write_command_entries(kind, call, entries_of_call(kind, call), "finished");
 }
 
 }  // namespace edgelog::cli

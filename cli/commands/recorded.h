@@ -3,6 +3,7 @@
 // A trail that cannot be written causes a warning and stops no command, because a revocation must always work.
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "common/audit/entry.h"
 
 namespace edgelog::cli {
 
@@ -12,6 +13,9 @@ Status run_recorded(const Command& command, Call& call);
 // Returns whether this command of another program is to be recorded.
 bool is_recorded_program(const Command& command, const std::vector<std::string>& arguments);
 // Records that it has succeeded.
-void record_program(const Command& command, const std::vector<std::string>& arguments);
+void record_program(const Command& command, Call& call);
+
+// Writes further entries in the caller's name. Returns false if there is no trail, or it cannot be written.
+bool record_entries(const ClusterOptions& options, std::vector<audit::Entry> entries);
 
 }  // namespace edgelog::cli

@@ -7,6 +7,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/kafka/brokers.h"
+#include "cli/kafka/sites.h"
 #include "cli/kafka/trail.h"
 #include "cli/kafka/users.h"
 #include "common/config/quantity.h"
@@ -163,11 +164,14 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   return change;
 }
 
-// A misspelt site or topic is no error, since it may come later.
-void warn_of_empty_scope(Cluster& cluster, const Scope& scope) {
+// A misspelt site or topic is no error, since it may come later. Without `edgelog watch`, nobody may have recorded the
+// agents' sites yet, and a viewer must not depend on what they report later.
+void check_scope(Cluster& cluster, const Scope& scope) {
   const auto all = Survey(cluster, {.fleet = true}, [](const std::string&, std::int64_t) { return true; }).take();
   if (!all) return;
-  if (view_of(*all, scope).snapshot.agents.empty()) tell("edgelog: warning: no agent matches these sites yet");
+  if (const Status stored = all->site_register ? store_sites(cluster, *all->site_register) : Ok{}; !stored)
+    tell(printable("edgelog: warning: the agents' sites are not recorded: " + stored.error().what));
+  if (view_of(*all, scope).snapshot.buildings.empty()) tell("edgelog: warning: no agent matches these sites yet");
   for (const std::string& pattern : scope.topics)
     if (std::ranges::none_of(all->topics, [&](const Topic& topic) { return matches_pattern(pattern, topic.name); }))
       tell(printable("edgelog: warning: no topic matches " + pattern + " yet"));
@@ -180,7 +184,9 @@ std::string scope_text(const Rights& rights) {
   const auto listed = [](const Scope::Words& words) {
     return words.empty() ? "none" : joined({words.begin(), words.end()});
   };
-  return fmt::format("sites {}; topics {}", listed(scope->sites), listed(scope->topics));
+  Scope::Words sites = scope->sites;
+  sites.insert(scope->agents.begin(), scope->agents.end());
+  return fmt::format("sites {}; topics {}", listed(sites), listed(scope->topics));
 }
 
 void warn_of_scram(const std::string& name) {
@@ -252,7 +258,7 @@ Status user_add(Call& call) {
   change.password = *password;
   TRY(change_user(call.cluster(), name, change));
   if (sets_password) warn_of_scram(name);
-  if (const auto added = scope_of(*wanted)) warn_of_empty_scope(call.cluster(), *added);
+  if (const auto added = scope_of(*wanted)) check_scope(call.cluster(), *added);
   TRY(print_outcome(call,
                     fmt::format("{} user {}: {} added, {} removed{}", change.before == User{} ? "Created" : "Updated",
                                 name, plural(std::ssize(change.added), "right"), change.removed.size(),

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "cli/kafka/trail.h"
 #include "cli/model/format.h"
 #include "common/sasl/scram.h"
 
@@ -47,6 +48,14 @@ std::string note_filters(const Visit& visit, audit::Entry& entry) {
   return sasl::digest(sasl::Scram::sha256, values);
 }
 
+// Scopes and labels change, so an entry names the sites themselves.
+std::string sites_in_view(const Snapshot& own) {
+  std::vector<std::string> names;
+  names.reserve(own.buildings.size());
+  for (const Building& building : own.buildings) names.push_back(building.name);
+  return names.empty() ? "(none)" : trail_sites(names);
+}
+
 }  // namespace
 
 http::Answer Api::answer(const http::Request& request) {
@@ -86,8 +95,7 @@ Status Api::record(const ApiRoute& route, const Visit& visit, const Snapshot& al
   entry.address = visit.visitor.address;
   entry.action = route.action;
   entry.detail = fmt::format("{}{}", route.path, entry.detail);
-  if (const Scope* scope = visit.visitor.scope(); scope && entry.site.empty())
-    entry.site = joined({scope->sites.begin(), scope->sites.end()});
+  if (visit.is_viewer() && entry.site.empty()) entry.site = sites_in_view(visit.snapshot);
   if (route.need != Need::events && visit.topics_read.empty()) {
     recorder_.record_soon(std::move(entry));
     return Ok{};

@@ -15,7 +15,7 @@ Result<DevicePage> page_of_devices(Visit& visit, std::int64_t begin, std::int64_
                           given("site"),
                           static_cast<std::size_t>(end),
                           given("key"),
-                          visit.senders()};
+                          visit.view()};
   visit.note_site(query.key.empty() ? query.site : query.key);
   return visit.console.devices.page(visit.snapshot.sites, query, static_cast<std::size_t>(begin));
 }

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "cli/console/alerts.h"
-#include "cli/kafka/readings.h"
 #include "cli/kafka/topics.h"
 #include "cli/kafka/trail.h"
 #include "cli/model/listing.h"
@@ -64,7 +63,7 @@ Status write_overview(Document& out, Visit& visit) {
 Status write_agent(Document& out, Visit& visit) {
   const Agent* agent = find_named(visit.snapshot.agents, visit.name);
   if (!agent) return not_among(visit, "agents");
-  visit.entry.site = agent->name;
+  visit.entry.site = agent->site();
   describe_fully(out, *agent, visit.snapshot.losses);
   return Ok{};
 }
@@ -111,31 +110,17 @@ Status write_events(Document& out, Visit& visit) {
   return visit.with_cluster(visit.name, [&](Cluster& cluster) { return write(out, visit, cluster); });
 }
 
-Status fetch_events_of_alarms(Visit& visit, std::span<Notice> page) {
-  const Instant deadline = io::boottime_now() + seconds(2);
-  Status status = visit.with_cluster("", [&](Cluster& log) { return fetch_alarm_events(log, page, deadline); });
-  visit.entry.fields = "all";
-  for (Notice& notice : page) {
-    if (!notice.event) continue;
-    visit.topics_read.insert(notice.topic);
-    Event shown = *notice.event;
-    visit.hide_place(shown);
-    notice.event = std::make_shared<const Event>(std::move(shown));
-  }
-  return status;
-}
-
 template <auto notices>
 Status write_alerts(Document& out, Visit& visit) {
   if (asks_for_events(visit.request) && !visit.visitor.sees_events) return Error{Code::locked, no_right_to_events};
   visit.note_site(visit.request.parameter("site"));
   return write_notices(out, visit.request, visit.request.rest, visit.snapshot.*notices,
-                       [&](std::span<Notice> page) { return fetch_events_of_alarms(visit, page); });
+                       [&](std::span<Notice> page) { return visit.fetch_events(page); });
 }
 
 Status write_trail_page(Document& out, Visit& visit) {
   const auto given = [&](std::string_view name) { return std::string(visit.request.parameter(name)); };
-  TrailQuery query{given("user"), given("topic"), given("action")};
+  TrailQuery query{given("user"), given("topic"), given("action"), given("site")};
   std::int64_t before = INT64_MAX, limit = 100;
   TRY(read_parameter(visit.request, "from_ms", query.from_ms, INT64_MAX));
   TRY(read_parameter(visit.request, "to_ms", query.to_ms, INT64_MAX));

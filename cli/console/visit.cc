@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "cli/kafka/readings.h"
 #include "common/config/quantity.h"
 #include "common/sasl/scram.h"
 #include "common/text/strings.h"
@@ -26,6 +27,31 @@ std::string masked(const std::string& key, std::string_view nonce, std::string t
 }  // namespace
 
 Status Visit::with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work) {
+  const auto shows = [this](const std::string& of, ProducerId producer, std::optional<std::string_view> key) {
+    return key ? view_->has_event(*key, producer) : find_named(snapshot.topics, of) && view_->has_sender(producer);
+  };
+  return connect_showing(shows, topic, work);
+}
+
+// The alarms are the viewer's already, and each gets only the one event that it points to. No agent sent a query's.
+Status Visit::fetch_events(std::span<Notice> alarms) {
+  const auto shows = [this](const std::string& of, ProducerId, std::optional<std::string_view>) {
+    return find_named(snapshot.topics, of) != nullptr;
+  };
+  const Instant deadline = io::boottime_now() + seconds(2);
+  Status status = connect_showing(shows, "", [&](Cluster& log) { return fetch_alarm_events(log, alarms, deadline); });
+  entry.fields = "all";
+  for (Notice& alarm : alarms) {
+    if (!alarm.event) continue;
+    topics_read.insert(alarm.topic);
+    Event shown = *alarm.event;
+    hide_place(shown);
+    alarm.event = std::make_shared<const Event>(std::move(shown));
+  }
+  return status;
+}
+
+Status Visit::connect_showing(Shows shows, const std::string& topic, const std::function<Status(Cluster&)>& work) {
   if (is_viewer() && !topic.empty() && !find_named(snapshot.topics, topic))
     return Error{Code::not_found, fmt::format("\"{}\" is not among the topics.", topic)};
   if (topic == audit::topic) return Error{Code::locked, "The audit trail has a page of its own, for auditors."};
@@ -33,9 +59,7 @@ Status Visit::with_cluster(const std::string& topic, const std::function<Status(
   ClusterOptions options = console.watcher.options().cluster;
   if (!is_viewer()) return connect(std::move(options), topic, work);
 
-  options.shows = [this](const std::string& of, ProducerId producer) {
-    return find_named(snapshot.topics, of) && view_->senders.contains(sender_of(producer));
-  };
+  options.shows = std::move(shows);
   Status status = connect(std::move(options), topic, work);
   if (status || status.error().code == Code::invalid || status.error().code == Code::full) return status;
   // The cause may name offsets.
@@ -60,14 +84,8 @@ Status Visit::connect(ClusterOptions options, const std::string& topic, const st
 }
 
 void Visit::note_site(std::string_view key) {
-  if (key.empty()) return;
-  std::string_view longest;
-  for (const Agent& agent : snapshot.agents) {
-    const std::string& site = agent.site();
-    if (site.size() > longest.size() && key.starts_with(site) && (key.size() == site.size() || key[site.size()] == '/'))
-      longest = site;
-  }
-  if (!longest.empty()) entry.site = longest;
+  for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
+    if (const Building* site = find_named(snapshot.buildings, key.substr(0, end))) return void(entry.site = site->name);
 }
 
 // The padding hides how many digits the offsets have.

@@ -41,9 +41,11 @@ class Visit {
 
   bool is_viewer() const { return view_ != nullptr; }
   // Null unless the visitor is a viewer.
-  const std::set<std::int64_t>* senders() const { return view_ ? &view_->senders : nullptr; }
+  const View* view() const { return view_; }
   // Connects for this request. With a topic, the cluster knows only that one. A viewer's cluster shows only its events.
   Status with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work);
+  // Gives alarms of the snapshot the events that raised them, as far as the visitor may read their topics.
+  Status fetch_events(std::span<Notice> alarms);
   // Connects with the visitor's own login.
   Status with_own_login(const std::function<Status(Cluster&)>& work);
   // Names in `entry` the site that this name or key begins with, if there is one.
@@ -56,6 +58,8 @@ class Visit {
   void hide_place(Event& event) const;
 
  private:
+  using Shows = decltype(ClusterOptions::shows);
+  Status connect_showing(Shows shows, const std::string& topic, const std::function<Status(Cluster&)>& work);
   Status connect(ClusterOptions options, const std::string& topic, const std::function<Status(Cluster&)>& work);
 
   const View* const view_;

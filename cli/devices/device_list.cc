@@ -202,18 +202,18 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
   const std::size_t shown = *filter, sorted_by = *figure;
   const bool wants_detectors = device_filters[shown] == detectors_filter;
   const std::int64_t sign = descending ? -1 : 1, order_sign = sorted_by == 0 ? sign : 1;
-  const auto is_foreign = [&](const Device* key) { return key->sender != 0 && !query.senders->contains(key->sender); };
   for (const auto& site : registry.sites()) {
     if (!query.site.empty() && site.first != query.site) continue;
     if (!query.key.empty() && site.first != site_of_key) continue;
     const SiteDevices* summary = find_named(sites, site.first);
-    if (!summary && query.senders) continue;
+    if (!summary && query.view) continue;
+    const auto is_foreign = [&](const Device* key) { return key->sender != 0 && !query.view->has(site.first, key->sender); };
     search.enter(site.first);
     const SiteDetectors detectors = wants_detectors ? SiteDetectors(registry.detectors(), site.first) : SiteDetectors();
     for_each_device(site.second, [&](const WholeDevice& device) {
       if (!query.key.empty() && !has_key(device, std::string_view(query.key).substr(site_of_key.size() + 1))) return;
       if (!search.finds_any(device.keys)) return;
-      if (query.senders && std::ranges::any_of(device.keys, is_foreign)) return;
+      if (query.view && std::ranges::any_of(device.keys, is_foreign)) return;
       const DeviceState state = device_state(summary, device);
       const auto passed = passes(device, state, detectors.has_any(device));
       for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;

@@ -5,6 +5,7 @@
 #include "cli/devices/registry.h"
 #include "cli/model/document.h"
 #include "cli/model/listing.h"
+#include "cli/model/scope.h"
 
 namespace edgelog::cli {
 
@@ -48,7 +49,7 @@ struct DeviceQuery {
   std::size_t rows_max = SIZE_MAX;
   std::string key = {};  // empty: all
   // For a viewer: leaves out the sites that the snapshot lacks, and the devices of which another agent has told.
-  const std::set<std::int64_t>* senders = nullptr;
+  const View* view = nullptr;
 };
 
 // Valid while the registry does not change.

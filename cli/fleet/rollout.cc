@@ -30,6 +30,7 @@ class Rollout {
     TRY(log_.read_on());
     TRY(log_.refresh_online());
     if (!options_.dry_run) TRY(write_labels(sites));
+    if (options_.explain_labels) TRY(options_.explain_labels(log_.snapshot()));
     sort_out(sites);
     TRY(options_.dry_run ? check_at_sites() : run_waves());
     if (!options_.dry_run) TRY(withdraw_orders());

@@ -1,6 +1,7 @@
 #pragma once
 // `edgelog fleet apply`: takes the bundles to their sites, wave by wave. It keeps nothing itself: the log says how far
 // an interrupted command came.
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,8 @@ inline constexpr int exit_sites_away = 3;  // nothing failed, but offline sites 
 struct RolloutOptions {
   fleet::Labels only;  // the sites that have all of these labels
   bool dry_run = false, allow_idle = false, json = false;
+  // Gets the sites as they were before, once the labels are written or a dry run has left them out.
+  std::function<Status(const Snapshot&)> explain_labels = {};
 };
 
 // Prints as it goes, and returns the exit code.

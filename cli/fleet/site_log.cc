@@ -71,12 +71,13 @@ void SiteLog::add(const EventView& record) {
 }
 
 Status SiteLog::refresh_online() {
-  const auto snapshot = survey_.take();
+  auto snapshot = survey_.take();
   TRY(snapshot);
   if (snapshot->agents.empty() && !snapshot->unreadable.empty()) return Error{Code::io, snapshot->unreadable.front()};
   online_.clear();
   for (const Agent& agent : snapshot->agents)
     if (agent.connected()) online_.insert(agent.name);
+  snapshot_ = std::move(*snapshot);
   return Ok{};
 }
 

@@ -46,6 +46,8 @@ class SiteLog {
   Status read_on();
   Status refresh_online();
 
+  // Of the last refresh_online().
+  const Snapshot& snapshot() const { return snapshot_; }
   const KnownSite& site(const std::string& agent) const;
   bool is_online(const std::string& agent) const { return online_.contains(agent); }
   // Why the site can be sent nothing, whether it is online or not; empty: it can.
@@ -59,6 +61,7 @@ class SiteLog {
   Survey survey_;
   std::map<std::string, KnownSite> sites_;
   std::set<std::string> online_;
+  Snapshot snapshot_;
 };
 
 }  // namespace edgelog::cli

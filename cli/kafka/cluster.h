@@ -25,8 +25,8 @@ struct ClusterOptions {
   io::KafkaSecurity security;
   bool bulk = false;  // It moves users' events, so default quotas apply. They spare what only monitors the cluster.
   std::function<void(const std::string&)> warn = {};  // Says that a quota slows this client. Empty: the log does.
-  // If it is set, every Reader skips the batches for which it returns false.
-  std::function<bool(const std::string& topic, ProducerId producer)> shows = {};
+  // If it is set, every Reader skips the events for which it returns false. Without a key it is asked about a batch.
+  std::function<bool(const std::string& topic, ProducerId producer, std::optional<std::string_view> key)> shows = {};
 };
 
 // Fails unless `code` is none. `message` is the broker's own.

@@ -127,7 +127,7 @@ Result<Reader::Fetched> Reader::fetch_conclusive(const std::string& topic, const
 bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) const {
   if (skips_copies_ && batch.producer_epoch == copy_epoch && !batch.transactional()) return true;
   const auto& shows = cluster_.options().shows;
-  return shows && !shows(topic, batch.producer_id);
+  return shows && !shows(topic, batch.producer_id, std::nullopt);
 }
 
 Status Reader::read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
@@ -156,8 +156,12 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
     const auto header = record::parse_header(*batch);
     if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
       return Error{Code::corrupt, place() + ": the batch has a wrong checksum, or a format before Kafka 0.11"};
+    const auto& shows = cluster_.options().shows;
     const bool hidden = aborted.hides(*header) || hides(topic, *header);
-    const Result<bool> more = hidden ? true : read_batch(*batch, *header, range, visit);
+    const auto visit_shown = [&](const EventView& one) { return !shows(topic, one.producer, one.key()) || visit(one); };
+    const Result<bool> more = hidden  ? true
+                              : shows ? read_batch(*batch, *header, range, visit_shown)
+                                      : read_batch(*batch, *header, range, visit);
     if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
     if (!*more) return Ok{};
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);

@@ -20,15 +20,18 @@ using Patterns = std::vector<std::string>;
 constexpr const char* connect_dead_letters = "edgelog.connect.dead-letters";
 
 // A scope is stored as rights to describe transactional ids that nobody uses (docs/internals/decisions/0180).
-constexpr std::string_view site_scope_prefix = "edgelog.view.sites:", topic_scope_prefix = "edgelog.view.topics:";
+// The first prefix is that of 0.5, where it named agents.
+constexpr std::string_view agent_scope_prefix = "edgelog.view.sites:", site_scope_prefix = "edgelog.view.buildings:";
+constexpr std::string_view topic_scope_prefix = "edgelog.view.topics:";
 
 bool is_scope_right(const Right& right) {
   return right.resource == Resource::transactional_id && right.allowed && right.operation == Operation::describe &&
-         (right.name.starts_with(site_scope_prefix) || right.name.starts_with(topic_scope_prefix));
+         (right.name.starts_with(agent_scope_prefix) || right.name.starts_with(site_scope_prefix) ||
+          right.name.starts_with(topic_scope_prefix));
 }
 
 // Returns the word as a Scope holds it, or nothing if it can match no agent.
-std::optional<std::string> site_word(std::string_view given) {
+std::optional<std::string> agent_word(std::string_view given) {
   const bool is_label = given.find('=') != std::string_view::npos;
   const std::string name = text::lower_case(text::trim(text::take_until(given, '=')));
   const std::string value(text::trim(given));
@@ -36,6 +39,12 @@ std::optional<std::string> site_word(std::string_view given) {
   std::string example = name;
   std::ranges::replace(example, '*', 'x');
   return uplink::valid_agent_id(example) ? std::optional(name) : std::nullopt;
+}
+
+// Likewise for sites, whose names may have capitals and spaces.
+std::optional<std::string> site_word(std::string_view given) {
+  if (given.find('=') != std::string_view::npos) return agent_word(given);
+  return check_site_name(text::trim(given)) ? std::optional(std::string(text::trim(given))) : std::nullopt;
 }
 
 bool allows_on_trail(const Rights& rights, Operation operation) {
@@ -192,7 +201,10 @@ void Granting::viewer() {
   const auto add_to_scope = [this](std::string_view prefix, const std::string& word) {
     rights_.insert({Resource::transactional_id, std::string(prefix) + word, false, describe});
   };
-  for (const std::string& site : required("sites")) add_to_scope(site_scope_prefix, site_word(site).value_or(""));
+  for (const std::string& site : required("sites")) {
+    add_to_scope(site_scope_prefix, site_word(site).value_or(""));
+    if (const auto agent = agent_word(site)) add_to_scope(agent_scope_prefix, *agent);
+  }
   for (const std::string& topic : given("topics")) add_to_scope(topic_scope_prefix, topic);
   rights_.insert(deny_all_topics);
 }
@@ -224,7 +236,7 @@ Status Granting::check_pattern(const std::string& flag, const std::string& patte
     return Error{Code::invalid, fmt::format("--{}: expected {}, got \"{}\"", flag, expected, pattern)};
   };
   if (flag == "sites")
-    return site_word(pattern) ? Status(Ok{}) : refuse("an agent's name, a pattern with *, or LABEL=VALUE");
+    return site_word(pattern) ? Status(Ok{}) : refuse("the name of a site or an agent, a pattern with *, or LABEL=VALUE");
   if (pattern.empty() || pattern.find('*') < pattern.size() - 1 || pattern.find(' ') != std::string::npos)
     return refuse("a name, PREFIX* or *");
   if (pattern == audit::topic) return refuse("another topic, since only --role auditor reaches the audit trail");
@@ -276,7 +288,9 @@ std::optional<Scope> scope_of(const Rights& rights) {
   for (const Right& right : rights) {
     if (!is_scope_right(right)) continue;
     if (!scope) scope.emplace();
-    Scope::Words& words = right.name.starts_with(site_scope_prefix) ? scope->sites : scope->topics;
+    Scope::Words& words = right.name.starts_with(agent_scope_prefix)  ? scope->agents
+                          : right.name.starts_with(site_scope_prefix) ? scope->sites
+                                                                      : scope->topics;
     words.insert(right.name.substr(right.name.find(':') + 1));
   }
   return scope;

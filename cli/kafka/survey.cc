@@ -62,13 +62,17 @@ Result<Snapshot> Survey::take() {
 
 void Survey::read_fleet(Snapshot& snapshot) {
   forget_replaced(snapshot.topics);
-  bool complete = true;
-  for (const Topic& topic : snapshot.topics) {
+  bool complete = true, knows_sites = true;
+  // A move removes the agent's labels before it names the new site. Reading edgelog.watch before edgelog.sites never
+  // pairs the new site with the old labels.
+  for (auto next = snapshot.topics.rbegin(); next != snapshot.topics.rend(); ++next) {
+    const Topic& topic = *next;
     const bool fleet = topic.name == uplink::fleet_topic, watch = topic.name == watch_topic;
     const bool sites = topic.name == fleet::sites_topic, alerts = topic.name == alerts_topic;
     const bool losses = parts_.losses && (topic.name == uplink::gaps_topic || is_dead_letter_topic(topic.name));
     if (!fleet && !watch && !sites && !alerts && !losses) continue;
     const Status read = read_on(topic, [&](const EventView& record) {
+      if (watch) site_register_.add(json_, record);
       if (fleet)
         fleet_.add(record);
       else if (sites)
@@ -84,10 +88,14 @@ void Survey::read_fleet(Snapshot& snapshot) {
     if (!read) snapshot.unreadable.push_back(read.error().what);
     if (!read && losses) ++snapshot.unreadable_losses;
     complete = complete && read;
+    knows_sites = knows_sites && (read || !(fleet || sites || watch));
   }
   caught_up_ = caught_up_ || complete;
   snapshot.agents = fleet_.agents(snapshot.at_ms);
   healths_.attach(snapshot.agents);
+  SiteRegister labelled = site_register_;
+  healths_.attach(labelled);
+  attribute_buildings(snapshot, std::move(labelled), knows_sites);
   snapshot.losses = losses_.all();
   attribute_losses(snapshot);
   snapshot.watch = watched_.state();
@@ -108,6 +116,7 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     if (topic && topic->id == entry.second.id && std::ranges::none_of(topic->partitions, went_back)) return false;
     if (entry.first == uplink::fleet_topic) fleet_.clear();
     if (entry.first == watch_topic) watched_.clear();
+    if (entry.first == watch_topic) site_register_ = {};
     if (entry.first == alerts_topic) alerts_.clear();
     if (entry.first == fleet::sites_topic) healths_.clear();
     losses_.forget(entry.first);

@@ -44,6 +44,8 @@ class Survey {
   LagMeter lag_{cluster_};
   Fleet fleet_;
   Healths healths_;
+  SiteRegister site_register_;
+  json::Reader json_;
   Losses losses_;
   Watched watched_;
   AlertLog alerts_{parts_.history};

@@ -9,6 +9,7 @@
 #include "cli/kafka/scan.h"
 #include "cli/kafka/topics.h"
 #include "cli/kafka/users.h"
+#include "cli/model/format.h"
 #include "common/record/builder.h"
 #include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
@@ -68,6 +69,26 @@ Status produce_to_trail(Cluster& cluster, Bytes batch) {
         Code::io,
         fmt::format("this login may not write {}; `sudo edgelog audit --enable` lets the console do so", audit::topic)};
   return check(result.error_code, audit::topic, result.error_message);
+}
+
+bool reads_all_sites(const TrailRow& row) {
+  if (row.action == "backup") return true;
+  if (row.action != "view" && row.action != "search" && row.action != "chart" && row.action != "download" &&
+      row.action != "read")
+    return false;
+  if (row.topic.empty()) return row.source != "console" || row.detail.starts_with("/api/v1/devices");
+  const bool shows_events = row.action != "view" || !row.fields.empty();
+  const bool internal = row.topic.starts_with("edgelog.") || row.topic.starts_with("__");
+  return shows_events && (!internal || row.topic == devices_topic || is_dead_letter_topic(row.topic));
+}
+
+// Entries of 0.5 hold a viewer's scope instead of its sites, and nobody knows which sites had a label then.
+bool may_concern(const TrailRow& row, const std::string& site) {
+  if (row.site.empty()) return reads_all_sites(row);
+  if (fmt::format(", {}, ", row.site).find(fmt::format(", {}, ", site)) != std::string::npos) return true;
+  return std::ranges::any_of(text::split(row.site, ','), [&](const std::string& word) {
+    return word.find('=') != std::string::npos || matches_pattern(text::trim(word), site);
+  });
 }
 
 // Turns records into rows, and drops those that were sent twice.
@@ -175,12 +196,18 @@ void describe(Document& out, const TrailRow& row) {
   out.put("writer", row.writer);
 }
 
+std::string trail_sites(const std::vector<std::string>& names) {
+  constexpr std::size_t bytes_max = 1000;  // audit::encode() would cut more
+  const std::string text = names.size() < bytes_max ? joined(names) : "*";
+  return text.size() > bytes_max ? "*" : text;
+}
+
 bool TrailQuery::matches(const TrailRow& row) const {
   const auto fits = [](const std::string& wanted, const std::string& value) {
     return wanted.empty() || wanted == value;
   };
   return fits(user, row.user) && fits(topic, row.topic) && fits(action, row.action) && row.time_ms >= from_ms &&
-         row.time_ms < to_ms;
+         row.time_ms < to_ms && (site.empty() || may_concern(row, site));
 }
 
 Status read_trail(Cluster& cluster, const TrailQuery& query, const std::function<void(const TrailRow&)>& visit) {

@@ -21,9 +21,13 @@ struct TrailRow : audit::Entry {
 };
 void describe(Document& out, const TrailRow& row);
 
+// Returns an entry's `site` for these sites: their names, or * if they are too many.
+std::string trail_sites(const std::vector<std::string>& names);
+
 // An empty text matches everything.
 struct TrailQuery {
   std::string user, topic, action;
+  std::string site = {};  // Also matches the reads that were not limited to sites, since they may have shown it.
   std::int64_t from_ms = 0, to_ms = INT64_MAX;
 
   bool matches(const TrailRow& row) const;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <cctype>
 #include <set>
 
 #include "cli/model/format.h"
@@ -50,6 +51,8 @@ constexpr Rule critical_rules[] = {
      "The site names the cause. Its journal has more, or `edgelog agent logs NAME` if it is managed."},
     {"twin", "Two machines use the name of {}", "agent", "agents?show=attention",
      "An enrolled image was cloned. Stop the copy, empty its data folder and enrol it under a name of its own."},
+    {"misplaced", "Wrong site on {}", "agent", "agents?show=attention",
+     "If it has moved or replaces another, confirm that with the command above. Otherwise correct its setting `site`."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
      "`edgelog consume edgelog.gaps` names each range."},
     {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
@@ -102,6 +105,15 @@ constexpr Rule warning_rules[] = {
 // clang-format on
 
 using Findings = std::vector<Finding>;
+
+// An agent chooses the name, and an operator pastes it into a shell.
+std::string shell_word(const std::string& word) {
+  const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
+  if (std::ranges::all_of(word, is_plain)) return word;
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
 
 // The cause is the first words of the reason. Numbers, quotations and brackets differ from one attempt to the next.
 Finding finding_by_reason(std::string kind, std::string subject, std::string reason, std::int64_t since_ms = unknown) {
@@ -185,6 +197,8 @@ void examine_fleet(const Snapshot& snapshot, Findings& findings) {
     const std::size_t first = findings.size();
     examine_agent(agent, snapshot.at_ms, findings);
     for (Finding& finding : std::span(findings).subspan(first)) finding.site = agent.site();
+    // This is for the operators, so it belongs to no site.
+    if (agent.misplaced()) findings.push_back({"misplaced", agent.name, claim_text(agent), agent.health->received_ms});
   }
   constexpr std::int64_t day_ms = 86'400'000;
   for (const Loss& loss : snapshot.losses) {
@@ -254,6 +268,11 @@ void add_alert(const Rule& rule, bool critical, const Findings& findings, std::i
 
 std::string Finding::text() const {
   return subject.empty() || note.empty() ? subject + note : fmt::format("{} ({})", subject, note);
+}
+
+std::string claim_text(const Agent& agent) {
+  return fmt::format("it reports {} but serves {}; `edgelog agent move {} --site {}`", agent.reported_site(),
+                     agent.site().empty() ? "no site" : agent.site(), agent.name, shell_word(agent.reported_site()));
 }
 
 Gateways gateways_of(const Snapshot& snapshot) {

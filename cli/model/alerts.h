@@ -22,6 +22,9 @@ struct Finding {
 enum class Gateways : std::uint8_t { unknown, present, gone };
 Gateways gateways_of(const Snapshot& snapshot);
 
+// What a misplaced agent claims, and the command that confirms it.
+std::string claim_text(const Agent& agent);
+
 std::vector<Finding> findings_of(const Snapshot& snapshot);
 bool is_critical(std::string_view kind);
 // "3 agents offline"

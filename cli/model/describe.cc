@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "cli/model/alerts.h"
 #include "cli/model/format.h"
 #include "common/text/base64.h"
 #include "common/text/utf8.h"
@@ -117,6 +118,7 @@ void describe(Document& out, const Agent& agent) {
   out.put("software", report.software);
   out.put("gateway", report.gateway);
   out.put("site", agent.site());
+  out.put("claim", agent.misplaced() ? claim_text(agent) : "");
   out.put("health", agent.health_name());
   out.put_texts("problems", agent.problems());
   out.put("failed_order", agent.failed_order());

@@ -142,7 +142,7 @@ std::string Agent::failed_order() const {
   return fmt::format("bundle {} {}: {}", order.bundle, fleet::name_of(order.state), order.reason);
 }
 
-bool Agent::has_label(std::string_view wanted) const {
+bool has_label(const fleet::Labels* labels, std::string_view wanted) {
   if (!labels) return false;
   const std::size_t equals = wanted.find('=');
   const auto found = labels->find(std::string(wanted.substr(0, equals)));

@@ -2,6 +2,7 @@
 // The fleet, from the records of edgelog.fleet (docs/internals/formats.md, "Fleet"). Times are by the gateways' clocks.
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "cli/model/event.h"
 #include "cli/model/log.h"
@@ -38,6 +39,9 @@ enum class AgentState : std::uint8_t { online, catching_up, throttled, offline, 
 inline constexpr std::string_view agent_state_names[] = {"online", "catching_up", "throttled", "offline",
                                                          "silent", "blocked",     "log_full"};
 
+// `wanted` is NAME=VALUE, or NAME for any value. Null has no labels.
+bool has_label(const fleet::Labels* labels, std::string_view wanted);
+
 struct Agent {
   std::string name;
   std::shared_ptr<const Report> report;  // shared between snapshots
@@ -49,9 +53,16 @@ struct Agent {
   // Of its site, as far as `edgelog watch` knows it.
   std::int64_t alarms = 0, devices = unknown, silent_devices = 0, low_batteries = 0, muted_until_ms = unknown;
   bool devices_silent = false;  // all of them together
+  // The site that it is recorded for. Empty: none, because it claims another agent's. Absent: not known yet.
+  std::optional<std::string> serves = {};
 
-  // Its name in the keys of its events.
-  const std::string& site() const { return health && !health->report.site.empty() ? health->report.site : name; }
+  // What the keys of its new events begin with, in its own words.
+  const std::string& reported_site() const {
+    return health && !health->report.site.empty() ? health->report.site : name;
+  }
+  const std::string& site() const { return serves ? *serves : reported_site(); }
+  // It claims a site that is not its own.
+  bool misplaced() const { return health && site() != reported_site(); }
   // Why it says that it is not ready, apart from what its state says already. Empty while it is away.
   std::vector<std::string> problems() const;
   bool unwell() const { return health && !health->report.problems.empty() && !problems().empty(); }
@@ -62,10 +73,9 @@ struct Agent {
   std::string_view health_name() const {
     return twin() ? "twin" : unwell() ? "unwell" : health && connected() ? "ok" : "unknown";
   }
-  // `wanted` is NAME=VALUE, or NAME for any value.
-  bool has_label(std::string_view wanted) const;
+  bool has_label(std::string_view wanted) const { return cli::has_label(labels.get(), wanted); }
   // Whether an event that one of its working inputs takes would reach the log now.
-  bool delivers() const { return state == AgentState::online && flow.backlog >= 0 && !twin(); }
+  bool delivers() const { return state == AgentState::online && flow.backlog >= 0 && !twin() && !misplaced(); }
   std::string_view state_name() const { return agent_state_names[static_cast<std::size_t>(state)]; }
   bool connected() const { return state != AgentState::offline && state != AgentState::silent; }
   bool clock_wrong() const { return report->clock != "ok" && report->clock != "unknown"; }

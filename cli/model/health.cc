@@ -22,6 +22,10 @@ void Healths::add(const EventView& record) {
   if (!entry.health && !entry.labels) entries_.erase(key->agent);
 }
 
+void Healths::attach(SiteRegister& sites) const {
+  for (const auto& [agent, entry] : entries_) sites.set_labels(agent, entry.labels);
+}
+
 void Healths::attach(std::vector<Agent>& agents) const {
   for (Agent& agent : agents) {
     const auto found = entries_.find(agent.name);

@@ -1,7 +1,7 @@
 #pragma once
 // How each site is in its own words, and its labels, from the records of edgelog.sites (docs/internals/formats.md,
 // "Sites").
-#include "cli/model/fleet.h"
+#include "cli/model/site_register.h"
 
 namespace edgelog::cli {
 
@@ -11,6 +11,8 @@ class Healths {
   void clear() { entries_.clear(); }
   // Gives each agent its report and its labels.
   void attach(std::vector<Agent>& agents) const;
+  // Also gives the labels of agents that have never connected.
+  void attach(SiteRegister& sites) const;
 
  private:
   struct Entry {

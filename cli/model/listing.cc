@@ -37,7 +37,7 @@ bool is_found(const auto& row, const SearchText& search) { return search.is_in(r
 
 bool is_found(const Agent& agent, const SearchText& search) {
   const auto in_label = [&](const auto& label) { return search.is_in(label.second); };
-  return search.is_in(agent.name) || search.is_in(agent.site()) ||
+  return search.is_in(agent.name) || search.is_in(agent.site()) || search.is_in(agent.reported_site()) ||
          (agent.labels && std::ranges::any_of(*agent.labels, in_label));
 }
 
@@ -74,7 +74,7 @@ constexpr auto every_row = [](const auto&) { return true; };
 
 int urgency(const Agent& agent) {
   constexpr int as_bad_as_blocked = static_cast<int>(AgentState::blocked);
-  const int state = std::max(static_cast<int>(agent.state), agent.twin() || agent.unwell() ? as_bad_as_blocked : 0);
+  const int state = std::max(static_cast<int>(agent.state), agent.twin() || agent.unwell() || agent.misplaced() ? as_bad_as_blocked : 0);
   const bool devices_missed = agent.devices_silent || agent.silent_devices > 0;
   return (agent.alarms > 0 ? 1000 : 0) + 16 * state + (devices_missed ? 8 : 0) + (agent.gaps > 0 ? 4 : 0) +
          (agent.clock_wrong() || !agent.failed_order().empty() ? 2 : 0) + (agent.low_batteries > 0 ? 1 : 0);

@@ -118,12 +118,13 @@ void expose(Exposition& out, const Agent& agent) {
   const auto problem = [&](std::string_view which) {
     out.labels(labelled("agent", agent.name) + "," + labelled("problem", which));
     out.add("edgelog_fleet_agent_problem", 1,
-            "Present while the agent has the problem: blocked, log_full, clock, unwell, twin or order.");
+            "Present while the agent has the problem: blocked, log_full, clock, unwell, twin, misplaced or order.");
   };
   if (agent.state >= AgentState::blocked) problem(agent.state_name());
   if (current && agent.clock_wrong()) problem("clock");
   if (agent.unwell()) problem("unwell");
   if (agent.twin()) problem("twin");
+  if (agent.misplaced()) problem("misplaced");
   if (!agent.failed_order().empty()) problem("order");
 }
 

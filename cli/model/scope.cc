@@ -2,102 +2,89 @@
 
 #include <fmt/core.h>
 
-#include <map>
-
 #include "cli/model/alerts.h"
-#include "common/uplink/names.h"
 
 namespace edgelog::cli {
 namespace {
 
-// A scope may name thousands of sites one by one, so only its patterns and labels are tried in turn.
-class SiteTest {
- public:
-  explicit SiteTest(const Scope& scope) : names_(scope.sites) {
-    for (const std::string& word : scope.sites) {
-      if (word.find('=') != std::string::npos)
-        labels_.push_back(word);
-      else if (word.find('*') != std::string::npos)
-        patterns_.push_back(word);
+// Returns the sites of which the viewer sees every present agent. Only their devices, faults and mutes are shown, since
+// these are counted by site.
+Scope::Words add_buildings(View& view, const Snapshot& all, const Scope& scope) {
+  const Sight sight(scope);
+  Scope::Words whole;
+  for (const Building& building : all.buildings) {
+    Building own{building.name, {}, building.labels};
+    bool hides_one = false;
+    for (const Assignment& one : building.agents) {
+      const bool seen = sight.sees(building, one);
+      hides_one = hides_one || (!seen && !one.ended);
+      if (!seen) continue;
+      own.agents.push_back(one);
+      view.senders[sender_named(one.agent)][building.name] = true;
     }
-  }
-
-  bool passes(const Agent& agent) const {
-    return names_.contains(agent.name) ||
-           std::ranges::any_of(labels_, [&](std::string_view one) { return agent.has_label(one); }) ||
-           std::ranges::any_of(patterns_, [&](std::string_view one) { return matches_pattern(one, agent.name); });
-  }
-
- private:
-  const Scope::Words& names_;
-  std::vector<std::string_view> labels_, patterns_;
-};
-
-std::int64_t sender_named(const std::string& agent) { return sender_of(uplink::make_producer_id(agent, 0)); }
-
-// A producer id has only 30 bits of its agent's name. Where an agent outside the scope shares them, both are hidden.
-void add_senders(View& view, const std::vector<const Agent*>& others) {
-  std::set<std::int64_t> foreign;
-  for (const Agent* other : others) foreign.insert(sender_named(other->name));
-  for (const Agent& agent : view.snapshot.agents) {
-    if (const std::int64_t sender = sender_named(agent.name); !foreign.contains(sender))
-      view.senders.insert(sender);
+    if (own.agents.empty()) continue;
+    view.snapshot.buildings.push_back(std::move(own));
+    if (hides_one)
+      view.snapshot.unreadable.push_back(
+          fmt::format("the devices of {} are hidden, because this login may not see all of its agents", building.name));
     else
+      whole.insert(building.name);
+  }
+  return whole;
+}
+
+// A producer id has only 30 bits of its agent's name. Where an agent outside the view shares them and the site, the
+// events of both are hidden.
+void hide_other_senders(View& view, const Snapshot& all) {
+  const auto hide = [&view](const std::string& agent, const std::string& site) {
+    const auto sender = view.senders.find(sender_named(agent));
+    if (sender == view.senders.end()) return;
+    const Building* own = find_named(view.snapshot.buildings, site);
+    if (own && std::ranges::count(own->agents, agent, &Assignment::agent) > 0) return;
+    if (std::exchange(sender->second[site], false))
       view.snapshot.unreadable.push_back(fmt::format(
-          "the events of {} cannot be told from those of another site; enrol it under another name", agent.name));
-  }
+          "the events of an agent at {} cannot be told from another's; enrol it under another name", site));
+  };
+  for (const Building& building : all.buildings)
+    for (const Assignment& one : building.agents) hide(one.agent, building.name);
+  for (const Agent& agent : all.agents)
+    if (agent.misplaced()) hide(agent.name, agent.reported_site());
 }
 
-// Devices, faults and mutes are filed under the name of a site, which each agent chooses. So a name is the viewer's
-// only if every agent that uses it is in the scope.
-Scope::Words own_site_names(Snapshot& own, const std::vector<const Agent*>& others) {
-  Scope::Words names;
-  for (const Agent& agent : own.agents) names.insert(agent.site());
-  for (const Agent* other : others)
-    if (names.erase(other->site()) > 0)
-      own.unreadable.push_back(
-          fmt::format("the devices of {} are hidden, because another agent uses its name", other->site()));
-  return names;
-}
-
-// An alarm belongs to the agent that sent it, so a query's belongs to none. A fault belongs to the agent that is its
-// subject, unless it concerns the devices of a site.
-bool is_own_notice(const Notice& notice, const View& view, const Scope::Words& sites) {
-  if (notice.is_alarm()) return view.senders.contains(notice.alarm.sender);
-  if (notice.kind == "site_silent" || notice.kind == "devices") return sites.contains(notice.site);
-  return !notice.site.empty() && find_named(view.snapshot.agents, notice.subject);
-}
-
-// An agent may have used the name of another site, whose labels its notices then have.
-Notices own_notices(const Notices& all, const View& view, const Scope::Words& sites) {
-  Notices own;
-  for (const auto& notice : all) {
-    if (!is_own_notice(*notice, view, sites)) continue;
-    own.push_back(notice);
-    if (sites.contains(notice->site)) continue;
-    Notice elsewhere = *notice;
-    elsewhere.site.clear();
-    elsewhere.labels.clear();
-    own.back() = std::make_shared<const Notice>(std::move(elsewhere));
-  }
-  return own;
-}
-
-void add_site_records(View& view, const Snapshot& all, const Scope::Words& sites) {
+void add_agents(View& view, const Snapshot& all) {
   Snapshot& own = view.snapshot;
-  for (const SiteDevices& site : all.sites)
-    if (sites.contains(site.name)) own.sites.push_back(site);
-  for (const Mute& mute : all.mutes)
-    if (sites.contains(mute.site)) own.mutes.push_back(mute);
-  own.alarms = own_notices(all.alarms, view, sites);
-  own.notices = own_notices(all.notices, view, sites);
-  // These figures of an agent go by its site's name, so they are counted again.
-  for (Agent& agent : own.agents) {
-    agent.alarms = agent.silent_devices = agent.low_batteries = 0;
-    agent.devices = agent.muted_until_ms = unknown;
-    agent.devices_silent = false;
+  std::map<std::string_view, std::int64_t> moved_in_ms;
+  for (const Building& building : own.buildings)
+    for (const Assignment& one : building.agents)
+      if (!one.ended) moved_in_ms[one.agent] = one.other_sites.empty() ? INT64_MIN : one.since_ms;
+  for (const auto& [name, since_ms] : moved_in_ms) {
+    const Agent* agent = find_named(all.agents, name);
+    if (!agent) continue;
+    Agent& copy = own.agents.emplace_back(*agent);
+    if (copy.misplaced()) copy.health = nullptr;  // It tells of another building.
+    // These figures are counted again from what is in the view.
+    copy.alarms = copy.silent_devices = copy.low_batteries = copy.lost = copy.gaps = copy.dead_letters = 0;
+    copy.devices = copy.muted_until_ms = unknown;
+    copy.devices_silent = false;
   }
-  attribute_sites(own);
+  for (const Loss& loss : all.losses)
+    if (loss.of_agent() && find_named(own.agents, loss.name) && loss.last_ms >= moved_in_ms.at(loss.name))
+      own.losses.push_back(loss);
+}
+
+// An alarm that no agent sent, such as a query's, belongs to its site alone. A fault belongs to the agent that is its
+// subject, unless it concerns the devices of a site.
+Notices own_notices(const Notices& all, const View& view, const Scope::Words& whole) {
+  const auto is_own = [&](const Notice& notice) {
+    if (!find_named(view.snapshot.buildings, notice.site)) return false;
+    if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
+    if (notice.kind == "site_silent" || notice.kind == "devices") return whole.contains(notice.site);
+    return view.has(notice.site, sender_named(notice.subject));
+  };
+  Notices own;
+  for (const auto& notice : all)
+    if (is_own(*notice)) own.push_back(notice);
+  return own;
 }
 
 }  // namespace
@@ -124,6 +111,58 @@ bool Scope::has_topic(std::string_view topic) const {
          std::ranges::any_of(topics, [&](const std::string& one) { return matches_pattern(one, topic); });
 }
 
+Sight::Matcher::Matcher(const Scope::Words& words) : names(words) {
+  for (const std::string& word : words) {
+    if (word.find('=') != std::string::npos)
+      labels.push_back(word);
+    else if (word.find('*') != std::string::npos)
+      patterns.push_back(word);
+  }
+}
+
+// A site that calls itself "region=north" does not have that label.
+bool Sight::Matcher::has_name(std::string_view name) const {
+  return (names.contains(name) && name.find('=') == std::string_view::npos) ||
+         std::ranges::any_of(patterns, [&](std::string_view one) { return matches_pattern(one, name); });
+}
+
+bool Sight::Matcher::has_labels(const std::shared_ptr<const fleet::Labels>& its_labels) const {
+  return std::ranges::any_of(labels, [&](std::string_view one) { return has_label(its_labels.get(), one); });
+}
+
+bool Sight::sees(const Building& building, const Assignment& agent) const {
+  if (sites_.has_name(building.name) || sites_.has_labels(building.labels)) return true;
+  if (!agent.apart && agents_.has_labels(building.labels)) return true;
+  if (agent.apart && agents_.has_labels(agent.labels)) return true;
+  return !agent.ended && (agents_.has_labels(agent.labels) || names_agent(agent));
+}
+
+// Agents are often named after their first building. Such a word means the building, and does not follow the box.
+bool Sight::names_agent(const Assignment& agent) const {
+  const auto names_it = [&](std::string_view word) {
+    const auto matches = [word](const std::string& name) { return matches_pattern(word, name); };
+    return matches(agent.agent) && !(sites_.names.contains(word) && std::ranges::any_of(agent.other_sites, matches));
+  };
+  return (agents_.names.contains(agent.agent) && names_it(agent.agent)) || std::ranges::any_of(agents_.patterns, names_it);
+}
+
+bool View::has(std::string_view site, std::int64_t sender) const {
+  const auto sites = senders.find(sender);
+  if (sites == senders.end()) return false;
+  const auto found = sites->second.find(site);
+  return found != sites->second.end() && found->second;
+}
+
+// Of "campus" and "campus/b", the longer name comes later.
+bool View::has_event(std::string_view key, ProducerId producer) const {
+  const auto sites = senders.find(sender_of(producer));
+  if (sites == senders.end()) return false;
+  bool shown = false;
+  for (const auto& [site, in_view] : sites->second)
+    if (is_key_of(site, key)) shown = in_view;
+  return shown;
+}
+
 View view_of(const Snapshot& all, const Scope& scope) {
   View view;
   Snapshot& own = view.snapshot;
@@ -133,13 +172,17 @@ View view_of(const Snapshot& all, const Scope& scope) {
   own.watch.written_ms = all.watch.written_ms;
   own.watch.destinations = all.watch.destinations;
 
-  const SiteTest test(scope);
-  std::vector<const Agent*> others;
-  for (const Agent& agent : all.agents) test.passes(agent) ? own.agents.push_back(agent) : others.push_back(&agent);
-  add_senders(view, others);
-  add_site_records(view, all, own_site_names(own, others));
-  for (const Loss& loss : all.losses)
-    if (loss.of_agent() && find_named(own.agents, loss.name)) own.losses.push_back(loss);
+  const Scope::Words whole = add_buildings(view, all, scope);
+  hide_other_senders(view, all);
+  add_agents(view, all);
+  for (const SiteDevices& site : all.sites)
+    if (whole.contains(site.name)) own.sites.push_back(site);
+  for (const Mute& mute : all.mutes)
+    if (whole.contains(mute.site)) own.mutes.push_back(mute);
+  own.alarms = own_notices(all.alarms, view, whole);
+  own.notices = own_notices(all.notices, view, whole);
+  attribute_losses(own);
+  attribute_sites(own);
   // A topic's size, rate and offsets count the events of all sites.
   for (const Topic& topic : all.topics)
     if (scope.has_topic(topic.name))

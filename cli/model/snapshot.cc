@@ -76,9 +76,35 @@ void attribute_losses(Snapshot& snapshot) {
   }
 }
 
+void attribute_buildings(Snapshot& snapshot, SiteRegister sites, bool complete) {
+  if (complete) sites.take_reports(snapshot.agents, snapshot.at_ms);
+  snapshot.buildings = sites.buildings();
+  for (Agent& agent : snapshot.agents) {
+    const Assignment* assignment = sites.present(agent.name);
+    if (assignment) agent.serves = assignment->site;
+    if (assignment && !agent.labels) agent.labels = find_named(snapshot.buildings, assignment->site)->labels;
+    if (!assignment && agent.health && find_named(snapshot.buildings, agent.reported_site())) agent.serves = "";
+  }
+  if (complete) snapshot.site_register = std::make_shared<const SiteRegister>(std::move(sites));
+}
+
+Presences presence_of(const Snapshot& snapshot) {
+  Presences sites = presence_of(snapshot.agents);
+  for (const Building& building : snapshot.buildings) {
+    Presence& site = sites.try_emplace(building.name, Presence{.present = false}).first->second;
+    site.labels = building.labels;
+    for (const Assignment& one : building.agents) {
+      const Agent* agent = one.ended ? nullptr : find_named(snapshot.agents, one.agent);
+      site.senders.push_back({sender_named(one.agent), agent && agent->connected() && !agent->misplaced()});
+    }
+  }
+  return sites;
+}
+
 void attribute_sites(Snapshot& snapshot) {
   std::map<std::string_view, std::int64_t> alarms, muted_until;
-  for (const auto& alarm : snapshot.alarms) ++alarms[alarm->site];
+  for (const auto& alarm : snapshot.alarms)
+    if (!alarm->site.empty()) ++alarms[alarm->site];
   for (const Mute& mute : snapshot.mutes)
     if (mute.of_site()) muted_until[mute.site] = std::max(muted_until[mute.site], mute.until_ms);
   for (Agent& agent : snapshot.agents) {

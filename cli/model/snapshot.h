@@ -4,6 +4,7 @@
 #include "cli/model/fleet.h"
 #include "cli/model/losses.h"
 #include "cli/model/notice.h"
+#include "cli/model/site_register.h"
 #include "cli/model/watched.h"
 
 namespace edgelog::cli {
@@ -49,6 +50,8 @@ struct Snapshot {
   Notices alarms;             // the open ones, the newest first
   Notices notices;            // the history of alarms and faults, if the survey reads it
   std::vector<Mute> mutes;    // those in force, by site
+  std::vector<Building> buildings;                    // by name, also those that no agent serves any more
+  std::shared_ptr<const SiteRegister> site_register;  // null if it could not be read to its end
 };
 
 struct Totals {
@@ -63,6 +66,10 @@ struct Totals {
 Totals totals_of(const Snapshot& snapshot);
 // Gives each agent its part of the losses.
 void attribute_losses(Snapshot& snapshot);
+// Gives the snapshot its buildings, and each agent its site. With `complete`, the agents' first reports count.
+void attribute_buildings(Snapshot& snapshot, SiteRegister sites, bool complete);
+// As for its agents alone, and with the sites that have none, and with whose events belong to each.
+Presences presence_of(const Snapshot& snapshot);
 // Gives each agent the alarms, device counts and mute of its site.
 void attribute_sites(Snapshot& snapshot);
 // Adds the jobs that a worker's /status lists. False if `body` is something else.

@@ -1,5 +1,6 @@
 #include "cli/model/watched.h"
 
+#include "cli/model/building.h"
 #include "cli/model/object.h"
 
 namespace edgelog::cli {
@@ -7,6 +8,7 @@ namespace edgelog::cli {
 Presences presence_of(const std::vector<Agent>& agents) {
   Presences sites;
   for (const Agent& agent : agents) {
+    if (agent.site().empty()) continue;
     Presence& site = sites.try_emplace(agent.site(), Presence{true, agent.report->seen_ms, agent.name}).first->second;
     site.present = site.present && agent.delivers();
     site.seen_ms = std::min(site.seen_ms, agent.report->seen_ms);
@@ -20,6 +22,22 @@ std::string_view known_site_of(const Presences& sites, std::string_view key) {
   for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
     if (sites.contains(key.substr(0, end))) return key.substr(0, end);
   return {};
+}
+
+// The names of two sites may begin alike, as "campus" and "campus/b" do. The sender's own site comes first.
+Attribution attribution_of(const Presences& sites, const EventView& event) {
+  const std::string_view key = event.key();
+  if (!is_agent_producer_id(event.producer)) return {known_site_of(sites, key)};
+  Attribution claimed;
+  for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1)) {
+    const auto site = sites.find(key.substr(0, end));
+    if (site == sites.end()) continue;
+    const std::vector<Presence::Sender>& senders = site->second.senders;
+    if (senders.empty() || std::ranges::count(senders, sender_of(event.producer), &Presence::Sender::id) > 0)
+      return {key.substr(0, end)};
+    if (!claimed.stranger) claimed = {key.substr(0, end), true};
+  }
+  return claimed;
 }
 
 const fleet::Labels& labels_of(const Presences& sites, std::string_view site) {

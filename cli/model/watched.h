@@ -38,11 +38,17 @@ struct SiteDevices {
 };
 
 struct Presence {
+  struct Sender {
+    std::int64_t id;  // see sender_of()
+    bool connected;   // and it still serves the site
+  };
+
   bool present = true;  // each of the site's agents is online and caught up
   std::int64_t seen_ms = 0;
-  std::string agent;  // the first one
+  std::string agent = {};  // the first one; empty: none has connected, or all have left
   std::shared_ptr<const fleet::Labels> labels = {};
   bool unwell = false;
+  std::vector<Sender> senders = {};  // the agents that are or were recorded for it
 };
 using Presences = std::map<std::string, Presence, std::less<>>;
 
@@ -50,6 +56,12 @@ using Presences = std::map<std::string, Presence, std::less<>>;
 Presences presence_of(const std::vector<Agent>& agents);
 // The longest known site that is the key or its beginning; empty: there is none.
 std::string_view known_site_of(const Presences& sites, std::string_view key);
+// The known site in the key of an event, and whether the agent that sent it has never been recorded for that site.
+struct Attribution {
+  std::string_view site;
+  bool stranger = false;
+};
+Attribution attribution_of(const Presences& sites, const EventView& event);
 // Empty for a site that is not known.
 const fleet::Labels& labels_of(const Presences& sites, std::string_view site);
 

@@ -1,6 +1,7 @@
 // The thread that surveys the pipeline as `edgelog status` does. A survey may wait for dead brokers and workers, which
 // must not delay an alarm.
 #include "cli/kafka/options.h"
+#include "cli/kafka/sites.h"
 #include "cli/kafka/survey.h"
 #include "cli/watch/board.h"
 #include "common/worker/pause.h"
@@ -8,7 +9,14 @@
 namespace edgelog::cli {
 namespace {
 
-void publish_survey(Survey& survey, const WatchConfig& config, Board& board, std::int64_t term) {
+// What is not stored now is found again by the next survey.
+void record_sites(Cluster& cluster, Snapshot& snapshot) {
+  if (!snapshot.site_register) return;
+  if (const Status stored = store_sites(cluster, *snapshot.site_register); !stored)
+    snapshot.watch.problems.push_back("the sites of new agents cannot be recorded: " + stored.error().what);
+}
+
+void publish_survey(Cluster& cluster, Survey& survey, const WatchConfig& config, Board& board, std::int64_t term) {
   auto snapshot = survey.take();
   Board::Surveyed surveyed = board.surveyed.load();
   surveyed.term = term;
@@ -16,8 +24,9 @@ void publish_survey(Survey& survey, const WatchConfig& config, Board& board, std
   surveyed.error = snapshot ? "" : snapshot.error().what;
   if (snapshot) {
     snapshot->watch = {snapshot->at_ms, std::ssize(config.destinations), board.problems.load()};
+    record_sites(cluster, *snapshot);
     if (!worker::is_paused()) ask_workers(workers_in_use(config.workers), *snapshot);
-    surveyed.sites = std::make_shared<const Presences>(presence_of(snapshot->agents));
+    surveyed.sites = std::make_shared<const Presences>(presence_of(*snapshot));
     if (snapshot->unreadable.size() == snapshot->unreadable_losses) board.sites.store({surveyed.at, surveyed.sites});
     surveyed.snapshot = std::make_shared<const Snapshot>(std::move(*snapshot));
   }
@@ -32,7 +41,7 @@ void survey_pipeline(const WatchConfig& config, Board& board) {
   Survey survey(cluster, {true, true, true}, [&board](const std::string&, std::int64_t) { return !board.stopping; });
   while (!board.stopping) {
     const std::int64_t term = board.term();
-    if (term > 0) publish_survey(survey, config, board, term);
+    if (term > 0) publish_survey(cluster, survey, config, board, term);
     // An election that is about to end should not have to wait for a whole period.
     const Instant due =
         io::boottime_now() + (board.surveyed.load().error.empty() ? period : std::min(period, seconds(1)));

@@ -79,7 +79,7 @@ class Tracking {
 
   Reader::Visit visitor(const EventFeed::Lane& lane) {
     return [this, source = registry_.source_number({*lane.topic, lane.range.partition})](const EventView& event) {
-      tracker_->add(event, source);
+      if (!presences_ || !attribution_of(*presences_, event).stranger) tracker_->add(event, source);
       board_.events.add();
       return true;
     };
@@ -106,6 +106,7 @@ class Tracking {
     const Board::Sites sites = board_.sites.load();
     const bool sites_known = sites.presences && io::boottime_now() - sites.at < unwatched_after;
     if (!sites_known && current_at_ == never) return;  // they tell where a site's name ends in a key
+    presences_ = sites.presences;
     if (sites_known) tracker_->learn_sites(*sites.presences);
     const auto current = feed_.read([this](const EventFeed::Lane& lane) { return visitor(lane); });
     const Instant now = io::boottime_now();
@@ -148,6 +149,7 @@ class Tracking {
   Board& board_;
   Registry registry_;
   std::optional<Tracker> tracker_;
+  std::shared_ptr<const Presences> presences_;
   // Agents use no transactions. A topic that the login may not read is a fault only if known devices would fall silent.
   EventFeed feed_{cluster_,
                   {Reader::Isolation::uncommitted, seconds(3),

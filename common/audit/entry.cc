@@ -9,7 +9,7 @@
 namespace edgelog::audit {
 namespace {
 
-constexpr std::size_t name_bytes_max = 300;
+constexpr std::size_t name_bytes_max = 300, sites_bytes_max = 1000;
 
 constexpr std::pair<const char*, std::string Entry::*> text_members[] = {
     {"id", &Entry::id},           {"source", &Entry::source}, {"user", &Entry::user},
@@ -25,8 +25,11 @@ std::string encode(const Entry& entry) {
   for (const auto& [name, member] : text_members) {
     const std::string_view value = entry.*member;
     if (value.empty()) continue;
+    const std::size_t bytes_max = member == &Entry::detail ? detail_bytes_max
+                                  : member == &Entry::site ? sites_bytes_max
+                                                           : name_bytes_max;
     out.append(",\"").append(name).append("\":");
-    json::append_string(out, value.substr(0, member == &Entry::detail ? detail_bytes_max : name_bytes_max));
+    json::append_string(out, value.substr(0, bytes_max));
   }
   for (const auto& [name, member] : number_members)
     if (entry.*member >= 0) out.append(",\"").append(name).append("\":").append(std::to_string(entry.*member));

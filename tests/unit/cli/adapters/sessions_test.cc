@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "common/uplink/names.h"
 
 namespace edgelog::cli {
 namespace {
@@ -59,32 +58,6 @@ TEST_F(SessionsTest, WhileGuessesAreRefusedTheRightPasswordLooksTheSame) {
 TEST_F(SessionsTest, OneAddressCannotTryManyNamesQuickly) {
   for (int i = 0; i < 1000; ++i) EXPECT_FALSE(sessions.by_password(std::to_string(i), "guess", "afar", second(0)));
   EXPECT_EQ(checks, LoginDelays::address_failures_max);
-}
-
-Agent agent_named(std::string name) { return {std::move(name), std::make_shared<const Report>()}; }
-
-TEST(Scope, PatternsMatchWholeNames) {
-  for (const char* pattern : {"*", "ams-*", "*-01", "a*-*1", "ams-01", "ams-01*"})
-    EXPECT_TRUE(matches_pattern(pattern, "ams-01"));
-  for (const char* pattern : {"", "ams", "ams-0", "*-0", "ams-01*1", "a*x*1"})
-    EXPECT_FALSE(matches_pattern(pattern, "ams-01"));
-  EXPECT_FALSE((Scope{{}, {"*"}}.has_topic("edgelog.fleet")));
-}
-
-TEST(Scope, AgentsWhoseProducerIdsCollideAreBothHidden) {
-  std::map<std::int64_t, std::string> names;
-  Snapshot all;
-  for (int number = 0; all.agents.empty(); ++number) {
-    const std::string name = "site-" + std::to_string(number);
-    const auto [earlier, is_new] = names.emplace(sender_of(uplink::make_producer_id(name, 0)), name);
-    if (!is_new)
-      all.agents = {agent_named(std::min(name, earlier->second)), agent_named(std::max(name, earlier->second))};
-  }
-  const View of_one = view_of(all, {{all.agents[0].name}, {"*"}});
-  EXPECT_TRUE(of_one.senders.empty());
-  EXPECT_EQ(of_one.snapshot.unreadable.size(), 1U);
-  EXPECT_EQ(view_of(all, {{"site-*"}, {"*"}}).senders.size(), 1U);
-  EXPECT_TRUE(view_of(all, {}).snapshot.agents.empty());
 }
 
 }  // namespace

@@ -1,0 +1,16 @@
+#pragma once
+// Reads and writes the register of which agent serves which site, and finds the viewers.
+#include "cli/kafka/cluster.h"
+#include "cli/model/site_effects.h"
+
+namespace edgelog::cli {
+
+// Returns what is stored, as far as it can be read. A survey also adds labels and first reports.
+SiteRegister read_sites(Cluster& cluster);
+// Writes the register's changes().
+Status store_sites(Cluster& cluster, const SiteRegister& sites);
+
+// A log that is used without a login has none.
+Result<Viewers> read_viewers(Cluster& cluster);
+
+}  // namespace edgelog::cli

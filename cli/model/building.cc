@@ -1,0 +1,16 @@
+#include "cli/model/building.h"
+
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+
+std::int64_t sender_named(std::string_view agent) { return sender_of(uplink::make_producer_id(agent, 0)); }
+
+std::vector<std::string> Building::agent_names(bool ended) const {
+  std::vector<std::string> names;
+  for (const Assignment& one : agents)
+    if (one.ended == ended) names.push_back(one.agent);
+  return names;
+}
+
+}  // namespace edgelog::cli

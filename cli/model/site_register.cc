@@ -1,0 +1,200 @@
+#include "cli/model/site_register.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/model/document.h"
+#include "cli/model/object.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+using Origin = Assignment::Origin;
+
+constexpr std::string_view taken_over_key = "serves", assignment_prefix = "serves/";
+constexpr std::array<std::string_view, 4> origin_names{"assumed", "report", "upgrade", "command"};
+
+std::string encode_assignment(const Assignment& assignment) {
+  return document([&](Document& out) {
+    out.put("v", 1);
+    out.put("origin", origin_names.at(static_cast<std::size_t>(assignment.origin)));
+    out.put("since_ms", assignment.since_ms);
+    out.put("ended", assignment.ended);
+    out.put("apart", assignment.apart);
+    out.put("report_ms", assignment.report_ms);
+    if (!assignment.labels) return;
+    out.put_object("labels", [&] {
+      for (const auto& [name, value] : *assignment.labels) out.put(name, value);
+    });
+  });
+}
+
+// Agents up to 0.3 send no reports, and promise no pulse.
+bool predates_reports(const Agent& agent) {
+  return !agent.health && agent.report->seen_ms > 0 && agent.report->pulse_ms == 0;
+}
+
+// Old agents come first, since they were there before any report. Then the earlier report wins.
+std::int64_t turn_of(const Agent* agent) {
+  return agent->health ? agent->health->received_ms : predates_reports(*agent) ? INT64_MIN : INT64_MAX;
+}
+
+std::shared_ptr<const fleet::Labels> labels_of_building(const Building& building) {
+  const Assignment* last_to_leave = nullptr;
+  for (const Assignment& one : building.agents) {
+    if (!one.labels) continue;
+    if (!one.ended) return one.labels;
+    if (!last_to_leave || one.since_ms > last_to_leave->since_ms) last_to_leave = &one;
+  }
+  return last_to_leave ? last_to_leave->labels : nullptr;
+}
+
+}  // namespace
+
+void SiteRegister::add(json::Reader& reader, const EventView& record) {
+  if (record.key() == taken_over_key) taken_over_ = true;
+  if (!record.key().starts_with(assignment_prefix)) return;
+  std::string_view site = record.key().substr(assignment_prefix.size());
+  const std::string_view agent = text::take_until(site, '/');
+  const Object told = Object::parse(reader, record.value());
+  if (!told.valid() || !uplink::valid_agent_id(agent) || site.empty()) return;
+  Assignment assignment{std::string(agent),     std::string(site.substr(0, 256)), Origin::report,
+                        told.count("since_ms"), told.is_true("ended"),            told.is_true("apart"),
+                        told.count("report_ms")};
+  if (const auto origin = std::ranges::find(origin_names, told.text("origin")); origin != origin_names.end())
+    assignment.origin = static_cast<Origin>(origin - origin_names.begin());
+  if (!told.value("labels").raw.empty())
+    if (auto labels = fleet::decode_labels(record.value()))
+      assignment.labels = std::make_shared<const fleet::Labels>(std::move(*labels));
+  put(std::move(assignment));
+}
+
+void SiteRegister::put(Assignment assignment) {
+  if (const auto known = by_agent_.find(assignment.agent); known != by_agent_.end())
+    size_ -= std::erase_if(known->second, [&](const Assignment& old) { return old.site == assignment.site; });
+  if (size_ >= assignments_max) return;
+  ++size_;
+  std::vector<Assignment>& of_agent = by_agent_[assignment.agent];
+  of_agent.push_back(std::move(assignment));
+}
+
+// An assumption is not stored while it lasts, so that the agent's first report still counts after its upgrade.
+void SiteRegister::change(Assignment assignment) {
+  if (const auto known = by_agent_.find(assignment.agent); known != by_agent_.end() && !assignment.labels)
+    for (const Assignment& old : known->second)
+      if (old.site == assignment.site) assignment.labels = old.labels;  // The site keeps them if the agent returns.
+  if (assignment.origin != Origin::assumed || assignment.ended)
+    changes_.emplace_back(fmt::format("{}{}/{}", assignment_prefix, assignment.agent, assignment.site),
+                          encode_assignment(assignment));
+  put(std::move(assignment));
+}
+
+void SiteRegister::set_labels(const std::string& agent, std::shared_ptr<const fleet::Labels> labels) {
+  labels_.erase(agent);
+  if (labels) labels_.emplace(agent, std::move(labels));
+}
+
+// Two assignments are open if `watch` recorded a first report while a command named another site.
+const Assignment* SiteRegister::present(std::string_view agent) const {
+  const auto known = by_agent_.find(agent);
+  if (known == by_agent_.end()) return nullptr;
+  const Assignment* best = nullptr;
+  for (const Assignment& one : known->second)
+    if (!one.ended && (!best || std::tie(one.origin, one.since_ms) > std::tie(best->origin, best->since_ms)))
+      best = &one;
+  return best;
+}
+
+// A survey may still see the last report of an agent that has just been forgotten.
+bool SiteRegister::may_take_report(const Agent& agent) const {
+  const auto known = by_agent_.find(agent.name);
+  if (known == by_agent_.end()) return true;
+  if (present(agent.name)) return false;
+  if (!agent.health) return predates_reports(agent);
+  return std::ranges::count(known->second, agent.health->received_ms, &Assignment::report_ms) == 0;
+}
+
+void SiteRegister::take_reports(const std::vector<Agent>& agents, std::int64_t now_ms) {
+  std::vector<const Agent*> waiting;
+  for (const Agent& agent : agents)
+    if (may_take_report(agent)) waiting.push_back(&agent);
+  std::ranges::stable_sort(waiting, {}, turn_of);
+  std::map<std::string, std::set<std::string>> served;  // the agents of each site that is reported
+  for (const Agent* agent : waiting) {
+    std::set<std::string>& names = served[agent->reported_site()];
+    if (!taken_over_) names.insert(agent->name);
+  }
+  for (const auto& [name, assignments] : by_agent_)
+    for (const Assignment& one : assignments)
+      if (const auto site = served.find(one.site); site != served.end()) site->second.insert(name);
+
+  for (const Agent* agent : waiting) {
+    std::set<std::string>& names = served[agent->reported_site()];
+    const bool shared = names.size() > names.count(agent->name);
+    if (shared && taken_over_) continue;
+    names.insert(agent->name);
+    const Origin origin = !agent->health ? Origin::assumed : taken_over_ ? Origin::report : Origin::upgrade;
+    change({agent->name, agent->reported_site(), origin, now_ms, false, shared});
+  }
+  if (!std::exchange(taken_over_, true)) changes_.emplace_back(taken_over_key, R"({"v":1})");
+}
+
+void SiteRegister::end_assignments(const std::string& agent, std::int64_t report_ms) {
+  const auto labels = labels_.find(agent);
+  std::shared_ptr<const fleet::Labels> left_behind = labels == labels_.end() ? nullptr : labels->second;
+  while (const Assignment* open = present(agent)) {
+    Assignment ended = *open;
+    ended.ended = true;
+    ended.report_ms = report_ms;
+    ended.labels = std::exchange(left_behind, nullptr);
+    change(std::move(ended));
+    labels_.erase(agent);
+  }
+}
+
+void SiteRegister::assign(const std::string& agent, const std::string& site, std::int64_t now_ms) {
+  if (const Assignment* before = present(agent); before && before->site == site) {
+    if (before->origin != Origin::assumed) return;
+  } else {
+    end_assignments(agent, unknown);
+  }
+  change({agent, site, Origin::command, now_ms});
+}
+
+void SiteRegister::release(const Agent& agent) {
+  end_assignments(agent.name, agent.health ? agent.health->received_ms : unknown);
+  labels_.erase(agent.name);
+}
+
+std::vector<Building> SiteRegister::buildings() const {
+  std::map<std::string_view, std::vector<Assignment>> by_site;
+  for (const auto& [agent, assignments] : by_agent_) {
+    const Assignment* const now = present(agent);
+    for (const Assignment& one : assignments) {
+      Assignment& copy = by_site[one.site].emplace_back(one);
+      copy.ended = &one != now;
+      if (const auto labels = labels_.find(agent); !copy.ended && labels != labels_.end()) copy.labels = labels->second;
+      for (const Assignment& other : assignments)
+        if (&other != &one) copy.other_sites.push_back(other.site);
+    }
+  }
+  std::vector<Building> all;
+  all.reserve(by_site.size());
+  for (auto& [site, assignments] : by_site) {
+    Building& building = all.emplace_back(Building{std::string(site), std::move(assignments)});
+    building.labels = labels_of_building(building);
+  }
+  return all;
+}
+
+Status check_site_name(std::string_view site) {
+  const bool plain = std::ranges::none_of(site, [](unsigned char c) { return c < ' ' || c == 0x7f; });
+  if (!site.empty() && site.size() <= 64 && plain && text::is_utf8(site)) return Ok{};
+  return Error{Code::invalid, "--site: expected a name of at most 64 bytes of UTF-8, without control characters"};
+}
+
+}  // namespace edgelog::cli

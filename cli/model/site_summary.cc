@@ -1,0 +1,78 @@
+#include "cli/model/site_summary.h"
+
+#include <fmt/core.h>
+
+namespace edgelog::cli {
+namespace {
+
+// `buildings` are sorted by name.
+std::vector<SiteSummary> summaries_of(const Snapshot& snapshot, const std::vector<const Building*>& buildings) {
+  std::vector<SiteSummary> sites;
+  sites.reserve(buildings.size());
+  for (const Building* building : buildings)
+    sites.push_back({.building = building, .devices = find_named(snapshot.sites, building->name)});
+  const auto named = [&sites](const std::string& name) -> SiteSummary* {
+    const auto found = std::ranges::partition_point(sites, [&](const auto& one) { return one.building->name < name; });
+    return found != sites.end() && found->building->name == name ? &*found : nullptr;
+  };
+  for (const Agent& agent : snapshot.agents) {
+    if (SiteSummary* site = named(agent.site())) site->agents.push_back(&agent);
+    if (SiteSummary* site = agent.misplaced() ? named(agent.reported_site()) : nullptr) site->claiming.push_back(&agent);
+  }
+  for (const auto& alarm : snapshot.alarms)
+    if (SiteSummary* site = named(alarm->site)) ++site->alarms;
+  return sites;
+}
+
+bool building_mentions(const Building& building, const SearchText& search) {
+  const auto in_label = [&](const auto& label) { return search.is_in(label.second); };
+  return search.is_in(building.name) || (building.labels && std::ranges::any_of(*building.labels, in_label)) ||
+         std::ranges::any_of(building.agents, [&](const Assignment& one) { return search.is_in(one.agent); });
+}
+
+}  // namespace
+
+std::string_view SiteSummary::state_name() const {
+  if (agents.empty()) return building->agent_names(false).empty() ? "closed" : "invited";
+  return std::ranges::max(agents, {}, &Agent::state)->state_name();
+}
+
+std::vector<SiteSummary> summarize_sites(const Snapshot& snapshot, std::string_view text,
+                                         const std::vector<std::string>& labels) {
+  const SearchText search(text);
+  std::vector<const Building*> chosen;
+  for (const Building& building : snapshot.buildings) {
+    const auto has = [&](const std::string& wanted) { return has_label(building.labels.get(), wanted); };
+    if (std::ranges::all_of(labels, has) && building_mentions(building, search)) chosen.push_back(&building);
+  }
+  return summaries_of(snapshot, chosen);
+}
+
+Result<SiteSummary> summarize_site(const Snapshot& snapshot, const std::string& name) {
+  const Building* building = find_named(snapshot.buildings, name);
+  if (const Agent* agent = find_named(snapshot.agents, name); agent && !building)
+    building = find_named(snapshot.buildings, agent->site());
+  if (!building) return Error{Code::not_found, fmt::format("\"{}\" is not among the sites.", name)};
+  return summaries_of(snapshot, {building}).at(0);
+}
+
+void describe(Document& out, const SiteSummary& site) {
+  out.put("name", site.building->name);
+  out.put("state", site.state_name());
+  out.put_texts("agents", site.building->agent_names(false));
+  out.put_texts("former_agents", site.building->agent_names(true));
+  std::vector<std::string> claiming;
+  claiming.reserve(site.claiming.size());
+  for (const Agent* agent : site.claiming) claiming.push_back(agent->name);
+  out.put_texts("claimed_by", claiming);
+  out.put("alarms", site.alarms);
+  out.put("devices", site.devices ? site.devices->devices : unknown);
+  out.put("silent_devices", site.devices && site.devices->present ? site.devices->silent_devices : unknown);
+  out.put("low_batteries", site.devices ? site.devices->low_batteries : unknown);
+  out.put_object("labels", [&] {
+    if (!site.building->labels) return;
+    for (const auto& [name, value] : *site.building->labels) out.put(name, value);
+  });
+}
+
+}  // namespace edgelog::cli
