@@ -161,6 +161,15 @@ groups:
           cause: "An enrolled image was cloned."
           remedy: "Stop the copy, empty its data folder and enrol it under a name of its own."
 
+      - alert: EdgelogAgentMisplaced
+        expr: edgelog_fleet_agent_problem{problem="misplaced"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Agent {{ $labels.agent }} reports a site that it is not recorded for"
+          cause: "It has moved or replaces another, or its setting `site` is wrong. Viewers do not see its events."
+          remedy: "`edgelog agent describe` shows the command that confirms the move."
+
       - alert: EdgelogSiteSettingsFailed
         expr: edgelog_fleet_agent_problem{problem="order"}
         for: 5m

@@ -97,7 +97,7 @@ class Estate:
         until(lambda: len(self.api('devices', 'caretaker')['devices']) == 3, 'the caretaker has devices')
 
     def has_fault(self, agent, site=None):
-        return any((row['subject'], row['site']) == (agent, site or agent) for row in self.api('alerts', 'admin')['alerts'])
+        return any((row['subject'], row['site']) == (agent, agent if site is None else site) for row in self.api('alerts', 'admin')['alerts'])
 
     def start_agent(self, name, site=None):
         process = Process(name, [self.bin / 'edgelog-agent', '--id', name, '--site', site or name, '--data', self.folder / name,

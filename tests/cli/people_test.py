@@ -109,20 +109,41 @@ class Viewer(unittest.TestCase):
         estate.start_agent('south', site='north')
         estate.send('south', {'stream': 'climate', 'device': 'vault', 'temperature_c': 77.5, 'smoke': True},
                     {'stream': 'climate', 'device': 'lobby-smoke', 'smoke': False}, {'stream': 'climate'}, 'no object')
-        until(lambda: estate.has_fault('south', site='north'), 'a southern fault under the northern name')
+        until(lambda: 'edgelog agent move south --site north' in estate.status(), 'the claim is reported')
+        until(lambda: estate.has_fault('south', site=''), 'the operators are told of the claim')
         until(lambda: events_of('admin', key='north/vault'), 'the southern event under the northern name')
-        until(lambda: estate.api('devices', 'admin', key='north/vault')['devices'], 'its device')
         until(lambda: estate.api('alarms', 'admin')['matching'] == 5, 'its alarm')
         self.assertEqual(estate.api('alarms', 'caretaker')['matching'], 2)
         self.assertEqual(len(events_of('caretaker')), 31)
+        self.assertEqual(len(estate.api('devices', 'caretaker')['devices']), 3)
         for path in ('devices', 'devices/csv', 'overview', 'agents/north', 'topics/climate/csv', 'alarms', 'alerts'):
             text = json.dumps(estate.api(path, 'caretaker', values=1))
             self.assertEqual([word for word in SOUTH if word in text], [], path)
         estate.agents['south'].stop()
         estate.start_agent('south')
-        devices = until(lambda: estate.api('devices', 'caretaker')['devices'], 'the name of the site is its own again')
-        self.assertEqual([device['name'] for device in devices if 'lobby' not in device['name']], [])
-        self.assertNotIn('south', json.dumps(estate.api('alerts', 'caretaker')))
+
+
+class Sites(unittest.TestCase):
+    def test_a_move_says_who_gains_and_loses_and_is_recorded(self):
+        estate.edgelog('agent', 'move', 'box', '--site', 'Old mill')
+        estate.add_user('fitter', 'viewer', '--sites', 'box')
+        estate.add_user('miller', 'viewer', '--sites', 'Old mill')
+        told = 'Site Old mill: no longer seen by fitter; box leaves it\nSite farm: now seen by fitter; box serves it\n'
+        for command in ('invite box --replace --site=farm --dry-run', 'move box --site farm --dry-run', 'move box --site farm'):
+            self.assertIn(told, estate.run('agent', *command.split()).stderr, command)
+        mill = json.loads(estate.edgelog('site', 'describe', 'Old mill', '--json'))
+        self.assertEqual((mill['state'], mill['former_agents'], mill['viewers']), ('closed', ['box'], ['miller']))
+        self.assertEqual(estate.edgelog('site', 'list', '--names', '--label', 'region=north').split(), ['north'])
+        estate.await_entry(action='change-site', site='farm', user='admin', detail='now seen by fitter')
+        estate.edgelog('site', 'describe', 'nowhere', code=1)
+        estate.edgelog('agent', 'move', 'box', code=2)
+
+    def test_the_trail_says_who_saw_a_building(self):
+        events_of('caretaker')
+        events_of('admin', text='anywhere')
+        for site, users in (('north', {'caretaker', 'admin'}), ('south', {'admin'})):
+            seen = {entry['user'] for entry in estate.trail('--site', site, '--action', 'search')}
+            self.assertEqual(seen & {'caretaker', 'admin'}, users)
 
 
 class Logins(unittest.TestCase):

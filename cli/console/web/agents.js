@@ -16,7 +16,7 @@ export async function load(route, api) {
 const levels = { online: 'ok', blocked: 'critical', log_full: 'critical' };
 const connection = (a) => status(levels[a.state] ?? 'warning', label(a.state));
 const state = (a) => (a.health === 'twin' ? status('critical', 'Cloned') : a.health === 'unwell' && a.state === 'online' ? status('critical', 'Trouble') : connection(a));
-const troubles = (a) => [a.health === 'twin' && 'Two machines use this name. Stop the copy and enrol it under a name of its own.', ...a.problems, a.failed_order].filter(Boolean);
+const troubles = (a) => [a.health === 'twin' && 'Two machines use this name. Stop the copy and enrol it under a name of its own.', a.claim && `Wrong site: ${a.claim}`, ...a.problems, a.failed_order].filter(Boolean);
 const labels = (a) => Object.entries(a.labels).filter(([, value]) => value).map(([name, value], i) =>
   [i > 0 && ', ', h('a', { href: `#/agents?${new URLSearchParams({ label: `${name}=${value}` })}` }, `${name}=${value}`)]);
 const clock = (a) => status(['ok', 'unknown'].includes(a.clock) ? 'ok' : 'warning', a.clock === 'ok' ? 'OK' : label(a.clock));

@@ -10,7 +10,7 @@ addEventListener('hashchange', () => (search = null));
 export async function load({ query }, api) {
   const id = JSON.stringify(query), days = Number(query.period ?? 30);
   if (search?.id !== id) {
-    const filter = { user: query.user, topic: query.topic, action: query.action, from_ms: days > 0 ? Date.now() - days * dayMs : '' };
+    const filter = { user: query.user, site: query.site, topic: query.topic, action: query.action, from_ms: days > 0 ? Date.now() - days * dayMs : '' };
     search = { id, filter, rows: [], next: query.cursor, running: true };
   }
   const s = search;
@@ -60,7 +60,7 @@ export function render(data, context) {
   const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
   return h('div', {}, h('h1', {}, 'Audit trail'),
     h('ul', { class: 'troubles' }, data.erasures.map(erasure)),
-    h('div', { class: 'tools' }, filter('user', 'User', 'All'), filter('topic', 'Topic', 'All'), filter('action', 'Action', 'download'),
+    h('div', { class: 'tools' }, filter('user', 'User', 'All'), filter('site', 'Site', 'All'), filter('topic', 'Topic', 'All'), filter('action', 'Action', 'download'),
       menu('period', 'Period', periods, query.period ?? '30', (value) => set({ period: value, cursor: '' }))),
     h('p', { class: 'pages' }, s.running ? 'Searching' : [button('Refresh', () => ((search = null), reload())),
       s.next !== null && button('Older', () => set({ cursor: s.next }, { push: true }))]),
