@@ -2,7 +2,7 @@ edgelog_library(cli/model DEPENDS common_csv common_fleet common_json common_rec
 edgelog_library(cli/devices HOT DEPENDS cli_model)
 edgelog_library(cli/watch/alerts DEPENDS cli_devices)
 edgelog_library(cli/kafka DEPENDS common_audit cli_devices common_client common_config common_http common_net)
-edgelog_library(cli/adapters DEPENDS cli_kafka)
+edgelog_library(cli/adapters DEPENDS cli_kafka ${CCTZ_LIBRARY})
 edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_restore_drivers common_enrol)
 edgelog_library(cli/fleet DEPENDS cli_adapters common_csv common_enrol common_fleet edge-agent_agent edge-agent_mappings)
 edgelog_library(cli/lake DEPENDS cli_adapters common_csv connect_lake_rescue connect_lake_settings)
@@ -30,6 +30,6 @@ std::span<const edgelog::http::Asset> edgelog::cli::web_assets() {
 add_library(cli_web STATIC ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc)
 target_link_libraries(cli_web PUBLIC edgelog_flags)
 
-edgelog_library(cli/console DEPENDS cli_adapters cli_web ${CCTZ_LIBRARY})
+edgelog_library(cli/console DEPENDS cli_adapters cli_web)
 edgelog_library(cli/watch DEPENDS cli_adapters cli_watch_alerts common_worker common_curl)
 edgelog_program(edgelog cli/main.cc DEPENDS cli_commands cli_console cli_watch)

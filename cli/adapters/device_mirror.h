@@ -24,6 +24,11 @@ class DeviceMirror {
 
   // The rows from `begin` up to the query's rows_max, without readings.
   Result<DevicePage> page(const std::vector<SiteDevices>& sites, const DeviceQuery& query, std::size_t begin) const;
+  // The registry is valid only during the call.
+  void read(const std::function<void(const Registry&)>& visit) const {
+    const std::lock_guard lock(mutex_);
+    visit(registry_);
+  }
 
  private:
   void run(const ClusterOptions& options);

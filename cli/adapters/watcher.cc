@@ -35,6 +35,12 @@ History Watcher::lag(const std::string& group) const {
   return lags_.contains(group) ? lags_.at(group) : History{};
 }
 
+void Watcher::refresh_soon() const {
+  const std::lock_guard lock(mutex_);
+  hurried_ = true;
+  woken_.notify_all();
+}
+
 void Watcher::run() {
   Cluster cluster(options_.cluster);
   Survey survey(cluster, {true, true, true, true}, [this](const std::string&, std::int64_t) { return !stopping_; });
@@ -44,7 +50,9 @@ void Watcher::run() {
     std::unique_lock lock(mutex_);
     snapshot_ = next;
     readiness_.report("log", next->log_error);
-    woken_.wait_for(lock, std::chrono::nanoseconds(options_.refresh.value()), [this] { return stopping_.load(); });
+    woken_.wait_for(lock, std::chrono::nanoseconds(options_.refresh.value()), [this] { return stopping_ || hurried_; });
+    if (std::exchange(hurried_, false))
+      woken_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stopping_.load(); });
   }
 }
 

@@ -29,6 +29,8 @@ class Watcher {
   std::shared_ptr<const Snapshot> snapshot() const;
   History throughput() const;                   // events per second, backlog at the sites
   History lag(const std::string& group) const;  // in events, in milliseconds
+  // Takes the next snapshot as soon as `edgelog watch` may have acted on a change.
+  void refresh_soon() const;
 
  private:
   void run();
@@ -38,7 +40,8 @@ class Watcher {
   const WatchOptions options_;
   http::Readiness readiness_;
   mutable std::mutex mutex_;
-  std::condition_variable woken_;
+  mutable std::condition_variable woken_;
+  mutable bool hurried_ = false;
   std::atomic<bool> stopping_{false};
   std::shared_ptr<const Snapshot> snapshot_ = std::make_shared<Snapshot>();
   History throughput_;

@@ -38,9 +38,10 @@ Result<Snapshot> survey_alerts(Call& call, bool history) {
 
 // Takes the name of a site or of one of its agents.
 Result<std::string> site_named(const Snapshot& snapshot, const std::string& name) {
-  if (const Agent* agent = find_named(snapshot.agents, name)) return agent->site();
+  if (find_named(snapshot.buildings, name)) return name;
+  if (const Agent* agent = find_named(snapshot.agents, name); agent && !agent->site().empty()) return agent->site();
   const auto is_its = [&](const auto& notice) { return notice->site == name; };
-  if (presence_of(snapshot.agents).contains(name) || std::ranges::any_of(snapshot.alarms, is_its) ||
+  if (presence_of(snapshot).contains(name) || std::ranges::any_of(snapshot.alarms, is_its) ||
       std::ranges::any_of(snapshot.notices, is_its))
     return name;
   return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", name)};
@@ -57,6 +58,7 @@ Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
     detail = notice.event->key.value_or("") + ' ' + notice.event->value.value_or("").substr(0, 120);
   if (!notice.is_alarm() && notice.event) detail = Finding{"", notice.event->key.value_or(""), notice.note}.text();
   if (notice.event_unreadable) detail = "(unreadable)";
+  if (notice.is_alarm() && notice.event && !notice.note.empty()) detail += "; " + notice.note;
   return {notice.is_alarm() ? notice.cause : "-",
           label(notice.level_name()),
           notice.title(),
@@ -99,12 +101,6 @@ Status alert_list(Call& call) {
                                      duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
 }
 
-// A door controller may never say that a door has closed again.
-bool is_still_on(const Notice& alarm) {
-  return alarm.alarm.ends_itself && alarm.alarm.off_ms < 0 &&
-         (alarm.alarm.from_query || alarm.subject != held_open_title);
-}
-
 Status await_ends(Call& call, const std::set<std::string>& ids) {
   const auto is_chosen = [&](const auto& alarm) { return ids.contains(alarm->cause); };
   Survey survey(call.cluster(), {.fleet = true, .losses = false},
@@ -121,19 +117,21 @@ Status await_ends(Call& call, const std::set<std::string>& ids) {
 }
 
 Status alert_ack(Call& call) {
+  if (call.text("note").size() > 1000) return Error{Code::invalid, "--note: expected up to 1,000 bytes"};
   const std::string& name = call.words[0];
   const auto snapshot = survey_alerts(call, false);
   TRY(snapshot);
-  std::set<std::string> ids;
+  std::set<std::string> ids, sites;
   std::int64_t still_on = 0;
   for (const auto& alarm : snapshot->alarms) {
     if (alarm->cause != name && alarm->site != name && alarm->subject != name &&
         alarm->alarm.key_hash != alarm_key_hash(name) && alarm->alarm.source_hash() != alarm_key_hash(name))
       continue;
-    if (is_still_on(*alarm) && !call.has("force"))
+    if (alarm->is_still_on() && !call.has("force"))
       ++still_on;
     else
       ids.insert(alarm->cause);
+    if (ids.contains(alarm->cause) && !alarm->site.empty()) sites.insert(alarm->site);
   }
   const std::string left =
       fmt::format("{} still on, and will end when the device or query says so; if that is gone for good, pass --force",
@@ -144,10 +142,9 @@ Status alert_ack(Call& call) {
         Code::not_found,
         fmt::format("no open alarm has the id, site, device or title \"{}\"; `edgelog alert list` shows all", name)};
   TableWriter writer(call.cluster(), alerts_topic);
-  const std::string value = document([](Document& out) {
-    out.put("v", 1);
-    out.put("by", author_name());
-  });
+  const std::string value = encode(Acknowledgement{author_name(), call.text("note")});
+  call.concerned_sites.assign(sites.begin(), sites.end());
+  call.concerned = "alarm " + some_of({ids.begin(), ids.end()}, std::ssize(ids));
   for (const std::string& id : ids) writer.put(std::string(ack_prefix) + id, value);
   TRY(writer.flush());
   TRY(await_ends(call, ids));
@@ -237,7 +234,8 @@ Status alert_mute(Call& call) {
 Status alert_unmute(Call& call) {
   const auto snapshot = survey_alerts(call, false);
   TRY(snapshot);
-  const Agent* agent = find_named(snapshot->agents, call.words[0]);
+  const Agent* agent =
+      find_named(snapshot->buildings, call.words[0]) ? nullptr : find_named(snapshot->agents, call.words[0]);
   const std::string& name = agent ? agent->site() : call.words[0];
   const std::string title = alarm_title_of(call.text("alarm"));
   TableWriter writer(call.cluster(), alerts_topic);
@@ -304,7 +302,7 @@ std::vector<Command> alert_commands() {
       {"limit", "N", "the newest N; default: 1000"}},
      {"", "--show alarms --site ams-0042"}},
     {"alert ack", "ALARM", "End the alarms with this id, site, device or title, such as a forced door", alert_ack,
-     {{"force", "", "also those that a device or query still reports as on"}},
+     {{"force", "", "also those that a device or query still reports as on"}, {"note", "TEXT", "for those who get its messages"}},
      {"3f9c01d27be4", "ams-0042/back-door", "ams-0042"}},
     {"alert mute", "SITE[/DEVICE]", "Send no faults of a site, or one kind of alarm of a device, for some time", alert_mute,
      {{"for", "DURATION", "how long, up to 30d; required"}, {"why", "TEXT", "the reason, which others see; required"},

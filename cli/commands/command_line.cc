@@ -70,9 +70,10 @@ Status run_program(const Command& command, std::vector<std::string> arguments, C
   if (const auto code = is_recorded_program(command, arguments) ? continue_in_child() : std::nullopt) {
     if (*code == 0) record_program(command, call);
     if (const Status placed = *code == 0 && invites ? place_invited(call) : Ok{}; !placed && call.has("site"))
-      tell(printable(fmt::format("edgelog: warning: the code works, but its site is not recorded: {}. Run `edgelog "
-                                 "agent move {} --site NAME` later",
-                                 placed.error().what, call.words.at(0))));
+      tell(
+          printable(fmt::format("edgelog: warning: the code works, but its site is not recorded: {}. Run `edgelog "
+                                "agent move {} --site NAME` later",
+                                placed.error().what, call.words.at(0))));
     call.exit_code = *code;
     return Ok{};
   }

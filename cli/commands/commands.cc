@@ -25,6 +25,12 @@ std::vector<Flag> list_flags(std::string_view filters, std::string_view figures)
           {"names", "", "print only the names"}};
 }
 
+std::vector<Flag> site_list_flags() {
+  std::vector<Flag> flags = list_flags("all|attention|alarms", "urgency|name");
+  flags.push_back({"label", "NAME=VALUE", "only those with this label; may be repeated"});
+  return flags;
+}
+
 std::vector<Flag> agent_list_flags() {
   std::vector<Flag> flags = list_flags("all|attention|alarms|offline|backlog|lost|clock",
                                        "name|urgency|devices|seen|backlog|bytes|oldest|rate|eta|lost");
@@ -53,13 +59,12 @@ std::vector<Command> fleet_commands() {
       {"lake", "TOPIC,...", "keep these topics as tables for SQL"}},
      {"log.example.org"}, {"edgelog-setup"}},
     {"site list", "", "List the buildings with their agents, alarms and devices", site_list,
-     {{"text", "TEXT", "only those with this in their name, agents or labels"},
-      {"label", "NAME=VALUE", "only those with this label; may be repeated"}, {"names", "", "print only the names"}},
+     site_list_flags(),
      {"", "--label region=north"}},
     {"site describe", "SITE", "Show a building's agents, labels and viewers", site_describe, {}, {"amsterdam-west"}},
-    {"agent list", "", "List the sites with their backlog, problems first", agent_list,
+    {"agent list", "", "List the agents with their backlog, problems first", agent_list,
      agent_list_flags(), {"--show backlog --sort=-backlog", "--show offline --names", "--label region=north"}},
-    {"agent describe", "AGENT", "Show a site's streams and losses", agent_describe, {}, {"ams-0042"}},
+    {"agent describe", "AGENT", "Show an agent's streams and losses", agent_describe, {}, {"ams-0042"}},
     {"agent move", "AGENT", "Record that an agent serves this site from now on", agent_move,
      {{"site", "NAME", "the site's name in the keys of its events; required"},
       {"dry-run", "", "only say who would gain or lose sight of what"}},
@@ -148,14 +153,14 @@ std::vector<Command> user_commands() {
     {"user add", "USER", "Create a user with the rights of a role, or give it more", user_add,
      {{"role", role_names, "required; several are separated by commas"},
       {"topics", "TOPIC,...", "names, PREFIX* or *; for streams the inputs; for a gateway, default *"},
-      {"sites", "SITE,...", "for a viewer: names of sites or agents, patterns with *, or LABEL=VALUE"},
+      {"sites", "SITE,...", "for a viewer or caretaker: names of sites or agents, patterns with *, or LABEL=VALUE"},
       {"outputs", "TOPIC,...", "where streams writes its results"},
       {"groups", "GROUP,...", "default: those that the role's program uses; for a reader, USER*"},
       {"transactional-ids", "ID,...", "for a writer that uses transactions"}, password_flag,
       {"no-password", "", "it logs in with a certificate, whose subject is USER"},
       {"replace", "", "take away all other rights; Deny ACLs stay"}},
      {"gateway --role gateway --password-file gateway.kafka-password", "billing --role reader --topics 'meters,site-*'",
-      "caretaker-north --role viewer --sites region=north --topics climate,energy",
+      "caretaker-north --role caretaker --sites region=north --topics climate,energy",
       "CN=lifts --role writer --topics lifts --no-password"}},
     {"user password", "USER", "Change a user's password", user_password, {password_flag},
      {"billing", "gateway --password-file new.kafka-password"}},

@@ -20,7 +20,9 @@ Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
   if (device.low_battery()) battery += battery.empty() ? "Low" : ", low";
   std::string state = row.state == DeviceState::ok ? "OK" : label(row.state_name());
   if (!row.silent_keys.empty()) state += ": " + joined(row.silent_keys);
-  return {row.key(),
+  for (const DeviceAlarm& alarm : row.alarms) state = fmt::format("Alarm: {}", alarm.title);
+  const bool named = !row.given.name.empty() || !row.given.room.empty();
+  return {named ? fmt::format("{} ({})", row.key(), row.given.text(device.name)) : row.key(),
           state,
           duration_text(std::max<std::int64_t>(0, now_ms - device.last_ms)),
           row.interval_ms == Site::exempt ? "Exempt" : duration_text(row.silent_after_ms),
@@ -72,15 +74,15 @@ Status device_list(Call& call) {
     return Error{Code::invalid, "expected only one of --csv, --json and --names"};
   if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
   const bool detectors = call.text("show") == detectors_filter;
-  const DeviceQuery query{{call.text("show"), call.text("text"), call.text("sort", detectors ? "name" : "-urgency")},
-                          call.text("site")};
+  DeviceQuery query{{call.text("show"), call.text("text"), call.text("sort", detectors ? "name" : "-urgency")},
+                    call.text("site")};
   Registry registry;
   if (const auto tried = list(registry, {}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
   const auto snapshot = call.survey({.fleet = true, .losses = false});
   if (!snapshot) return snapshot.error();
+  query.alarms = &snapshot->alarms;
   TRY(read_devices(call, query.site.empty() ? "" : query.site + '/', registry));
-  if (!query.site.empty() && !registry.sites().contains(query.site) &&
-      !presence_of(snapshot->agents).contains(query.site))
+  if (!query.site.empty() && !registry.sites().contains(query.site) && !presence_of(*snapshot).contains(query.site))
     return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", query.site)};
   if (detectors && !call.has("json") && !call.has("names"))
     print_detectors(call, registry, *snapshot, query);
@@ -128,6 +130,7 @@ Status device_forget(Call& call) {
   for (const ChosenDevice& device : *devices) {
     for (const std::string& key : device.keys) writer.put(key, std::nullopt);
     if (device.has_interval) writer.put(std::string(interval_prefix) + device.name, std::nullopt);
+    if (!one_key) writer.put(std::string(name_prefix) + device.name, std::nullopt);
   }
   TRY(writer.flush());
   return call.done("Forgot " + count, {{"devices", std::ssize(*devices)}});
@@ -151,6 +154,7 @@ Status read_devices(Call& call, const std::string& prefix, Registry& registry) {
     if (record.offset % 10'000 == 0) show_progress("Reading " + plural(std::ssize(registry), "device"));
     if (record.key().starts_with(rule_prefix) || record.key().starts_with(detectors_start))
       registry.detectors().read(reader, record);
+    if (registry.names().read(reader, record)) return true;
     if (!record.key().starts_with(prefix) && !record.key().starts_with(interval_prefix)) return true;
     if (Device* device = read_device_row(registry, reader, record)) device->written_ms = record.time_ms;
     return true;
@@ -187,7 +191,7 @@ std::vector<Command> device_commands() {
     {"device list", "", "List devices with their state, battery and latest values", device_list,
      {{"show", "all|attention|silent|battery|learning|site_silent|site_away|detectors", "which ones; default: the first"},
       {"sort", "name|urgency|seen|battery", "smallest first; --sort=-FIGURE: largest first"},
-      {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in site/device"},
+      {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in site/device, the name or the room"},
       {"names", "", "print only the names"}, {"csv", "", "print a spreadsheet with a column for each field"},
       {"semicolons", "", "with --csv: semicolons and decimal commas"}},
      {"--site ams-0042", "--show detectors", "--show battery --sort battery", "--show silent --csv > silent.csv"}},

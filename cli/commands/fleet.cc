@@ -210,14 +210,17 @@ Status agent_forget(Call& call) {
   const auto snapshot = call.survey({.fleet = true});
   if (!snapshot) return snapshot.error();
   const Agent* agent = find_named(snapshot->agents, name);
+  const Agent never_connected{name, std::make_shared<const Report>(), AgentState::offline};
+  if (!agent && snapshot->site_register && snapshot->site_register->present(name)) agent = &never_connected;
   if (!agent) return no_agent(name);
   if (agent->connected()) return Error{Code::locked, fmt::format("agent {} is online; stop it first", name)};
   auto change = SiteChange::begin(call, *snapshot);
   TRY(change);
-  change->sites().release(*agent);
+  change->sites().release(*agent, snapshot->at_ms);
   change->tell_effects();
   TRY(call.confirmed(fmt::format("No list or alert will show {} until it connects again. Its events stay.", name)));
   TRY(change->store("forgot agent " + name));
+  if (agent == &never_connected) return call.done("Forgot agent " + name);
   Writer writer(call.cluster(), std::string(uplink::fleet_topic));
   TRY(writer.add(PartitionIndex{0}, as_bytes(name), std::nullopt));
   TRY(writer.flush());

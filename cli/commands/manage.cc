@@ -79,9 +79,10 @@ Status explain_labels(Call& call, const Snapshot& before, const std::vector<Plan
   }
   change->tell_effects();
   if (!unlisted.empty())
-    tell(printable(fmt::format("sites.csv has no row for {}. Their labels, viewers and alerts stay as they are; a row "
-                               "with empty cells removes the labels.",
-                               first_of({unlisted.begin(), unlisted.end()}))));
+    tell(
+        printable(fmt::format("sites.csv has no row for {}. Their labels, viewers and alerts stay as they are; a row "
+                              "with empty cells removes the labels.",
+                              first_of({unlisted.begin(), unlisted.end()}))));
   if (!call.has("dry-run")) change->record("edgelog fleet apply");
   return Ok{};
 }

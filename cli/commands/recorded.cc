@@ -23,13 +23,14 @@ struct RecordedCommand {
 };
 
 constexpr RecordedCommand recorded_commands[] = {
-    {"agent invite", "invite", RecordedWords::site},          {"agent revoke", "revoke", RecordedWords::site},
-    {"agent forget", "forget", RecordedWords::site},          {"agent logs", "ask-site", RecordedWords::site},
-    {"agent settings", "ask-site", RecordedWords::site},      {"agent try", "ask-site", RecordedWords::site},
-    {"fleet apply", "order", RecordedWords::left_out},        {"lake erase", "erase", RecordedWords::topics},
+    {"agent invite", "invite", RecordedWords::site},      {"agent revoke", "revoke", RecordedWords::site},
+    {"agent forget", "forget", RecordedWords::site},      {"agent logs", "ask-site", RecordedWords::site},
+    {"agent settings", "ask-site", RecordedWords::site},  {"agent try", "ask-site", RecordedWords::site},
+    {"fleet apply", "order", RecordedWords::left_out},    {"lake erase", "erase", RecordedWords::topics},
     {"device forget", "forget", RecordedWords::keys},     {"backup", "backup", RecordedWords::left_out},
     {"device set", "change-device", RecordedWords::keys}, {"alert mute", "mute", RecordedWords::site},
-    {"alert unmute", "unmute", RecordedWords::site},          {"alert ack", "acknowledge", RecordedWords::keys}, {"agent move", "change-site", RecordedWords::site}};
+    {"alert unmute", "unmute", RecordedWords::site},      {"alert ack", "acknowledge", RecordedWords::keys},
+    {"agent move", "change-site", RecordedWords::site}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);
@@ -42,7 +43,8 @@ void name_sites(const RecordedCommand& kind, Call& call, audit::Entry& entry) {
   const std::vector<Building> buildings = known.buildings();
   std::vector<std::string> sites, agents;
   for (const std::string& word : call.words) {
-    const Assignment* agent = known.present(word);
+    const Assignment* agent =
+        kind.name.starts_with("agent") || !find_named(buildings, word) ? known.present(word) : nullptr;
     const auto in_key = std::find_if(buildings.rbegin(), buildings.rend(),
                                      [&](const Building& one) { return is_key_of(one.name, word); });
     if (agent || call.has("site")) {
@@ -98,6 +100,13 @@ bool record_entries(const ClusterOptions& options, std::vector<audit::Entry> ent
   constexpr std::size_t batch_bytes_max = 256 << 10;
   const char* const person = std::getenv("SUDO_USER");
   Cluster cluster(options);
+  if (entries.empty()) return true;
+  // Brokers take a refused write for a broken trail and raise an alert, so a viewer's login must not try one.
+  const Status reached = cluster.refresh(audit::topic);
+  if (const auto trail = reached ? cluster.topic(audit::topic) : Result<Topic>(reached.error()); !trail) {
+    if (trail.error().code != Code::not_found) warn_of_missing_entry(trail.error());
+    return false;
+  }
   std::vector<std::string> records;
   std::size_t bytes = 0;
   for (audit::Entry& entry : entries) {

@@ -39,26 +39,22 @@ void print_site_agents(const SiteSummary& site, const Snapshot& snapshot) {
 }  // namespace
 
 Status site_list(Call& call) {
-  const auto snapshot = call.survey({.fleet = true});
+  const auto snapshot = call.survey({.fleet = true, .losses = false});
   TRY(snapshot);
-  std::vector<Cells> table;
-  if (!call.has("json") && !call.has("names")) table.push_back({"SITE", "STATE", "AGENTS", "ALARMS", "DEVICES", "LABELS"});
-  for (const SiteSummary& site : summarize_sites(*snapshot, call.text("text"), call.texts("label"))) {
-    const Building& building = *site.building;
-    if (call.has("json"))
-      TRY(print_json([&](Document& out) { describe(out, site); }));
-    else if (call.has("names"))
-      table.push_back({building.name});
-    else
-      table.push_back({building.name, label(site.state_name()), or_dash(joined(building.agent_names(false))),
-                       count_text(site.alarms), site_devices_text(site), or_dash(building_labels(building))});
-  }
-  print_table(std::move(table));
-  return Ok{};
+  const auto cells = [](const SiteSummary& site) -> Cells {
+    return {site.name,
+            label(site.state_name()),
+            or_dash(joined(site.building->agent_names(false))),
+            count_text(site.alarms),
+            site_devices_text(site),
+            or_dash(building_labels(*site.building))};
+  };
+  return call.print_list(summarize_sites(*snapshot), "-urgency",
+                         {"SITE", "STATE", "AGENTS", "ALARMS", "DEVICES", "LABELS"}, cells);
 }
 
 Status site_describe(Call& call) {
-  const auto snapshot = call.survey({.fleet = true});
+  const auto snapshot = call.survey({.fleet = true, .losses = false});
   TRY(snapshot);
   const auto site = summarize_site(*snapshot, call.words[0]);
   if (!site)

@@ -146,6 +146,19 @@ Status add_trail_denials(Cluster& cluster, const std::string& name, UserChange& 
   return Ok{};
 }
 
+// The console writes a caretaker's acts with its own login. One from 0.5 lacks the rights.
+Status let_consoles_act(Cluster& cluster) {
+  const auto users = read_users(cluster);
+  TRY(users);
+  for (const auto& [name, user] : *users) {
+    const UserChange change{.before = user, .added = missing_act_rights(user.rights)};
+    if (change.added.empty()) continue;
+    TRY(change_user(cluster, name, change));
+    tell(printable(fmt::format("edgelog: the console's login {} may write what caretakers do now", name)));
+  }
+  return Ok{};
+}
+
 Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   const std::string& name = call.words[0];
   Cluster& cluster = call.cluster();
@@ -159,6 +172,7 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
     before = read_user(cluster, name);
     if (!before) return before.error();
   }
+  if (const auto scope = scope_of(wanted); scope && scope->acts) TRY(let_consoles_act(cluster));
   UserChange change = planned_change(*before, wanted, call.has("replace"));
   TRY(add_trail_denials(cluster, name, change));
   return change;
@@ -167,7 +181,8 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
 // A misspelt site or topic is no error, since it may come later. Without `edgelog watch`, nobody may have recorded the
 // agents' sites yet, and a viewer must not depend on what they report later.
 void check_scope(Cluster& cluster, const Scope& scope) {
-  const auto all = Survey(cluster, {.fleet = true}, [](const std::string&, std::int64_t) { return true; }).take();
+  const auto all =
+      Survey(cluster, {.fleet = true, .losses = false}, [](const std::string&, std::int64_t) { return true; }).take();
   if (!all) return;
   if (const Status stored = all->site_register ? store_sites(cluster, *all->site_register) : Ok{}; !stored)
     tell(printable("edgelog: warning: the agents' sites are not recorded: " + stored.error().what));
@@ -186,7 +201,8 @@ std::string scope_text(const Rights& rights) {
   };
   Scope::Words sites = scope->sites;
   sites.insert(scope->agents.begin(), scope->agents.end());
-  return fmt::format("sites {}; topics {}", listed(sites), listed(scope->topics));
+  return fmt::format("sites {}; topics {}{}", listed(sites), listed(scope->topics),
+                     scope->acts ? "; as a caretaker" : "");
 }
 
 void warn_of_scram(const std::string& name) {

@@ -26,13 +26,12 @@ std::string address_behind_proxy(const http::Request& request) {
   return is_address ? std::string(last) : request.peer;
 }
 
-// A browser sends JSON to another origin only after a preflight, which this server never grants.
+}  // namespace
+
 std::optional<http::Answer> refuse_foreign_post(const http::Request& request) {
   if (text::lower_case(request.header("content-type")).starts_with("application/json")) return std::nullopt;
   return http::error(415, "Expected Content-Type: application/json.");
 }
-
-}  // namespace
 
 Access::Access(AccessSettings settings, const ClusterOptions& cluster, audit::Recorder& recorder)
     : settings_(std::move(settings)),

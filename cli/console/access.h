@@ -26,9 +26,13 @@ struct Visitor {
   Session session = {};  // Its person is null for a token, and on an open console.
 
   bool audits() const { return session.person && session.person->audits; }
+  bool acts() const { return session.person && (session.person->administers || (scope() && scope()->acts)); }
   // Null unless the visitor is a viewer.
   const Scope* scope() const { return session.person && session.person->scope ? &*session.person->scope : nullptr; }
 };
+
+// A browser sends JSON to another origin only after a preflight, which this server never grants.
+std::optional<http::Answer> refuse_foreign_post(const http::Request& request);
 
 class Access {
  public:

@@ -2,8 +2,10 @@
 
 #include <fmt/core.h>
 
+#include "cli/kafka/table_writer.h"
 #include "cli/kafka/trail.h"
 #include "cli/model/format.h"
+#include "common/base/log.h"
 #include "common/sasl/scram.h"
 
 namespace edgelog::cli {
@@ -28,6 +30,8 @@ http::Answer failure(const Error& error) {
 const char* reason_to_refuse(const ApiRoute& route, const Visitor& visitor) {
   if (route.need == Need::trail)
     return visitor.audits() ? nullptr : "The audit trail needs a personal login with the role auditor or admin.";
+  if (route.need == Need::act)
+    return visitor.acts() ? nullptr : "Changes need a personal login with the role caretaker or admin.";
   if (!visitor.sees_state) return "An auditor sees only the audit trail.";
   if (visitor.scope() && route.for_viewers == ForViewers::refused)
     return "This page concerns all sites, so it is not shown to viewers.";
@@ -64,6 +68,9 @@ http::Answer Api::answer(const http::Request& request) {
   std::string name;
   const ApiRoute* const route = find_route(request.path, name);
   if (!route) return http::error(404, "no such path");
+  const bool is_post = request.method == "POST";
+  if (is_post != (route->need == Need::act)) return http::error(405, is_post ? "Expected GET." : "Expected POST.");
+  if (auto refused = is_post ? refuse_foreign_post(request) : std::nullopt) return std::move(*refused);
   if (const char* const reason = reason_to_refuse(*route, visitor))
     return {403, "application/json", document([&](Document& out) {
               out.put("error", reason);
@@ -76,8 +83,42 @@ http::Answer Api::answer(const http::Request& request) {
   visit.name = std::move(name);
   auto answer = route->answer(visit);
   if (!answer) return failure(answer.error());
-  if (const Status recorded = record(*route, visit, *snapshot); !recorded) return failure(recorded.error());
+  if (const Status recorded = visit.act ? perform(*route, visit) : record(*route, visit, *snapshot); !recorded)
+    return failure(recorded.error());
   return std::move(*answer);
+}
+
+// Each act gets an entry of its own, which is committed first. A second entry follows if the write is not confirmed.
+Status Api::perform(const ApiRoute& route, Visit& visit) {
+  const Act& act = *visit.act;
+  audit::Entry entry = visit.entry;
+  entry.user = visit.visitor.name;
+  entry.address = visit.visitor.address;
+  entry.action = route.action;
+  entry.detail = act.detail;
+  if (const Status recorded = recorder_.record(entry, sasl::random_bytes(16)); !recorded) {
+    if (recorded.error().code == Code::full) return recorded.error();
+    return Error{Code::io, "Nothing can be changed while the audit trail cannot be written: " + recorded.error().what};
+  }
+  const Status written = write_act(act);
+  state_.watcher.refresh_soon();
+  if (written) return Ok{};
+  LOG(warning, "cannot write what {} has changed: {}", printable(entry.user), written.error().what);
+  entry.detail += "; not confirmed by the log";
+  recorder_.record_soon(std::move(entry));
+  return Error{Code::io,
+               fmt::format("The log has not confirmed this change. Try again. If that fails too, tell your operator "
+                           "that the console cannot write {}.",
+                           act.topic)};
+}
+
+Status Api::write_act(const Act& act) const {
+  Cluster cluster(state_.watcher.options().cluster);
+  TRY(cluster.refresh(act.topic));
+  TRY(cluster.topic(act.topic));
+  TableWriter writer(cluster, act.topic);
+  writer.put(act.key, act.value);
+  return writer.flush();
 }
 
 // Events are shown only once the trail has the request. The state of the fleet is shown even while the log is down.

@@ -1,5 +1,5 @@
 #pragma once
-// Answers GET /api/v1/... and /metrics. Every request takes one path: who sends it, whether its route allows that, what
+// Answers /api/v1/... and /metrics. Every request takes one path: who sends it, whether its route allows that, what
 // this visitor may see, the route's answer, and the audit trail. Any thread.
 #include <atomic>
 
@@ -16,6 +16,8 @@ class Api {
   http::Answer answer(const http::Request& request);
 
  private:
+  Status perform(const ApiRoute& route, Visit& visit);
+  Status write_act(const Act& act) const;
   Status record(const ApiRoute& route, const Visit& visit, const Snapshot& all);
 
   ConsoleState& state_;

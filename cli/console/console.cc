@@ -136,6 +136,7 @@ int serve(ConsoleConfig& c) {
   http::serve_health(server, watcher.readiness());
   for (const char* path : {"/metrics", "/api/v1/*"})
     server.get(path, [&api](const http::Request& request) { return api.answer(request); });
+  server.post("/api/v1/acts/*", [&api](const http::Request& request) { return api.answer(request); });
   server.post("/api/v1/login", [&access](const http::Request& request) { return access.log_in(request); });
   server.post("/api/v1/logout", [&access](const http::Request& request) { return access.log_out(request); });
   if (const Status started = server.start(c.address.host, c.address.port); !started) {
@@ -154,7 +155,7 @@ int run_console(int argc, const char* const* argv) {
   ConsoleConfig c;
   config::Settings settings(
       {"edgelog console",
-       "Serves a read-only web page of sites, topics and consumers, and their Prometheus metrics.",
+       "Serves a web page of sites, topics and consumers, and their Prometheus metrics.",
        {"edgelog console --brokers 127.0.0.1:9092",
         "edgelog console --listen 0.0.0.0:8090 --certificate-file server.pem --key-file server.key "
         "--token-file state.token"}});

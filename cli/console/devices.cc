@@ -15,7 +15,8 @@ Result<DevicePage> page_of_devices(Visit& visit, std::int64_t begin, std::int64_
                           given("site"),
                           static_cast<std::size_t>(end),
                           given("key"),
-                          visit.view()};
+                          visit.view(),
+                          &visit.snapshot.alarms};
   visit.note_site(query.key.empty() ? query.site : query.key);
   return visit.console.devices.page(visit.snapshot.sites, query, static_cast<std::size_t>(begin));
 }
@@ -34,6 +35,21 @@ Status fetch_values(Visit& visit, std::vector<DeviceRow>& rows, Duration time_ma
     for (const Reading& reading : row.readings) visit.topics_read.insert(reading.topic);
   visit.entry.fields = "latest values";
   return status;
+}
+
+// What the forms on a device's page need.
+void put_device_settings(Document& out, const Visit& visit, const DeviceRow& device) {
+  out.put_rows("limits", visit.limits_of(device), [&](const DeviceRule& rule) {
+    out.put("id", rule_key(rule));
+    out.put("condition", rule.condition());
+    out.put("by", rule.by);
+  });
+  std::set<std::string> rooms;
+  visit.console.devices.read([&](const Registry& all) {
+    for (const auto& [name, given] : all.names().of_site(device.site))
+      if (!given.room.empty()) rooms.insert(given.room);
+  });
+  out.put_texts("rooms", {rooms.begin(), rooms.end()});
 }
 
 }  // namespace
@@ -56,6 +72,7 @@ Status write_devices(Document& out, Visit& visit) {
   out.put("matching", page->matching);
   out.put("next", begin + limit < page->matching ? begin + limit : unknown);
   out.put_rows("devices", page->rows);
+  if (!request.parameter("key").empty() && !page->rows.empty()) put_device_settings(out, visit, page->rows[0]);
   // A pattern may name any site, so viewers see none.
   constexpr std::size_t idle_rules_max = 100;
   page->idle_rules.resize(visit.is_viewer() ? 0 : std::min(page->idle_rules.size(), idle_rules_max));

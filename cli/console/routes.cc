@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "cli/adapters/zones.h"
+#include "cli/console/acts.h"
 #include "cli/console/alerts.h"
 #include "cli/kafka/topics.h"
 #include "cli/kafka/trail.h"
@@ -52,6 +54,10 @@ template <auto jobs>
 Status write_jobs(Document& out, Visit& visit) {
   out.put_texts("silent_workers", visit.snapshot.silent_workers);
   return write_list<jobs>(out, visit);
+}
+
+Status write_sites(Document& out, Visit& visit) {
+  return write_page(out, visit.request, summarize_sites(visit.snapshot));
 }
 
 Status write_overview(Document& out, Visit& visit) {
@@ -143,6 +149,26 @@ Result<http::Answer> answer_metrics(Visit& visit) {
   return http::Answer{200, http::prometheus_content_type, metrics_text(visit.snapshot)};
 }
 
+// An answer about one site says in which zone its times should be shown.
+void put_zone(Document& out, const Visit& visit) {
+  const Building* site = find_named(visit.snapshot.buildings, visit.entry.site);
+  const std::string zone = site && site->labels ? zone_of(*site->labels) : "";
+  if (times_in_zone(zone, "")) out.put("zone", zone);
+}
+
+template <Result<Act> (*plan)(Visit&, const Object&)>
+Result<http::Answer> answer_act(Visit& visit) {
+  if (visit.snapshot.at_ms < 0 || !visit.snapshot.log_error.empty())
+    return Error{Code::io, "Nothing can be changed while the log does not answer."};
+  json::Reader reader;
+  const Object form = Object::parse(reader, visit.request.body);
+  if (!form.valid()) return Error{Code::invalid, "Expected a JSON object."};
+  auto act = plan(visit, form);
+  TRY(act);
+  visit.act = std::move(*act);
+  return http::Answer{.body = document([&](Document& out) { out.put("message", visit.act->message); })};
+}
+
 template <Status (*write)(Document&, Visit&)>
 Result<http::Answer> answer_json(Visit& visit) {
   const Snapshot& snapshot = visit.snapshot;
@@ -154,6 +180,7 @@ Result<http::Answer> answer_json(Visit& visit) {
     describe_console(out, visit, snapshot.at_ms);
     out.put_texts("unreadable", snapshot.unreadable);
     written = write(out, visit);
+    put_zone(out, visit);
   });
   TRY(written);
   return http::Answer{.body = std::move(body)};
@@ -168,6 +195,8 @@ constexpr ApiRoute api_routes[] = {
     {"/metrics",                  Need::state,  own_sites, "view",     answer_metrics},
     {"/api/v1/routes",            Need::state,  own_sites, "view",     answer_routes},
     {"/api/v1/overview",          Need::state,  own_sites, "view",     answer_json<write_overview>},
+    {"/api/v1/sites",             Need::state,  own_sites, "view",     answer_json<write_sites>},
+    {"/api/v1/sites/*",           Need::state,  own_sites, "view",     answer_json<write_site>},
     {"/api/v1/agents",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::agents>>},
     {"/api/v1/agents/*",          Need::state,  own_sites, "view",     answer_json<write_agent>},
     {"/api/v1/losses",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::losses>>},
@@ -188,6 +217,12 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/queries/*",         Need::state,  refused,   "view",     answer_json<write_query>},
     {"/api/v1/lake",              Need::state,  refused,   "view",     answer_lake},
     {"/api/v1/audit",             Need::trail,  refused,   "view",     answer_json<write_trail_page>},
+    {"/api/v1/acts/acknowledge",  Need::act,    own_sites, "acknowledge",   answer_act<plan_acknowledgement>},
+    {"/api/v1/acts/mute",         Need::act,    own_sites, "mute",          answer_act<plan_mute>},
+    {"/api/v1/acts/unmute",       Need::act,    own_sites, "unmute",        answer_act<plan_unmute>},
+    {"/api/v1/acts/name",         Need::act,    own_sites, "change-device", answer_act<plan_name>},
+    {"/api/v1/acts/limit",        Need::act,    own_sites, "change-device", answer_act<plan_limit>},
+    {"/api/v1/acts/unlimit",      Need::act,    own_sites, "change-device", answer_act<plan_unlimit>},
 };
 // clang-format on
 
@@ -218,7 +253,10 @@ void describe_console(Document& out, const Visit& visit, std::int64_t updated_ms
   out.put("log_error", visit.snapshot.log_error);
   if (!visitor.session.person) return;
   out.put("user", visitor.name);
-  out.put("role", visit.is_viewer() ? "viewer" : visitor.sees_state ? "admin" : "auditor");
+  out.put("acts", visitor.acts());
+  out.put("role", visit.is_viewer()    ? (visitor.acts() ? "caretaker" : "viewer")
+                  : visitor.sees_state ? "admin"
+                                       : "auditor");
 }
 
 }  // namespace edgelog::cli

@@ -6,8 +6,8 @@
 
 namespace edgelog::cli {
 
-// What a visitor must be allowed to see.
-enum class Need : std::uint8_t { state, events, trail };
+// What a visitor must be allowed to see or do. Acts take POST, and all other routes GET.
+enum class Need : std::uint8_t { state, events, trail, act };
 inline constexpr const char* no_right_to_events =
     "This token may not read events. Sign in with the one in the console's --events-token-file.";
 
@@ -38,6 +38,7 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster);
 Status write_sheet(Document& out, Visit& visit, Cluster& cluster);
 Status write_series(Document& out, Visit& visit, Cluster& cluster);
 
+Status write_site(Document& out, Visit& visit);
 Status write_devices(Document& out, Visit& visit);
 Status write_device_sheet(Document& out, Visit& visit);
 // The tables of each lake as the workers survey them, and the commands that take an analyst to a first answer.

@@ -44,11 +44,25 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
   for (Notice& alarm : alarms) {
     if (!alarm.event) continue;
     topics_read.insert(alarm.topic);
+    console.devices.read(
+        [&](const Registry& all) { alarm.device = all.names().text_for(alarm.site, alarm.event->key.value_or("")); });
     Event shown = *alarm.event;
     hide_place(shown);
     alarm.event = std::make_shared<const Event>(std::move(shown));
   }
   return status;
+}
+
+std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {
+  const std::string prefix = fmt::format("{}{}/", rule_prefix, device.site), key = device.key();
+  std::vector<DeviceRule> limits;
+  console.devices.read([&](const Registry& all) {
+    const Rules::ByKey& rules = all.detectors().rules.all();
+    for (auto at = rules.lower_bound(prefix); at != rules.end() && at->first.starts_with(prefix); ++at)
+      if (const DeviceRule& rule = at->second.rule; rule.site == device.site && rule.devices == key)
+        limits.push_back(rule);
+  });
+  return limits;
 }
 
 Status Visit::connect_showing(Shows shows, const std::string& topic, const std::function<Status(Cluster&)>& work) {

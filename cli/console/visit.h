@@ -22,6 +22,14 @@ struct ConsoleState {
   std::atomic<int> readers{0};
 };
 
+// One record that a caretaker has asked for.
+struct Act {
+  std::string topic, key;
+  std::optional<std::string> value;  // Nothing removes the key.
+  std::string detail;                // for the audit trail
+  std::string message;               // for the caretaker
+};
+
 class Visit {
  public:
   // `view` is null unless the visitor is a viewer.
@@ -38,6 +46,8 @@ class Visit {
   audit::Entry entry;
   // The topics whose events the answer shows. Each gets an entry, which is written before the answer is sent.
   std::set<std::string> topics_read;
+  // What a route wants written. That happens only after the audit trail has the entry.
+  std::optional<Act> act;
 
   bool is_viewer() const { return view_ != nullptr; }
   // Null unless the visitor is a viewer.
@@ -46,6 +56,8 @@ class Visit {
   Status with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work);
   // Gives alarms of the snapshot the events that raised them, as far as the visitor may read their topics.
   Status fetch_events(std::span<Notice> alarms);
+  // The limits that caretakers have set for this device.
+  std::vector<DeviceRule> limits_of(const DeviceRow& device) const;
   // Connects with the visitor's own login.
   Status with_own_login(const std::function<Status(Cluster&)>& work);
   // Names in `entry` the site that this name or key begins with, if there is one.

@@ -63,11 +63,38 @@ class SiteDetectors {
   std::vector<std::string_view> names_;  // sorted, and without the site
 };
 
+using AlarmsByKey = std::multimap<std::int64_t, const Notice*>;  // of one site, by alarm_key_hash()
+
+std::map<std::string_view, AlarmsByKey> alarms_by_site(const Notices* alarms) {
+  std::map<std::string_view, AlarmsByKey> by_site;
+  if (alarms)
+    for (const auto& alarm : *alarms)
+      if (!alarm->alarm.stranger) by_site[alarm->site].emplace(alarm->alarm.key_hash, alarm.get());
+  return by_site;
+}
+
+std::vector<DeviceAlarm> alarms_of_device(const AlarmsByKey& of_site, const std::string& site,
+                                          const WholeDevice& device) {
+  std::set<std::int64_t> hashes;
+  for (const Device* key : device.keys) hashes.insert(alarm_key_hash(site + '/' + key->name));
+  std::vector<DeviceAlarm> alarms;
+  for (const std::int64_t hash : hashes)
+    for (auto [at, end] = of_site.equal_range(hash); at != end; ++at)
+      alarms.push_back({at->second->cause, at->second->subject});
+  return alarms;
+}
+
+bool is_named_like(const DeviceNames::OfSite& names, std::string_view device, const SearchText& search) {
+  const auto given = names.find(device);
+  return given != names.end() && (search.is_in(given->second.name) || search.is_in(given->second.room));
+}
+
 // In the order of device_filters.
-std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state, bool has_detectors) {
+std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state, bool has_detectors,
+                                               bool in_alarm) {
   const bool low = device.low_battery();
   return {true,
-          low || state >= DeviceState::site_silent,
+          in_alarm || low || state >= DeviceState::site_silent,
           state >= DeviceState::silent,
           low,
           state == DeviceState::learning,
@@ -77,11 +104,12 @@ std::array<bool, device_filters.size()> passes(const WholeDevice& device, Device
 }
 
 // In the order of device_figures.
-std::int64_t figure_of(const WholeDevice& device, DeviceState state, std::size_t figure) {
+std::int64_t figure_of(const WholeDevice& device, DeviceState state, bool in_alarm, std::size_t figure) {
   constexpr int no_battery = 101;
   switch (figure) {
     case 1:
-      return (state >= DeviceState::site_silent ? 2 * static_cast<int>(state) : 0) + (device.low_battery() ? 1 : 0);
+      return (in_alarm ? 100 : 0) + (state >= DeviceState::site_silent ? 2 * static_cast<int>(state) : 0) +
+             (device.low_battery() ? 1 : 0);
     case 2: return -device.newest().last_ms;
     case 3: return device.battery_percent() >= 0 ? device.battery_percent() : device.low_battery() ? 0 : no_battery;
     default: return 0;
@@ -197,6 +225,8 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
 
   const std::string_view site_of_key = registry.site_of(query.key);
   KeySearch search(query.list.text);
+  const SearchText name_search(query.list.text);
+  const auto all_alarms = alarms_by_site(query.alarms);
   Shortlist shortlist(query.rows_max);
   std::array<std::int64_t, device_filters.size()> counts{};
   const std::size_t shown = *filter, sorted_by = *figure;
@@ -207,19 +237,31 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
     if (!query.key.empty() && site.first != site_of_key) continue;
     const SiteDevices* summary = find_named(sites, site.first);
     if (!summary && query.view) continue;
-    const auto is_foreign = [&](const Device* key) { return key->sender != 0 && !query.view->has(site.first, key->sender); };
+    const auto is_foreign = [&](const Device* key) {
+      return key->sender != 0 && !query.view->has(site.first, key->sender);
+    };
     search.enter(site.first);
     const SiteDetectors detectors = wants_detectors ? SiteDetectors(registry.detectors(), site.first) : SiteDetectors();
+    const DeviceNames::OfSite& names = registry.names().of_site(site.first);
+    const auto site_alarms = all_alarms.find(site.first);
     for_each_device(site.second, [&](const WholeDevice& device) {
       if (!query.key.empty() && !has_key(device, std::string_view(query.key).substr(site_of_key.size() + 1))) return;
-      if (!search.finds_any(device.keys)) return;
+      if (!search.finds_any(device.keys) && !is_named_like(names, device.name, name_search)) return;
       if (query.view && std::ranges::any_of(device.keys, is_foreign)) return;
       const DeviceState state = device_state(summary, device);
-      const auto passed = passes(device, state, detectors.has_any(device));
+      std::vector<DeviceAlarm> alarms;
+      if (site_alarms != all_alarms.end()) alarms = alarms_of_device(site_alarms->second, site.first, device);
+      const bool in_alarm = !alarms.empty();
+      const auto passed = passes(device, state, detectors.has_any(device), in_alarm);
       for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
       if (passed[shown])
-        shortlist.add({sign * figure_of(device, state, sorted_by), order_sign * counts[0], &site, device.name,
-                       device.interval_ms},
+        shortlist.add({sign * figure_of(device, state, in_alarm, sorted_by),
+                       order_sign * counts[0],
+                       &site,
+                       device.name,
+                       device.interval_ms,
+                       {},
+                       std::move(alarms)},
                       device.keys);
     });
   }
@@ -239,6 +281,9 @@ DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites
   row.device.name = device.name;
   row.device.battery_percent = device.battery_percent();
   row.device.latest.clear();
+  row.alarms = entry.alarms;
+  const DeviceNames::OfSite& names = registry.names().of_site(row.site);
+  if (const auto given = names.find(entry.name); given != names.end()) row.given = given->second;
   row.detectors = detectors_of(registry, row.site, device);
   // The newest key comes last, and is never left out.
   std::vector<const Device*> keys = entry.keys;
@@ -289,6 +334,12 @@ void describe(Document& out, const DeviceRow& row) {
   out.put("key", row.key());
   out.put("site", row.site);
   out.put("name", device.name);
+  out.put("given_name", row.given.name);
+  out.put("room", row.given.room);
+  out.put_rows("alarms", row.alarms, [&](const DeviceAlarm& alarm) {
+    out.put("id", alarm.id);
+    out.put("title", alarm.title);
+  });
   out.put("agent", row.agent);
   out.put("state", row.state_name());
   out.put("last_ms", device.last_ms);

@@ -23,6 +23,10 @@ struct Reading {
   std::string key = {}, field = {};  // of its event; `name` also tells apart the keys of one device
 };
 
+struct DeviceAlarm {
+  std::string id, title;
+};
+
 // A copy of a device that no longer depends on the registry.
 struct DeviceRow {
   std::string site, agent;
@@ -34,7 +38,9 @@ struct DeviceRow {
   std::vector<std::string> silent_keys;                           // of a device that has several
   std::vector<Reading> readings;  // empty until they are fetched, and once retention has deleted the events
   std::vector<DetectorRow> detectors = {};
-  bool readings_unreadable = false;  // The log has not delivered some of them.
+  bool readings_unreadable = false;      // The log has not delivered some of them.
+  std::vector<DeviceAlarm> alarms = {};  // the open ones
+  DeviceName given = {};
 
   std::string key() const { return site + '/' + device.name; }
   std::string_view state_name() const { return device_state_names[static_cast<std::size_t>(state)]; }
@@ -44,12 +50,13 @@ struct DeviceRow {
 inline constexpr std::string_view detectors_filter = "detectors";
 
 struct DeviceQuery {
-  ListQuery list;    // its text is a part of the key
+  ListQuery list;    // its text is a part of the key, the name or the room
   std::string site;  // empty: all
   std::size_t rows_max = SIZE_MAX;
   std::string key = {};  // empty: all
   // For a viewer: leaves out the sites that the snapshot lacks, and the devices of which another agent has told.
   const View* view = nullptr;
+  const Notices* alarms = nullptr;  // the open ones; a device that has any needs attention first
 };
 
 // Valid while the registry does not change.
@@ -60,6 +67,7 @@ struct DeviceListing {
     std::string_view name;
     std::int64_t interval_ms;
     std::vector<const Device*> keys;
+    std::vector<DeviceAlarm> alarms = {};
   };
   std::vector<Entry> entries;  // the first `rows_max`
   std::int64_t matching = 0;

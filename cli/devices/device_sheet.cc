@@ -11,7 +11,12 @@ constexpr std::array<std::string_view, 7> own_columns{"site",           "device"
 void DeviceSheet::add(const DeviceRow& row) {
   std::vector<const Reading*> cells;
   std::vector<Reading> other;
-  for (const Reading& reading : row.readings) {
+  // Names and rooms get columns like values, so a sheet without any keeps its form.
+  std::vector<Reading> readings;
+  if (!row.given.name.empty()) readings.push_back({"given_name", "", json::Kind::string, row.given.name});
+  if (!row.given.room.empty()) readings.push_back({"given_room", "", json::Kind::string, row.given.room});
+  readings.insert(readings.end(), row.readings.begin(), row.readings.end());
+  for (const Reading& reading : readings) {
     if (reading.name == "battery_percent" || reading.name == "battery_low") continue;
     const auto column = static_cast<std::size_t>(std::ranges::find(fields_, reading.name) - fields_.begin());
     if (column == fields_max) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/devices/detectors.h"
+#include "cli/devices/names.h"
 #include "cli/devices/rhythm.h"
 #include "cli/model/watched.h"
 
@@ -80,6 +81,8 @@ class Registry {
   // Only the readers of the list fill this in. In `edgelog watch`, the alarms' thread has them.
   DetectorTable& detectors() { return detectors_; }
   const DetectorTable& detectors() const { return detectors_; }
+  DeviceNames& names() { return names_; }
+  const DeviceNames& names() const { return names_; }
 
   // The site's part of "site/device". Both may contain slashes, so it is the longest known site, else the first level.
   std::string_view site_of(std::string_view key) const;
@@ -94,6 +97,7 @@ class Registry {
 
  private:
   Sites sites_;
+  DeviceNames names_;
   DetectorTable detectors_;
   std::size_t size_ = 0;
   std::vector<Source> sources_;

@@ -106,6 +106,7 @@ bool read_interval_row(Registry& registry, json::Reader& reader, const EventView
 }
 
 Device* read_device_row(Registry& registry, json::Reader& reader, const EventView& record) {
+  if (registry.names().read(reader, record)) return nullptr;
   if (read_interval_row(registry, reader, record) || record.key().starts_with('/')) return nullptr;
   if (!record.record.value) registry.erase(record.key());
   const Object told = Object::parse(reader, record.value());

@@ -8,7 +8,7 @@ namespace {
 Error wrong_login() { return {Code::invalid, "The name or the password is wrong."}; }
 
 Error no_console_role() {
-  return {Code::locked, "This user has no role in the console. It needs the role viewer, auditor or admin."};
+  return {Code::locked, "This user has no role in the console. It needs the role viewer, caretaker, auditor or admin."};
 }
 
 // Brokers are tried one at a time, so that one refusal ends the attempt and one that is down does not hide it.

@@ -23,11 +23,12 @@ constexpr const char* connect_dead_letters = "edgelog.connect.dead-letters";
 // The first prefix is that of 0.5, where it named agents.
 constexpr std::string_view agent_scope_prefix = "edgelog.view.sites:", site_scope_prefix = "edgelog.view.buildings:";
 constexpr std::string_view topic_scope_prefix = "edgelog.view.topics:";
+constexpr const char* acts_scope_name = "edgelog.view.acts";
 
 bool is_scope_right(const Right& right) {
   return right.resource == Resource::transactional_id && right.allowed && right.operation == Operation::describe &&
          (right.name.starts_with(agent_scope_prefix) || right.name.starts_with(site_scope_prefix) ||
-          right.name.starts_with(topic_scope_prefix));
+          right.name.starts_with(topic_scope_prefix) || right.name == acts_scope_name);
 }
 
 // Returns the word as a Scope holds it, or nothing if it can match no agent.
@@ -50,6 +51,13 @@ std::optional<std::string> site_word(std::string_view given) {
 bool allows_on_trail(const Rights& rights, Operation operation) {
   return rights.contains({Resource::topic, audit::topic, false, operation}) ||
          rights.contains({Resource::topic, audit::topic, false, Operation::all});
+}
+
+// `edgelog watch` has the same rights to read, but also writes its own topic.
+bool is_console_login(const Rights& rights) {
+  return rights.contains({Resource::topic, "edgelog.", true, Operation::read}) &&
+         !rights.contains({Resource::topic, watch_topic, false, Operation::write}) &&
+         rights.contains({Resource::cluster, "kafka-cluster", false, Operation::describe});
 }
 
 // Collects rights, and notes which of the grant's lists the roles have used.
@@ -87,6 +95,7 @@ class Granting {
   void reader();
   void writer();
   void viewer();
+  void caretaker();
   void auditor();
   void admin();
 
@@ -172,6 +181,7 @@ void Granting::observer() {
 void Granting::console() {
   observer();
   allow({write, describe_configs}, Resource::topic, {audit::topic});
+  allow({write}, Resource::topic, {alerts_topic, devices_topic});
 }
 
 void Granting::watch() {
@@ -209,6 +219,11 @@ void Granting::viewer() {
   rights_.insert(deny_all_topics);
 }
 
+void Granting::caretaker() {
+  viewer();
+  rights_.insert({Resource::transactional_id, acts_scope_name, false, describe});
+}
+
 void Granting::auditor() { allow({read, describe_configs}, Resource::topic, {audit::topic}); }
 
 void Granting::admin() {
@@ -219,11 +234,11 @@ void Granting::admin() {
 
 Status Granting::add_role(const std::string& role) {
   const std::map<std::string, void (Granting::*)()> roles{
-      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},         {"source", &Granting::source},
-      {"streams", &Granting::streams}, {"console", &Granting::console},   {"reader", &Granting::reader},
-      {"writer", &Granting::writer},   {"admin", &Granting::admin},       {"watch", &Granting::watch},
-      {"lake", &Granting::lake},       {"registry", &Granting::registry}, {"viewer", &Granting::viewer},
-      {"auditor", &Granting::auditor}};
+      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},          {"source", &Granting::source},
+      {"streams", &Granting::streams}, {"console", &Granting::console},    {"reader", &Granting::reader},
+      {"writer", &Granting::writer},   {"admin", &Granting::admin},        {"watch", &Granting::watch},
+      {"lake", &Granting::lake},       {"registry", &Granting::registry},  {"viewer", &Granting::viewer},
+      {"auditor", &Granting::auditor}, {"caretaker", &Granting::caretaker}};
   if (!roles.contains(role))
     return Error{Code::invalid, fmt::format("--role: expected {}, got \"{}\"", role_names, role)};
   (this->*roles.at(role))();
@@ -236,7 +251,8 @@ Status Granting::check_pattern(const std::string& flag, const std::string& patte
     return Error{Code::invalid, fmt::format("--{}: expected {}, got \"{}\"", flag, expected, pattern)};
   };
   if (flag == "sites")
-    return site_word(pattern) ? Status(Ok{}) : refuse("the name of a site or an agent, a pattern with *, or LABEL=VALUE");
+    return site_word(pattern) ? Status(Ok{})
+                              : refuse("the name of a site or an agent, a pattern with *, or LABEL=VALUE");
   if (pattern.empty() || pattern.find('*') < pattern.size() - 1 || pattern.find(' ') != std::string::npos)
     return refuse("a name, PREFIX* or *");
   if (pattern == audit::topic) return refuse("another topic, since only --role auditor reaches the audit trail");
@@ -288,6 +304,8 @@ std::optional<Scope> scope_of(const Rights& rights) {
   for (const Right& right : rights) {
     if (!is_scope_right(right)) continue;
     if (!scope) scope.emplace();
+    scope->acts = scope->acts || right.name == acts_scope_name;
+    if (right.name == acts_scope_name) continue;
     Scope::Words& words = right.name.starts_with(agent_scope_prefix)  ? scope->agents
                           : right.name.starts_with(site_scope_prefix) ? scope->sites
                                                                       : scope->topics;
@@ -318,14 +336,22 @@ Rights missing_trail_rights(const Rights& rights) {
   const auto has = [&](const char* topic, bool prefixed, Operation operation) {
     return rights.contains({Resource::topic, topic, prefixed, operation});
   };
-  const bool is_console = has("edgelog.", true, Operation::read) && !has(alerts_topic, false, Operation::write) &&
-                          rights.contains({Resource::cluster, "kafka-cluster", false, Operation::describe});
+  const bool is_console = is_console_login(rights);
   const bool is_lake =
       has("edgelog.connect.erasures", false, Operation::write) && has("edgelog.fleet", false, Operation::read);
   Rights missing;
   if (is_console || is_lake) missing.insert({Resource::topic, audit::topic, false, Operation::write});
   if (is_console) missing.insert({Resource::topic, audit::topic, false, Operation::describe_configs});
   std::erase_if(missing, [&](const Right& right) { return rights.contains(right); });
+  return missing;
+}
+
+Rights missing_act_rights(const Rights& rights) {
+  Rights missing;
+  if (!is_console_login(rights) || !allows_on_trail(rights, Operation::write)) return missing;
+  for (const char* topic : {alerts_topic, devices_topic})
+    if (const Right right{Resource::topic, topic, false, Operation::write}; !rights.contains(right))
+      missing.insert(right);
   return missing;
 }
 

@@ -44,7 +44,7 @@ std::string resource_text(Resource resource);
 std::string operation_text(Operation operation);
 
 inline constexpr std::string_view role_names =
-    "gateway|sink|source|lake|streams|console|watch|registry|reader|writer|viewer|auditor|admin";
+    "gateway|sink|source|lake|streams|console|watch|registry|reader|writer|viewer|caretaker|auditor|admin";
 
 // The lists hold names, "PREFIX*" or "*". An empty one means the role's default.
 struct Grant {
@@ -68,6 +68,8 @@ bool is_auditor(const Rights& rights);
 
 // Returns the rights on the audit trail that a login of the console or of a lake lacks.
 Rights missing_trail_rights(const Rights& rights);
+// Returns the rights that a login of the console lacks for writing what caretakers do.
+Rights missing_act_rights(const Rights& rights);
 // Returns the Deny rules that keep these rights' wildcards and prefixes away from the audit trail on Apache Kafka.
 Rights trail_denials(const Rights& rights);
 bool is_trail_denial(const Right& right);

@@ -66,6 +66,8 @@ constexpr Rule warning_rules[] = {
      "Check the site's link and any firewall on it, the gateways and their MQTT server, and this machine's clock."},
     {"site_silent", "No events from the devices of {}", "site", "devices?show=site_silent",
      "The agent is well, but all its devices fell silent together. Check their hub or their MQTT server."},
+    {"muted", "A caretaker has muted alarms at {}", "site", "",
+     "They are sent when the mute ends, if they are still on. `edgelog alert unmute` ends it early."},
     {"devices", "Too many devices at {}", "site", "devices",
      "Further ones are not watched. Correct the mapping's device names, then run `edgelog device forget SITE/`."},
     {"detector", "A field looks like an alarm, but raises none", "", "devices?show=detectors",

@@ -26,6 +26,7 @@ struct Assignment {
   bool apart = false;                // It shared the site at the upgrade, when a label showed only its own agents.
   std::int64_t report_ms = unknown;  // of the report that the agent had when it was forgotten
   std::shared_ptr<const fleet::Labels> labels = {};  // the agent's, or those that it had at the end
+  std::int64_t labels_ms = unknown;                  // when it left them
   std::vector<std::string> other_sites = {};         // that the agent serves or has served; not stored
 };
 
@@ -37,5 +38,8 @@ struct Building {
 
   std::vector<std::string> agent_names(bool ended) const;
 };
+
+// Returns the label that should name a site's time zone, or nothing.
+std::string zone_of(const fleet::Labels& labels);
 
 }  // namespace edgelog::cli

@@ -35,6 +35,8 @@ Result<Figure<Row>> choose(Figures<Row> figures, std::string_view wanted, std::s
 
 bool is_found(const auto& row, const SearchText& search) { return search.is_in(row.name); }
 
+bool is_found(const SiteSummary& site, const SearchText& search) { return site.mentions(search); }
+
 bool is_found(const Agent& agent, const SearchText& search) {
   const auto in_label = [&](const auto& label) { return search.is_in(label.second); };
   return search.is_in(agent.name) || search.is_in(agent.site()) || search.is_in(agent.reported_site()) ||
@@ -58,7 +60,7 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
   std::vector<std::tuple<double, std::string_view, std::size_t>> order;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     if (!is_found(rows[i], search)) continue;
-    if constexpr (std::is_same_v<Row, Agent>)
+    if constexpr (std::is_same_v<Row, Agent> || std::is_same_v<Row, SiteSummary>)
       if (!std::ranges::all_of(query.labels, [&](const std::string& one) { return rows[i].has_label(one); })) continue;
     for (auto count = listing.counts.begin(); const auto& each : filters) (count++)->second += each.of(rows[i]) > 0;
     const double rank = by_name ? 0 : figure->of(rows[i]);
@@ -74,13 +76,29 @@ constexpr auto every_row = [](const auto&) { return true; };
 
 int urgency(const Agent& agent) {
   constexpr int as_bad_as_blocked = static_cast<int>(AgentState::blocked);
-  const int state = std::max(static_cast<int>(agent.state), agent.twin() || agent.unwell() || agent.misplaced() ? as_bad_as_blocked : 0);
+  const int state = std::max(static_cast<int>(agent.state),
+                             agent.twin() || agent.unwell() || agent.misplaced() ? as_bad_as_blocked : 0);
   const bool devices_missed = agent.devices_silent || agent.silent_devices > 0;
   return (agent.alarms > 0 ? 1000 : 0) + 16 * state + (devices_missed ? 8 : 0) + (agent.gaps > 0 ? 4 : 0) +
          (agent.clock_wrong() || !agent.failed_order().empty() ? 2 : 0) + (agent.low_batteries > 0 ? 1 : 0);
 }
 
+int urgency(const SiteSummary& site) {
+  int highest = site.alarms > 0 ? 1000 : 0;
+  for (const auto* agents : {&site.agents, &site.claiming})
+    for (const Agent* agent : *agents) highest = std::max(highest, urgency(*agent));
+  return highest;
+}
+
 }  // namespace
+
+Result<Listing> list(const std::vector<SiteSummary>& rows, const ListQuery& query) {
+  const Figures<SiteSummary> filters{{"all", every_row},
+                                     {"attention", [](const SiteSummary& s) { return urgency(s); }},
+                                     {"alarms", [](const SiteSummary& s) { return s.alarms; }}};
+  const Figures<SiteSummary> figures{{"urgency", [](const SiteSummary& s) { return urgency(s); }}};
+  return select(rows, query, filters, figures);
+}
 
 Result<Listing> list(const std::vector<Agent>& rows, const ListQuery& query) {
   const Figures<Agent> filters{

@@ -1,6 +1,6 @@
 #pragma once
 // Filters, searches and sorts the rows of a snapshot, for the command's lists and the console's.
-#include "cli/model/snapshot.h"
+#include "cli/model/site_summary.h"
 #include "common/base/result.h"
 
 namespace edgelog::cli {
@@ -19,6 +19,7 @@ struct Listing {
 
 // Code::invalid names the filters or figures that exist.
 Result<Listing> list(const std::vector<Agent>& rows, const ListQuery& query);
+Result<Listing> list(const std::vector<SiteSummary>& rows, const ListQuery& query);
 Result<Listing> list(const std::vector<Topic>& rows, const ListQuery& query);
 Result<Listing> list(const std::vector<Group>& rows, const ListQuery& query);
 Result<Listing> list(const std::vector<Loss>& rows, const ListQuery& query);

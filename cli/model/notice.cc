@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/model/alarm_kinds.h"
 #include "cli/model/alerts.h"
 #include "cli/model/describe.h"
 #include "cli/model/format.h"
@@ -48,9 +49,15 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
   flag("personal", facts.personal);
   flag("ends_itself", facts.ends_itself);
   flag("old", facts.old);
+  flag("stranger", facts.stranger);
 }
 
 }  // namespace
+
+// A door controller may never say that a door has closed again.
+bool Notice::is_still_on() const {
+  return alarm.ends_itself && alarm.off_ms < 0 && (alarm.from_query || subject != held_open_title);
+}
 
 Level Notice::level() const { return is_alarm() ? Level::alarm : is_critical(kind) ? Level::critical : Level::warning; }
 
@@ -114,8 +121,10 @@ void describe(Document& out, const Notice& notice) {
   out.put("id", notice.cause);
   out.put("count", notice.alarm.count);
   out.put("ends_itself", notice.alarm.ends_itself);
+  out.put("still_on", notice.open && notice.is_still_on());
   out.put("from_query", notice.alarm.from_query);
   if (notice.event_unreadable) out.put("event_unreadable", true);
+  out.put("device", notice.device);
   if (notice.event) out.put_object("event", [&] { describe(out, *notice.event, false); });
 }
 
@@ -126,6 +135,20 @@ bool Mute::has_title(const std::string& title) const {
 bool Mute::covers(const Notice& notice) const {
   if (notice.site != site || of_site()) return notice.site == site && alarms;
   return has_title(notice.subject) && std::ranges::count(keys, notice.alarm.source_hash()) > 0;
+}
+
+std::string encode(const Acknowledgement& acknowledgement) {
+  return document([&](Document& out) {
+    out.put("v", 1);
+    out.put("by", acknowledgement.by);
+    out.put("note", acknowledgement.note);
+    out.put("unless_on", acknowledgement.unless_on);
+  });
+}
+
+Acknowledgement decode_acknowledgement(json::Reader& reader, std::string_view value) {
+  const Object told = Object::parse(reader, value);
+  return {told.text("by"), told.text("note", 1024), told.is_true("unless_on")};
 }
 
 std::string mute_key(const Mute& mute) {
@@ -165,8 +188,12 @@ void Mutes::add(json::Reader& reader, const EventView& record) {
     if (found->second.empty()) by_site_.erase(found);
   }
   const Object told = Object::parse(reader, record.value());
-  Mute mute{
-      site, told.text("why"), told.text("by"), told.count("until_ms"), told.is_true("alarms"), told.text("alarm")};
+  Mute mute{site,
+            told.text("why", 1024),
+            told.text("by"),
+            told.count("until_ms"),
+            told.is_true("alarms"),
+            told.text("alarm")};
   for (const json::Value& hash : told.array("keys", keys_max))
     mute.keys.push_back(text::number_in<std::int64_t>(hash.raw, unknown));
   mute.caretaker = told.is_true("caretaker");

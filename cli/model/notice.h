@@ -16,6 +16,8 @@ inline constexpr std::string_view mute_prefix = "mute/", other_mute_prefix = "mu
 inline constexpr std::string_view alarm_kind = "alarm";
 // The fault about a field that looks like an alarm and raises none.
 inline constexpr std::string_view unusable_kind = "detector";
+// The fault by which the operators hear that a caretaker has muted alarms.
+inline constexpr std::string_view muted_kind = "muted";
 
 // In order of urgency.
 enum class Level : std::uint8_t { warning, critical, alarm };
@@ -44,6 +46,7 @@ struct AlarmFacts {
 
   std::int64_t channel = 0;              // a hash of its field and rule; 0 or unknown: the event model's own field
   std::int64_t detector_hash = unknown;  // of its detector's key, if that is not its event's
+  bool stranger = false;                 // Its agent was not recorded for its site, so it is not sent for that site.
 
   std::int64_t source_hash() const { return detector_hash < 0 ? key_hash : detector_hash; }
 };
@@ -66,8 +69,11 @@ struct Notice {
   // fetched, or deleted since.
   std::shared_ptr<const Event> event = {};
   bool event_unreadable = false;  // The log may have it, but has not delivered it.
+  std::string device = {};        // The name and room that people have given its event's device. It is never stored.
 
   bool is_alarm() const { return kind == alarm_kind; }
+  // Whether its device or query has yet to say that it is over.
+  bool is_still_on() const;
   Level level() const;
   std::string_view level_name() const { return level_names[static_cast<std::size_t>(level())]; }
   // "Smoke", or "1 agent offline".
@@ -84,6 +90,14 @@ void describe(Document& out, const Notice& notice);
 
 // Identifies the key of an event in 47 bits. The alarms of a door may have a key of their own, "DOOR/alarm".
 std::int64_t alarm_key_hash(std::string_view key);
+
+// The value of the record ack_prefix + ID.
+struct Acknowledgement {
+  std::string by, note = {};
+  bool unless_on = false;  // It is void if the alarm is on when `watch` reads it.
+};
+std::string encode(const Acknowledgement& acknowledgement);
+Acknowledgement decode_acknowledgement(json::Reader& reader, std::string_view value);
 
 struct Mute {
   std::string site, why, by;

@@ -7,11 +7,8 @@
 namespace edgelog::cli {
 namespace {
 
-// Returns the sites of which the viewer sees every present agent. Only their devices, faults and mutes are shown, since
-// these are counted by site.
-Scope::Words add_buildings(View& view, const Snapshot& all, const Scope& scope) {
+void add_buildings(View& view, const Snapshot& all, const Scope& scope) {
   const Sight sight(scope);
-  Scope::Words whole;
   for (const Building& building : all.buildings) {
     Building own{building.name, {}, building.labels};
     bool hides_one = false;
@@ -28,9 +25,8 @@ Scope::Words add_buildings(View& view, const Snapshot& all, const Scope& scope) 
       view.snapshot.unreadable.push_back(
           fmt::format("the devices of {} are hidden, because this login may not see all of its agents", building.name));
     else
-      whole.insert(building.name);
+      view.whole_sites.insert(building.name);
   }
-  return whole;
 }
 
 // A producer id has only 30 bits of its agent's name. Where an agent outside the view shares them and the site, the
@@ -42,8 +38,8 @@ void hide_other_senders(View& view, const Snapshot& all) {
     const Building* own = find_named(view.snapshot.buildings, site);
     if (own && std::ranges::count(own->agents, agent, &Assignment::agent) > 0) return;
     if (std::exchange(sender->second[site], false))
-      view.snapshot.unreadable.push_back(fmt::format(
-          "the events of an agent at {} cannot be told from another's; enrol it under another name", site));
+      view.snapshot.unreadable.push_back(
+          fmt::format("the events of an agent at {} cannot be told from another's; enrol it under another name", site));
   };
   for (const Building& building : all.buildings)
     for (const Assignment& one : building.agents) hide(one.agent, building.name);
@@ -74,11 +70,13 @@ void add_agents(View& view, const Snapshot& all) {
 
 // An alarm that no agent sent, such as a query's, belongs to its site alone. A fault belongs to the agent that is its
 // subject, unless it concerns the devices of a site.
-Notices own_notices(const Notices& all, const View& view, const Scope::Words& whole) {
+Notices own_notices(const Notices& all, const View& view) {
   const auto is_own = [&](const Notice& notice) {
     if (!find_named(view.snapshot.buildings, notice.site)) return false;
     if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
-    if (notice.kind == "site_silent" || notice.kind == "devices") return whole.contains(notice.site);
+    if (notice.kind == "site_silent" || notice.kind == "devices" || notice.kind == muted_kind ||
+        notice.kind == unusable_kind)
+      return view.whole_sites.contains(notice.site);
     return view.has(notice.site, sender_named(notice.subject));
   };
   Notices own;
@@ -143,7 +141,8 @@ bool Sight::names_agent(const Assignment& agent) const {
     const auto matches = [word](const std::string& name) { return matches_pattern(word, name); };
     return matches(agent.agent) && !(sites_.names.contains(word) && std::ranges::any_of(agent.other_sites, matches));
   };
-  return (agents_.names.contains(agent.agent) && names_it(agent.agent)) || std::ranges::any_of(agents_.patterns, names_it);
+  return (agents_.names.contains(agent.agent) && names_it(agent.agent)) ||
+         std::ranges::any_of(agents_.patterns, names_it);
 }
 
 bool View::has(std::string_view site, std::int64_t sender) const {
@@ -172,15 +171,15 @@ View view_of(const Snapshot& all, const Scope& scope) {
   own.watch.written_ms = all.watch.written_ms;
   own.watch.destinations = all.watch.destinations;
 
-  const Scope::Words whole = add_buildings(view, all, scope);
+  add_buildings(view, all, scope);
   hide_other_senders(view, all);
   add_agents(view, all);
   for (const SiteDevices& site : all.sites)
-    if (whole.contains(site.name)) own.sites.push_back(site);
+    if (view.whole_sites.contains(site.name)) own.sites.push_back(site);
   for (const Mute& mute : all.mutes)
-    if (whole.contains(mute.site)) own.mutes.push_back(mute);
-  own.alarms = own_notices(all.alarms, view, whole);
-  own.notices = own_notices(all.notices, view, whole);
+    if (view.whole_sites.contains(mute.site)) own.mutes.push_back(mute);
+  own.alarms = own_notices(all.alarms, view);
+  own.notices = own_notices(all.notices, view);
   attribute_losses(own);
   attribute_sites(own);
   // A topic's size, rate and offsets count the events of all sites.

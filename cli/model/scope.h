@@ -16,6 +16,7 @@ struct Scope {
   Words agents;  // Each shows only its own events at its present site. Scopes from 0.5 have no `sites`.
   Words topics;  // without labels
   Words sites = {};
+  bool acts = false;  // The viewer is a caretaker.
 
   auto operator<=>(const Scope&) const = default;
   // No scope has the internal topics, which hold the records of all sites.
@@ -50,6 +51,9 @@ class Sight {
 struct View {
   // It is built from an empty snapshot, so whatever is added to Snapshot stays hidden until view_of() copies it.
   Snapshot snapshot;
+  // The sites of which it has every present agent. Only their devices, faults and mutes are shown, since these are
+  // counted by site.
+  Scope::Words whole_sites;
   // By sender_of(): each site that the agent has served or claims, and whether its events there are in the view.
   std::map<std::int64_t, std::map<std::string, bool, std::less<>>> senders;
 

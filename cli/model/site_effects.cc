@@ -80,8 +80,8 @@ std::vector<SiteEffect> effects_between(const std::vector<Building>& before, con
         add_viewer(effect.gained, user, names_missing_from(saw, sees), now);
       add_viewer(effect.lost, user, names_missing_from(sees, saw), old);
       if (!saw.empty() && saw.size() == old.agents.size() && sees == saw && sees.size() < now.agents.size())
-        effect.changes.push_back(fmt::format("{} sees only {} there; `edgelog user add --sites` can name the site", user,
-                                             joined(sees)));
+        effect.changes.push_back(
+            fmt::format("{} sees only {} there; `edgelog user add --sites` can name the site", user, joined(sees)));
     }
     if (!effect.text().empty()) effects.push_back(std::move(effect));
   }

@@ -27,6 +27,7 @@ std::string encode_assignment(const Assignment& assignment) {
     out.put("apart", assignment.apart);
     out.put("report_ms", assignment.report_ms);
     if (!assignment.labels) return;
+    out.put("labels_ms", assignment.labels_ms);
     out.put_object("labels", [&] {
       for (const auto& [name, value] : *assignment.labels) out.put(name, value);
     });
@@ -43,14 +44,22 @@ std::int64_t turn_of(const Agent* agent) {
   return agent->health ? agent->health->received_ms : predates_reports(*agent) ? INT64_MIN : INT64_MAX;
 }
 
-std::shared_ptr<const fleet::Labels> labels_of_building(const Building& building) {
-  const Assignment* last_to_leave = nullptr;
-  for (const Assignment& one : building.agents) {
-    if (!one.labels) continue;
-    if (!one.ended) return one.labels;
-    if (!last_to_leave || one.since_ms > last_to_leave->since_ms) last_to_leave = &one;
+// An agent that has returned keeps what it once left for the site, but not as its own labels.
+Building building_of(std::string_view site, std::vector<Assignment> assignments, const auto& labels_by_agent) {
+  Building building{std::string(site), std::move(assignments)};
+  std::int64_t newest_ms = INT64_MIN;
+  for (Assignment& one : building.agents) {
+    const auto own = one.ended ? labels_by_agent.end() : labels_by_agent.find(one.agent);
+    const bool has_own = own != labels_by_agent.end();
+    const std::int64_t labels_ms = has_own ? INT64_MAX : one.labels_ms;
+    if (has_own) one.labels = own->second;
+    if (one.labels && labels_ms > newest_ms) {
+      building.labels = one.labels;
+      newest_ms = labels_ms;
+    }
+    if (!one.ended && !has_own) one.labels = nullptr;
   }
-  return last_to_leave ? last_to_leave->labels : nullptr;
+  return building;
 }
 
 }  // namespace
@@ -62,14 +71,16 @@ void SiteRegister::add(json::Reader& reader, const EventView& record) {
   const std::string_view agent = text::take_until(site, '/');
   const Object told = Object::parse(reader, record.value());
   if (!told.valid() || !uplink::valid_agent_id(agent) || site.empty()) return;
-  Assignment assignment{std::string(agent),     std::string(site.substr(0, 256)), Origin::report,
-                        told.count("since_ms"), told.is_true("ended"),            told.is_true("apart"),
+  Assignment assignment{std::string(agent),     std::string(site.substr(0, 256)),
+                        Origin::report,         told.count("since_ms"),
+                        told.is_true("ended"),  told.is_true("apart"),
                         told.count("report_ms")};
   if (const auto origin = std::ranges::find(origin_names, told.text("origin")); origin != origin_names.end())
     assignment.origin = static_cast<Origin>(origin - origin_names.begin());
   if (!told.value("labels").raw.empty())
     if (auto labels = fleet::decode_labels(record.value()))
       assignment.labels = std::make_shared<const fleet::Labels>(std::move(*labels));
+  assignment.labels_ms = told.count("labels_ms");
   put(std::move(assignment));
 }
 
@@ -86,7 +97,8 @@ void SiteRegister::put(Assignment assignment) {
 void SiteRegister::change(Assignment assignment) {
   if (const auto known = by_agent_.find(assignment.agent); known != by_agent_.end() && !assignment.labels)
     for (const Assignment& old : known->second)
-      if (old.site == assignment.site) assignment.labels = old.labels;  // The site keeps them if the agent returns.
+      if (old.site == assignment.site)  // The site keeps them if the agent returns.
+        std::tie(assignment.labels, assignment.labels_ms) = std::tie(old.labels, old.labels_ms);
   if (assignment.origin != Origin::assumed || assignment.ended)
     changes_.emplace_back(fmt::format("{}{}/{}", assignment_prefix, assignment.agent, assignment.site),
                           encode_assignment(assignment));
@@ -143,13 +155,15 @@ void SiteRegister::take_reports(const std::vector<Agent>& agents, std::int64_t n
   if (!std::exchange(taken_over_, true)) changes_.emplace_back(taken_over_key, R"({"v":1})");
 }
 
-void SiteRegister::end_assignments(const std::string& agent, std::int64_t report_ms) {
+void SiteRegister::end_assignments(const std::string& agent, std::optional<std::int64_t> report_ms,
+                                   std::int64_t now_ms) {
   const auto labels = labels_.find(agent);
   std::shared_ptr<const fleet::Labels> left_behind = labels == labels_.end() ? nullptr : labels->second;
   while (const Assignment* open = present(agent)) {
     Assignment ended = *open;
     ended.ended = true;
-    ended.report_ms = report_ms;
+    ended.report_ms = report_ms.value_or(unknown);
+    ended.labels_ms = now_ms;
     ended.labels = std::exchange(left_behind, nullptr);
     change(std::move(ended));
     labels_.erase(agent);
@@ -160,13 +174,13 @@ void SiteRegister::assign(const std::string& agent, const std::string& site, std
   if (const Assignment* before = present(agent); before && before->site == site) {
     if (before->origin != Origin::assumed) return;
   } else {
-    end_assignments(agent, unknown);
+    end_assignments(agent, std::nullopt, now_ms);
   }
   change({agent, site, Origin::command, now_ms});
 }
 
-void SiteRegister::release(const Agent& agent) {
-  end_assignments(agent.name, agent.health ? agent.health->received_ms : unknown);
+void SiteRegister::release(const Agent& agent, std::int64_t now_ms) {
+  end_assignments(agent.name, agent.health ? std::optional(agent.health->received_ms) : std::nullopt, now_ms);
   labels_.erase(agent.name);
 }
 
@@ -177,17 +191,13 @@ std::vector<Building> SiteRegister::buildings() const {
     for (const Assignment& one : assignments) {
       Assignment& copy = by_site[one.site].emplace_back(one);
       copy.ended = &one != now;
-      if (const auto labels = labels_.find(agent); !copy.ended && labels != labels_.end()) copy.labels = labels->second;
       for (const Assignment& other : assignments)
         if (&other != &one) copy.other_sites.push_back(other.site);
     }
   }
   std::vector<Building> all;
   all.reserve(by_site.size());
-  for (auto& [site, assignments] : by_site) {
-    Building& building = all.emplace_back(Building{std::string(site), std::move(assignments)});
-    building.labels = labels_of_building(building);
-  }
+  for (auto& [site, assignments] : by_site) all.push_back(building_of(site, std::move(assignments), labels_));
   return all;
 }
 

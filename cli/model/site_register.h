@@ -23,7 +23,7 @@ class SiteRegister {
   void take_reports(const std::vector<Agent>& agents, std::int64_t now_ms);
   // An agent that leaves a site leaves its labels there.
   void assign(const std::string& agent, const std::string& site, std::int64_t now_ms);
-  void release(const Agent& agent);
+  void release(const Agent& agent, std::int64_t now_ms);
   // The records that the log lacks, in the order in which they must be written.
   const Records& changes() const { return changes_; }
 
@@ -37,7 +37,7 @@ class SiteRegister {
  private:
   void put(Assignment assignment);
   void change(Assignment assignment);
-  void end_assignments(const std::string& agent, std::int64_t report_ms);
+  void end_assignments(const std::string& agent, std::optional<std::int64_t> report_ms, std::int64_t now_ms);
   bool may_take_report(const Agent& agent) const;
 
   std::map<std::string, std::vector<Assignment>, std::less<>> by_agent_;

@@ -10,24 +10,16 @@ std::vector<SiteSummary> summaries_of(const Snapshot& snapshot, const std::vecto
   std::vector<SiteSummary> sites;
   sites.reserve(buildings.size());
   for (const Building* building : buildings)
-    sites.push_back({.building = building, .devices = find_named(snapshot.sites, building->name)});
-  const auto named = [&sites](const std::string& name) -> SiteSummary* {
-    const auto found = std::ranges::partition_point(sites, [&](const auto& one) { return one.building->name < name; });
-    return found != sites.end() && found->building->name == name ? &*found : nullptr;
-  };
+    sites.push_back(
+        {.name = building->name, .building = building, .devices = find_named(snapshot.sites, building->name)});
   for (const Agent& agent : snapshot.agents) {
-    if (SiteSummary* site = named(agent.site())) site->agents.push_back(&agent);
-    if (SiteSummary* site = agent.misplaced() ? named(agent.reported_site()) : nullptr) site->claiming.push_back(&agent);
+    if (SiteSummary* site = find_named(sites, agent.site())) site->agents.push_back(&agent);
+    if (SiteSummary* site = agent.misplaced() ? find_named(sites, agent.reported_site()) : nullptr)
+      site->claiming.push_back(&agent);
   }
   for (const auto& alarm : snapshot.alarms)
-    if (SiteSummary* site = named(alarm->site)) ++site->alarms;
+    if (SiteSummary* site = find_named(sites, alarm->site)) ++site->alarms;
   return sites;
-}
-
-bool building_mentions(const Building& building, const SearchText& search) {
-  const auto in_label = [&](const auto& label) { return search.is_in(label.second); };
-  return search.is_in(building.name) || (building.labels && std::ranges::any_of(*building.labels, in_label)) ||
-         std::ranges::any_of(building.agents, [&](const Assignment& one) { return search.is_in(one.agent); });
 }
 
 }  // namespace
@@ -37,21 +29,24 @@ std::string_view SiteSummary::state_name() const {
   return std::ranges::max(agents, {}, &Agent::state)->state_name();
 }
 
-std::vector<SiteSummary> summarize_sites(const Snapshot& snapshot, std::string_view text,
-                                         const std::vector<std::string>& labels) {
-  const SearchText search(text);
-  std::vector<const Building*> chosen;
-  for (const Building& building : snapshot.buildings) {
-    const auto has = [&](const std::string& wanted) { return has_label(building.labels.get(), wanted); };
-    if (std::ranges::all_of(labels, has) && building_mentions(building, search)) chosen.push_back(&building);
-  }
-  return summaries_of(snapshot, chosen);
+bool SiteSummary::mentions(const SearchText& search) const {
+  const auto in_label = [&](const auto& label) { return search.is_in(label.second); };
+  return search.is_in(name) || (building->labels && std::ranges::any_of(*building->labels, in_label)) ||
+         std::ranges::any_of(building->agents, [&](const Assignment& one) { return search.is_in(one.agent); });
+}
+
+std::vector<SiteSummary> summarize_sites(const Snapshot& snapshot) {
+  std::vector<const Building*> all;
+  all.reserve(snapshot.buildings.size());
+  for (const Building& building : snapshot.buildings) all.push_back(&building);
+  return summaries_of(snapshot, all);
 }
 
 Result<SiteSummary> summarize_site(const Snapshot& snapshot, const std::string& name) {
   const Building* building = find_named(snapshot.buildings, name);
-  if (const Agent* agent = find_named(snapshot.agents, name); agent && !building)
-    building = find_named(snapshot.buildings, agent->site());
+  for (auto next = snapshot.buildings.begin(); !building && next != snapshot.buildings.end(); ++next)
+    if (std::ranges::any_of(next->agents, [&](const Assignment& one) { return one.agent == name && !one.ended; }))
+      building = &*next;
   if (!building) return Error{Code::not_found, fmt::format("\"{}\" is not among the sites.", name)};
   return summaries_of(snapshot, {building}).at(0);
 }

@@ -7,6 +7,7 @@ namespace edgelog::cli {
 
 // Valid as long as its snapshot.
 struct SiteSummary {
+  std::string name;
   const Building* building = nullptr;
   std::vector<const Agent*> agents = {};    // that serve it and have connected
   std::vector<const Agent*> claiming = {};  // that report it without serving it
@@ -15,11 +16,13 @@ struct SiteSummary {
 
   // That of its most urgent agent; "invited" until one has connected, and "closed" once all have left.
   std::string_view state_name() const;
+  bool has_label(std::string_view wanted) const { return cli::has_label(building->labels.get(), wanted); }
+  // In its name, its agents or its labels.
+  bool mentions(const SearchText& search) const;
 };
 
-// By name. `text` is a part of the name, an agent or a label. A site must have all of `labels`.
-std::vector<SiteSummary> summarize_sites(const Snapshot& snapshot, std::string_view text = "",
-                                         const std::vector<std::string>& labels = {});
+// By name.
+std::vector<SiteSummary> summarize_sites(const Snapshot& snapshot);
 // Code::not_found unless a site has this name, or an agent that serves one.
 Result<SiteSummary> summarize_site(const Snapshot& snapshot, const std::string& name);
 

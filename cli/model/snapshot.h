@@ -46,11 +46,11 @@ struct Snapshot {
   std::vector<Alert> alerts;
   std::vector<SiteDevices> sites;  // by name
   WatchState watch;
-  bool had_gateways = false;  // an earlier snapshot had their group; the log drops it minutes after it ran empty
-  Notices alarms;             // the open ones, the newest first
-  Notices notices;            // the history of alarms and faults, if the survey reads it
-  std::vector<Mute> mutes;    // those in force, by site
-  std::vector<Building> buildings;                    // by name, also those that no agent serves any more
+  bool had_gateways = false;        // an earlier snapshot had their group; the log drops it minutes after it ran empty
+  Notices alarms;                   // the open ones, the newest first
+  Notices notices;                  // the history of alarms and faults, if the survey reads it
+  std::vector<Mute> mutes;          // those in force, by site
+  std::vector<Building> buildings;  // by name, also those that no agent serves any more
   std::shared_ptr<const SiteRegister> site_register;  // null if it could not be read to its end
 };
 

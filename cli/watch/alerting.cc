@@ -166,7 +166,8 @@ class Alerting {
     std::vector<std::string> named;
     std::int64_t count = 0;
     for (const auto& entry : sites)
-      if (!entry.second.agent.empty() && !is_covered(entry.first) && ++count <= std::int64_t{named_max}) named.push_back(entry.first);
+      if (!entry.second.agent.empty() && !is_covered(entry.first) && ++count <= std::int64_t{named_max})
+        named.push_back(entry.first);
     out.put("uncovered_count", count);
     out.put_texts("uncovered", named);
     out.put("pipeline_uncovered", !is_covered(""));

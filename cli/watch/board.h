@@ -3,6 +3,7 @@
 #include <atomic>
 #include <memory>
 
+#include "cli/adapters/zones.h"
 #include "cli/kafka/cluster.h"
 #include "cli/model/snapshot.h"
 #include "cli/watch/destination.h"
@@ -18,7 +19,13 @@ struct WatchConfig {
   std::string console_url = "http://127.0.0.1:8090";
   Duration alert_after = seconds(300);
 
-  Sender sender() const { return {name, console_url, io::wall_now().value()}; }
+  Sender sender() const {
+    const auto local_time = [](const std::string& zone, std::int64_t ms) {
+      const TimeText text = times_in_zone(zone, "%Y-%m-%d %H:%M:%S %Z");
+      return text ? text(ms) : "";
+    };
+    return {name, console_url, io::wall_now().value(), local_time};
+  }
   std::vector<Audience> audiences() const {
     std::vector<Audience> all;
     all.reserve(destinations.size());

@@ -48,6 +48,7 @@ Status StoredAlerts::load() {
   alarms_.emplace(alarm_journal_, to_millis(std::max(config_.alert_after, calm_min)));
   TRY(device_records_.read_on([this](const EventView& record) {
     alarms_->sensing().load(record);
+    alarms_->read_name(record);
     return true;
   }));
   fetch_events();
@@ -69,7 +70,7 @@ void StoredAlerts::take_command(const EventView& record) {
   const std::string id(record.key().substr(ack_prefix.size()));
   acknowledgements_.erase(id);
   if (record.record.value && acknowledgements_.size() < Journal::notices_max)
-    acknowledgements_[id] = Object::parse(json_, record.value()).text("by");
+    acknowledgements_[id] = decode_acknowledgement(json_, record.value());
 }
 
 Status StoredAlerts::read_commands() {
@@ -79,11 +80,12 @@ Status StoredAlerts::read_commands() {
   }));
   TRY(device_records_.read_on([this](const EventView& record) {
     alarms_->sensing().follow(record);
+    alarms_->read_name(record);
     return true;
   }));
   alarms_->apply_changed_rules(alerts_now());
-  for (const auto& [id, by] : std::exchange(acknowledgements_, {})) {
-    alarms_->acknowledge(id, by, alerts_now());
+  for (const auto& [id, acknowledgement] : std::exchange(acknowledgements_, {})) {
+    alarms_->acknowledge(id, acknowledgement, alerts_now());
     writer_.put(std::string(ack_prefix) + id, std::nullopt);
   }
   return Ok{};

@@ -65,6 +65,7 @@ class Tracking {
   Status read_tombstones() {
     std::set<std::string, std::less<>> forgotten;
     TRY(own_rows_.read_on([&](const EventView& record) {
+      if (registry_.names().read(json_, record)) return true;
       if (read_interval_row(registry_, json_, record) || record.key().starts_with('/')) return true;
       if (!record.record.value) {
         registry_.erase(record.key());

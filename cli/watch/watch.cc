@@ -59,6 +59,9 @@ Status read_destinations(const config::Table& root, std::vector<Destination>& de
     if (!ids.insert(added.audience.id).second) table.refuse(added.mail ? "to" : "url", "each destination only once");
   }
   if (destinations.size() > destinations_max) root.refuse("notify", "at most 64 destinations");
+  const bool has_operators =
+      std::ranges::any_of(destinations, [](const Destination& one) { return one.audience.labels.empty(); });
+  for (Destination& one : destinations) one.audience.is_last_resort = !has_operators;
   return Ok{};
 }
 

@@ -29,6 +29,7 @@ BUILDING = {
     'agents?label=region=west': r'utrecht\s+Region west\s+Muted\s+Trouble\s+input site: <img',
     'agents/utrecht': r'Trouble\s+· History of alerts · Muted until .*\s+input site: <img',
     'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*2 alarms\s+1 silent',
+    'sites': r'rotterdam-hq\s+Coolsingel 40[^]*2 alarms', 'sites/rotterdam-hq': r'2 open alarms[^]*Problems[^]*Rooms',
     'alerts': r'Water leak\s+Over\s+rotterdam-hq[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
     'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Alarm',
     '': r'2 open alarms[^]*Smoke at rotterdam-hq/kitchen-smoke[^]*Trouble at 1 agent[^]*utrecht is muted[^]*1 silent'}
@@ -107,7 +108,7 @@ class Devices(InBrowser):
                                    event(key, now_ms(), tamper=True, event='badge', person='=1+1', card=2**70,
                                          **{MARKUP: MARKUP})])
         page = self.open('agents/rotterdam-hq?text=IMG')
-        page.shows('onerror=alert.*\\s+Learning')
+        page.shows('onerror=alert.*\\s+Tampering')
         self.assertEqual([(row['device'], row['person']) for row in self.downloaded('devices-rotterdam-hq.csv')],
                          [(f"'={MARKUP}?#%", "'=1+1")])
         page.tab_to('td.main a[href*=onerror]')

@@ -69,7 +69,7 @@ class Estate:
         console.start(SECONDS)
         return console
 
-    def furnish(self):
+    def furnish(self, *watch_flags):
         """Two real agents send events, a dead letter and an alarm each, through a gateway. `edgelog watch` lists devices."""
         self.add_user('gateway', 'gateway')
         self.add_user('watch', 'watch', '--topics', '*')
@@ -77,7 +77,7 @@ class Estate:
                            gateway_args=['--kafka-config', self.log.config('gateway')])
         self.started.enter_context(self.stack).start(SECONDS)
         self.start('watch', self.bin / 'edgelog', 'watch', '--brokers', self.log.brokers, '--admin', f'127.0.0.1:{BASE + 801}',
-                   '--kafka-config', self.log.config('watch'), '--alert-after', '1s')
+                   '--kafka-config', self.log.config('watch'), '--alert-after', '1s', *watch_flags)
         # A door that was forced before `watch` first read its topic raises no alarm.
         until(lambda: 'read/doors' in self.run('consume', 'edgelog.alerts').stdout, 'watch reads the doors')
         self.agents = {}
@@ -97,7 +97,8 @@ class Estate:
         until(lambda: len(self.api('devices', 'caretaker')['devices']) == 3, 'the caretaker has devices')
 
     def has_fault(self, agent, site=None):
-        return any((row['subject'], row['site']) == (agent, agent if site is None else site) for row in self.api('alerts', 'admin')['alerts'])
+        wanted = agent, agent if site is None else site
+        return any((row['subject'], row['site']) == wanted for row in self.api('alerts', 'admin')['alerts'])
 
     def start_agent(self, name, site=None):
         process = Process(name, [self.bin / 'edgelog-agent', '--id', name, '--site', site or name, '--data', self.folder / name,

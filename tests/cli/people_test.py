@@ -7,6 +7,7 @@ import unittest
 import pytest
 
 from tests.cli.estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, password_of, until
+from tests.cli.world import write_text
 
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('furnished_estate')]
 
@@ -16,6 +17,8 @@ RULES = {
     '/metrics': (OWN, [], 'north'),
     '/api/v1/routes': (OWN, [], 'routes'),
     '/api/v1/overview': (OWN, [], 'north'),
+    '/api/v1/sites': (OWN, [], 'north'),
+    '/api/v1/sites/*': (OWN, ['north', 'south'], 'serving'),
     '/api/v1/agents': (OWN, [], 'north'),
     '/api/v1/agents/*': (OWN, ['north', 'south'], 'climate'),
     '/api/v1/losses': (OWN, [], 'north'),
@@ -31,6 +34,8 @@ RULES = {
     '/api/v1/queries/*': (REFUSED, ['any'], ''),
     **{f'/api/v1/{name}': (REFUSED, [], '') for name in ('groups', 'connectors', 'queries', 'lake', 'audit')},
 }
+# Caretaker walks these.
+ACTS = [f'/api/v1/acts/{name}' for name in ('acknowledge', 'mute', 'unmute', 'name', 'limit', 'unlimit')]
 QUERIES = [{}, {'values': 1, 'show': 'all'}, {'text': 'sou'}, {'text': 'Mall'}, {'site': 'south', 'values': 1},
            {'key': 'south/vault', 'field': 'temperature_c', 'values': 1}, {'label': 'region=south'}]
 
@@ -43,7 +48,7 @@ def events_of(user, topic='climate', **query):
 
 class Viewer(unittest.TestCase):
     def test_no_route_shows_a_trace_of_the_other_site(self):
-        self.assertCountEqual(estate.api('routes', 'caretaker')['routes'], RULES, 'every route needs a rule in this test')
+        self.assertCountEqual(estate.api('routes', 'caretaker')['routes'], [*RULES, *ACTS], 'every route needs a rule here')
         seen_by_admin = ''
         for route, (rule, names, expected) in RULES.items():
             paths = [route.replace('*', name) for name in names] or [route]
@@ -116,7 +121,8 @@ class Viewer(unittest.TestCase):
         self.assertEqual(estate.api('alarms', 'caretaker')['matching'], 2)
         self.assertEqual(len(events_of('caretaker')), 31)
         self.assertEqual(len(estate.api('devices', 'caretaker')['devices']), 3)
-        for path in ('devices', 'devices/csv', 'overview', 'agents/north', 'topics/climate/csv', 'alarms', 'alerts'):
+        for path in ('devices', 'devices/csv', 'overview', 'agents/north', 'sites/north', 'topics/climate/csv', 'alarms',
+                     'alerts'):
             text = json.dumps(estate.api(path, 'caretaker', values=1))
             self.assertEqual([word for word in SOUTH if word in text], [], path)
         estate.agents['south'].stop()
@@ -137,6 +143,27 @@ class Sites(unittest.TestCase):
         estate.await_entry(action='change-site', site='farm', user='admin', detail='now seen by fitter')
         estate.edgelog('site', 'describe', 'nowhere', code=1)
         estate.edgelog('agent', 'move', 'box', code=2)
+
+    def test_an_invitation_records_the_site_and_labels_say_who_gains(self):
+        folder = estate.folder / 'enrol'
+        self.assertEqual(estate.start('init', estate.bin / 'edgelog-enrol', 'init', 'localhost', '--dir', folder).child.wait(), 0)
+        invited = estate.run('agent', 'invite', '--dir', folder, 'new-box', '--site', 'depot', '--code-only')
+        self.assertRegex(invited.stdout, r'^EL1-\S+\n$')
+        self.assertEqual(json.loads(estate.edgelog('site', 'describe', 'new-box', '--json'))['state'], 'invited')
+        estate.await_entry(action='invite', site='depot', detail='agent new-box')
+        estate.add_user('eastern', 'viewer', '--sites', 'region=east')
+        fleet = write_text(estate.folder / 'fleet/sites.csv', 'agent,bundle,region\nnew-box,,east\n').parent
+        for flags in (['--dry-run'], []):
+            told = estate.run('fleet', 'apply', fleet, '--dir', folder, *flags).stderr
+            self.assertIn('Site depot: now seen by eastern; label region: none -> east', told)
+            self.assertIn('no row for north, south', told)
+        self.assertEqual(len(estate.await_entry(action='change-site', site='depot', detail='now seen by eastern')), 1)
+        estate.edgelog('agent', 'forget', 'new-box', '--yes')
+        until(lambda: [site['state'] for site in estate.api('sites', 'eastern')['sites']] == ['closed'], 'it keeps its viewer')
+
+    def test_a_viewers_command_raises_no_alert(self):
+        self.assertIn('not in the audit trail', estate.edgelog('alert', 'ack', 'north', user='caretaker', code=1))
+        self.assertNotIn('User:caretaker', estate.status())
 
     def test_the_trail_says_who_saw_a_building(self):
         events_of('caretaker')
@@ -257,3 +284,101 @@ class Trail(unittest.TestCase):
             self.assertIn('audit', [alert['kind'] for alert in json.loads(estate.status())['alerts']])
         for console in (released, strict):
             console.stop()
+
+
+class Caretaker(unittest.TestCase):
+    """It comes last, because it ends alarms."""
+
+    @classmethod
+    def setUpClass(cls):
+        for site in ('north', 'south'):
+            estate.add_user(f'of-{site}', 'caretaker', '--sites', site, '--topics', 'climate')
+
+    def act(self, act, status=200, user='of-north', /, **form):
+        got, answer = estate.post(f'acts/{act}', basic(user), **form)
+        self.assertEqual(got, status, (act, form, answer))
+
+    def alarm(self, site, title):
+        return next((one['id'] for one in estate.api('alarms', f'of-{site}')['alarms'] if one['title'] == title), None)
+
+    def mutes(self, site='north'):
+        return estate.api(f'sites/{site}', 'admin')['mutes']
+
+    def test_every_act_needs_the_role_the_site_and_the_trail(self):
+        limit = {'key': 'south/vault', 'field': 'temperature_c', 'test': 'above', 'limit': 99}
+        self.act('mute', 200, 'of-south', site='south', for_ms=60_000, why='drill')
+        self.act('limit', 200, 'of-south', **limit)
+        mute = until(lambda: self.mutes('south'), 'the mute')[0]['id']
+        rule = until(lambda: estate.api('devices', 'admin', key='south/vault')['limits'], 'the limit')[0]['id']
+        door, why = self.alarm('south', 'Door forced'), {'for_ms': 60_000, 'why': 'x'}
+        forms = [('acknowledge', {'id': door}), ('mute', {'site': 'south', **why}), ('mute', {'id': door, **why}),
+                 ('mute', {'key': 'south/vault-smoke', 'alarm': 'Smoke', **why}), ('unmute', {'id': mute}),
+                 ('name', {'key': 'south/vault', 'name': 'x'}), ('limit', limit), ('unlimit', {'key': 'south/vault', 'id': rule})]
+        self.assertCountEqual({f'/api/v1/acts/{act}' for act, _ in forms}, ACTS)
+        estate.add_user('no-trail', 'watch', '--topics', '*')  # It may write the acts, but not the trail.
+        unrecorded = estate.start_console(BASE + 804, '--logins', user='no-trail')
+        self.addCleanup(unrecorded.stop)
+        as_json = {'Content-Type': 'application/json'}
+        for act, form in forms:
+            with self.subTest(act=act, form=form):
+                self.act(act, 404, **form)
+                for headers in (basic('caretaker'), basic('dpo'), bearer(EVENTS_TOKEN), bearer(STATE_TOKEN)):
+                    self.assertEqual(estate.post(f'acts/{act}', headers, **form)[0], 403)
+                self.assertEqual(estate.post(f'acts/{act}', **form)[0], 401)
+                self.assertEqual(estate.post(f'acts/{act}', {**basic('of-south'), 'Content-Type': 'text/plain'}, **form)[0], 415)
+                estate.api(f'acts/{act}', 'of-south', 405)
+                until(lambda act=act, form=form: 'audit trail cannot be written' in estate.request(
+                    f'/api/v1/acts/{act}', {**basic('of-south'), **as_json}, json.dumps(form).encode(), unrecorded)[1], act)
+        self.assertNotIn('/name/south', estate.edgelog('consume', 'edgelog.devices'))
+        self.assertEqual((self.alarm('south', 'Door forced'), len(self.mutes('south'))), (door, 1))
+
+    def test_an_acknowledgement_ends_only_what_is_not_on(self):
+        self.act('acknowledge', 403, id=self.alarm('north', 'Smoke'))
+        door = self.alarm('north', 'Door forced')
+        self.act('acknowledge', 400, id=door, note='two\nlines')
+        self.act('acknowledge', id=door, note='The wind')
+        until(lambda: not self.alarm('north', 'Door forced'), 'the alarm ends')
+        self.assertIn(('of-north', 'The wind'),
+                      [(one['acknowledged_by'], one['note']) for one in estate.api('alerts', 'caretaker')['alerts']])
+        estate.await_entry(user='of-north', action='acknowledge', site='north', detail=door)
+
+    def test_a_mute_is_told_and_leaves_the_operators_alone(self):
+        estate.edgelog('alert', 'mute', 'north', '--for', '7d', '--why', 'works')
+        self.act('mute', 400, site='north', for_ms=86_400_001, why='holiday')
+        self.act('mute', site='north', for_ms=3_600_000, why='drill')
+        until(lambda: len(self.mutes()) == 2, 'both mutes')
+        until(lambda: 'of-north has muted all alarms' in json.dumps(estate.api('alerts', 'admin')), 'the operators are told')
+        for mute in self.mutes():
+            self.act('unmute', 200 if mute['caretaker'] else 403, id=mute['id'])
+        until(lambda: [mute['why'] for mute in self.mutes()] == ['works'], "the operator's mute is left")
+
+    def test_a_querys_alarm_is_shown_and_its_values_need_the_topic(self):
+        for topic in ('climate', 'doors'):
+            estate.edgelog('produce', topic, '--key', 'north/attic', '--header', f'edgelog.alarm=Odd {topic}', lines='{"n":1}\n')
+            until(lambda topic=topic: self.alarm('north', f'Odd {topic}'), 'the alarm is shown')
+        shown = {one['title']: 'event' in one for one in estate.api('alarms', 'caretaker', values=1)['alarms']}
+        self.assertEqual((shown['Odd climate'], shown['Odd doors']), (True, False))
+        self.assertIsNone(self.alarm('south', 'Odd climate'))
+
+    def test_a_name_stays_text_and_out_of_the_trail(self):
+        self.act('name', 400, key='north/lobby', name='x' * 65)
+        self.act('name', key='north/lobby', name='=Thermostat', room='Salle à manger')
+        found = until(lambda: estate.api('devices', 'caretaker', text='MANGER')['devices'], 'the room is found')
+        self.assertEqual([(one['key'], one['given_name']) for one in found], [('north/lobby', '=Thermostat')])
+        self.assertIn("'=Thermostat,Salle à manger", estate.api('devices/csv', 'caretaker')['csv'])
+        self.assertIn('=Thermostat, Salle à manger', estate.edgelog('device', 'list', '--site', 'north'))
+        self.assertNotIn('Thermostat', json.dumps(estate.await_entry(user='of-north', action='change-device')))
+
+    def test_a_limit_raises_an_alarm_and_needs_its_topic(self):
+        estate.send('north', {'stream': 'doors', 'device': 'gate', 'entries': 5})
+        until(lambda: estate.api('devices', 'admin', key='north/gate')['devices'], 'the gate')
+        self.act('limit', 400, key='north/gate', field='entries', test='above', limit=1)
+        self.act('limit', 400, key='north/lobby', field='temperature_c', test='above', limit='warm')
+        self.act('limit', key='north/lobby', field='temperature_c', test='above', limit='30')
+
+        def in_alarm():
+            estate.send('north', {'stream': 'climate', 'device': 'lobby', 'temperature_c': 35})
+            return estate.api('devices', 'of-north', key='north/lobby', show='attention')['devices']
+        self.assertEqual(until(in_alarm, 'the alarm')[0]['alarms'][0]['title'], 'temperature_c above 30')
+        self.act('unlimit', key='north/lobby', id=estate.api('devices', 'of-north', key='north/lobby')['limits'][0]['id'])
+        until(lambda: not self.alarm('north', 'temperature_c above 30'), 'the alarm ends with its limit')

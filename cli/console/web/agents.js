@@ -1,4 +1,4 @@
-// The sites, each with its agent. An agent that is offline cannot tell its backlog.
+// The agents. One that is offline cannot tell its backlog.
 import { alarmList, labelText, loadAlarms } from './alerts.js';
 import { deviceTable, loadList } from './devices.js';
 import { list, loader } from './list.js';
@@ -10,6 +10,7 @@ export async function load(route, api) {
   const data = await loader('-urgency')(route, api);
   if (!route.name) return data;
   const open = data.alarms > 0 ? await loadAlarms(api, { site: data.site, limit: 10 }) : { matching: 0 };
+  if (!data.site) return { ...data, open, listed: { failure: 'It serves no site.' } };
   return { ...data, open, listed: await loadList(route.query, data.site, api).catch((error) => ({ failure: error.message })) };
 }
 
@@ -37,7 +38,8 @@ const waiting = (a) => (a.state === 'online' ? '' : [backlog(a), a.backlog > 0 &
 
 // The columns of figures appear once a row has one.
 const columns = (now, rows) => [
-  { id: 'name', name: 'Site', sort: true, narrow: 'main', cell: (a) => link('agents', a.name) },
+  { id: 'name', name: 'Agent', sort: true, narrow: 'main', cell: (a) => link('agents', a.name) },
+  rows.some((a) => a.site !== a.name) && { name: 'Site', cell: (a) => a.site && link('sites', a.site) },
   rows.some((a) => labelText(a.labels)) && { name: 'Labels', narrow: 'wide', cell: (a) => labelText(a.labels) },
   { name: 'Alarms', cell: alarms },
   { id: 'devices', name: 'Devices', sort: true, descending: true, cell: devices },
@@ -62,21 +64,21 @@ const streams = (a) => table({ caption: 'Streams', rows: a.streams, key: (s) => 
   { name: 'Send rate', num: true, cell: (s) => rate(s.sent_per_s) }] });
 
 const details = (a, context, { now } = context) => h('div', {},
-  heading('agents', 'Sites', a.name),
+  heading('agents', 'Agents', a.name),
   h('p', { class: 'lead' }, state(a), a.reason && `: ${a.reason}`, ' · ', alertsLink(a, 'History of alerts'), a.muted_until_ms && ` · Muted until ${time.date(a.muted_until_ms)}`),
-  h('div', {}, alarmList(a.open, a.site)),
+  h('div', {}, alarmList(a.open, context, a.site)),
   h('ul', { class: 'troubles' }, troubles(a).map((line) => h('li', {}, line)), a.notes.map((n) => h('li', { class: 'muted' }, `${n.subject}: ${n.text}`))),
   facts([['Last seen', ago(a.seen_ms, now)], ['Backlog', backlog(a)], oldest(a, a) && ['Oldest event', oldest(a, a)], eta(a) && ['ETA', eta(a)],
     ['Receive rate', rate(a.received_per_s)], ['Send rate', rate(a.sent_per_s)], ['Free disk', size(a.disk_free_bytes)],
     a.link_bytes_per_s > 0 && ['Link rate', `${size(a.link_bytes_per_s)}/s`],
     Number.isFinite(a.link_round_trip_ms) && ['Round trip', `${a.link_round_trip_ms} ms`],
     ['Clock', clock(a)], ['Version', a.software], ['Gateway', a.gateway], a.host ? ['Host', a.host] : ['Health', 'Unknown'],
-    a.site !== a.name && ['Site', a.site], a.bundle && ['Bundle', `${a.bundle}, version ${a.bundle_version}`], labels(a).length > 0 && ['Labels', labels(a)]]),
+    a.site && ['Site', link('sites', a.site)], a.bundle && ['Bundle', `${a.bundle}, version ${a.bundle_version}`], labels(a).length > 0 && ['Labels', labels(a)]]),
   section('Devices', a.listed.failure ? h('p', { class: 'muted' }, a.listed.failure) : deviceTable(a.listed, context, a.site)),
   section('Streams at the last heartbeat', streams(a)),
   section('Losses', table({ caption: 'Losses', rows: a.losses, key: losses.key, columns: losses.columns, empty: 'No lost events, no dead letters.' })),
   commands(`edgelog agent describe ${a.name}`, a.managed ? `sudo edgelog agent logs ${a.name}` : `edgelog device list --site ${word(a.site)}`, `edgelog consume edgelog.gaps --key ${a.name}`));
 
 export const render = (data, context) => (context.route.name ? details(data, context)
-  : list(data, context, { title: 'Sites', search: 'Name or address', filters, columns: columns(context.now, data.agents), none: 'No agent has connected to a gateway yet.',
+  : list(data, context, { title: 'Agents', search: 'Name or address', filters, columns: columns(context.now, data.agents), none: 'No agent has connected to a gateway yet.',
     more: field('label', 'Label', context.route.query.label, 'region=north', (text) => context.set({ label: text, cursor: '' })) }));

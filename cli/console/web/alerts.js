@@ -1,7 +1,8 @@
 // Alarms and faults: the open alarms on the overview and on a site's page, and the history of all.
+import * as acts from './acts.js';
 import { listBody } from './list.js';
 import { commands, count, duration, h, label, link, plural, status, time, word } from './ui.js';
-import { fieldOf, fieldsOf, shown } from './values.js';
+import { deviceTitle, fieldOf, fieldsOf, shown } from './values.js';
 
 const valuesMax = 5;
 
@@ -11,15 +12,15 @@ const withValues = (api, path, query) =>
 
 export const loadAlarms = (api, query) => withValues(api, 'alarms', query);
 
-export const labelText = (labels) => Object.entries(labels).filter(([name, value]) => value && name !== 'bundle')
+export const labelText = (labels) => Object.entries(labels).filter(([name, value]) => value && !['bundle', 'zone'].includes(name))
   .toSorted(([a], [b]) => (b === 'address') - (a === 'address')).map(([name, value]) => (name === 'address' ? value : `${label(name)} ${value}`)).join(' · ');
 
-const siteLink = (site) => h('a', { href: `#/agents?${new URLSearchParams({ text: site })}` }, site);
+const siteLink = (site) => link('sites', site);
 
 function place(n) {
   const key = n.event?.key;
   if (!key) return n.site ? siteLink(n.site) : n.from_query && link('topics', n.topic);
-  return n.from_query ? link('topics', n.topic, key, { tab: 'table', key }) : link('devices', key);
+  return n.from_query ? link('topics', n.topic, key, { tab: 'table', key }) : link('devices', key, n.device ? `${n.device} (${n.site})` : key);
 }
 
 function values(n) {
@@ -32,16 +33,25 @@ function values(n) {
 const repeats = (n) => n.count > 1 && `Raised ${count(n.count)} times`;
 const sentences = (...parts) => parts.filter(Boolean).join(' · ');
 
-const alarm = (n, now) => h('li', { 'data-key': n.id },
-  status('critical', 'Alarm'),
-  h('p', {}, h('b', {}, n.title), place(n) && ' at ', place(n),
-    h('span', { class: 'remedy' }, sentences(labelText(n.labels), values(n), repeats(n))),
-    !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`))),
-  h('span', { class: 'since', title: time.full(n.since_ms) }, `for ${duration(now - n.since_ms)}`));
+// On a building's page, `devices` are its devices. They name an alarm's device even where its event may not be read.
+function alarm(n, data, context, devices) {
+  const device = devices?.find((d) => d.alarms.some(({ id }) => id === n.id)), acting = data.acts && n.site;
+  const where = device ? link('devices', device.key, [deviceTitle(device), device.room].filter(Boolean).join(', ')) : (n.event || !devices) && place(n);
+  return h('li', { 'data-key': n.id },
+    status('critical', 'Alarm'),
+    h('p', {}, h('b', {}, n.title), where && ' at ', where,
+      h('span', { class: 'remedy' }, sentences(devices ? `Since ${time.date(n.since_ms)}` : labelText(n.labels), !device && values(n), repeats(n))),
+      acting ? n.still_on && h('span', { class: 'remedy' }, `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`)
+        : !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`)),
+      acting && h('span', { class: 'buttons' }, !n.still_on && acts.acknowledge(n, context), acts.muteAlarm(n, context))),
+    h('span', { class: 'since', title: time.full(n.since_ms) }, `for ${duration(data.now_ms - n.since_ms)}`));
+}
+
+const threatensLife = (n) => ['Smoke', 'Gas', 'Carbon monoxide'].includes(n.title);
 
 // `data` is an answer of loadAlarms().
-export const alarmList = (data, site) => data.matching > 0 && h('ul', { class: 'alerts alarms', 'aria-label': 'Open alarms' },
-  data.alarms.map((n) => alarm(n, data.now_ms)),
+export const alarmList = (data, context, site, devices) => data.matching > 0 && h('ul', { class: 'alerts alarms', 'aria-label': 'Open alarms' },
+  data.alarms.toSorted((a, b) => threatensLife(b) - threatensLife(a)).map((n) => alarm(n, data, context, devices)),
   data.matching > data.alarms.length && h('li', {}, h('span', {}),
     h('p', {}, h('a', { href: `#/alerts?${new URLSearchParams({ show: 'open', ...(site && { site }) })}` }, `And ${plural(data.matching - data.alarms.length, 'more alarm')}`))));
 

@@ -1,7 +1,7 @@
 // Routing, refresh and theme. The address holds the complete state of a view, so links and bookmarks keep all filters.
 import { get, proof } from './api.js';
 import { signIn, signOut } from './signin.js';
-import { duration, h, morph, time } from './ui.js';
+import { duration, h, morph, time, useZone } from './ui.js';
 import * as agents from './agents.js';
 import * as alerts from './alerts.js';
 import * as audit from './audit.js';
@@ -10,6 +10,7 @@ import * as groups from './groups.js';
 import * as lake from './lake.js';
 import * as losses from './losses.js';
 import * as overview from './overview.js';
+import * as sites from './sites.js';
 import * as topics from './topics.js';
 import { connectors, queries } from './jobs.js';
 
@@ -17,7 +18,8 @@ import { connectors, queries } from './jobs.js';
 const views = {
   '': ['Overview', overview],
   alerts: ['Alerts', alerts],
-  agents: ['Sites', agents],
+  sites: ['Sites', sites],
+  agents: ['Agents', agents],
   devices: ['Devices', devices],
   losses: ['Losses', losses],
   topics: ['Topics', topics],
@@ -52,6 +54,7 @@ function set(changes, { push = false } = {}) {
 function draw() {
   const { route, data } = current, [name, view] = views[route.view];
   if (!data.refusal) showUser(data);
+  useZone(data.zone);
   const page = view.render(data, { route, now: data.updated_ms, set, redraw: draw, reload: show });
   page.dataset.key = route.path;
   if (main.childNodes.length === 1) morph(main.firstChild, page);
@@ -64,7 +67,8 @@ function draw() {
 // The console refuses what a role may not see. This only leaves out the links that would lead there.
 function showUser({ user = '', role = '' }) {
   element('user').textContent = user;
-  document.body.dataset.role = role;
+  document.body.dataset.role = role === 'caretaker' ? 'viewer' : role;
+  document.body.classList.toggle('caretaker', role === 'caretaker');
 }
 
 function problemOf(data) {

@@ -1,5 +1,5 @@
-// A line over time. The pointer or the arrow keys show the value of a point.
-import { h, short, time } from './ui.js';
+// Lines over time. The pointer or the arrow keys show the value of a point.
+import { h, short, time, zoneOffset as offset } from './ui.js';
 
 const width = 1000, height = 150, timeLabelsMax = 6;
 const selections = new Map();  // by label, the time of the selected point: it outlives a refresh
@@ -19,7 +19,7 @@ const timeSteps = [...[1, 2, 5, 10, 15, 30].flatMap((n) => [n * second, n * minu
 // Round local times within the span, and the format that tells them apart.
 function timeTicks(begin, span) {
   const step = timeSteps.find((one) => span / one < timeLabelsMax) ?? Math.ceil(span / timeLabelsMax / day) * day;
-  const offset = (ms) => new Date(ms).getTimezoneOffset() * minute, moments = [];
+  const moments = [];
   for (let local = Math.ceil((begin - offset(begin)) / step) * step; local + offset(local) <= begin + span; local += step) moments.push(local + offset(local + offset(local)));
   const isMidnight = (ms) => (ms - offset(ms)) % day === 0;
   return moments.map((ms) => [ms, step < minute ? time.second(ms) : step >= day || isMidnight(ms) ? time.day(ms) : time.minute(ms)]);
@@ -39,27 +39,26 @@ function runs(points) {
   return all;
 }
 
-function drawing(points, scale, x, selected) {
-  const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
-  const through = (run, which) => run.map((point) => `${x(point)} ${y(point[which])}`).join('L');
-  const path = (kind, parts) => h('path', { class: kind, d: parts.join('') }), lines = runs(points);
-  return h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-    path('band', lines.map((run) => `M${through(run, 'max')}L${through(run.toReversed(), 'min')}Z`)),
-    path('grid', scale.map((value) => `M0 ${y(value)}H${width}`)),
-    path('line', lines.map((run) => `M${through(run, 'mean')}`)),
-    path('line dots', [...lines.filter((run) => run.length === 1), [selected ?? points.at(-1)]].map((run) => `M${through(run, 'mean')}h0`)),
-    path('cursor', selected ? [`M${x(selected)} 0V${height}`] : []));
+const through = (run, x, y, which) => run.map((point) => `${x(point)} ${y(point[which])}`).join('L');
+const path = (kind, parts) => h('path', { class: kind, d: parts.join('') });
+const nearest = (points, ms) => points.reduce((a, b) => (Math.abs(b.at_ms - ms) < Math.abs(a.at_ms - ms) ? b : a));
+
+// The line, with a dot for each lone point and for the one whose value is shown.
+function line(points, shown, x, y, kind = '') {
+  const all = runs(points).filter((run) => run.length), trace = (run) => `M${through(run, x, y, 'mean')}`;
+  return [path(`line ${kind}`, all.map(trace)),
+    path(`line dots ${kind}`, [...all.filter((run) => run.length === 1), shown ? [shown] : []].filter((run) => run.length).map((run) => `${trace(run)}h0`))];
 }
 
-// points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
-export function chart({ label, points, unit = '', describe, redraw }) {
+// The axes and the cursor for these points. `draw` returns the paths, and `caption` the values of the shown point.
+function figure({ label, points, unit, redraw, draw, caption }) {
   if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
   const begin = points[0].at_ms, span = points.at(-1).at_ms - begin, last = points.length - 1;
   const scale = ticks(Math.min(...points.map((p) => p.min)), Math.max(...points.map((p) => p.max)));
   const x = (point) => (span ? ((point.at_ms - begin) / span) * width : width).toFixed(1);
+  const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
   const at = Date.now() - begin > 864e5 ? time.date : span > 18e5 ? time.minute : time.second;
-  const nearest = (ms) => points.reduce((a, b) => (Math.abs(b.at_ms - ms) < Math.abs(a.at_ms - ms) ? b : a));
-  const selected = selections.get(label) && nearest(selections.get(label)), shown = selected ?? points[last];
+  const selected = selections.get(label) && nearest(points, selections.get(label)), shown = selected ?? points[last];
 
   const select = (ms) => {
     selections.set(label, ms);
@@ -76,16 +75,39 @@ export function chart({ label, points, unit = '', describe, redraw }) {
     select(points[Math.max(0, Math.min(last, points.indexOf(shown) + step))].at_ms);
   };
   return h('figure', { class: 'chart' },
-    h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, h('b', {}, describe(shown)), ` at ${at(shown.at_ms)}`),
+    h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, caption(shown), ` at ${at(shown.at_ms)}`),
     h('div', { class: 'frame' },
       h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, scale[0] < 10_000 ? Number(value.toPrecision(6)) : short(value), unit.startsWith('/') ? '' : ' ', unit))),
       h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': `${label}. Use the arrow keys to read values.`,
         onpointermove, onkeydown, onpointerleave: () => select(undefined), onblur: () => selections.delete(label) },
-      drawing(points, scale, x, selected))),
+      h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
+        draw(x, y, shown, path('grid', scale.map((value) => `M0 ${y(value)}H${width}`))), path('cursor', selected ? [`M${x(selected)} 0V${height}`] : [])))),
     timeAxis(begin, span));
 }
 
+// points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
+export const chart = ({ label, points, unit = '', describe, redraw }) => figure({ label, points, unit, redraw,
+  caption: (shown) => h('b', {}, describe(shown)),
+  draw: (x, y, shown, grid) => [path('band', runs(points).map((run) => `M${through(run, x, y, 'max')}L${through(run.toReversed(), x, y, 'min')}Z`)),
+    grid, line(points, shown, x, y)] });
+
+// lines: up to twelve of {name, points}. Six colours come solid and dashed. A line that has no point near the shown time has no value.
+export function linesChart({ label, lines, unit, redraw }) {
+  const moments = new Map();
+  for (const { at_ms, mean } of lines.flatMap(({ points }) => points)) {
+    const old = moments.get(at_ms) ?? { min: mean, max: mean };
+    moments.set(at_ms, { at_ms, min: Math.min(old.min, mean), max: Math.max(old.max, mean) });
+  }
+  const all = [...moments.values()].sort((a, b) => a.at_ms - b.at_ms), reach = (all.at(-1)?.at_ms - all[0]?.at_ms) / 20;
+  const near = ({ points }, { at_ms }) => [points.length && nearest(points, at_ms)].find((point) => point && Math.abs(point.at_ms - at_ms) <= reach);
+  const kind = (i) => `colour-${i % 6}${i < 6 ? '' : ' dashed'}`;
+  const value = (point) => (point ? `${Number(point.mean.toFixed(Math.abs(point.mean) < 10 ? 2 : 1))} ${unit}` : '–');
+  return figure({ label, points: all, unit, redraw,
+    caption: (shown) => lines.map((one, i) => h('span', { class: 'legend' }, h('i', { class: kind(i) }), `${one.name} `, h('b', {}, value(near(one, shown))))),
+    draw: (x, y, shown, grid) => [grid, lines.map((one, i) => line(one.points, near(one, shown), x, y, kind(i)))] });
+}
+
 // One figure of the console's history, as an area from zero.
-export const historyChart = (label, history, figure, format, unit, redraw) => h('section', {}, h('h2', {}, label),
+export const historyChart = (label, history, valueOf, format, unit, redraw) => h('section', {}, h('h2', {}, label),
   chart({ label, unit, redraw, describe: (point) => format(point.mean),
-    points: history.map((point) => ({ at_ms: point.at_ms, min: 0, mean: figure(point), max: figure(point) })) }));
+    points: history.map((point) => ({ at_ms: point.at_ms, min: 0, mean: valueOf(point), max: valueOf(point) })) }));

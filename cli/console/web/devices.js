@@ -1,11 +1,12 @@
 // Devices: the list of all, the table on a site's page, and one device with its chart and its events.
+import * as acts from './acts.js';
 import * as detectors from './detectors.js';
 import { download } from './download.js';
 import * as entries from './entries.js';
 import { listBody } from './list.js';
 import * as series from './series.js';
 import { ago, commands, duration, facts, h, link, status, word } from './ui.js';
-import { chartable, fieldOf, shown } from './values.js';
+import { chartable, deviceTitle, fieldOf, isMinor, shown } from './values.js';
 
 const valuesMax = 6, alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
 const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'], offline: ['warning', 'Offline'] };
@@ -15,32 +16,34 @@ const meanings = {
   site_silent: 'All devices of its site fell silent together. Check their hub.',
   offline: 'Its hub, or its own last will, says that it is not connected.',
   silent: 'It has been quiet for longer than its rhythm allows, while its site was delivering.' };
-const state = (d) => status(...states[d.state]);
+const state = (d) => (d.alarms.length ? status('critical', [...new Set(d.alarms.map((a) => a.title))].join(', ')) : status(...states[d.state]));
+export { state as deviceState };
 const limit = (d) => (d.exempt ? 'Exempt' : d.silent_after_ms && duration(d.silent_after_ms));
 function battery(d) {
   const percent = d.battery_percent === null ? '' : `${d.battery_percent} %`;
   return d.battery_low ? status('warning', percent ? `Low, ${percent}` : 'Low') : percent;
 }
 
-// What a device measures comes before what its maker adds.
-const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$|online$)/.test(v.field);
-const ordered = (d) => d.values.toSorted((a, b) => isMinor(a) - isMinor(b));
+// The value that has raised one of the device's open alarms.
+export const alarming = (d, v) => (v.value === true && alarmFields.includes(v.field))
+  || (d.alarms.length > 0 && (v.field === 'event' || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
+const ordered = (d) => d.values.toSorted((a, b) => alarming(d, b) - alarming(d, a) || isMinor(a) - isMinor(b));
 
 function reading(d, v) {
   const title = v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title;
-  const text = shown(v.field, v.value, v.text).slice(0, 60), alarming = v.value === true && alarmFields.includes(v.field);
-  const parts = [h('span', { class: 'muted' }, title), ' ', alarming ? status('critical', text) : text];
+  const text = shown(v.field, v.value, v.text).slice(0, 60);
+  const parts = [h('span', { class: 'muted' }, title), ' ', alarming(d, v) ? status('critical', text) : text];
   return h('li', {}, chartable(v.value) ? link('devices', d.key, parts, { tab: 'chart', field: v.name }) : parts);
 }
 
 function readings(d) {
-  const main = d.values.filter((v) => !isMinor(v)), first = (main.length ? main : d.values).slice(0, valuesMax);
+  const main = ordered(d).filter((v) => alarming(d, v) || !isMinor(v)), first = (main.length ? main : d.values).slice(0, valuesMax);
   return first.length > 0 && h('ul', { class: 'readings' }, first.map((v) => reading(d, v)));
 }
 
 const filters = { all: 'All', attention: 'Problems', silent: 'Silent', battery: 'Low battery', detectors: 'Detectors', learning: 'Learning', site_silent: 'Site silent', site_away: 'Site away' };
 const columns = (now, ofOneSite) => [
-  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => link('devices', d.key, ofOneSite ? d.name : d.key) },
+  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => [link('devices', d.key, ofOneSite || d.given_name ? deviceTitle(d) : d.key), (d.given_name || d.room) && h('span', { class: 'muted' }, ' ', [d.room, d.given_name && (ofOneSite ? d.name : d.key)].filter(Boolean).join(' · '))] },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
   { name: 'Latest values', narrow: 'wide', cell: readings },
   { id: 'battery', name: 'Battery', num: true, sort: true, ascending: true, cell: battery },
@@ -91,12 +94,15 @@ export async function load(route, api) {
 function details(data, context) {
   const d = data.device, tab = ([id, [name]]) => Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
   return h('div', {},
-    h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', d.agent ? link('agents', d.agent, d.site) : d.site),
-    h('h1', {}, d.name),
-    h('p', { class: 'lead' }, state(d), meanings[d.state] && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
+    h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', link('sites', d.site), d.room && ` / ${d.room}`),
+    h('h1', {}, deviceTitle(d)),
+    h('p', { class: 'lead' }, state(d), meanings[d.state] && !(d.alarms.length && d.state === 'learning') && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
     facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
-      ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
+      deviceTitle(d) !== d.name && ['Key', d.key], ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
     h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
+    h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), acts.limit(d, context), acts.muteDevice(d, context)]),
+    h('ul', { class: 'mutes', 'aria-label': 'Limits' }, data.limits.map((rule) => h('li', { 'data-key': rule.id },
+      h('span', {}, `Alarm if ${rule.condition}, set by ${rule.by}`), data.acts && acts.removeLimit(d, rule, context)))),
     h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
     commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device set ${word(d.key)} --interval 10m`, `edgelog device forget ${word(d.key)}`));

@@ -5,6 +5,11 @@ import { count, duration, h, label, plural, rate, section, size, status, table, 
 
 export async function load(_, api) {
   const data = await api('overview');
+  if (data.role === 'caretaker') {
+    const { sites } = await api('sites', { limit: 2 });
+    location.replace(sites.length === 1 ? `#/sites/${encodeURIComponent(sites[0].name)}` : '#/sites');
+    data.role = 'viewer';
+  }
   return { ...data, open: data.alarm_count > 0 ? await loadAlarms(api, { limit: 10 }) : { matching: 0 } };
 }
 
@@ -21,7 +26,7 @@ const stage = (name, view, figure, unit, ...details) => h('li', {},
 const pipeline = ({ devices, sites, log, consumers, losses, role }, now) => h('ol', { class: 'pipeline' },
   devices.devices === null ? stage('Devices', 'devices', count(null), 'not watched')
     : stage('Devices', 'devices', count(devices.devices), 'known', `${count(devices.silent)} silent`, `${count(devices.low_batteries)} with a low battery`),
-  stage('Sites', 'agents', `${count(sites.online)} of ${count(sites.agents)}`, 'online',
+  stage('Agents', 'agents', `${count(sites.online)} of ${count(sites.agents)}`, 'online',
     `${plural(sites.backlog, 'event')} in backlog`, sites.oldest_ms && `Oldest: ${duration(now - sites.oldest_ms)}`),
   role !== 'viewer' && stage('Log', 'topics', count(log.events), 'events', `${size(log.bytes)} in ${plural(log.topics, 'topic')}`,
     log.offline_partitions > 0 && status('critical', `${plural(log.offline_partitions, 'partition')} offline`)),
@@ -54,9 +59,9 @@ const coverage = ({ devices, uncovered, mutes, mute_count }) => h('ul', { class:
   devices.destinations > 0 && uncovered.pipeline && 'Every destination has labels, so none hears of the servers, or of alarms without a site.',
   ...mutes.slice(0, 5).map(muted), mute_count > 5 && `${plural(mute_count - 5, 'more site')} muted.`].map((line) => line && h('li', {}, line)));
 
-export const render = (data, { now, redraw }) => h('div', {},
+export const render = (data, context, { now, redraw } = context) => h('div', {},
   h('h1', {}, headline(data)),
-  h('div', {}, alarmList(data.open)),
+  h('div', {}, alarmList(data.open, context)),
   h('ul', { class: 'alerts', hidden: !data.alerts.length }, data.alerts.map((a) => alert(a, data.now_ms))),
   coverage(data),
   section('Pipeline', pipeline(data, now)),

@@ -10,7 +10,7 @@ let series = null;  // what the steps have read for the present address
 addEventListener('hashchange', () => (series = null));
 
 // Steps are powers of two, so finer buckets fit into coarser ones.
-function merged(points, stepMs) {
+export function merged(points, stepMs) {
   const buckets = new Map();
   for (const point of points) {
     const at_ms = point.at_ms - (point.at_ms % stepMs), old = buckets.get(at_ms) ?? { ...point, count: 0 }, count = old.count + point.count;

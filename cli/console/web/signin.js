@@ -20,7 +20,7 @@ function personForm(ended) {
     }
   };
   return h('form', { class: 'sign-in', onsubmit }, h('h1', {}, 'Sign in'),
-    h('p', {}, 'What you view, search and download here is recorded.'), problem(ended && 'Your session has ended.'),
+    h('p', {}, 'What you view, download and change here is recorded.'), problem(ended && 'Your session has ended.'),
     input('User', { name: 'user', autocomplete: 'username', autocapitalize: 'none' }),
     input('Password', { name: 'password', type: 'password', autocomplete: 'current-password' }),
     h('button', { type: 'submit' }, 'Sign in'));

@@ -85,10 +85,32 @@ export function duration(ms) {
   return hours < 72 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
 }
 
+// A page about one site shows its times in that site's zone. Others use the browser's.
+let timeZone;
+export function useZone(name) {
+  if (name === timeZone) return;
+  try {
+    timeZone = name ? new Intl.DateTimeFormat('en-GB', { timeZone: name }) && name : undefined;
+  } catch {
+    timeZone = undefined;  // The browser is older than the zone.
+  }
+}
+
 const formatter = (options) => {
-  const format = new Intl.DateTimeFormat('en-GB', options);
-  return (ms) => (ms === null || Number.isNaN(new Date(ms).valueOf()) ? unknown : format.format(ms));
+  const formats = new Map();
+  return (ms) => {
+    if (!formats.has(timeZone)) formats.set(timeZone, new Intl.DateTimeFormat('en-GB', { ...options, timeZone }));
+    return ms === null || Number.isNaN(new Date(ms).valueOf()) ? unknown : formats.get(timeZone).format(ms);
+  };
 };
+
+// How far UTC is ahead of the page's zone, in milliseconds.
+const withOffset = formatter({ timeZoneName: 'longOffset' });
+export function zoneOffset(ms) {
+  const [, sign, hours = 0, minutes = 0] = /GMT([+−-])(\d\d):(\d\d)/.exec(withOffset(ms)) ?? [];
+  return (sign === '+' ? -60_000 : 60_000) * (60 * hours + Number(minutes));
+}
+
 // With the year, unless it is this one.
 const dated = (options) => {
   const day = { ...options, day: 'numeric', month: 'short' }, recent = formatter(day), other = formatter({ ...day, year: 'numeric' });
@@ -125,7 +147,7 @@ export const links = (view, names) => names.map((name, i) => [i > 0 && ', ', lin
 export const facts = (pairs) =>
   h('dl', { class: 'facts' }, pairs.filter(Boolean).map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));
 
-// The console is read-only. It shows the commands that change something.
+// The console changes little. It shows the commands that change the rest.
 export const commands = (...lines) =>
   h('section', { class: 'commands' }, h('h2', {}, 'Command line'), lines.map((line) => h('code', {}, line)));
 

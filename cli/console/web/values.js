@@ -18,6 +18,16 @@ export function shown(name, value, text) {
   return typeof value === 'number' && unit ? `${text.replace(/^-?\d{5,}/, (whole) => BigInt(whole).toLocaleString('en-GB'))} ${unit}` : text;
 }
 
+// Of a device's latest value, without the path that the mapping has put before it.
+export const plainTitle = (v) => label(`${v.name.slice(0, -v.field.length).replaceAll('/', ' ')}${fieldOf(v.field.replace(/^(decoded|extra)\./, '')).title}`);
+
+// What a device measures comes before what its maker adds.
+export const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$|online$|name$|stream$|device$|uptime|f_?cnt$|f_?port$)/.test(v.field);
+
+// The name that a caretaker has given it, else the one from its network server. A door's `name` may be a person's.
+export const deviceTitle = (d) => d.given_name
+  || (d.values.some((v) => v.field === 'dev_eui' || v.field.startsWith('decoded.')) && d.values.find((v) => v.field === 'name')?.text) || d.name;
+
 export const chartable = (value) => typeof value === 'number' || typeof value === 'boolean';
 
 // The top-level fields of a JSON object as a Map of {value, text}; null for anything else.

@@ -18,9 +18,22 @@ std::string source_title(const std::string& title, bool from_query, const std::s
   return from_query ? topic + '/' + title : channel > 0 ? fmt::format("{}/{}", channel, title) : title;
 }
 
+std::string stranger_title(const std::string& title, std::int64_t sender) {
+  return fmt::format("{}\n{}", title, sender);
+}
+
 std::pair<std::int64_t, std::string> source_name_of(const Notice& notice) {
   const AlarmFacts& facts = notice.alarm;
-  return {facts.source_hash(), source_title(notice.subject, facts.from_query, notice.topic, facts.channel)};
+  const std::string title = source_title(notice.subject, facts.from_query, notice.topic, facts.channel);
+  return {facts.source_hash(), facts.stranger ? stranger_title(title, facts.sender) : title};
+}
+
+// The agent that raised the alarm is gone, and nobody knows what its device has said since.
+bool is_orphaned(const Notice& alarm, ProducerId producer, const Presences& sites) {
+  const auto site = sites.find(alarm.site);
+  if (site == sites.end() || !is_agent_producer_id(producer) || sender_of(producer) == alarm.alarm.sender) return false;
+  const auto sender = std::ranges::find(site->second.senders, alarm.alarm.sender, &Presence::Sender::id);
+  return alarm.alarm.sender > 0 && (sender == site->second.senders.end() || !sender->connected);
 }
 
 std::string_view source_key_of(const EventView& event, const Signal& signal) {
@@ -29,7 +42,7 @@ std::string_view source_key_of(const EventView& event, const Signal& signal) {
 
 // The key of a query's result may be anything, such as a person, so only a known site is taken from it.
 std::string_view site_of_alarm(const EventView& event, const Presences& sites) {
-  const std::string_view known = known_site_of(sites, event.key());
+  const std::string_view known = attribution_of(sites, event).site;
   return known.empty() && event.from_agent ? event.key().substr(0, std::min<std::size_t>(event.key().find('/'), 256))
                                            : known;
 }
@@ -82,7 +95,10 @@ void Alarms::apply_changed_rules(Now now) {
 
 void Alarms::pass_time(const Presences& sites, Now now) { sensing_.pass(sites, now, taker(sites, now)); }
 
-void Alarms::add(const EventView& event, const Origin& origin, const Presences& sites, Now now) {
+void Alarms::add(const EventView& event, const Origin& read_from, const Presences& sites, Now now) {
+  std::optional<Origin> of_stranger;
+  if (attribution_of(sites, event).stranger) of_stranger.emplace(read_from).stranger = true;
+  const Origin& origin = of_stranger ? *of_stranger : read_from;
   if (event.from_agent) sensing_.read(event, origin, sites, now, taker(sites, now));
   const bool may_raise = SignalReader::may_raise(event);
   if (!may_raise && (sources_.empty() || !event.from_agent)) return;
@@ -94,7 +110,11 @@ void Alarms::add(const EventView& event, const Origin& origin, const Presences& 
 
 void Alarms::take(const Step& step, std::int64_t key_hash) {
   const auto& [event, origin, signal, sites, now] = step;
-  const SourceName name{key_hash, source_title(signal.title, signal.from_query, origin.topic, signal.channel)};
+  SourceName name{key_hash, source_title(signal.title, signal.from_query, origin.topic, signal.channel)};
+  if (origin.stranger)
+    name.second = stranger_title(name.second, sender_of(event.producer));
+  else
+    end_claimed(name, step);
   const bool off = signal.says == Signal::Says::off;
   if (signal.says == Signal::Says::unsure) {
     if (sources_.contains(name)) stop_expecting_end(sources_[name]);
@@ -114,6 +134,17 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
     switch_on(source, step);
   }
   source.window_ms = std::max(source.window_ms, signal.window_ms);
+}
+
+// The agent raised an alarm before its site was confirmed. What it says now is the site's own.
+void Alarms::end_claimed(const SourceName& name, const Step& step) {
+  const auto next = sources_.upper_bound(name);
+  if (next == sources_.end() || next->first.first != name.first || !step.signal.ends_itself) return;
+  const auto claimed = sources_.find({name.first, stranger_title(name.second, sender_of(step.event.producer))});
+  if (claimed == sources_.end() || !open_alarm(claimed->second) || step.signal.says == Signal::Says::unsure) return;
+  Source& source = claimed->second;
+  if (!was_seen(step.event, step.origin, {source.place, source.offset, source.time_ms}))
+    end(source, step.event.time_ms, step.signal.says == Signal::Says::off ? "" : "repeat", step.now);
 }
 
 // A meter that has counted through 1 before the first start has raised nothing. A later 2 may be a worse alarm than 1.
@@ -146,7 +177,7 @@ void Alarms::switch_on(Source& source, const Step& step) {
   const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
   // Nothing says that the last happening is over, so a state that follows it is news too.
   const bool follows_happening = !step.signal.from_query && step.signal.ends_itself && !newest->alarm.ends_itself;
-  if ((happened || follows_happening) && !untold && !rattles) {
+  if ((happened || follows_happening || is_orphaned(*newest, step.event.producer, step.sites)) && !untold && !rattles) {
     end(source, step.event.time_ms, "repeat", step.now);
     return raise(source, step);
   }
@@ -168,9 +199,12 @@ void Alarms::switch_on(Source& source, const Step& step) {
 void Alarms::switch_off(Source& source, const Step& step) {
   Notice* alarm = open_alarm(source);
   if (!alarm || alarm->alarm.off_ms >= 0) return;
-  // An agent with a copied configuration has the same keys, and knows nothing of this building.
+  // Until the site is recorded, another agent with the same keys may have a copied configuration.
+  const auto site = step.sites.find(alarm->site);
   const ProducerId producer = step.event.producer;
-  if (alarm->alarm.sender != 0 && is_agent_producer_id(producer) && sender_of(producer) != alarm->alarm.sender) return;
+  const bool is_other =
+      alarm->alarm.sender != 0 && is_agent_producer_id(producer) && sender_of(producer) != alarm->alarm.sender;
+  if (is_other && (site == step.sites.end() || site->second.senders.empty())) return;
   if (step.signal.from_query && !step.signal.ends_itself)
     source.on_from_ms = source.on_until_ms = unknown;  // retracted
   if (alarm->alarm.old && step.origin.old) {
@@ -220,6 +254,8 @@ void Alarms::raise(Source& source, const Step& step) {
                   signal.ends_itself,
                   origin.old};
   notice.alarm.channel = signal.channel;
+  notice.alarm.stranger = origin.stranger;
+  notice.device = names_.text_for(site, event.key());
   if (source_key_of(event, signal) != event.key()) notice.alarm.detector_hash = alarm_key_hash(signal.key);
   notice.event = std::make_shared<const Event>(copy_event(event, event_bytes_kept));
   journal_.notices()[source.newest] = std::move(notice);
@@ -249,12 +285,13 @@ void Alarms::store(const Source& source) {
   journal_.store(source.newest);
 }
 
-void Alarms::acknowledge(std::string_view id, const std::string& by, Now now) {
+void Alarms::acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now) {
   Notice* notice = journal_.find(std::string(alarm_prefix).append(id));
-  if (!notice || !notice->open) return;
+  if (!notice || !notice->open || (acknowledgement.unless_on && notice->is_still_on())) return;
   Source& source = sources_[source_name_of(*notice)];
   source.newest = std::string(alarm_prefix).append(id);
-  notice->acknowledged_by = by;
+  notice->acknowledged_by = acknowledgement.by;
+  notice->note = acknowledgement.note;
   source.in_a_row = 0;
   end(source, now.wall_ms, "ack", now);
 }
@@ -262,11 +299,12 @@ void Alarms::acknowledge(std::string_view id, const std::string& by, Now now) {
 void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
   Notice& notice = *journal_.find(key);
   const bool was_old = std::exchange(notice.alarm.old, false);
-  if (facts.mutes.mutes(notice, now.wall_ms)) {
+  if (!notice.alarm.stranger && facts.mutes.mutes(notice, now.wall_ms)) {
     if (notice.open && was_old) journal_.store(key);
     if (notice.open) return;
-    notice.note = facts.mutes.mutes(notice.site, Level::alarm, now.wall_ms) ? "not sent, because the site was muted"
-                                                                            : "not sent, because it was muted";
+    notice.note += notice.note.empty() ? "" : "; ";
+    notice.note += facts.mutes.mutes(notice.site, Level::alarm, now.wall_ms) ? "not sent, because the site was muted"
+                                                                             : "not sent, because it was muted";
     journal_.archive(notice);
     return journal_.erase(key);
   }
@@ -279,6 +317,9 @@ void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
 void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) {
   std::vector<std::string> due;
   site_alarms_.clear();
+  if (std::exchange(names_changed_, false))
+    for (auto& [key, notice] : journal_.notices())
+      if (notice.event) notice.device = names_.text_for(notice.site, notice.event->key.value_or(""));
   for (const auto& [key, notice] : journal_.notices()) {
     if (notice.open) ++site_alarms_[notice.site];
     const AlarmFacts& alarm = notice.alarm;

@@ -5,6 +5,10 @@
 //
 // An alarm is held back only while it is muted, while the end of an old one may be next in a backlog, and
 // while the events from before the first start are read. Silence never ends an alarm.
+//
+// An agent that is not recorded for the site in its keys has sources of its own. So it neither ends nor hides an alarm
+// of that site.
+#include "cli/devices/names.h"
 #include "cli/watch/alerts/ledger.h"
 #include "cli/watch/alerts/sensing.h"
 
@@ -25,13 +29,15 @@ class Alarms {
   // Events that were added before a restart may come again.
   void add(const EventView& event, const Origin& origin, const Presences& sites, Now now);
   // Ends the alarm with this id, if it is open.
-  void acknowledge(std::string_view id, const std::string& by, Now now);
+  void acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now);
   // Lets the destinations hear of the alarms that need not be held back, and ends those that have calmed down.
   void update(const SiteFacts& facts, const CaughtUp& caught_up, Now now);
   // Ends the alarms of rules that have changed or gone. Call it after sensing() has taken records, and before add().
   void apply_changed_rules(Now now);
   // Raises the alarms whose rules' times have elapsed. Call it only when all events have been read.
   void pass_time(const Presences& sites, Now now);
+  // Takes any record of edgelog.devices. Messages use the names that people have given.
+  void read_name(const EventView& record) { names_changed_ = names_.read(json_, record) || names_changed_; }
   Sensing& sensing() { return sensing_; }
   const Sensing& sensing() const { return sensing_; }
   // Why some alarms are not raised; empty: all are.
@@ -58,6 +64,7 @@ class Alarms {
 
   Sensing::Emit taker(const Presences& sites, Now now);
   void take(const Step& step, std::int64_t key_hash);
+  void end_claimed(const SourceName& name, const Step& step);
   void stop_expecting_end(Source& source);
   void take_older_window(Source& source, const Step& step);
   void switch_on(Source& source, const Step& step);
@@ -76,6 +83,9 @@ class Alarms {
   std::optional<std::string> overfull_;              // a site that has had too many
   SignalReader signals_;
   Sensing sensing_;
+  DeviceNames names_;
+  bool names_changed_ = false;
+  json::Reader json_;
 };
 
 }  // namespace edgelog::cli

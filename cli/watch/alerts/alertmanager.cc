@@ -28,7 +28,9 @@ fleet::Labels alert_labels(const Notice& notice) {
                        {"site", notice.site},
                        {"subject", notice.is_alarm() ? "" : notice.subject},
                        {notice.is_alarm() ? "alarm_id" : "cause", notice.cause}};
-  for (const auto& [name, value] : notice.labels) labels.emplace(label_name(name), value);
+  if (notice.alarm.stranger) labels.erase("site");  // Its routes must not take it for one of that site.
+  for (const auto& [name, value] : notice.labels)
+    if (!notice.alarm.stranger) labels.emplace(label_name(name), value);
   std::erase_if(labels, [](const auto& label) { return label.second.empty(); });
   return labels;
 }

@@ -43,6 +43,7 @@ void put_notice(Document& out, Notice notice, const Message& message) {
   notice.event.reset();
   describe(out, notice);
   if (notice.is_alarm() || !details.key.empty()) out.put("key", details.key);
+  if (!details.key.empty() && !notice.device.empty()) out.put("device", notice.device);
   if (!notice.is_alarm()) return;
   out.put_object("values", [&] {
     for (const auto& [name, value] : details.values) out.put_json(name, value);

@@ -89,6 +89,7 @@ void Ledger::weigh_suspects(const Found& found, const Observation& observation, 
     if ((notice && notice->open) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
     if (!suspects_.contains(key))
       suspects_.emplace(key, Suspect{*finding, finding->since_ms > 0 ? finding->since_ms : now.wall_ms, 0, true});
+    if (finding->kind == muted_kind) suspects_.at(key).weight_ms = 2 * wait_ms_;  // It is no passing fault.
     const auto before = gone.find(key_without_cause(*finding));
     if (Suspect& suspect = suspects_.at(key); before != gone.end() && before->second.weight_ms >= suspect.weight_ms) {
       suspect.weight_ms = std::min(before->second.weight_ms + passed_ms, 2 * wait_ms_);
@@ -109,7 +110,8 @@ void Ledger::time_absences(const Found& found, const Observation& observation, N
 std::vector<Ledger::Due> Ledger::waiting_changes(const SiteFacts& facts, Now now) const {
   std::vector<Due> changes;
   for (const auto& [key, suspect] : suspects_)
-    if (suspect.found && !facts.mutes.mutes(suspect.finding.site, Level::critical, now.wall_ms))
+    if (suspect.found &&
+        (suspect.finding.kind == muted_kind || !facts.mutes.mutes(suspect.finding.site, Level::critical, now.wall_ms)))
       // The events that wait for a deleted topic may be alarms.
       changes.push_back({key, suspect.finding.kind == "held_name" ? 2 * wait_ms_ : suspect.weight_ms});
   for (const auto& [key, since_ms] : absent_since_) changes.push_back({key, now.steady_ms - since_ms});

@@ -48,9 +48,10 @@ std::string span_text(std::int64_t from_ms, std::int64_t to_ms) {
   return duration_text(std::max<std::int64_t>(0, to_ms - from_ms));
 }
 
-std::string times_text(const Notice& notice, std::int64_t now_ms) {
-  const std::string began =
-      fmt::format("Began {} ({} ago)", utc_text(notice.since_ms), span_text(notice.since_ms, now_ms));
+std::string times_text(const Notice& notice, const Sender& sender) {
+  const std::string local = sender.local_time ? sender.local_time(zone_of(notice.labels), notice.since_ms) : "";
+  const std::string began = fmt::format("Began {} ({} ago)", local.empty() ? utc_text(notice.since_ms) : local,
+                                        span_text(notice.since_ms, sender.now_ms));
   if (notice.open || notice.ended_ms < 0) return began + ".";
   return fmt::format("{} and lasted {}.", began, span_text(notice.since_ms, notice.ended_ms));
 }
@@ -79,7 +80,7 @@ std::string fault_headline(const std::vector<Notice>& faults) {
 }
 
 // `heading` is empty for open faults, which get their level and remedy.
-std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view heading, std::int64_t now_ms) {
+std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view heading, const Sender& sender) {
   std::string text;
   for (const Alert& alert : by_kind(faults)) {
     text += fmt::format("{}: {}\n", !heading.empty() ? heading : alert.critical ? "Critical" : "Warning", alert.title);
@@ -87,7 +88,7 @@ std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view
     for (const Notice& fault : faults) {
       if (fault.kind != alert.kind || ++count > examples_max) continue;
       const std::string what = without_links(printable(Finding{"", fault.subject, fault.note}.text()));
-      text += fmt::format("  {}{}{}\n{}", what, what.empty() ? "" : ". ", times_text(fault, now_ms),
+      text += fmt::format("  {}{}{}\n{}", what, what.empty() ? "" : ". ", times_text(fault, sender),
                           labels_line(fault, "    "));
       if (fault.event)
         text += fmt::format("    Device: {}\n", inert_text(shortened(fault.event->key.value_or(""), 200)));
@@ -102,6 +103,8 @@ std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view
 std::string alarm_name(const Notice& alarm, bool personal) {
   const std::string key = details_of(alarm, personal).key;
   const std::string& where = key.empty() ? alarm.site : key;
+  if (!key.empty() && !alarm.device.empty())
+    return inert_text(fmt::format("{} at {} ({})", alarm.subject, shortened(alarm.device, 120), shortened(key, 120)));
   return inert_text(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120)));
 }
 
@@ -128,20 +131,25 @@ std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
 }
 
 std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const Message& message) {
-  std::string text = fmt::format("{}: {}\n  {}\n{}", alarm.ended_by == "ack" ? "Acknowledged" : heading,
-                                 alarm_name(alarm, message.personal), times_text(alarm, message.sender.now_ms),
-                                 labels_line(alarm, "  "));
+  std::string text =
+      fmt::format("{}: {}\n  {}\n{}", alarm.ended_by == "ack" ? "Acknowledged" : heading,
+                  alarm_name(alarm, message.personal), times_text(alarm, message.sender), labels_line(alarm, "  "));
   if (const std::string values = values_text(details_of(alarm, message.personal));
       !values.empty() && heading != "Resolved")
     text += fmt::format("  {}\n", inert_text(shortened(values, 400)));
   if (alarm.alarm.count > 1) text += fmt::format("  It was raised {}.\n", plural(alarm.alarm.count, "time"));
   if (alarm.ended_by == "rule") text += "  Its rule was changed or removed. The device has not said that it is over.\n";
   if (!alarm.acknowledged_by.empty())
-    text += fmt::format("  {} has acknowledged it.\n", printable(alarm.acknowledged_by));
+    text += fmt::format("  {} has acknowledged it{}\n", printable(alarm.acknowledged_by),
+                        alarm.note.empty() ? "." : ": " + inert_text(alarm.note));
+  if (alarm.alarm.stranger)
+    text += "  Its agent is not recorded for this site, so it may be from elsewhere. See `edgelog status`.\n";
   if (alarm.open && alarm.alarm.in_a_row >= 3)
     text += "  It keeps coming back. Until it calms down, repeats are only counted.\n";
   if (alarm.open && !alarm.alarm.ends_itself)
-    text += fmt::format("  It stays open until `edgelog alert ack {}`.\n", alarm.cause);
+    text +=
+        fmt::format("  It stays open until somebody acknowledges it, in the console or with `edgelog alert ack {}`.\n",
+                    alarm.cause);
   return text + '\n';
 }
 
@@ -159,9 +167,11 @@ std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view
 
 std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {
   std::set<std::string> links;
-  for (const auto* notices : {&news.opened, &news.resolved, &news.missed})
+  for (const auto* notices : {&news.opened, &news.resolved, &news.missed}) {
+    if (!links.empty() && !news.opened.empty() && news.opened[0].is_alarm()) break;  // Open alarms come first.
     for (const Notice& notice : std::span(*notices).first(std::min(notices->size(), examples_max)))
       links.insert(link_to(notice, sender));
+  }
   return links.size() == 1 || sender.console_url.empty() ? (links.empty() ? "" : *links.begin())
                                                          : fmt::format("{}/#/{}", sender.console_url, page_for_several);
 }
@@ -220,8 +230,11 @@ std::string values_text(const AlarmDetails& details) {
 
 std::string link_to(const Notice& notice, const Sender& sender) {
   if (sender.console_url.empty()) return "";
-  std::string link = sender.console_url + "/#/alerts";
-  if (!notice.site.empty()) link += "?site=";
+  // An open alarm leads to its building's page, which has the buttons.
+  const bool to_building = notice.is_alarm() && notice.open && !notice.site.empty();
+  std::string link = sender.console_url + (to_building           ? "/#/sites/"
+                                           : notice.site.empty() ? "/#/alerts"
+                                                                 : "/#/alerts?site=");
   for (const char c : notice.site)
     link += std::isalnum(c & 0xff) != 0 || c == '-' || c == '.' ? std::string(1, c) : fmt::format("%{:02X}", c & 0xff);
   return link;
@@ -247,9 +260,8 @@ Message fault_message(News news, const Sender& sender) {
     message.title = fault_headline(news.opened) +
                     (ended.empty() ? "" : fmt::format("; {} resolved", count_text(std::ssize(ended))));
   message.title = printable(message.title);
-  message.body = fault_paragraphs(news.opened, "", sender.now_ms) +
-                 fault_paragraphs(news.missed, "Over by now", sender.now_ms) +
-                 fault_paragraphs(news.resolved, "Resolved", sender.now_ms) +
+  message.body = fault_paragraphs(news.opened, "", sender) + fault_paragraphs(news.missed, "Over by now", sender) +
+                 fault_paragraphs(news.resolved, "Resolved", sender) +
                  "`edgelog status` shows all that needs attention now.\n";
   message.link = link_for(news, sender, "alerts");
   message.news = std::move(news);

@@ -10,6 +10,8 @@ struct Sender {
   std::string name;         // of the installation
   std::string console_url;  // without a slash at its end; empty: messages have no link
   std::int64_t now_ms = 0;
+  // Returns a time as people in that zone write it, or nothing if the zone is unknown.
+  std::function<std::string(const std::string& zone, std::int64_t ms)> local_time = {};
 };
 
 struct Message {

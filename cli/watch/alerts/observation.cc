@@ -1,4 +1,6 @@
 // What `edgelog watch` takes from a snapshot: which findings are mere consequences, and what cannot be known.
+#include <fmt/core.h>
+
 #include <set>
 
 #include "cli/model/format.h"
@@ -33,6 +35,19 @@ std::map<std::string, std::int64_t> failed_gateways(const std::vector<Agent>& ag
   return silent;
 }
 
+// A mute that is renewed has another cause, and is told again.
+Finding finding_of(const Mute& mute, std::int64_t now_ms) {
+  const std::string note =
+      fmt::format("{} has muted {} for {}: {}", mute.by, mute.of_site() ? "all alarms" : mute.alarm + " of one device",
+                  duration_text((mute.until_ms - now_ms + 59'999) / 60'000 * 60'000), mute.why);
+  return {std::string(muted_kind),
+          mute.site,
+          note,
+          unknown,
+          fmt::format("{} {}", mute_key(mute), mute.until_ms),
+          mute.site};
+}
+
 bool any_connected(const std::vector<Agent>& agents) { return std::ranges::any_of(agents, &Agent::connected); }
 
 bool cannot_be_known(const Snapshot& snapshot, const std::string& kind, const std::string& subject) {
@@ -60,6 +75,8 @@ Observation observe(const Snapshot& snapshot) {
                    }};
   const auto gateways = failed_gateways(snapshot.agents);
   for (const auto& [name, agents] : gateways) seen.findings.push_back({"gateway", name, plural(agents, "agent")});
+  for (const Mute& mute : snapshot.mutes)
+    if (mute.caretaker) seen.findings.push_back(finding_of(mute, snapshot.at_ms));
   const Topic* fleet = find_named(snapshot.topics, uplink::fleet_topic);
   const bool fleet_is_old = fleet != nullptr && fleet->sum(&Partition::offline) > 0;
   const bool no_gateway = gateways_of(snapshot) == Gateways::gone;

@@ -87,7 +87,7 @@ void Sensing::read(const EventView& event, const Origin& origin, const Presences
   if (!reader_.read(event.value(), fields_)) return;
   // A site's name may begin with that of another.
   std::erase_if(rules, [&](const Rules::Entry* entry) {
-    return entry->rule.of_caretaker() && entry->rule.site != known_site_of(sites, event.key());
+    return entry->rule.of_caretaker() && entry->rule.site != attribution_of(sites, event).site;
   });
   const Sighting seen{event, origin, now, emit};
   if (named) read_names(seen, rules);

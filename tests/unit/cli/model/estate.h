@@ -48,7 +48,7 @@ class Estate {
   void forget(const std::string& agent, bool removed = true) {
     const Snapshot before = survey();
     SiteRegister sites = *before.site_register;
-    sites.release(*find_named(before.agents, agent));
+    sites.release(*find_named(before.agents, agent), now_ms += 1000);
     store(sites);
     if (!removed) return;
     reports_.erase(agent);

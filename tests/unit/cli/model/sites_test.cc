@@ -36,6 +36,16 @@ TEST_F(Sites, AMovedAgentLeavesItsEventsAndLabelsWithTheOldBuilding) {
   }
 }
 
+TEST_F(Sites, AnAgentThatReturnsBringsNoOldLabelsBack) {
+  move("a1", "school");
+  move("a2", "clinic");
+  label("a2", "south");
+  move("a2", "mill");
+  move("a1", "clinic");
+  EXPECT_TRUE(sees(scope("region=south"), "a1", "clinic/ward"));
+  EXPECT_FALSE(sees(scope("region=north"), "a1", "clinic/ward"));
+}
+
 TEST_F(Sites, AWordThatNamedBoxAndBuildingStaysWithTheBuilding) {
   connect("ams-1", "ams-1");
   move("ams-1", "rtm-2");

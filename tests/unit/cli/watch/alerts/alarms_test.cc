@@ -42,7 +42,7 @@ TEST_F(AlarmsTest, AForcedDoorStaysUntilItIsAcknowledgedAndTheNextIsToldAllTheSa
   say("ams/back", forced);
   say("ams/back", R"({"event":"closed","open":false})");
   say("ams/back", forced);
-  alarms->acknowledge(last().news.opened.at(0).cause, "me", {now_ms, now_ms});
+  alarms->acknowledge(last().news.opened.at(0).cause, {"me"}, {now_ms, now_ms});
   turn();
   say("ams/back", forced);
   EXPECT_THAT(titles(), ElementsAre("Door forced at ams/back", "Door forced at ams/back",

@@ -35,7 +35,7 @@ class FormatsTest : public testing::Test, protected Watchtower {
   static void expect_one_code_block(const std::string& text, std::size_t bytes_max) {
     EXPECT_LE(text.size(), bytes_max);
     EXPECT_TRUE(text.starts_with("```\n"));
-    EXPECT_EQ(text.substr(text.find('`', 3)), "```\nhttps://console.example.org/#/alerts?site=ams");
+    EXPECT_EQ(text.substr(text.find('`', 3)), "```\nhttps://console.example.org/#/sites/ams");
     EXPECT_THAT(text, Not(HasSubstr("<")));
   }
 

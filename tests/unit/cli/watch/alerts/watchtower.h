@@ -27,7 +27,8 @@ class Watchtower {
     if (personal) headers.push_back({"edgelog.personal", as_bytes("1")});
     record::BatchBuilder builder;
     builder.append(now_ms - age_ms, as_bytes(key), as_bytes(value), headers);
-    events_.push_back({builder.finish({}, compressor_), now_ms - age_ms, query.empty()});
+    events_.push_back(
+        {builder.finish({}, compressor_), now_ms - age_ms, query.empty(), query.empty() ? producer : ProducerId{-1}});
   }
   void mute(const std::string& site, std::int64_t time_ms, bool with_alarms) {
     mute({site, "work", "me", now_ms + time_ms, with_alarms});
@@ -99,6 +100,7 @@ class Watchtower {
   const Message& last() const { return listeners.at(0).messages.back(); }
 
   std::int64_t now_ms = first_ms;
+  ProducerId producer{-1};  // of the next events
   std::vector<Listener> listeners{{{"ops"}}};
   Presences sites{{"ams", {.labels = std::make_shared<fleet::Labels>(fleet::Labels{{"region", "north"}})}},
                   {"rtm", {}}};
@@ -113,6 +115,7 @@ class Watchtower {
     Buffer batch;
     std::int64_t time_ms;
     bool from_agent;
+    ProducerId producer;
   };
 
   void store_device_record(const std::string& key, const std::optional<std::string>& value) {
@@ -135,7 +138,8 @@ class Watchtower {
     const Stored& stored = events_[static_cast<std::size_t>(offset)];
     record::Scratch scratch;
     auto opened = record::open_records(stored.batch, *record::parse_header(stored.batch), scratch, 1 << 20);
-    EventView event{.offset = offset, .time_ms = stored.time_ms, .from_agent = stored.from_agent};
+    EventView event{
+        .offset = offset, .time_ms = stored.time_ms, .from_agent = stored.from_agent, .producer = stored.producer};
     ASSERT(opened->next(event.record));
     alarms->add(event, {"events", 1, offset < old_end_}, sites, now);
   }

@@ -1,0 +1,91 @@
+// What a caretaker can change. Each act is a button that opens a small form; the console checks the right again.
+import { post } from './api.js';
+import { h, time } from './ui.js';
+import { plainTitle } from './values.js';
+
+const minute = 60_000;
+const muteTimes = [[15, '15 minutes'], [60, '1 hour'], [240, '4 hours'], [1440, '24 hours']].map(([n, text]) => [n * minute, text]);
+const waitTimes = [[0, 'At once'], [10, 'After 10 minutes'], [30, 'After 30 minutes'], [120, 'After 2 hours']].map(([n, text]) => [n * minute, text]);
+
+const input = (title, props) => h('label', {}, h('span', {}, title), h('input', { autocomplete: 'off', ...props }));
+const select = (title, name, options, chosen) => h('label', {}, h('span', {}, title),
+  h('select', { name }, options.map(([value, text]) => h('option', { value, selected: value === chosen }, text))));
+
+// The form stands outside the view, so that no refresh disturbs it. `act` returns the path and the body for its values.
+function ask({ title, text, fields = [], confirm, act }, { reload }) {
+  const problem = h('p', { class: 'status critical', role: 'alert' }), submit = h('button', { type: 'submit', class: 'act primary' }, confirm);
+  const onsubmit = async (event) => {
+    event.preventDefault();
+    const [path, body] = act(Object.fromEntries(new FormData(event.target)));
+    submit.disabled = true;
+    try {
+      announce((await post(`acts/${path}`, body)).message);
+      dialog.close();
+      reload();
+      setTimeout(reload, 1200);  // By then the console has read the change back.
+    } catch (error) {
+      problem.textContent = error.message;
+      submit.disabled = false;
+    }
+  };
+  const dialog = h('dialog', { 'aria-label': title, onclose: () => dialog.remove() }, h('form', { onsubmit },
+    h('h2', {}, title), text && h('p', {}, text), fields, problem,
+    h('p', { class: 'buttons' }, submit, h('button', { type: 'button', class: 'act', onclick: () => dialog.close() }, 'Cancel'))));
+  document.body.append(dialog);
+  dialog.showModal();
+  // A phone's keyboard would cover the button of a form that needs no typing.
+  if (!dialog.querySelector('[required], [autofocus]')) submit.focus();
+}
+
+let announcement = 0;
+function announce(text) {
+  const done = document.getElementById('done');
+  done.textContent = text;
+  clearTimeout(announcement);
+  announcement = setTimeout(() => (done.textContent = ''), 8000);
+}
+
+const button = (text, form, context, kind = '') => h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
+
+export const acknowledge = (alarm, context) => button('Acknowledge', () => ({
+  title: `Acknowledge “${alarm.title}”`, text: 'This ends the alarm. Everybody who gets its messages sees your name and your note.',
+  fields: [input('Note (optional)', { name: 'note', maxlength: 200 })], confirm: 'Acknowledge',
+  act: ({ note }) => ['acknowledge', { id: alarm.id, note }] }), context, 'primary');
+
+const muteForm = (title, text, subject, more = []) => () => ({ title, text: `${text} The operators are told.`, confirm: 'Mute',
+  fields: [more, select('For', 'for_ms', muteTimes, 60 * minute), input('Reason', { name: 'why', required: true, maxlength: 200 })],
+  act: ({ for_ms, ...rest }) => ['mute', { ...subject, ...rest, for_ms: Number(for_ms) }] });
+
+export const muteAlarm = (alarm, context) =>
+  button('Mute', muteForm(`Mute “${alarm.title}”`, 'This alarm of this device reaches nobody meanwhile.', { id: alarm.id }), context);
+
+export const muteSite = (site, context) =>
+  button('Mute for a test', muteForm(`Mute ${site}`, 'No alarm of this building reaches anybody meanwhile, not even smoke.', { site }), context);
+
+export function muteDevice(device, context) {
+  const titles = [...new Set([...device.detectors.map((one) => one.kind), ...device.alarms.map((one) => one.title)])].filter(Boolean);
+  return titles.length > 0 && button('Mute an alarm', muteForm('Mute an alarm', 'This alarm of this device reaches nobody meanwhile.',
+    { key: device.key }, select('Alarm', 'alarm', titles.map((title) => [title, title]))), context);
+}
+
+export const unmute = (mute, context) => button('End', () => ({ title: 'End this mute', text: `It would last until ${time.date(mute.until_ms)}.`,
+  confirm: 'End the mute', act: () => ['unmute', { id: mute.id }] }), context);
+
+export const name = (device, rooms, context) => button('Name and room', () => ({
+  title: `Name ${device.name}`, text: 'Lists, charts and messages use these. Leave both empty to remove them.', confirm: 'Save',
+  fields: [input('Name', { name: 'name', value: device.given_name, maxlength: 64, autofocus: true }),
+    input('Room', { name: 'room', value: device.room, maxlength: 64, list: 'rooms' }),
+    h('datalist', { id: 'rooms' }, rooms.map((room) => h('option', {}, room)))],
+  act: (values) => ['name', { key: device.key, ...values }] }), context);
+
+export function limit(device, context) {
+  const numbers = device.values.filter((v) => typeof v.value === 'number');
+  return numbers.length > 0 && button('Set a limit', () => ({ title: 'Set a limit', text: 'A value beyond it raises an alarm.', confirm: 'Save',
+    fields: [select('Value', 'field', numbers.map((v) => [v.name, `${plainTitle(v)} (now ${v.text})`])),
+      select('Alarm if it is', 'test', [['above', 'Above'], ['below', 'Below']]),
+      input('Limit', { name: 'limit', type: 'number', step: 'any', required: true }), select('Raise it', 'for_ms', waitTimes)],
+    act: ({ for_ms, ...rest }) => ['limit', { key: device.key, ...rest, for_ms: Number(for_ms) }] }), context);
+}
+
+export const removeLimit = (device, rule, context) => button('Remove', () => ({ title: 'Remove this limit', text: rule.condition, confirm: 'Remove',
+  act: () => ['unlimit', { key: device.key, id: rule.id }] }), context);

@@ -1,0 +1,81 @@
+// One chart of a value across a building's rooms and devices. The address holds the choice, so a link keeps it.
+import { get } from './api.js';
+import { linesChart } from './chart.js';
+import { start } from './events.js';
+import { merged } from './series.js';
+import { h, menu } from './ui.js';
+import { deviceTitle, fieldOf, isMinor, plainTitle } from './values.js';
+
+const linesMax = 12, devicesMax = 48, pointsMax = 200, refreshMs = 60_000;
+const periods = [['6h', '6 hours'], ['1d', '24 hours'], ['7d', '7 days'], ['30d', '30 days']];
+let comparison = null;  // what has been read for the present period: by source, its points
+addEventListener('hashchange', () => (comparison = null));
+
+// The rooms and devices that have this field. A room's line is the mean of its devices.
+function candidates(devices, field) {
+  const sources = (list) => list.flatMap((d) => d.values.filter((v) => v.field === field && typeof v.value === 'number'));
+  const having = devices.filter((d) => sources([d]).length), rooms = [...new Set(having.map((d) => d.room).filter(Boolean))].sort();
+  const alone = (d) => d.room && having.filter((other) => other.room === d.room).length === 1;
+  return [...rooms.map((room) => ({ id: `room:${room}`, name: room, sources: sources(having.filter((d) => d.room === room)) })),
+    ...having.map((d) => ({ id: `device:${d.name}`, name: deviceTitle(d), sources: sources([d]), redundant: alone(d) }))];
+}
+
+const sourceId = (v) => JSON.stringify([v.topic, v.key, v.field]);
+
+// One request at a time, because the console serves only three readers.
+async function read(c, redraw) {
+  c.reading = true;
+  const due = (v) => Date.now() - (c.series.get(sourceId(v))?.read_ms ?? 0) > refreshMs;
+  for (let v; comparison === c && (v = c.wanted.find(due));) {
+    const s = c.series.get(sourceId(v)) ?? { points: [], step_ms: c.step_ms };
+    try {
+      const step = await get(`topics/${encodeURIComponent(v.topic)}/series`, { key: v.key, field: v.field, from_ms: c.from_ms, step_ms: s.step_ms, cursor: s.cursor });
+      c.series.set(sourceId(v), { points: merged([...s.points, ...step.points], step.step_ms), step_ms: step.step_ms,
+        cursor: step.next || step.end, read_ms: step.remaining ? 0 : Date.now(), whole: s.whole || !step.remaining });
+      c.failure = '';
+    } catch (error) {
+      c.failure = error.message;
+      break;
+    }
+    if (comparison === c) redraw();
+  }
+  c.reading = false;
+}
+
+function follow(period, wanted, redraw) {
+  if (comparison?.period !== period) {
+    const { from_ms } = start(period);
+    comparison = { period, from_ms, step_ms: 2 ** Math.ceil(Math.log2((Date.now() - from_ms) / pointsMax)), series: new Map() };
+  }
+  comparison.wanted = wanted;
+  if (!comparison.reading) read(comparison, redraw);
+  return comparison;
+}
+
+// Each device counts once, however often it sends.
+function meanOf(all) {
+  const step_ms = Math.max(...all.map((s) => s.step_ms));
+  return merged(all.flatMap((s) => merged(s.points, step_ms).map((point) => ({ ...point, count: 1 }))), step_ms);
+}
+
+export function render(devices, { route: { query }, set, redraw }) {
+  const numbers = devices.flatMap((d) => d.values).filter((v) => typeof v.value === 'number');
+  const often = (field) => numbers.filter((v) => v.field === field).length;
+  const fields = [...new Map(numbers.map((v) => [v.field, v])).values()].sort((a, b) => isMinor(a) - isMinor(b) || often(b.field) - often(a.field));
+  if (!fields.length) return h('p', { class: 'muted' }, 'No device here has sent a number that you may see.');
+  const { field } = fields.find((v) => v.field === query.value) ?? fields[0], period = periods.some(([id]) => id === query.from) ? query.from : '1d';
+  const all = candidates(devices, field), ids = (query.compare ?? '').split('\n');
+  const chosen = ids.map((id) => all.find((one) => one.id === id)).filter(Boolean).slice(0, linesMax), wanted = chosen.flatMap((one) => one.sources);
+  const c = follow(period, wanted.length > devicesMax ? [] : wanted, redraw), seriesOf = (v) => c.series.get(sourceId(v));
+  const lines = chosen.map((one) => ({ name: one.name, points: one.sources.every((v) => seriesOf(v)?.whole) ? meanOf(one.sources.map(seriesOf)) : [] }));
+  const toggle = (one) => set({ value: field, compare: (chosen.includes(one) ? chosen.filter((other) => other !== one) : [...chosen, one]).map(({ id }) => id).join('\n') });
+  const note = wanted.length > devicesMax ? `These rooms have more than ${devicesMax} devices together. Choose fewer.`
+    : c.failure || (!chosen.length ? 'Choose up to twelve rooms or devices.' : !wanted.every((v) => seriesOf(v)?.whole) && 'Reading…');
+  return h('div', { class: 'compare' },
+    h('div', { class: 'tools' }, menu('field', 'Value', fields.map((v) => [v.field, plainTitle({ ...v, name: v.field })]), field, (value) => set({ value })),
+      menu('from', 'Period', periods, period, (from) => set({ from }))),
+    h('div', { class: 'choices', role: 'group', 'aria-label': 'Rooms and devices to compare' }, all.filter((one) => !one.redundant || chosen.includes(one)).map((one) =>
+      h('button', { type: 'button', 'aria-pressed': String(chosen.includes(one)), disabled: !chosen.includes(one) && chosen.length === linesMax, onclick: () => toggle(one) }, one.name))),
+    h('p', { class: 'pages', role: 'status' }, note),
+    h('div', {}, chosen.length > 0 && (!note || lines.some((line) => line.points.length)) && linesChart({ label: fieldOf(field).title, lines, unit: fieldOf(field).unit, redraw })));
+}

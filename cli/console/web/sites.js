@@ -1,0 +1,107 @@
+// The buildings, and the page of one for the person who looks after it: alarms, rooms, a chart, and last the agents.
+import * as acts from './acts.js';
+import { alarmList, labelText, loadAlarms } from './alerts.js';
+import * as compare from './compare.js';
+import { alarming, deviceState } from './devices.js';
+import { list, loader } from './list.js';
+import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word } from './ui.js';
+import { deviceTitle, isMinor, plainTitle, shown } from './values.js';
+
+const devicesMax = 500, valuesMax = 3;
+const leading = ['temperature_c', 'humidity_percent', 'co2_ppm', 'smoke', 'gas', 'carbon_monoxide', 'water_leak', 'open', 'event', 'power_w'];
+
+// A token that may not read events leaves the rest of the page standing.
+export async function load(route, api) {
+  const data = await loader('-urgency')(route, api).catch((error) => {
+    // An alarm may name a site that is not recorded.
+    if (error.status === 404) location.replace(`#/alerts?${new URLSearchParams({ site: route.name })}`);
+    throw error;
+  });
+  if (!route.name) return data;
+  const open = data.alarms > 0 ? await loadAlarms(api, { site: data.name, limit: 100 }) : { matching: 0 };
+  const listed = await api('devices', { site: data.name, sort: '-urgency', values: 1, limit: devicesMax }).catch((error) => ({ devices: [], trouble: error.message }));
+  return { ...data, open, listed };
+}
+
+const states = { online: ['ok', 'Online'], closed: ['ok', 'Closed'], invited: ['ok', 'Not connected yet'], blocked: ['critical', 'Blocked'], log_full: ['critical', 'Log full'] };
+const state = (s) => status(...states[s.state] ?? ['warning', label(s.state)]);
+const deviceProblems = (s) => [s.silent_devices > 0 && `${count(s.silent_devices)} silent`, s.low_batteries > 0 && `${count(s.low_batteries)} low on battery`].filter(Boolean).join(', ');
+
+const columns = [
+  { id: 'name', name: 'Site', sort: true, narrow: 'main', cell: (s) => link('sites', s.name) },
+  { name: 'Labels', narrow: 'wide', cell: (s) => labelText(s.labels) },
+  { name: 'Alarms', cell: (s) => s.alarms > 0 && status('critical', plural(s.alarms, 'alarm')) },
+  { name: 'Devices', cell: (s) => (deviceProblems(s) ? status('warning', deviceProblems(s)) : s.devices !== null && h('span', { class: 'muted' }, count(s.devices))) },
+  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
+  { name: 'Agents', narrow: 'hide', cell: (s) => s.agents.map((name, i) => [i > 0 && ', ', link('agents', name)]) }];
+
+// What alarms comes first, then what people ask of a room, then other measurements.
+function mainValues(d) {
+  const rank = (v) => (alarming(d, v) ? -1 : leading.includes(v.field) ? leading.indexOf(v.field) : leading.length + (typeof v.value === 'number' ? 0 : 1));
+  const main = d.values.filter((v) => alarming(d, v) || (!isMinor(v) && v.value !== null));
+  return main.toSorted((a, b) => rank(a) - rank(b)).slice(0, valuesMax);
+}
+
+const isProblem = (d) => d.alarms.length > 0 || d.battery_low || ['silent', 'offline', 'site_silent'].includes(d.state);
+
+function device(d, now, withRoom) {
+  const value = (v) => {
+    const text = shown(v.field, v.value, v.text).slice(0, 40);
+    return h('li', {}, h('span', { class: 'muted' }, plainTitle(v)), alarming(d, v) ? status('critical', text) : h('b', {}, text));
+  };
+  const old = !['ok', 'learning'].includes(d.state);
+  return h('li', { 'data-key': d.key },
+    h('p', {}, link('devices', d.key, deviceTitle(d)), withRoom && d.room && h('span', { class: 'muted' }, d.room),
+      (old || d.alarms.length > 0) && deviceState(d), d.battery_low && status('warning', 'Low battery'), old && h('span', { class: 'muted' }, ago(d.last_ms, now))),
+    h('ul', { class: 'figures' }, mainValues(d).map(value)));
+}
+
+function rooms({ devices, matching, watched }, site, now) {
+  const byRoom = new Map();
+  for (const d of devices.toSorted((a, b) => deviceTitle(a).localeCompare(deviceTitle(b), 'en', { numeric: true }))) byRoom.set(d.room, [...byRoom.get(d.room) ?? [], d]);
+  const names = [...byRoom.keys()].sort((a, b) => !a - !b || a.localeCompare(b, 'en', { numeric: true }));
+  return [h('div', { class: 'rooms' }, names.map((room) => h('div', { class: room ? 'room' : 'room unplaced', 'data-key': room },
+    h('h3', {}, room || 'Not in a room yet'), h('ul', {}, byRoom.get(room).map((d) => device(d, now)))))),
+  h('p', { class: 'pages' }, matching === 0 && (watched ? 'No device has sent an event yet.' : 'Devices are not watched yet.'),
+    matching > devices.length && `These are ${count(devices.length)} of ${count(matching)} devices.`,
+    matching > 0 && h('a', { href: `#/devices?${new URLSearchParams({ site })}` }, 'All devices as a table'))];
+}
+
+const muteText = (m) => (m.alarm ? `“${m.alarm}” of one device is` : m.alarms ? 'All alarms are' : 'Faults are');
+const mutes = (s, context) => h('ul', { class: 'mutes' }, s.mutes.map((m) => h('li', { 'data-key': m.id },
+  h('span', {}, `${muteText(m)} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`), s.acts && m.caretaker && acts.unmute(m, context))));
+
+const agents = (s) => table({ caption: 'Agents', rows: s.serving, key: (a) => a.name, empty: 'No agent of this site has connected.', columns: [
+  { name: 'Agent', narrow: 'main', cell: (a) => link('agents', a.name) },
+  { name: 'State', narrow: 'side', cell: state },
+  { name: 'Problem', narrow: 'wide', cell: (a) => [a.reason, a.claim, ...a.problems].filter(Boolean).join('; ') },
+  { name: 'Last seen', num: true, cell: (a) => ago(a.seen_ms, s.now_ms) },
+  { name: 'Backlog', num: true, cell: (a) => count(a.backlog) },
+  { name: 'Version', cell: (a) => a.software }] });
+
+// Silence must not pass for good news.
+function doubt(s) {
+  if (!s.watched) return 'Alarms are not watched now. Tell your operator.';
+  if (s.state !== 'online' && s.state !== 'closed') return `Its link is not working as it should (${label(s.state).toLowerCase()}), so alarms and values may be late.`;
+  return s.serving.some((a) => a.problems.length) && 'Its agent reports a problem, so alarms and values may be missing.';
+}
+
+function building(s, context) {
+  const { devices, trouble, values_error } = s.listed, problems = devices.filter(isProblem);
+  return h('div', { class: 'building' },
+    heading('sites', 'Sites', s.name),
+    h('p', { class: 'lead' }, labelText(s.labels)),
+    h('ul', { class: 'troubles' }, [doubt(s), trouble, values_error && `Some values are missing: ${values_error}`,
+      ...s.claimed_by.map((name) => `The agent ${name} reports this site without serving it.`)].map((line) => line && h('li', {}, line))),
+    section(s.open.matching ? plural(s.open.matching, 'open alarm') : 'No open alarms',
+      h('div', {}, alarmList(s.open, context, s.name, devices)), mutes(s, context),
+      h('p', { class: 'buttons' }, s.acts && acts.muteSite(s.name, context), h('a', { href: `#/alerts?${new URLSearchParams({ site: s.name })}` }, 'History'))),
+    h('div', {}, problems.length > 0 && section('Problems', h('div', { class: 'room' }, h('ul', {}, problems.map((d) => device(d, s.now_ms, true)))))),
+    section('Rooms', rooms(s.listed, s.name, s.now_ms)),
+    section('Compare', compare.render(devices, context)),
+    section('Connection', agents(s), h('p', { class: 'pages' }, s.zone && `Times are in ${s.zone}.`)),
+    commands(`edgelog site describe ${word(s.name)}`, `edgelog audit --site ${word(s.name)} --from 7d`));
+}
+
+export const render = (data, context) => (context.route.name ? building(data, context)
+  : list(data, context, { title: 'Sites', search: 'Name or address', filters: { all: 'All', attention: 'Problems', alarms: 'Alarms' }, columns, none: 'No agent has connected to a gateway yet.' }));

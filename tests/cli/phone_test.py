@@ -1,0 +1,134 @@
+"""A caretaker in Chromium at 390 pixels. With SCREENSHOTS=DIR it saves each step, and the README's picture."""
+import hashlib
+import json
+import math
+import os
+import re
+import unittest
+
+import pytest
+
+from tests.cli.browser import Browser, Keys, require_browser
+from tests.cli.building import HOUR, MARKUP, MINUTE
+from tests.cli.estate import basic, estate, password_of, until, write_text
+from tests.cli.world import now_ms
+from tests.compat.batches import batch
+from tests.support import harness
+from tests.support.alerting import MailServer
+
+pytestmark = pytest.mark.full
+
+ROOMS = {'0x00158d01': 'Kitchen', '0x00158d02': 'Archive', '0x00158d03': 'Meeting room'}
+
+
+def send_a_day():
+    """Writes the thermostats' past as the northern agent would have."""
+    producer = 1 << 62 | int.from_bytes(hashlib.sha256(b'north').digest()[:4], 'big') >> 2 << 32 | 1
+    now, keys, values, times = now_ms(), [], [], []
+    for age in range(23 * HOUR, -1, -20 * MINUTE):
+        for i, device in enumerate(ROOMS):
+            sun = math.sin(age / (24 * HOUR) * 2 * math.pi + i / 2)
+            keys.append(f'north/{device}'.encode())
+            values.append(json.dumps({'temperature_c': round(19 + i + 1.5 * sun, 1), 'humidity_percent': round(46 - 4 * sun),
+                                      'battery_percent': 9 + 40 * i}).encode())
+            times.append(now - age)
+    with estate.log.connect('admin') as client:
+        assert client.produce('climate', batch(values, producer, 0, 0, times, keys))['error'] == 0
+
+
+class Phone(unittest.TestCase):
+    def setUp(self):
+        require_browser()
+        self.mail = self.enterContext(MailServer())
+        self.enterContext(estate.opened(harness.options.bin))
+        settings = f'console_url = "{estate.console.url}"\n{self.mail.notify_table()}level = "alarm"\n'
+        estate.furnish('--config', write_text(estate.folder / 'watch.toml', settings + 'labels = { region = "north" }\n'))
+        labels = {'region': 'north', 'address': 'Dam 1, Amsterdam', 'zone': 'Europe/Amsterdam'}
+        estate.edgelog('produce', 'edgelog.sites', '--key', 'labels/north', lines=json.dumps({'v': 1, 'labels': labels}) + '\n')
+        estate.add_user('north-office', 'caretaker', '--sites', 'north', '--topics', '*')
+        send_a_day()
+        self.browser = Browser(estate.folder / 'profile')
+        self.addCleanup(self.browser.driver.quit)
+        self.browser.resize(390)
+
+    def tap(self, text, within=''):
+        path = f'{within}//*[self::button or self::a][normalize-space()="{text}"]'
+        until(lambda: self.browser.driver.find_elements('xpath', path), f'"{text}" is on the page')[0].click()
+
+    def examine(self, name):
+        with self.subTest(step=name):
+            self.assertEqual(self.browser.violations(), [])
+        if folder := os.environ.get('SCREENSHOTS'):
+            self.browser.driver.save_screenshot(f'{folder}/{name}.png')
+
+    def name(self, device, name, room):
+        form = {'key': f'north/{device}', 'name': name, 'room': room}
+        until(lambda: estate.post('acts/name', basic('north-office'), **form)[0] == 200, f'{device} is named')
+
+    def mail_with(self, text):
+        return until(lambda: [body for _, body in self.mail.messages if text in body], f'a mail with "{text}"')[0]
+
+    def acknowledge_from_a_mail(self):
+        estate.edgelog('alert', 'ack', 'north')
+        self.name('lobby-door', 'Front door', 'Lobby')
+        until(lambda: estate.api('sites/north', 'admin').get('zone'), 'the site has its zone')
+        estate.send('north', {'stream': 'doors', 'device': 'lobby-door', 'event': 'forced'})
+        body = self.mail_with('Alarm: Door forced at Front door, Lobby')
+        self.browser.driver.get(re.search(r'http://\S+', body)[0])
+        self.browser.tab_to('input[name=user]', 'north-office', Keys.TAB, password_of('north-office'), Keys.ENTER)
+        self.browser.shows(r'2 open alarms[^]*Door forced at Front door, Lobby[^]*Problems[^]*Rooms[^]*Compare[^]*Connection')
+        self.examine('alarms')
+        self.tap('Acknowledge')
+        self.browser.driver.find_element('name', 'note').send_keys(MARKUP)
+        self.examine('acknowledge')
+        self.tap('Acknowledge', '//dialog')
+        self.browser.shows('1 open alarm')
+        self.assertRegex(self.mail_with(f'has acknowledged it: {MARKUP}'), r'Began [\d :-]+ CES?T')
+        self.tap('History')
+        self.browser.shows('By north-office · <img')
+        self.assertEqual(self.browser.run('return document.images.length'), 0)
+
+    def name_a_device(self):
+        self.tap('edgelog')
+        self.tap('0x00158d01')
+        self.tap('Name and room')
+        self.browser.type('Thermostat', Keys.TAB, 'Kitchen')
+        self.examine('name')
+        self.tap('Save')
+        self.browser.shows(r'north / Kitchen\s+Thermostat')
+        self.tap('Set a limit')
+        self.browser.driver.find_element('name', 'limit').send_keys('28')
+        self.examine('limit')
+        self.tap('Save')
+        self.browser.shows('Alarm if temperature_c above 28, set by north-office')
+        self.examine('device')
+
+    def compare_three_rooms(self):
+        for device, room in ROOMS.items():
+            self.name(device, 'Thermostat', room)
+        self.name('lobby', 'Thermostat', 'Lobby')
+        self.name('lobby-smoke', 'Smoke detector', 'Lobby')
+        self.tap('north')
+        for room in ROOMS.values():
+            self.tap(room, '//*[@class="compare"]')
+            until(lambda room=room: room.replace(' ', '+') in self.browser.driver.current_url, 'the link has the room')
+        self.browser.driver.refresh()
+        self.browser.shows(r'Kitchen [\d.]+ °C\s*Archive [\d.]+ °C\s*Meeting room [\d.]+ °C')
+        self.assertEqual(self.browser.run('return document.querySelectorAll(".compare .line:not(.dots)[d*=L]").length'), 3)
+        for part in ('rooms', 'compare'):
+            self.browser.run('document.querySelector(arguments[0]).scrollIntoView()', f'.{part}')
+            self.examine(part)
+
+    def test_from_a_mail_to_a_named_and_compared_building(self):
+        self.acknowledge_from_a_mail()
+        self.name_a_device()
+        self.compare_three_rooms()
+        self.browser.run('scrollTo(0, 0)')
+        self.browser.resize(1280)
+        self.examine('console')
+        self.browser.resize(390, 'dark')
+        self.tap('Mute for a test')
+        self.browser.driver.find_element('name', 'why').send_keys('Fire drill', Keys.ENTER)
+        self.browser.shows('All alarms are muted until .* by north-office: Fire drill')
+        self.examine('muted')
+        self.assertEqual(self.browser.errors(), [])
