@@ -6,6 +6,7 @@
 #include "common/config/quantity.h"
 #include "common/enrol/pki.h"
 #include "common/net/exchange.h"
+#include "common/net/segment_size.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::enrol {
@@ -58,7 +59,9 @@ Result<Reply> ask(const Address& server, const Service& service, std::string_vie
     refused = !is_service_of(service.ca_fingerprint, chain);
     return !refused;
   });
-  const auto answer = io::exchange(server, {request, is_whole_reply, timeouts.whole, tls, proxy, timeouts.connect});
+  // A call has a few kilobytes, so small segments cost little, and they pass a path that drops large packets.
+  const auto answer = io::exchange(
+      server, {request, is_whole_reply, timeouts.whole, tls, proxy, timeouts.connect, io::smallest_segment_bytes});
   if (!answer && answer.error().code != Code::closed) return answer.error();
   if (!answer)
     return Error{Code::closed, refused ? "not an enrolment service of this installation: its certificate is another's; "

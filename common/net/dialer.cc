@@ -1,5 +1,7 @@
 #include "common/net/dialer.h"
 
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
@@ -60,6 +62,7 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
     const tcp::endpoint address = addresses[(first + tried++) % addresses.size()];
     dialer.failures_[name] = first + tried;
     socket = tcp::socket(dialer.loop_.context());
+    if (dialer.options_.segment_bytes > 0) limit_segments(address.protocol());
     if (addresses.size() > 1 || !dialer.options_.caller_times_out) start_timer(dialer.options_.address_timeout);
     socket.async_connect(address, unless_cancelled([this](const error_code& error) {
                            const bool late = error == asio::error::operation_aborted || (!error && !socket.is_open());
@@ -68,6 +71,14 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
                            dialer.failures_.erase(name);
                            by_proxy ? ask_for_tunnel() : finish();
                          }));
+  }
+
+  // The SYN tells the peer the size too. If the socket cannot be opened, connecting says so.
+  void limit_segments(const tcp& protocol) {
+    const auto bytes = static_cast<int>(dialer.options_.segment_bytes);
+    error_code error;
+    socket.open(protocol, error);
+    if (!error) ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_MAXSEG, &bytes, sizeof bytes);
   }
 
   // The request is far smaller than a new socket's buffer. If the write fails, the read says so.

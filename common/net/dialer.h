@@ -19,7 +19,8 @@ struct DialOptions {
   bool caller_times_out = false;  // then a name's only address has no timeout
   // Replaces the system's resolver; returns numeric addresses.
   std::function<std::vector<Address>(const Address&)> resolve = {};
-  Proxy proxy = {};  // for the hosts that it serves; it resolves their names
+  Proxy proxy = {};               // for the hosts that it serves; it resolves their names
+  std::size_t segment_bytes = 0;  // TCP's largest, in both directions; 0: the system's
 };
 
 class Dialer {

@@ -5,6 +5,7 @@
 
 #include "common/io/loop.h"
 #include "common/net/byte_link.h"
+#include "common/net/dialer.h"
 #include "common/net/resolver.h"
 
 namespace edgelog::io {
@@ -23,15 +24,19 @@ Result<std::string> exchange(const Address& server, const Exchange& what) try {
     if (answer.size() >= answer_bytes_max) fail("the answer is larger than 16 MiB");
     return std::size_t{0};
   };
-  ByteLink link(loop, {.opened = [&] { connected = true; }, .received = receive, .closed = fail},
-                {.unused_bytes_max = answer_bytes_max,
-                 .tls = what.tls,
-                 .address_timeout = what.connect_timeout,
-                 .proxy = what.proxy});
+  ByteLink link(loop, {.received = receive, .closed = fail}, {.unused_bytes_max = answer_bytes_max});
+  Dialer dialer(loop, {.tls = what.tls,
+                       .address_timeout = what.connect_timeout,
+                       .proxy = what.proxy,
+                       .segment_bytes = what.segment_bytes});
   Alarm timeout(loop, [&] { fail("timed out"); });
   timeout.wake_at(boottime_now() + what.timeout);
-  link.dial(server);
-  link.send(as_bytes(what.request));
+  const auto attempt = dialer.dial(server, [&](Result<std::unique_ptr<Stream>> stream) {
+    if (!stream) return fail(stream.error().what);
+    connected = true;
+    link.adopt(std::move(*stream));
+    link.send(as_bytes(what.request));
+  });
   while (!outcome) loop.run_one();
   return std::move(*outcome);
 } catch (const std::exception& error) {

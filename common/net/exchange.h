@@ -21,6 +21,7 @@ struct Exchange {
   std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
   Proxy proxy = {};
   Duration connect_timeout = seconds(5);  // for each address
+  std::size_t segment_bytes = 0;          // as in DialOptions
 };
 
 // Code::io: there was no connection. Code::closed: there was one, but no complete answer.

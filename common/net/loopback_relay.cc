@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/net/path_watch.h"
 #include "common/net/tcp_stream.h"
 #include "common/text/base64.h"
 
@@ -154,6 +155,7 @@ struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
     const Moved moved = rest.empty() ? Moved{Went::on} : to.stream->write({&rest, 1});
     const std::size_t gone = moved.went == Went::ended ? rest.size() : moved.bytes;
     to.written += moved.bytes;
+    if (&to == &server && moved.bytes > 0) path.wrote(server_socket(), moved.bytes, boottime_now());
     to.unsent.erase(to.unsent.begin(), to.unsent.begin() + static_cast<std::ptrdiff_t>(gone));
     return to.unsent.empty();
   }
@@ -169,13 +171,21 @@ struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
       const Moved moved = from.stream->read(chunk);
       if (moved.went == Went::would_block) return from.stream->wait_readable(again);
       if (moved.went == Went::ended) return end(from);
-      if (&from == &server) heard_at = boottime_now();
+      if (&from == &server) {
+        heard_at = boottime_now();
+        path.heard();
+      }
       append(to.unsent, Bytes(chunk).first(moved.bytes));
     }
     loop.post(again);
   }
 
+  // The relay's dialer adds no TLS.
+  int server_socket() const { return static_cast<TcpStream&>(*server.stream).descriptor(); }
+  PathSigns signs() { return server.stream ? path.signs(server_socket(), boottime_now()) : signs_at_end; }
+
   void end(const End& first) {
+    signs_at_end = signs();
     closed_by_server = &first == &server && !server.stream->broken();
     library.stream.reset();
     server.stream.reset();
@@ -187,11 +197,14 @@ struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
   int accepted = -1;  // the doorman's until it is joined
   std::thread doorman;
   Instant heard_at{};
+  PathWatch path;
+  PathSigns signs_at_end;
   bool closed_by_server = false;
 };
 
 void LoopbackRelay::dial(const Address& server, Opened opened, Duration address_timeout) {
   close();
+  signs_at_close_ = {};
   dialer_.set_address_timeout(address_timeout);
   attempt_ = dialer_.dial(server, [this, opened = std::move(opened)](Result<std::unique_ptr<Stream>> stream) {
     if (!stream) return opened(std::move(stream).error());
@@ -202,6 +215,7 @@ void LoopbackRelay::dial(const Address& server, Opened opened, Duration address_
 
 void LoopbackRelay::close() {
   attempt_.reset();
+  signs_at_close_ = path_signs();
   if (const auto pair = std::exchange(pair_, nullptr); pair && pair->server.unsent.empty())
     pair->copy(pair->library, pair->server);
 }
@@ -213,6 +227,8 @@ void LoopbackRelay::discard_unsent() {
 }
 
 bool LoopbackRelay::closed_by_server() const { return pair_ && pair_->closed_by_server; }
+
+PathSigns LoopbackRelay::path_signs() const { return pair_ ? pair_->signs() : signs_at_close_; }
 
 Instant LoopbackRelay::heard_at() const { return pair_ ? pair_->heard_at : Instant{}; }
 

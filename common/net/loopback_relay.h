@@ -9,6 +9,7 @@
 #include <string>
 
 #include "common/net/dialer.h"
+#include "common/net/segment_size.h"
 
 namespace edgelog::io {
 
@@ -27,7 +28,9 @@ class LoopbackRelay {
   };
   using Opened = std::function<void(Result<Door>)>;  // errors are the Dialer's
 
-  LoopbackRelay(Loop& loop, Proxy proxy) : loop_(loop), dialer_(loop, {.proxy = std::move(proxy)}) {}
+  // `segment_bytes`: as in DialOptions.
+  LoopbackRelay(Loop& loop, Proxy proxy, std::size_t segment_bytes = 0)
+      : loop_(loop), dialer_(loop, {.proxy = std::move(proxy), .segment_bytes = segment_bytes}) {}
 
   // Ends the present connection. Calls `opened` once, in a later turn, unless close() comes first.
   void dial(const Address& server, Opened opened, Duration address_timeout = DialOptions{}.address_timeout);
@@ -39,6 +42,8 @@ class LoopbackRelay {
   // The connection ended by an orderly close from the other side, and not by a reset or by the library.
   bool closed_by_server() const;
   Transfer transfer() const;
+  // Of the connection since the last dial(); once that is over, as they were at its end.
+  PathSigns path_signs() const;
   // When the server last sent bytes on this connection; Instant{} if it has sent none.
   Instant heard_at() const;
 
@@ -48,6 +53,7 @@ class LoopbackRelay {
   Dialer dialer_;
   std::shared_ptr<Dialer::Attempt> attempt_;
   std::shared_ptr<Pair> pair_;
+  PathSigns signs_at_close_;
 };
 
 }  // namespace edgelog::io

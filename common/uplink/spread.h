@@ -22,7 +22,8 @@ Duration spread_in(const auto& properties) {
 }
 
 // Over how long agents spread their next connection. Mosquitto's one thread does the TLS handshakes: if all come at
-// once, most time out after it has done the work, and come again.
-constexpr Duration reconnect_spread(Duration spread) { return std::min(Duration{2 * spread.value()}, seconds(60)); }
+// once, most time out after it has done the work, and come again. A site costs it about 4 ms, and this
+// allows 4.5: 10,000 sites take 45 s.
+constexpr Duration reconnect_spread(Duration spread) { return std::min(Duration{spread.value() * 3 / 2}, seconds(60)); }
 
 }  // namespace edgelog::uplink

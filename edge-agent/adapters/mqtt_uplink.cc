@@ -261,6 +261,10 @@ void MqttUplink::check_server() {
   watch_.transferred(now, transfer.delivered, transfer.waiting);
   if (guess_.is_in_force() && now - connected_at_ >= guess_lifetime)
     return redial("trying whether the server takes larger messages by now", io::Culprit::path);
+  if (link_.needs_smaller_packets()) {
+    link_.discard_unsent();
+    return redial("large packets do not get through, but small ones do", io::Culprit::path);
+  }
   if (watch_.is_clogged(now, driver_->bytes_before_urgent())) {
     link_.discard_unsent();
     return redial("the link has become slow, and an urgent event waits behind earlier ones", io::Culprit::path);

@@ -33,6 +33,7 @@ class MqttUplink : public Uplink {
   void say_goodbye();  // the state topic says offline: a will is for those who could not
   // Why there is no connection, which subscriptions are refused, or that nothing comes; empty: all is well.
   const std::string& trouble() const { return !trouble_.empty() ? trouble_ : !refused_.empty() ? refused_ : silence_; }
+  std::string packet_note() const { return link_.packet_note(); }
 
  private:
   struct Untaken {        // a publish without its PUBACK

@@ -1,5 +1,7 @@
 #include "edge-agent/adapters/server_link.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <random>
 #include <utility>
@@ -70,6 +72,7 @@ void ServerLink::connect() {
   if (!client_retries_) options.backoff_min = options.backoff_max = seconds(3600);  // it is replaced long before
   options.skipped_spread = awaits_turn_;
   options.relayed = true;
+  options.segment_bytes = segments_.bytes();
   timeouts_->set_servers(ring_.size());
   options.timeouts = timeouts_;
   if (!options.proxy.serves(server_.name.host))
@@ -128,6 +131,7 @@ void ServerLink::failed(const std::string& reason, io::Culprit culprit) {
   const bool lasted = std::exchange(connected_, false) && now - connected_at_ >= lasting_session;
   if (lasted) failures_ = 0;
   server_failed_ = server_failed_ || culprit == io::Culprit::server;
+  choose_segments(now);
   left_ = !client_retries_ || ring_.size() > 1;
   if (left_ && !awaits_turn_) {
     const Duration pause = next_pause();
@@ -137,6 +141,23 @@ void ServerLink::failed(const std::string& reason, io::Culprit culprit) {
   if (awaits_turn_ && !server_failed_) again_.wake_at(now + Duration{chance_.between(0, same_server_pause.value())});
   resolve();
   handlers_.disconnected(reason);
+}
+
+void ServerLink::choose_segments(Instant now) {
+  if (!segments_.ended(now, client_->path_signs())) return;
+  client_retries_ = false;  // it would dial with the former size
+  if (segments_.drops_large_packets())
+    LOG(warning, "uplink: {}", packet_note());
+  else if (segments_.bytes() > 0)
+    LOG(info, "uplink: two connections have stalled; trying smaller packets, in case the path drops large ones");
+}
+
+std::string ServerLink::packet_note() const {
+  if (!segments_.drops_large_packets()) return {};
+  return fmt::format(
+      "the path to the server silently drops large packets, so the agent uses TCP segments of {} bytes; to end this, "
+      "correct the MTU of the site's router or VPN",
+      segments_.bytes());
 }
 
 // Short within a round over all servers, and longer from round to round. The first attempt waits for its turn in the
@@ -149,7 +170,7 @@ Duration ServerLink::next_pause() {
   const bool crowded = failures_ == 1 || (doublings > 0 && server_failed_);
   const std::int64_t reconnect_spread = options_.reconnect_spread && crowded ? options_.reconnect_spread().value() : 0;
   return Duration{chance_.between(most / 2, most) +
-                  chance_.between(failures_ == 1 ? 0 : reconnect_spread / 2, reconnect_spread)};
+                  (failures_ == 1 ? chance_.between(0, reconnect_spread) : reconnect_spread)};
 }
 
 Result<std::uint64_t> ServerLink::publish(const std::string& topic, Bytes payload, bool retain,

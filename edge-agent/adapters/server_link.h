@@ -36,10 +36,13 @@ class ServerLink {
   // At QoS 0, without `published`. Nothing where that is not possible: use publish() then.
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
                                                    const io::UserProperties& properties);
-  // These three are of the present connection, and need one.
+  // These four are of the present connection, and need one.
   const mqtt::ServerLimits& limits() const { return client_->limits(); }
   io::Transfer transfer() const { return client_->transfer(); }
   void discard_unsent() { client_->discard_unsent(); }
+  bool needs_smaller_packets() const { return segments_.is_hopeless(client_->path_signs()); }
+  // A sentence if the path is known to drop large packets; else empty.
+  std::string packet_note() const;
   // As the last handshake measured it.
   Duration round_trip() const { return timeouts_->round_trip(); }
   std::size_t servers() const { return ring_.size(); }
@@ -51,6 +54,7 @@ class ServerLink {
   void connect();
   io::MqttHandlers client_handlers();
   void failed(const std::string& reason, io::Culprit culprit);
+  void choose_segments(Instant now);
   Duration next_pause();
 
   io::Loop& loop_;
@@ -59,6 +63,7 @@ class ServerLink {
   std::vector<std::string> filters_;
   const io::MqttHandlers handlers_;
   const std::shared_ptr<io::HandshakeTimeouts> timeouts_ = std::make_shared<io::HandshakeTimeouts>();
+  io::SegmentSize segments_;
   Prng chance_;
   io::Resolver resolver_;
   io::Alarm next_, again_;  // for the next server, and for the present one

@@ -171,7 +171,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
         handlers(std::move(given)),
         alarm(owner, [this] { on_alarm(); }),
         probe(owner, options.proxy),
-        relay(owner, options.proxy),
+        relay(owner, options.proxy, options.segment_bytes),
         retry(options) {
     connecting.state = subscribing.state = publishing.state = this;
   }
@@ -652,6 +652,7 @@ Result<std::uint64_t> MqttClient::publish_unconfirmed(const std::string& topic, 
 const mqtt::ServerLimits& MqttClient::limits() const { return state_->limits; }
 bool MqttClient::server_failed() const { return state_->retry.server_failed(); }
 Transfer MqttClient::transfer() const { return state_->relay.transfer(); }
+PathSigns MqttClient::path_signs() const { return state_->relay.path_signs(); }
 void MqttClient::discard_unsent() { state_->relay.discard_unsent(); }
 
 }  // namespace edgelog::io

@@ -21,6 +21,7 @@
 
 namespace edgelog::io {
 
+struct PathSigns;
 struct Transfer;
 
 // Of what comes in, the first user_properties_max: a packet has room for hundreds of thousands.
@@ -82,7 +83,8 @@ class MqttClient {
   // Whether a failure since the last session was the server's, as opposed to the path's. Without
   // MqttOptions::relayed, every failure counts as the server's.
   bool server_failed() const;
-  Transfer transfer() const;  // zero without MqttOptions::relayed
+  Transfer transfer() const;     // zero without MqttOptions::relayed
+  PathSigns path_signs() const;  // likewise; in `disconnected`, those of the connection that has ended
   // When this connection ends, the kernel drops what it has not delivered. It needs MqttOptions::relayed.
   void discard_unsent();
 

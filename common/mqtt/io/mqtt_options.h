@@ -40,6 +40,7 @@ struct MqttOptions {
   // Paho's bytes pass through a LoopbackRelay. That is needed for `proxy`, for a `host` other than tls.server_name, and
   // to tell a failure of the path from one of the server.
   bool relayed = false;
+  std::size_t segment_bytes = 0;  // as in DialOptions; only with `relayed`
   // For clients that succeed each other on one link, so that each learns from the one before. Null: the client has its
   // own.
   std::shared_ptr<HandshakeTimeouts> timeouts = {};

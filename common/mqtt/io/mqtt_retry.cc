@@ -62,7 +62,8 @@ Instant MqttRetry::over(Instant now, Culprit culprit) {
   const std::int64_t ceiling = backoff_pause(options_.backoff_min, failures_++, options_.backoff_max).value();
   const std::int64_t reconnect_spread =
       options_.reconnect_spread && server_failed_ ? options_.reconnect_spread().value() : 0;
-  const std::int64_t turn = chance_.between(first_turn ? 0 : reconnect_spread / 2, reconnect_spread);
+  // Each client keeps its place in the round, so the server gets the same even rate whenever it comes back.
+  const std::int64_t turn = first_turn ? chance_.between(0, reconnect_spread) : reconnect_spread;
   return now + nanoseconds(chance_.between(ceiling / 2, ceiling) + turn);
 }
 

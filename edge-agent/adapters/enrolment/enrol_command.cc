@@ -13,6 +13,7 @@
 #include "common/enrol/pki.h"
 #include "common/io/files.h"
 #include "common/mqtt/io/mqtt_client.h"
+#include "common/net/segment_size.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
@@ -183,6 +184,7 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
                                   .tls = {true, files.ca, files.certificate, files.key},
                                   .proxy = proxy,
                                   .relayed = true,
+                                  .segment_bytes = io::smallest_segment_bytes,  // as for the certificate
                                   .timeouts = timeouts};
     failures[server] = server + ": no answer";
     io::MqttHandlers handlers;

@@ -3,6 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
+
+#include "common/uplink/spread.h"
 
 namespace edgelog::io {
 namespace {
@@ -20,6 +23,24 @@ TEST(MqttRetry, ACrowdSpreadsItsFirstAttemptsEvenlyAndWaitsLongerAfterAFailure) 
     ASSERT_GE(second, seconds(30));
   }
   EXPECT_NEAR(early, 2500, 500);
+}
+
+TEST(MqttRetry, TenThousandSitesReturnEvenlyWithinAMinuteHoweverLongTheServerWasDown) {
+  const MqttOptions options{.reconnect_spread = [] { return uplink::reconnect_spread(seconds(30)); }};
+  MqttRetry retry(options);
+  const Instant began{0}, lost = began + seconds(100);
+  for (const int down_s : {1, 5, 30, 600}) {
+    const Instant back = lost + seconds(down_s);
+    std::map<std::int64_t, int> by_five_seconds;
+    for (int site = 0; site < 10'000; ++site) {
+      retry.ready(began);
+      Instant attempt = retry.over(lost);
+      while (attempt < back) attempt = retry.over(attempt);
+      ASSERT_LE(attempt - back, seconds(55));
+      ++by_five_seconds[to_millis(attempt - back) / 5000];
+    }
+    for (const auto& [slot, sites] : by_five_seconds) EXPECT_LT(sites, 1350) << down_s << " s down, slot " << slot;
+  }
 }
 
 TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
