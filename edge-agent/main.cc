@@ -19,6 +19,7 @@
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/status_board.h"
+#include "edge-agent/adapters/storage.h"
 #include "edge-agent/adapters/try_command.h"
 #include "edge-agent/manage/liaison.h"
 
@@ -98,7 +99,7 @@ class AgentProcess {
     uplink.tls = config_.uplink_tls;
     uplink.proxy = config_.proxy;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
-    if (!config_.uplink_enrol.empty())
+    if (!uplink.tls.certificate_file.empty())
       renewal_ = std::make_unique<Renewal>(
           RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers, config_.proxy},
           io::random_seed());
@@ -107,6 +108,9 @@ class AgentProcess {
     Plan plan = liaison_.first_plan();
     Config core = config_.core;
     core.streams = std::move(plan.streams);
+    core.flash = config_.flash == "auto" ? is_on_flash(config_.data) : config_.flash == "true";
+    if (core.flash)
+      LOG(info, "{} is on flash: committing about once a second, and doors and alarms at once", config_.data);
     driver_ =
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
@@ -143,7 +147,7 @@ class AgentProcess {
 
   void tend_renewal() {
     renewal_->tend(io::boottime_now(), uplink_->connected());
-    board_->show_renewal(renewal_->problem());
+    board_->show_renewal(renewal_->problem(), renewal_->expiry_problem(driver_->core().best_time(moment_now())));
     if (renewal_->servers() == config_.uplink_servers) return;
     const auto servers = parse_servers(renewal_->servers(), "", static_cast<std::uint16_t>(config_.uplink_port));
     if (servers && uplink_->use_servers(*servers)) config_.uplink_servers = renewal_->servers();

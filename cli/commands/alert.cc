@@ -9,9 +9,9 @@
 #include "cli/fleet/signer.h"
 #include "cli/kafka/readings.h"
 #include "cli/kafka/table_writer.h"
-#include "cli/model/alarm_kinds.h"
 #include "cli/model/alerts.h"
 #include "common/config/quantity.h"
+#include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
 
 namespace edgelog::cli {

@@ -57,6 +57,11 @@ std::string link_text(const Report& report) {
   return fmt::format("{}, round trip {} ms", rate, report.link_round_trip_ms);
 }
 
+std::string writes_text(const fleet::Report& health) {
+  const std::int64_t bytes = health.written_bytes_per_day;
+  return (bytes > 0 ? size_text(bytes) + " a day" : "not measured yet") + (health.flash ? ", on flash" : "");
+}
+
 void print_agent(const Agent& agent) {
   const Report& report = *agent.report;
   std::vector<Cells> table{{"Agent", agent.name},
@@ -72,6 +77,7 @@ void print_agent(const Agent& agent) {
   if (agent.health) {
     const fleet::Report& health = agent.health->report;
     table.insert(table.end(), {Cells{"Site", agent.site()}, Cells{"Host", health.host}});
+    table.push_back({"Disk writes", writes_text(health)});
     table.push_back({"Settings", health.running.serial > 0 ? fmt::format("bundle {}, version {}", health.running.bundle,
                                                                          health.running.digest)
                                                            : "its own file"});

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "cli/kafka/readings.h"
-#include "cli/model/alarm_kinds.h"
 #include "cli/model/format.h"
+#include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
 
 namespace edgelog::cli {

@@ -2,7 +2,7 @@
 // What the names and values that devices write mean for alarms.
 #include <optional>
 
-#include "cli/model/alarm_kinds.h"
+#include "common/fleet/alarm_kinds.h"
 #include "common/json/reader.h"
 
 namespace edgelog::cli {

@@ -143,6 +143,8 @@ void describe_fully(Document& out, const Agent& agent, const std::vector<Loss>& 
   out.put("host", health.host);
   out.put("link_bytes_per_s", agent.report->link_bytes_per_s);
   out.put("link_round_trip_ms", agent.report->link_round_trip_ms);
+  out.put("written_bytes_per_day", health.written_bytes_per_day > 0 ? health.written_bytes_per_day : unknown);
+  out.put("flash", health.flash);
   out.put("managed", health.managed);
   out.put_rows("notes", health.notes, [&](const fleet::Remark& note) {
     out.put("subject", note.subject);

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/model/object.h"
+#include "common/fleet/subjects.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -128,9 +129,9 @@ std::string Agent::reason() const {
 
 std::vector<std::string> Agent::problems() const {
   std::vector<std::string> lines;
-  if (!health || !connected()) return lines;
+  if (!health) return lines;
   for (const auto& [subject, text] : health->report.problems)
-    if (state < AgentState::blocked || !subject.starts_with("stream "))
+    if (connected() ? state < AgentState::blocked || !subject.starts_with("stream ") : subject == fleet::expiry_subject)
       lines.push_back(fmt::format("{}: {}", subject, text));
   return lines;
 }

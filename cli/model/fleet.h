@@ -63,7 +63,7 @@ struct Agent {
   const std::string& site() const { return serves ? *serves : reported_site(); }
   // It claims a site that is not its own.
   bool misplaced() const { return health && site() != reported_site(); }
-  // Why it says that it is not ready, apart from what its state says already. Empty while it is away.
+  // Why it says that it is not ready, apart from what its state says already. While it is away: only an expiry.
   std::vector<std::string> problems() const;
   bool unwell() const { return health && !health->report.problems.empty() && !problems().empty(); }
   // Two machines take turns under its name.

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include "cli/model/alarm_kinds.h"
 #include "cli/model/alerts.h"
 #include "cli/model/describe.h"
 #include "cli/model/format.h"
 #include "cli/model/object.h"
 #include "common/base/hash.h"
+#include "common/fleet/alarm_kinds.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::cli {

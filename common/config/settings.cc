@@ -71,10 +71,18 @@ std::string byte_bounds(const Setting& row) {
   return "a size " + bounds(row, [](std::int64_t v) { return write_bytes(ByteSize{v}); });
 }
 
+// A choice such as auto, true or false takes TOML's own true and false too.
+std::string read_choice(const Setting& row, const Table& table, const std::string& name, const std::string& fallback) {
+  const bool is_tristate = std::find(row.choices.begin(), row.choices.end(), "true") != row.choices.end();
+  if (const auto value = is_tristate ? table.scalar(name) : std::nullopt; value && std::holds_alternative<bool>(*value))
+    return std::get<bool>(*value) ? "true" : "false";
+  return table.choice(name, fallback, row.choices);
+}
+
 void read_row(const Setting& row, const Table& table, const std::string& name) {
   std::visit(
       Overloaded{[&](std::string* to) {
-                   *to = row.choices.empty() ? table.text(name, *to) : table.choice(name, *to, row.choices);
+                   *to = row.choices.empty() ? table.text(name, *to) : read_choice(row, table, name, *to);
                  },
                  [&](std::int64_t* to) { *to = table.integer(name, *to, row.range); },
                  [&](double* to) { *to = table.number(name, *to); }, [&](bool* to) { *to = table.boolean(name, *to); },

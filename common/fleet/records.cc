@@ -74,6 +74,9 @@ std::string encode(const Report& report) {
   std::string out =
       fmt::format(R"({{"version":{},"site":{},"host":{},"run":{},"managed":{})", short_name(report.version),
                   short_name(report.site), short_name(report.host), short_name(report.run), report.managed);
+  if (report.written_bytes_per_day > 0)
+    out += fmt::format(R"(,"written_bytes_per_day":{})", report.written_bytes_per_day);
+  if (report.flash) out += R"(,"flash":true)";
   append_status(out, "running", report.running);
   append_status(out, "last", report.last);
   append_remarks(out, "problems", report.problems, report_bytes_max - closing_bytes);
@@ -92,7 +95,9 @@ std::optional<Report> decode_report(std::string_view json) {
                 remarks_in(*fields, "notes"),
                 fields->is_true("managed"),
                 status_in(fields->object("running")),
-                status_in(fields->object("last"))};
+                status_in(fields->object("last")),
+                fields->integer("written_bytes_per_day"),
+                fields->is_true("flash")};
 }
 
 std::string encode_report_record(std::string_view report_json, std::int64_t received_ms, bool twin) {

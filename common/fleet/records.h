@@ -53,12 +53,14 @@ struct OrderStatus {
 // All of its text comes from the site, so it is escaped wherever it is shown.
 struct Report {
   std::string version, site, host;
-  std::string run;               // random for each start of the agent
-  std::vector<Remark> problems;  // why the agent is not ready, once that has lasted for ten seconds
-  std::vector<Remark> notes;     // what is off, but works
-  bool managed = false;          // it takes orders and answers questions
-  OrderStatus running;           // the last order that passed its trial; none: the site's own file
-  OrderStatus last;              // the newest order that it has received
+  std::string run;                         // random for each start of the agent
+  std::vector<Remark> problems;            // why the agent is not ready, once that has lasted for ten seconds
+  std::vector<Remark> notes;               // what is off, but works
+  bool managed = false;                    // it takes orders and answers questions
+  OrderStatus running;                     // the last order that passed its trial; none: the site's own file
+  OrderStatus last;                        // the newest order that it has received
+  std::int64_t written_bytes_per_day = 0;  // to its disk, roughly; 0: not measured
+  bool flash = false;                      // it spares that disk by fewer commits
   bool operator==(const Report&) const = default;
 };
 // As JSON of at most report_bytes_max: long texts are cut, and the last remarks left out.

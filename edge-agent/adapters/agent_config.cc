@@ -425,20 +425,26 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       .range = {1 << 20, std::int64_t{1} << 50};
   settings
       .add("round_linger", config.core.round_linger, "how long a round waits for more events before it is written",
-           "a device's message is confirmed after it at the latest; a due batch, 16 messages or 512 KiB do not wait: "
-           "every round writes about 12 KiB")
+           "a device's message is confirmed after it at the latest, except on flash; a due batch, 16 messages or 512 "
+           "KiB do not wait")
       .range = {0, 10'000'000'000};
   settings.add(
       "linger", config.linger,
       "how long a batch waits for more events, where [stream.NAME] says nothing; 0s: it goes at once, or when the "
       "batch before it is answered; on a full link, urgent streams wait less",
-      "the least delay; with 1s, a link that is paid by the byte carries a tenth, and a flash disk wears less");
+      "the least delay; with 1s, a link that is paid by the byte carries a tenth");
   settings
       .add("link", config.link,
            "metered: events linger 5 minutes, except in streams that may hold doors or alarms, and an idle site "
            "reports once an hour; a linger that you set still counts",
            "every event goes at once, and an idle site reports every 15 minutes")
       .choices = {"normal", "metered"};
+  settings
+      .add("flash", config.flash,
+           "true: commit about once a second, to spare an SD card; doors, alarms and senders that have stopped to wait "
+           "still commit at once",
+           "auto: true if the data folder is on an SD card or eMMC")
+      .choices = {"auto", "true", "false"};
   settings
       .add("compression", config.compression, "the codec of batches, on the link and in the log",
            "every Kafka client reads gzip as installed; zstd saves up to a fifth of a busy site's bytes")

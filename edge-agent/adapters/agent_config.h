@@ -55,7 +55,7 @@ struct AgentConfig {
   config::ByteSize message_bytes_max{512 << 10}, log_bytes_max{Config{}.log_bytes_max};
   bool dead_letters = true;
   Duration linger{0};
-  std::string compression = "gzip", link = "normal";
+  std::string compression = "gzip", link = "normal", flash = "auto";
   std::vector<std::string> streams_without_linger;
   std::string stdin_mapping;
   std::vector<std::string> streams_without_when_full;  // their default depends on the inputs, also on --stdin

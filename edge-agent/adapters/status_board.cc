@@ -5,8 +5,10 @@
 #include <iterator>
 
 #include "common/base/log.h"
+#include "common/fleet/subjects.h"
 #include "edge-agent/adapters/clock_note.h"
 #include "edge-agent/adapters/mapping_remarks.h"
+#include "edge-agent/adapters/storage.h"
 
 namespace edgelog::agent {
 namespace {
@@ -74,6 +76,11 @@ void StatusBoard::describe() {
           [](Board b) { return b.driver_.bytes_published(); });
   gauge("edgelog_agent_log_bytes", "Size of the local log on disk: database without free pages, and WAL.",
         [](Board b) { return static_cast<std::uint64_t>(b.log_.usage().log_bytes); });
+  gauge("edgelog_agent_written_bytes_per_day",
+        "Bytes written to disk in a day, at the rate of the last 24 hours; 0 in the first minute.",
+        [](Board b) { return static_cast<std::uint64_t>(b.writes_.bytes_per_day()); });
+  gauge("edgelog_agent_flash", "1 if commits keep to a period, to spare flash storage.",
+        [](Board b) -> std::uint64_t { return b.driver_.on_flash(); });
   gauge("edgelog_agent_disk_full", "1 while inputs wait: disk full.",
         [](Board b) -> std::uint64_t { return b.driver_.disk_full(); });
   gauge("edgelog_agent_uplink_connected", "1 while the uplink is connected.",
@@ -178,13 +185,15 @@ Status StatusBoard::start(const std::string& host, std::uint16_t port) {
 }
 
 void StatusBoard::refresh() {
+  if (const auto written = bytes_written_by_process()) writes_.observe(driver_.now().now, *written);
   for (Figure& figure : figures_) figure.value.set(static_cast<std::int64_t>(figure.read(*this)));
   const auto streams = driver_.core().status();
   refresh_readiness(streams);
   page_.store(page(streams));
 }
 
-void StatusBoard::show_renewal(const std::string& trouble) {
+void StatusBoard::show_renewal(const std::string& trouble, const std::string& expiry) {
+  ready_.report(std::string(fleet::expiry_subject), expiry);
   const bool blocks = !trouble.empty() && !uplink_.connected();
   ready_.report("certificate", blocks ? trouble : "");
   ready_.note("certificate", trouble.empty() || blocks ? std::vector<std::string>{} : std::vector{trouble});
@@ -198,6 +207,8 @@ void StatusBoard::show_orders(const std::string& trouble, const std::string& ign
 void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
   ready_.report("uplink", uplink_.trouble());
   ready_.report("link", driver_.link_problem());
+  const std::string packets = uplink_.packet_note();
+  ready_.note("link", packets.empty() ? std::vector<std::string>{} : std::vector{packets});
   const Moment now = driver_.now();
   const std::string clock = clock_note(now.wall, driver_.core().best_time(now));
   ready_.note("clock", clock.empty() ? std::vector<std::string>{} : std::vector{clock});
@@ -225,6 +236,9 @@ std::string StatusBoard::page(const std::vector<StreamStatus>& streams) const {
       http::escape_html(agent_), http::escape_html(version_),
       uplink_.trouble().empty() ? "connected" : http::escape_html(uplink_.trouble()), log_.usage().log_bytes >> 10,
       log_.usage().disk_free_bytes >> 20, driver_.disk_full() ? ", <b>disk full</b>" : "");
+  if (const std::int64_t bytes = writes_.bytes_per_day(); bytes > 0)
+    out += fmt::format("<p>Disk writes: {} MiB a day{}.</p>", (bytes + (1 << 20) - 1) >> 20,
+                       driver_.on_flash() ? ", on flash" : "");
   out += "<table><tr><th>stream<th>backlog<th>bytes<th>acknowledged<th>taken<th>in flight<th>state</tr>";
   for (const auto& s : streams)
     fmt::format_to(std::back_inserter(out), "<tr><td>{}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{}</tr>",

@@ -14,6 +14,7 @@
 #include "edge-agent/adapters/inputs/mqtt_input.h"
 #include "edge-agent/adapters/inputs/mqtt_proxy.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
+#include "edge-agent/agent/write_meter.h"
 
 namespace edgelog::agent {
 
@@ -29,8 +30,10 @@ class StatusBoard {
   std::uint16_t port() const { return http_->port(); }
   void refresh();
   const http::Readiness& readiness() const { return ready_; }
-  // Why the certificate is not renewed. That makes the agent unready only while it has no uplink.
-  void show_renewal(const std::string& trouble);
+  const WriteMeter& writes() const { return writes_; }
+  // Why the certificate is not renewed. That makes the agent unready only while it has no uplink, or once
+  // there is a sentence about the `expiry`.
+  void show_renewal(const std::string& trouble, const std::string& expiry);
   // Why the site does not run what was ordered, and why it has ignored an order.
   void show_orders(const std::string& trouble, const std::string& ignored);
 
@@ -58,6 +61,7 @@ class StatusBoard {
   Driver& driver_;
   EventLog& log_;
   MqttUplink& uplink_;
+  WriteMeter writes_;
   std::deque<Figure> figures_;
   std::vector<Shown> inputs_;
   MetricList metrics_;

@@ -71,7 +71,21 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
     run.last_time = given.timestamp;
     run.next = run.next + 1;
   }
+  if (on_flash()) note_urgency(message, contents);
   return taking;
+}
+
+// A ring waits for its confirmations whichever input it uses, and the server of a subscription is one sender.
+void Driver::note_urgency(const Taken& message, std::span<const Content> contents) {
+  for (std::size_t i = 0; i < contents.size(); ++i)
+    if (alarms_.changes(contents[i].key, contents[i].value)) core_.expedite(message.events[i].stream);
+  if (message.kind == SourceKind::ring) awaited_by(message.source.input, "ring " + message.source.device);
+  if (message.awaited) awaited_by(message.source.input, "");
+}
+
+void Driver::awaited_by(std::string_view input, std::string_view sender) {
+  if (!on_flash() || core_.all_durable()) return;
+  if (senders_.sent(now().now, std::string(input).append(" ").append(sender))) sender_waits_ = true;
 }
 
 std::string_view Driver::objection_on_trial(std::span<const Content> contents, std::size_t headers_bytes) const {
@@ -115,6 +129,7 @@ void Driver::hurry() {
 // Effects and sending may step the core again. The queue sends last, so that it chooses among all that is ready.
 void Driver::settle() {
   if (std::exchange(settling_, true)) return;
+  if (std::exchange(sender_waits_, false)) core_.step(ports_.clock(), Hurry{}, effects_);
   do {
     for (const auto& ended : {std::exchange(given_up_, {}), queue_.take_finished()})
       for (const PublishId id : ended) core_.step(ports_.clock(), HandedOver{id}, effects_);
@@ -149,6 +164,7 @@ void Driver::perform(const Commit& effect) {
     if (const auto* insert = std::get_if<InsertEvents>(&op)) work.runs.push_back(take_gathered(*insert));
   waiting_under_way_.insert(waiting_under_way_.end(), waiting_.begin(), waiting_.end());
   waiting_.clear();
+  senders_.commit_began();
   hand_in(std::move(work));
 }
 
@@ -190,6 +206,7 @@ void Driver::committed(CommitDone done) {
     core_.step(ports_.clock(), CommitFailed{id}, effects_);
     return settle();
   }
+  senders_.committed(now().now);
   forget(done.work.transaction);
   for (BatchBytes& batch : done.to_publish) keep(std::move(batch));
   const auto durable = std::exchange(waiting_under_way_, {});

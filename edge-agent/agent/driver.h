@@ -12,11 +12,13 @@
 #include <vector>
 
 #include "common/uplink/documents.h"
+#include "edge-agent/agent/alarm_changes.h"
 #include "edge-agent/agent/heartbeat.h"
 #include "edge-agent/agent/link_meter.h"
 #include "edge-agent/agent/link_shortfall.h"
 #include "edge-agent/agent/run.h"
 #include "edge-agent/agent/send_queue.h"
+#include "edge-agent/agent/waiting_senders.h"
 #include "edge-agent/core/agent.h"
 #include "edge-agent/port/event_log.h"
 #include "edge-agent/port/inlet.h"
@@ -66,6 +68,11 @@ class Driver {
   void when_durable(Inlet& input, std::uint64_t ticket);
   // An input's sender sends nothing more before what was taken is durable: it is committed now.
   void hurry();
+  // Then an input hurries only for a sender that it knows to have stopped, and tells awaited_by() of the others.
+  bool on_flash() const { return config_.flash; }
+  // This sender gets an acknowledgement for what was just taken. If it has shown that it waits for that, the next
+  // settle() commits it. Only on flash.
+  void awaited_by(std::string_view input, std::string_view sender);
   // Performs what was decided and sets the alarm.
   void settle();
 
@@ -131,6 +138,7 @@ class Driver {
   void perform(const ConfirmDevice&);
   void perform(const Notice&);
 
+  void note_urgency(const Taken& message, std::span<const Content> contents);
   void hand_in(CommitWork work);
   void committed(CommitDone done);
   Run take_gathered(const InsertEvents& op);
@@ -174,6 +182,9 @@ class Driver {
   std::optional<Rank> new_stream_;  // the highest of those that have had their first event since the last settle()
   Effects effects_, performing_;
   bool settling_ = false;
+  WaitingSenders senders_;
+  bool sender_waits_ = false;  // since the last settle()
+  AlarmChanges alarms_;
   std::vector<Gathered> gathered_;    // by stream id
   std::optional<CommitWork> failed_;  // payloads of a transaction that will be handed out again
   bool under_way_ = false;

@@ -6,6 +6,7 @@
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
+#include "edge-agent/core/pace.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/state.h"
 #include "edge-agent/core/taking.h"
@@ -24,6 +25,12 @@ struct Agent::Parts {
       enforce_age(state, moment, stream);
       pump(state, moment, stream, out);
     }
+    commit_round(state, moment.now, out);
+  }
+
+  // After a message, which alone lets nothing go.
+  void commit_if_due(Moment moment, Effects& out) {
+    if (seals_join_commit(state, moment.now)) return go_on(moment, out);
     commit_round(state, moment.now, out);
   }
 };
@@ -46,7 +53,7 @@ std::optional<StreamId> Agent::stream(std::string_view topic) {
 
 Taking Agent::step(Moment moment, const Taken& in, Effects& out) {
   const Taking taking = take(parts_->state, moment, in);
-  commit_round(parts_->state, moment.now, out);
+  parts_->commit_if_due(moment, out);
   return taking;
 }
 
@@ -140,6 +147,7 @@ void Agent::step(Moment moment, const uplink::Answers& in, Effects& out) {
 
 // Batches that are due are sealed first, so that they share the commit with their events.
 void Agent::step(Moment moment, const Hurry&, Effects& out) {
+  if (is_gathering()) parts_->state.pace.sender_awaits_next = true;
   parts_->state.urgent = parts_->state.urgent || is_gathering() || parts_->state.journal.lingering().ops > 0;
   parts_->go_on(moment, out);
 }
@@ -160,7 +168,7 @@ void Agent::end_group(Moment moment, const std::optional<Receipt>& receipt, Effe
   State& state = parts_->state;
   if (receipt) state.receipts.add(*receipt);
   state.group.reset();
-  commit_round(state, moment.now, out);
+  parts_->commit_if_due(moment, out);
 }
 
 std::optional<std::uint32_t> Agent::find_receipt(std::uint64_t key) const { return parts_->state.receipts.find(key); }
@@ -169,6 +177,8 @@ bool Agent::knows_identity(std::string_view input, std::uint64_t identity) const
   const auto found = parts_->state.identities.find(input);
   return found != parts_->state.identities.end() && found->second.find(identity).has_value();
 }
+
+void Agent::expedite(StreamId id) { agent::expedite(parts_->state, parts_->state.stream(id)); }
 
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
 

@@ -76,6 +76,8 @@ class Agent {
   std::optional<std::uint32_t> find_receipt(std::uint64_t key) const;
   // Whether this input has taken a message with this identity, which may not be durable yet.
   bool knows_identity(std::string_view input, std::uint64_t identity) const;
+  // What the stream has taken is an alarm: on flash too it is committed and sent at once. The caller steps Tick.
+  void expedite(StreamId);
   // These store it with the next transaction.
   void keep_birth(BirthRow row);
   void keep_notes(NotesRow row);

@@ -32,6 +32,7 @@ struct Config {
   std::int32_t event_bytes_max = 512 << 10;
   std::int32_t event_overhead = 24;           // added to each event's bytes in all bounds
   Duration round_linger = milliseconds(100);  // a round waits this long for company; a batch that is due does not
+  bool flash = false;                         // commits wear the storage, so they keep to a period (pace.h)
   std::uint32_t round_messages = 16;   // awaited by their senders: a round starts at once (Mosquitto stops at 20)
   std::int32_t round_bytes = 1 << 20;  // taken and not committed: a round starts at once
   std::int32_t pending_bytes_max = 16 << 20;  // taken and not committed: more is `blocked`

@@ -48,7 +48,7 @@ void add_gap(State& state, Moment moment, Gap gap) {
     ++state.counts.gaps_merged;
     return state.journal.add(PutGap{*open});  // in its round: a full stream may drop thousands in a second
   }
-  state.urgent = true;
+  state.urgent = state.urgent || !state.config.flash;
   const WallMillis timestamp = timestamp_now(state, moment, stream);
   const GapRow row{stream.row.next, timestamp, std::move(gap)};
   if (lane.unsealed.empty()) lane.linger_from = moment.now;

@@ -21,8 +21,10 @@ struct Rank {
   auto operator<=>(const Rank&) const = default;
 };
 
+inline constexpr std::int32_t safety_urgency = 2;
+
 inline std::int32_t urgency_of(std::string_view topic) {
-  if (std::ranges::count(safety_streams, topic) > 0) return 2;
+  if (std::ranges::count(safety_streams, topic) > 0) return safety_urgency;
   return std::ranges::count(mixed_streams, topic) > 0 ? 1 : 0;
 }
 

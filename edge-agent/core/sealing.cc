@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
+#include "edge-agent/core/pace.h"
 
 namespace edgelog::agent {
 namespace {
@@ -16,6 +17,12 @@ WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventI
   if (refused) return cloud;
   // The site's clock may be a little ahead. A gap gives this stamp as `last_ts`, so it must not precede a fresh event.
   return std::max(cloud, std::min(newest, state.clock.best(moment)));
+}
+
+Instant gathering_end(const State& state, const Stream& stream, const Lane& lane) {
+  if (stream.settings.linger != until_answered) return lane.linger_from + stream.settings.linger;
+  if (stream.window.empty()) return Instant{};
+  return state.urgent_linger && stream.rank() > Rank{} ? lane.linger_from + *state.urgent_linger : never;
 }
 
 }  // namespace
@@ -82,9 +89,7 @@ void seal_anew(State& state, Moment moment, Stream& stream, Lane& lane, Batch& b
 Instant linger_end(const State& state, const Stream& stream, const Lane& lane) {
   if (lane.unsealed.empty()) return never;
   if (!lane.is_current) return Instant{};
-  if (stream.settings.linger != until_answered) return lane.linger_from + stream.settings.linger;
-  if (stream.window.empty()) return Instant{};
-  return state.urgent_linger && stream.rank() > Rank{} ? lane.linger_from + *state.urgent_linger : never;
+  return std::max(gathering_end(state, stream, lane), earliest_seal(state, stream, lane));
 }
 
 }  // namespace edgelog::agent

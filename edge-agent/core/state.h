@@ -17,12 +17,21 @@
 
 namespace edgelog::agent {
 
+// See pace.h.
+struct Pace {
+  Instant began{};                                              // the latest commit
+  Instant next_commit{};                                        // on flash, none starts before, unless it is urgent
+  bool sender_awaits_this = false, sender_awaits_next = false;  // the commit under way, and the one being gathered
+  Instant expects_event_until{};
+};
+
 struct State {
   State(const Config& c, std::uint64_t seed) : config(c), random(seed) {}
 
   Config config;
   Prng random;
   Journal journal;
+  Pace pace;
   CloudClock clock;
   Counts counts;
   Sources sources;

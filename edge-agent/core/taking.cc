@@ -6,6 +6,7 @@
 #include "common/uplink/names.h"
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/gaps.h"
+#include "edge-agent/core/pace.h"
 #include "edge-agent/core/sealing.h"
 
 namespace edgelog::agent {
@@ -98,6 +99,7 @@ void append(State& state, Moment moment, const TakenEvent& event) {
   state.assigned.push_back({event.stream, index, timestamp});
   state.new_bytes += bytes;
   ++state.counts.events_taken;
+  if (stream.urgency == safety_urgency) expedite(state, stream);
 }
 
 Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdict& verdict) {
@@ -183,10 +185,10 @@ void device_says(State& state, Moment moment, const DeviceSays& in) {
 
 Instant round_due(const State& state) {
   if (state.journal.under_way()) return state.journal.retry_at();
-  const bool many = state.new_bytes > state.config.round_bytes || state.awaited >= state.config.round_messages;
-  if (state.urgent || many) return Instant{};
+  if (state.urgent || state.new_bytes > state.config.round_bytes) return Instant{};
+  if (state.awaited >= state.config.round_messages) return state.pace.next_commit;
   const Instant due = state.new_since == never ? never : state.new_since + state.config.round_linger;
-  return std::min(due, state.journal.lingering().due);
+  return std::max(std::min(due, state.journal.lingering().due), state.pace.next_commit);
 }
 
 void commit_round(State& state, Instant now, Effects& out) {
@@ -215,6 +217,7 @@ void commit_round(State& state, Instant now, Effects& out) {
   state.under_way_bytes = state.new_bytes;
   state.new_bytes = 0;
   ++state.counts.commits;
+  pace_commit_began(state, now);
   state.journal.commit(std::move(head), out);
 }
 
@@ -247,6 +250,7 @@ void round_committed(State& state, Instant now, const Committed& in, Effects& ou
     }
   }
   state.under_way_bytes = 0;
+  pace_committed(state, now);
   state.journal.committed(in.id, out);
   state.sources.committed();
   state.sources.emit_confirmations(now, out);

@@ -71,6 +71,7 @@ void Liaison::tend(bool connected) {
   ports_->board.show_orders(orders_ ? orders_->problem() : problem_, orders_ ? orders_->ignored() : "");
   const Remarks remarks = remarks_of(ports_->board.readiness(), own_);
   if (orders_) orders_->tend(remarks.problems, connected);
+  reporter_->show_writes(ports_->board.writes().steady_bytes_per_day());
   reporter_->observe(remarks, connected);
 }
 

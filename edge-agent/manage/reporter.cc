@@ -20,6 +20,7 @@ Reporter::Reporter(Driver& driver, std::string version, std::string site, std::u
   report_.version = std::move(version);
   report_.site = std::move(site);
   report_.host = host_name();
+  report_.flash = driver.on_flash();
   report_.run = fleet::short_hash(fmt::format("{}", seed));
   update();
 }
@@ -31,6 +32,10 @@ void Reporter::observe(const Remarks& seen, bool connected) {
   report_.problems = told.problems;
   report_.notes = told.notes;
   update();
+}
+
+void Reporter::show_writes(std::int64_t bytes_per_day) {
+  if (std::exchange(report_.written_bytes_per_day, bytes_per_day) != bytes_per_day) update();
 }
 
 void Reporter::show(const OrdersShown& orders) {

@@ -49,6 +49,8 @@ class InFlight {
   // It was taken; durable(round) follows for this round or a later one.
   // A `refusal` replaces the server's answer. True if the client waits for the acknowledgement.
   bool taken(std::uint64_t round, std::string_view refusal = {});
+  // The event taken last has QoS 2, so the server passes it to its subscribers only after our acknowledgement.
+  bool delays_subscribers() const { return !taken_.empty() && taken_.back().mark.qos == mqtt::Qos::exactly_once; }
   // Removes the oldest accepted event with QoS 0, or with any QoS.
   std::optional<Event> shed(bool any_qos);
   void durable(std::uint64_t round, Buffer& to_client);

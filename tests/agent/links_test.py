@@ -20,8 +20,9 @@ NAME = 'log.invalid'  # only the proxy reaches it
 
 
 class Enrolled(LinkCase):
-    def start_server(self, name):
-        self.server = EnrolledServer(self.bin, self.folder / 'server', BASE, f'127.0.0.1:{self.kafka}')
+    def start_server(self, name, *serve_flags):
+        self.server = EnrolledServer(self.bin, self.folder / 'server', BASE, f'127.0.0.1:{self.kafka}',
+                                     serve_flags=serve_flags)
         self.addCleanup(self.server.stop)
         self.server.set_up('init', name).start()
         self.code = self.server.run('invite', 'a1', '--code-only')
@@ -56,6 +57,22 @@ class Nat(Enrolled):
         self.post('doors')
         self.await_acknowledged(2)
         self.assertEqual(nat.connections, 2)
+
+
+@pytest.mark.full
+class Expiry(Enrolled):
+    def test_a_site_that_reaches_no_renewal_raises_an_alert_that_outlasts_its_connection(self):
+        def status():
+            return self.call('edgelog', 'status', '--brokers', f'127.0.0.1:{self.kafka}').stdout
+        self.start_server('127.0.0.1', '--lifetime', '29d')
+        self.assert_enrols()
+        closed = harness.free_port()
+        self.start_agent('--uplink-enrol', f'127.0.0.1:{closed}')
+        self.wait(lambda: f'TCP port {closed} of 127.0.0.1' in status(), 'the alert names the port')
+        self.assertRegex(status(), r'cannot connect after \d{4}-\d\d-\d\d')
+        self.agent.kill()
+        harness.until(lambda: 'offline' in status().lower(), 'the site is offline')
+        self.assertIn(f'TCP port {closed} of 127.0.0.1', status())
 
 
 class HttpProxy(Enrolled):

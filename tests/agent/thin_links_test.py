@@ -90,6 +90,27 @@ class Flapping(ThinCase):
         self.assertNotIn('fencing', self.agent.log.read_text())
 
 
+class SmallMtu(ThinCase):
+    def described(self):
+        return self.at_server(self.bin / 'edgelog', 'agent', 'describe', 'a1', '--brokers', f'127.0.0.1:{self.kafka}')
+
+    def cross(self, mtu, segment_bytes):
+        self.link.shape = dataclasses.replace(BROADBAND, mtu=mtu)
+        self.enrol()
+        self.start_agent()
+        self.post('cams', 100_000)
+        self.await_acknowledged(1)
+        self.wait_long(lambda: f'drops large packets, so the agent uses TCP segments of {segment_bytes} bytes' in self.described(),
+                       'the cause is named')
+        self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])
+
+    def test_a_backlog_crosses_a_path_that_drops_packets_above_1400_bytes(self):
+        self.cross(1400, 1200)
+
+    def test_a_site_enrols_and_delivers_where_even_the_handshake_is_too_large(self):
+        self.cross(600, 536)
+
+
 class GatewayRestart(ThinCase):
     def test_a_picture_arrives_once_though_the_gateway_forgets_its_pieces(self):
         def at_gateway(name):

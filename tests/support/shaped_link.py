@@ -26,6 +26,7 @@ class Shape:
     loss: float = 0
     life: float = 0  # each connection is reset this long after its SYN; 0: never
     buffer: int = 64_000
+    mtu: int = 1500  # larger packets vanish without an ICMP message
 
 
 BROADBAND = Shape(10e6, 0.02, buffer=1_000_000)
@@ -134,7 +135,7 @@ class ShapedLink:
             if segment.flags & (ACK | RST) == ACK:
                 os.write(direction.source, segment.refusal())
             return
-        if (direction.busy_until - now) * shape.rate > shape.buffer:
+        if (direction.busy_until - now) * shape.rate > shape.buffer or len(packet) > shape.mtu:
             return
         self.bytes += len(packet)
         direction.busy_until = max(direction.busy_until, now) + len(packet) / shape.rate

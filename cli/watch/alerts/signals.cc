@@ -1,6 +1,6 @@
 #include "cli/watch/alerts/signals.h"
 
-#include "cli/model/alarm_kinds.h"
+#include "common/fleet/alarm_kinds.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::cli {
@@ -26,7 +26,7 @@ bool SignalReader::may_raise(const EventView& event) {
   const auto has = [value = event.value()](std::string_view word) {
     return value.find(word) != std::string_view::npos;
   };
-  return has("forced") || has("held_open") || has("duress") || has(R"("tamper")");
+  return std::ranges::any_of(alarm_events, has);
 }
 
 const std::vector<Signal>& SignalReader::read(const EventView& event) {

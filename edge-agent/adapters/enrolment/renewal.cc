@@ -11,6 +11,7 @@
 #include "common/enrol/pki.h"
 #include "common/io/files.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/expiry.h"
 
 namespace edgelog::agent {
 namespace {
@@ -92,15 +93,31 @@ bool Renewal::has_thread() { return request_under_way; }
 void Renewal::tend(Instant now, bool connected) {
   if (request_.valid() && request_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
     finish(now, request_.get());
-  if (!schedule_.is_due(now, connected) || request_.valid()) return;
+  if (now >= read_expiry_at_) read_expiry(now);
+  if (options_.services.empty() || !schedule_.is_due(now, connected) || request_.valid()) return;
   std::packaged_task<Result<Renewed>()> task([options = options_] { return renew(options); });
   request_ = task.get_future();
   request_under_way = true;
   std::thread(std::move(task)).detach();
 }
 
+// Somebody may replace the file at any time.
+void Renewal::read_expiry(Instant now) {
+  const auto certificate = read_certificate(options_.tls.certificate_file);
+  expires_ = certificate ? std::optional(certificate->expires()) : std::nullopt;
+  read_expiry_at_ = now + seconds(60);
+}
+
+std::string Renewal::expiry_problem(WallMillis now) const {
+  if (!expires_) return {};
+  return agent::expiry_problem({*expires_, options_.tls.certificate_file, options_.services, failure_, refused_}, now);
+}
+
 void Renewal::finish(Instant now, Result<Renewed> result) {
   request_under_way = false;
+  read_expiry(now);
+  failure_ = result ? "" : result.error().what;
+  refused_ = !result && result.error().code == Code::invalid;
   if (result) {
     if (result->replaced) LOG(info, "renewed the certificate {}", options_.tls.certificate_file);
     if (result->options.servers != options_.servers)
@@ -109,10 +126,9 @@ void Renewal::finish(Instant now, Result<Renewed> result) {
     problem_.clear();
     return schedule_.answered(now, result->again);
   }
-  const bool refused = result.error().code == Code::invalid;
-  const std::string problem = refused ? result.error().what : "cannot renew the certificate: " + result.error().what;
-  if (std::exchange(problem_, problem) != problem) LOG(warning, "{}{}", problem, refused ? "" : "; retrying");
-  if (refused) return schedule_.answered(now, seconds(86'400));
+  const std::string problem = refused_ ? failure_ : "cannot renew the certificate: " + failure_;
+  if (std::exchange(problem_, problem) != problem) LOG(warning, "{}{}", problem, refused_ ? "" : "; retrying");
+  if (refused_) return schedule_.answered(now, seconds(86'400));
   schedule_.failed(now);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // Keeps the site's certificate and its list of servers up to date. Loop thread; each request has a thread of its own.
 #include <future>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,7 @@ namespace edgelog::agent {
 struct RenewalOptions {
   std::string data;
   io::TlsOptions tls;
-  std::vector<std::string> services, servers;  // HOST:PORT of enrolment and of MQTT
+  std::vector<std::string> services, servers;  // HOST:PORT of enrolment and of MQTT; without services, it only warns
   io::Proxy proxy = {};
 };
 
@@ -32,15 +33,23 @@ class Renewal {
   // About once a second.
   void tend(Instant now, bool connected);
   const std::string& problem() const { return problem_; }
+  // As in expiry.h. The site's own clock may be wrong, so `now` should be the gateway's.
+  std::string expiry_problem(WallMillis now) const;
   const std::vector<std::string>& servers() const { return options_.servers; }
 
  private:
   void finish(Instant now, Result<Renewed> result);
+  void read_expiry(Instant now);
 
   RenewalOptions options_;
   RenewalSchedule schedule_;
   std::future<Result<Renewed>> request_;
   std::string problem_;
+  // The cause in problem_. Until the first answer it is not empty, so that a restart does not look like a recovery.
+  std::string failure_ = "no answer yet";
+  bool refused_ = false;
+  std::optional<WallMillis> expires_;
+  Instant read_expiry_at_{};
 };
 
 }  // namespace edgelog::agent

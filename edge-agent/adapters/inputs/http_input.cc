@@ -60,6 +60,7 @@ http::Answer answer_for(const Tally& tally, std::string_view refusal, std::size_
 struct HttpInput::Post {
   std::string_view topic;
   PostedBody& body;
+  std::string_view peer;
   std::optional<Receipt> receipt = {};
   std::uint64_t ticket = 0;
   http::Answer once_durable = {};
@@ -151,7 +152,7 @@ http::Answer HttpInput::handle(const http::Request& request) {
                    options_.keep_query, mapping->charset});
   if (const Status read = body.read(request); !read) body.refuse(request, read.error().what);
   if (body.payloads().empty()) return answer_for({}, {}, 0);  // an empty array
-  Post post{topic, body};
+  Post post{topic, body, request.peer};
   if (const std::string_view key = request.header("idempotency-key"); !key.empty())
     post.receipt = receipt_for(intake_.options().identity, topic, key, body.payloads());
   auto answer = post.promise.get_future();
@@ -213,7 +214,8 @@ void HttpInput::take_arrived() {
     take(*queued_.front());
   if (committing_.size() == before) return driver_.settle();
   driver_.when_durable(*this, last_ticket_);
-  driver_.hurry();
+  // Each post holds a thread until its commit, and without threads no other is read.
+  if (!driver_.on_flash() || committing_.size() >= http_threads_max / 2) driver_.hurry();
 }
 
 // A repeat waits for a commit too: its first copy may not be durable yet.
@@ -227,6 +229,10 @@ void HttpInput::take(Post& post) {
     return turn_away(post, "the agent's log is full until the cloud takes its events");
   post.once_durable = answer_for(intake_.tally(), intake_.refusal(), post.body.files_skipped());
   post.body.clear();
+  const std::string& input = intake_.options().identity;
+  driver_.awaited_by(input, post.peer);
+  if (driver_.on_flash())
+    driver_.awaited_by(input, fmt::format("{} {:.200}", post.peer, post.topic));  // several may share an address
   post.ticket = ++last_ticket_;
   committing_.push_back(&post);
 }

@@ -203,6 +203,7 @@ std::shared_ptr<InFlight> MqttProxy::admit(Connection& c, std::string_view id) {
   c.client = store_.find(name);
   c.client->connection = c.number;
   c.client->overdue = false;
+  c.client->host = c.peer;
   say({});
   if (c.session.server_version() == mqtt::Version::v5)
     server_spoke_5_ = true;

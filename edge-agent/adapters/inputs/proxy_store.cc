@@ -107,7 +107,17 @@ void ProxyStore::store() {
   driver_.when_durable(inlet_, ++round_);
 }
 
-// True if the device waits for one of the events that were taken.
+// For an event whose acknowledgement the client expects. A script that connects anew for each event has no lasting
+// client id, so its host counts as a sender too.
+bool ProxyStore::needs_commit_now(const ProxyClient& client) {
+  if (!driver_.on_flash() || client.in_flight.delays_subscribers()) return true;
+  const std::string& input = intake_.options().identity;
+  driver_.awaited_by(input, client.host);
+  driver_.awaited_by(input, client.host + ' ' + client.name.second);
+  return false;
+}
+
+// True if one of the events that were taken must be committed at once.
 bool ProxyStore::store(const ClientRef& client) {
   client->queue = ProxyClient::Queue::none;
   bool taken = false, awaited = false;
@@ -119,7 +129,7 @@ bool ProxyStore::store(const ClientRef& client) {
       break;
     }
     const std::string_view refusal = outcome == Outcome::dropped ? "dropped: the stream is full" : intake_.refusal();
-    awaited = client->in_flight.taken(round_ + 1, refusal) || awaited;
+    if (client->in_flight.taken(round_ + 1, refusal) && needs_commit_now(*client)) awaited = true;
     taken = true;
   }
   count(*client);

@@ -19,6 +19,7 @@ struct ProxyClient {
   // User and client id: a server may let several users have the same id.
   using Name = std::pair<std::string, std::string>;
   Name name;
+  std::string host;  // of its latest connection
   InFlight in_flight;
   std::uint64_t connection = 0;  // 0: none
   std::size_t counted_bytes = 0;
@@ -56,6 +57,7 @@ class ProxyStore {
 
  private:
   bool store(const ClientRef& client);
+  bool needs_commit_now(const ProxyClient& client);
   Outcome deliver(const InFlight::Event& event);
   bool log_is_full(const ProxyClient& client) const;
   bool exceeds(const ProxyClient& client, std::size_t limit) const;

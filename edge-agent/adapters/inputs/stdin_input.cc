@@ -129,7 +129,10 @@ void StdinInput::advance() {
     reader_->wake.notify_all();
   }
   driver_.settle();
-  if (feed_.lines() > asked_) driver_.when_durable(*this, asked_ = feed_.lines());
+  if (feed_.lines() > asked_) {
+    driver_.awaited_by(intake_.options().identity, "");
+    driver_.when_durable(*this, asked_ = feed_.lines());
+  }
   busy_ = false;
   if (at_end_ && !finished_ && reader_->chunks.empty() && feed_.finish()) {
     finished_ = true;

@@ -27,6 +27,7 @@ Config make_config(const Plan& plan, int index) {
   doors.when_full = plan.when_full;
   if (plan.small_log) config.log_bytes_max = 14'000;
   config.deletion_linger = plan.deletion_linger;
+  config.flash = plan.flash;
   config.handed_max = plan.handed_max;
   if (plan.small_sources) {  // what a device may still send of earlier boots is known
     config.sources_max = static_cast<std::uint32_t>(plan.devices) + 4;

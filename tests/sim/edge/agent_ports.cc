@@ -74,7 +74,10 @@ void AgentNode::ask_durable() {
   base_.after(microseconds(50), [this, life = life_] {
     if (life != life_ || !driver_ || asked_ == delivered_) return;
     asked_ = delivered_;
-    drive([this](Driver& driver) { driver.when_durable(*this, asked_); });
+    drive([this](Driver& driver) {
+      if (plan_.senders_wait) driver.hurry();
+      driver.when_durable(*this, asked_);
+    });
   });
 }
 

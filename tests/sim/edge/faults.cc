@@ -171,6 +171,8 @@ Plan draw_plan(Prng& random, Prng& forger) {
   if (forger.chance(15, 100)) plan.site_rate = forger.between(300, 1000);
   if (forger.chance(10, 100)) plan.receive_maximum = 2 + forger.below(4);
   if (forger.chance(25, 100)) make_thin(plan, forger);
+  plan.flash = forger.chance(35, 100);
+  plan.senders_wait = forger.chance(25, 100);
   return plan;
 }
 

@@ -69,6 +69,8 @@ struct Plan {
   bool ordinary = false;  // processes restart and leaders change, but nothing is restored, dropped, refused or old
   Duration round_linger = milliseconds(2);
   Duration deletion_linger{0};
+  bool flash = false;
+  bool senders_wait = false;         // the input hurries each commit, as the proxy does on other disks
   std::int64_t site_rate = 0;        // bytes a second that gateways allow a site; 0: the default, which none reaches
   Duration pace = seconds(2);        // mean time between a device's messages
   std::size_t receive_maximum = 20;  // publishes that an agent's MQTT client takes before the server answers

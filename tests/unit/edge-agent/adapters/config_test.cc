@@ -32,6 +32,15 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
   EXPECT_NE(complaint("log_bytes_max = 1024\n").find("log_bytes_max"), std::string::npos);
 }
 
+TEST(AgentConfig, FlashIsFoundOutUnlessItIsTrueOrFalse) {
+  for (const auto& [text, expected] : {std::pair{"", "auto"}, {"flash = true", "true"}, {"flash = false", "false"}}) {
+    AgentConfig config;
+    EXPECT_EQ(read(text, config), "");
+    EXPECT_EQ(config.flash, expected);
+  }
+  EXPECT_NE(complaint("flash = 1").find("flash"), std::string::npos);
+}
+
 TEST(AgentConfig, TheKeepAliveCoversTheTransferOfTheLargestMessage) {
   for (const auto& [text, expected] : {std::pair{"", 150},
                                        {"link = 'metered'", 230},

@@ -21,8 +21,9 @@ namespace edgelog::agent {
 // The log on the test's own thread: what is handed in is done when the test says so.
 class DirectLog : public EventLog {
  public:
-  explicit DirectLog(const std::string& folder) {
+  explicit DirectLog(const std::string& folder, const std::string& vfs = {}) {
     LogOptions options;
+    options.vfs = vfs;
     options.path = folder + "/agent.db";
     options.agent = "edge-1";
     store = std::move(*LogStore::open(options));

@@ -1,9 +1,10 @@
 #pragma once
-// The alarms that the event model knows by the name of a field.
+// The alarms that the event model knows by the name of a field. The watch raises them, and an agent on flash commits
+// them at once.
 #include <algorithm>
 #include <string_view>
 
-namespace edgelog::cli {
+namespace edgelog {
 
 struct AlarmKind {
   std::string_view field, title;
@@ -14,6 +15,8 @@ inline constexpr AlarmKind alarm_kinds[] = {
     {"smoke", "Smoke"},           {"gas", "Gas", true},    {"carbon_monoxide", "Carbon monoxide", true},
     {"water_leak", "Water leak"}, {"tamper", "Tampering"}, {"duress", "Duress"}};
 inline constexpr std::string_view forced_title = "Door forced", held_open_title = "Door held open";
+// Values of the field `event` that are an alarm each time.
+inline constexpr std::string_view alarm_events[] = {"forced", "held_open", "duress", "tamper"};
 
 // Returns null if no kind has this field.
 constexpr const AlarmKind* find_alarm_kind(std::string_view field) {
@@ -21,4 +24,4 @@ constexpr const AlarmKind* find_alarm_kind(std::string_view field) {
   return found == std::end(alarm_kinds) ? nullptr : found;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog
