@@ -100,8 +100,8 @@ class SmallMtu(ThinCase):
         self.start_agent()
         self.post('cams', 100_000)
         self.await_acknowledged(1)
-        self.wait_long(lambda: f'drops large packets, so the agent uses TCP segments of {segment_bytes} bytes' in self.described(),
-                       'the cause is named')
+        note = f'drops large packets, so the agent uses TCP segments of {segment_bytes} bytes'
+        self.wait_long(lambda: note in self.described(), 'the cause is named')
         self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])
 
     def test_a_backlog_crosses_a_path_that_drops_packets_above_1400_bytes(self):

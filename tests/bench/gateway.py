@@ -10,6 +10,7 @@ import contextlib
 import importlib.util
 import json
 import os
+import re
 import resource
 import signal
 import subprocess
@@ -25,6 +26,8 @@ from tests.bench.real_agents import RealAgents
 from tests.enrol.enrolled_server import EnrolledServer
 
 TICKS = os.sysconf('SC_CLK_TCK')
+EVENT_INTERVALS = {'quiet': 60, 'busy': 1}  # seconds; a quiet site has about as many events as the recorded house
+RETURN_GOALS = {'quiet': 60, 'busy': 120}  # seconds
 
 
 def cpu_seconds(pid):
@@ -134,9 +137,14 @@ def site_count(bench) -> int:
     return bench.args.sites or (1000 if bench.args.quick else 10_000)
 
 
-def event_interval(bench) -> int:
-    """Seconds between two events of a site. A quiet one has about as many as the recorded house."""
-    return 60 if bench.args.quiet else 1
+def key_exchange(folder: Path, port: int) -> str:
+    """The group that this system's OpenSSL settings make a site choose. P-384 costs Mosquitto twice as much as X25519."""
+    own = folder / 'site-00000.pem'
+    said = subprocess.run(['openssl', 's_client', '-brief', '-connect', f'127.0.0.1:{port}', '-CAfile', folder / 'ca.pem',
+                           '-cert', own, '-key', own], input='', capture_output=True, text=True, timeout=60, check=False).stderr
+    if not (found := re.search(r'(?:Temp Key|Negotiated TLS1.3 group): (?:ECDH, )?([\w-]+)', said)):
+        raise Trouble(f'openssl s_client names no key exchange: {said.strip()}')
+    return {'secp384r1': 'P-384', 'prime256v1': 'P-256'}.get(found[1], found[1])
 
 
 def check_room_for(count: int) -> None:
@@ -150,7 +158,8 @@ def check_room_for(count: int) -> None:
         raise Trouble(f'{count} sites need more open files than {files}: raise the hard limit (`ulimit -Hn`)')
 
 
-def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subprocess.Popen[str], real: RealAgents) -> dict[str, int]:
+def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subprocess.Popen[str], real: RealAgents, *,
+                pace: str) -> dict[str, int]:
     """Follows the phases of edgelog-sites, and gives the figures of the last."""
     count = site_count(bench)
 
@@ -160,14 +169,14 @@ def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subproces
         return json.loads(line)
 
     phase()
-    real.begin(event_interval(bench))
+    real.begin(EVENT_INTERVALS[pace])
     say('  all are connected, and send')
     pids = {'mosquitto': server.mosquitto_pid(), 'gateway': server.gateway.pid, 'broker': broker.pid, 'sites': sites.pid}
     began, before = time.monotonic(), {name: cpu_seconds(pid) for name, pid in pids.items()}
     steady = phase()
     took = time.monotonic() - began
     cores = {f'{name}_cores': round((cpu_seconds(pid) - before[name]) / took, 2) for name, pid in pids.items()}
-    bench.note(f'tls {count} steady', 'p99 below 1 s', **steady, **cores, mosquitto_mb=peak_mb(pids['mosquitto']),
+    bench.note(f'tls {count} {pace} steady', 'p99 below 1 s', **steady, **cores, mosquitto_mb=peak_mb(pids['mosquitto']),
                gateway_mb=peak_mb(pids['gateway']), real_agents=len(real.agents), their_largest_backlog=real.largest_backlog())
     say('  Mosquitto is killed, and starts again')
     os.kill(pids['mosquitto'], signal.SIGKILL)
@@ -179,6 +188,11 @@ def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subproces
 
 
 def tls(bench) -> None:
+    for pace in ['quiet'] if bench.args.quiet else EVENT_INTERVALS:
+        tls_at(bench, pace)
+
+
+def tls_at(bench, pace: str) -> None:
     """Enrolled sites at a real Mosquitto, with one event a second or a minute each; then all reconnect at once. Latency is from
     when an event is due until the site has the log's answer."""
     if not importlib.util.find_spec('confluent_kafka'):
@@ -186,8 +200,8 @@ def tls(bench) -> None:
     count, partitions = site_count(bench), 12
     real_count = min(100, count // 100) if bench.args.real_agents is None else min(bench.args.real_agents, count - 1)
     check_room_for(count)
-    say(f'tls: {count} sites, each with its own certificate and connection; {real_count} are real agents')
-    data, port = bench.dir / 'tls', bench.args.base_port
+    say(f'tls: {count} {pace} sites, each with its own certificate and connection; {real_count} are real agents')
+    data, port = bench.dir / f'tls-{pace}', bench.args.base_port
     bench.dir.mkdir(parents=True, exist_ok=True)
     bench.dir.chmod(0o755)
     brokers, admin = f'127.0.0.1:{port}', f'127.0.0.1:{port + 1}'
@@ -197,8 +211,10 @@ def tls(bench) -> None:
     try:
         wait_until(lambda: ready(f'http://{admin}'), 'the broker is ready', 30, [broker])
         enrol_sites(bench, server.set_up('init', '127.0.0.1').start(), count, data / 'sites')
+        group = key_exchange(data / 'sites', server.mqtt_port)
+        say(f'  the key exchange is {group}')
         command = [bench.bin / 'edgelog-sites', 'run', data / 'sites', server.mqtt_port, count - real_count,
-                   20 if bench.args.quick else 60, event_interval(bench)]
+                   20 if bench.args.quick else 60, EVENT_INTERVALS[pace]]
         real = RealAgents(bench.bin / 'edgelog-agent', data / 'sites', [f'site-{i:05}' for i in range(count - real_count, count)],
                           server.mqtt_port, port + 100)
         with contextlib.ExitStack() as running:
@@ -206,9 +222,9 @@ def tls(bench) -> None:
             real.wait_until_ready()
             sites = running.enter_context(subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True))
             running.callback(sites.kill)
-            figures = drive_sites(bench, server, broker, sites, real)
-        bench.note(f'tls {count} reconnect', 'back within 120 s, nothing lost or repeated', **figures,
-                   **check_log(brokers, partitions, figures['made']))
+            figures = drive_sites(bench, server, broker, sites, real, pace=pace)
+        bench.note(f'tls {count} {pace} reconnect', f'back within {RETURN_GOALS[pace]} s, nothing lost or repeated',
+                   key_exchange=group, **figures, **check_log(brokers, partitions, figures['made']))
     finally:
         server.stop()
         broker.stop()

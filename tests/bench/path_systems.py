@@ -31,7 +31,19 @@ class System(Owner):
 
     def device(self, number):
         """Returns a connection that is ready to publish."""
-        client = mqtt_wire.Client(self.port)
+        return self.mqtt_device(number, self.port)
+
+    def uplink(self, port):
+        """Returns the port at which the site reaches this one of its server."""
+        return port
+
+    def site_settings(self):
+        """Further lines for the server at the site."""
+        return ''
+
+    @staticmethod
+    def mqtt_device(number, port):
+        client = mqtt_wire.Client(port)
         client.socket.sendall(client.hello(f'device-{number}', 'device', keep_alive=0))
         client.socket.recv(4, socket.MSG_WAITALL)
         return client.socket
@@ -67,6 +79,7 @@ class System(Owner):
 class Edgelog(System):
     """An enrolled agent as a proxy before the site's Mosquitto, and three brokers with TLS, logins and rights."""
     name = 'edgelog'
+    topics, consumed, settings = 'climate:3', 'climate', ''
 
     def open(self, programs):
         security = Security(programs, self.folder / 'security')
@@ -75,17 +88,18 @@ class Edgelog(System):
         brokers.start()
         security.add_users(brokers.bootstrap)
         self.server = EnrolledServer(programs, self.folder / 'server', self.port + 20, brokers.bootstrap,
-                                     gateway_flags=[*security.client_flags('gateway'), '--topics', 'climate:3'])
+                                     gateway_flags=[*security.client_flags('gateway'), '--topics', self.topics])
         self.processes += self.server.processes
         self.server.set_up('init', '127.0.0.1').start()
         self.mosquitto('site', self.port + 1, '')
         agent = [programs / 'edgelog-agent', '--data', self.folder / 'agent']
         run(agent[0], 'enrol', self.server.run('invite', 'site-1', '--code-only'), *agent[1:], '--proxy', 'none', '--no-start')
-        conf = write_text(self.folder / 'agent.toml', f'[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
+        conf = write_text(self.folder / 'agent.toml', f'{self.settings}[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
                           f'listen = "127.0.0.1:{self.port}"\nserver = "127.0.0.1:{self.port + 1}"\n')
-        self.start('agent', *agent, '--config', conf, '--admin', f'127.0.0.1:{self.port + 2}')
+        self.start('agent', *agent, '--config', conf, '--admin', f'127.0.0.1:{self.port + 2}', '--uplink-servers',
+                   f'127.0.0.1:{self.uplink(self.server.mqtt_port)}')
         self.wait(lambda: ready(f'http://127.0.0.1:{self.port + 2}'), 'the agent is ready')
-        self.consume_with('kcat', '-F', security.properties, '-b', brokers.bootstrap, '-C', '-t', 'climate', '-u', '-q')
+        self.consume_with('kcat', '-F', security.properties, '-b', brokers.bootstrap, '-C', '-t', self.consumed, '-u', '-q')
 
     def pids(self):
         return [*super().pids(), self.server.mosquitto_pid()]
@@ -101,8 +115,8 @@ class Bridge(System):
                        f'certfile {certificate}\nkeyfile {key}\nrequire_certificate true\n')
         self.consume_with('mosquitto_sub', '-h', '127.0.0.1', '-p', self.port + 2, '-q', 1, '-t', 'events/#', '-i', 'reader',
                           '--cafile', ca, '--cert', certificate, '--key', key)
-        self.mosquitto('site', self.port, f'max_queued_messages 0\nconnection up\nremote_clientid up\n'
-                       f'address 127.0.0.1:{self.port + 2}\ntopic events/# out 1\nbridge_cafile {ca}\n'
+        self.mosquitto('site', self.port, f'{self.site_settings()}max_queued_messages 0\nconnection up\nremote_clientid up\n'
+                       f'address 127.0.0.1:{self.uplink(self.port + 2)}\ntopic events/# out 1\nbridge_cafile {ca}\n'
                        f'bridge_certfile {certificate}\nbridge_keyfile {key}\n')
         log = self.processes[0].log
         self.wait(lambda: ' as up ' in log.read_text() and ' as reader ' in log.read_text(), 'bridge and consumer connect')
@@ -139,8 +153,8 @@ class Nats(System):
             self.server(f'hub{i}', self.port + 10 + i, 'hub',
                         f'cluster {{ name: hub, listen: 127.0.0.1:{self.port + 20 + i}, routes: [{routes}] }}\n'
                         f'leafnodes {{ listen: 127.0.0.1:{self.port + 30 + i}, tls {{ {tls}, verify: true }} }}')
-        self.server('site', self.port, 'site',
-                    f'leafnodes {{ remotes: [{{ url: "tls://127.0.0.1:{self.port + 30}", tls {{ {tls} }} }}] }}')
+        self.server('site', self.port, 'site', self.site_settings() +
+                    f'leafnodes {{ remotes: [{{ url: "tls://127.0.0.1:{self.uplink(self.port + 30)}", tls {{ {tls} }} }}] }}')
         hub, source = self.port + 10, {'name': 'events', 'external': {'api': '$JS.site.API'}}
         self.ask(self.port, '$JS.API.STREAM.CREATE.events', {'name': 'events', 'subjects': ['events.>']})
         self.ask(hub, '$JS.API.STREAM.CREATE.all', {'name': 'all', 'num_replicas': 3, 'sources': [source]})

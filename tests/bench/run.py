@@ -4,6 +4,7 @@
   ./run bench edge --quick         the backlog taken faster, shorter runs
   ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture, puback
   ./run bench path                 from devices to a consumer, secured, beside a Mosquitto bridge and NATS
+  ./run bench day                  what a building writes to its SD card in a day, beside the same two peers
   ./run bench peers                every comparison with Apache Kafka and the other peers, in one run
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
@@ -21,7 +22,7 @@
   ./run bench link                 bytes on the link and the disk of one site, beside a Mosquitto bridge and a NATS leaf
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, tls, far
   ./run bench gateway --only fair  a door's latency beside a reader and a site that are held to their quotas
-  ./run bench gateway --only tls --sites 50000 --quiet     sites with one event a minute
+  ./run bench gateway --only tls --sites 50000 --quiet     only the sites with one event a minute
 
 Nothing here asserts: it prints figures and the aims beside them. Bytes on the wire are counted as on a network of
 1,500-byte frames, MQTT and TCP/IP headers included, for the agent's uplink and, in the same run and for the same
@@ -287,7 +288,7 @@ PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'in
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
-SCRIPTS = {'path': 'bench.path', 'peers': 'bench.peers', 'build': 'bench.build_time',
+SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'build': 'bench.build_time',
            'connect': 'connect.bench', 'streams': 'streams.bench', 'transactions': 'bench.transactions',
            'orders': 'bench.orders',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load',
@@ -312,7 +313,7 @@ def main():
     parser.add_argument('--quick', action='store_true')
     parser.add_argument('--sites', type=int, help='of the part tls (default: 10,000; with --quick 1,000)')
     parser.add_argument('--real-agents', type=int, help='of those sites (default: a hundredth, and at most 100)')
-    parser.add_argument('--quiet', action='store_true', help='of the part tls: one event a minute instead of one a second')
+    parser.add_argument('--quiet', action='store_true', help='of the part tls: only the run with one event a minute')
     parser.add_argument('--only', choices=[part for parts in PARTS.values() for part in parts], action='append')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args()
