@@ -1,6 +1,6 @@
 #pragma once
-// Copies a consistent cut of all partitions from running brokers (decision 0060): a transaction that has committed has
-// all its records in it, and no committed offset lies beyond a partition's end.
+// Copies a consistent cut of all partitions from running brokers (docs/internals/decisions/backup.md): a transaction
+// that has committed has all its records in it, and no committed offset lies beyond a partition's end.
 #include <functional>
 #include <map>
 #include <set>

@@ -1,5 +1,5 @@
 #pragma once
-// The one way in which a command says what it would lose, and asks (decision 0123).
+// The one way in which a command says what it would lose, and asks (docs/internals/decisions/backup.md).
 #include <cstdint>
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-// The engine stays in edgelog-streams (docs/internals/decisions/0142). This command finds the brokers, the login and
+// The engine stays in edgelog-streams (docs/internals/decisions/sql.md). This command finds the brokers, the login and
 // the period as every other command does, and then becomes that program.
 #include "cli/commands/query.h"
 

@@ -19,7 +19,7 @@ using Patterns = std::vector<std::string>;
 
 constexpr const char* connect_dead_letters = "edgelog.connect.dead-letters";
 
-// A scope is stored as rights to describe transactional ids that nobody uses (docs/internals/decisions/0180).
+// A scope is stored as rights to describe transactional ids that nobody uses (docs/internals/decisions/sites.md).
 // The first prefix is that of 0.5, where it named agents.
 constexpr std::string_view agent_scope_prefix = "edgelog.view.sites:", site_scope_prefix = "edgelog.view.buildings:";
 constexpr std::string_view topic_scope_prefix = "edgelog.view.topics:";

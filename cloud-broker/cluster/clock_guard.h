@@ -1,5 +1,5 @@
 #pragma once
-// Which spans of time count towards the age of records (decision 0051). Shard thread only.
+// Which spans of time count towards the age of records (docs/internals/decisions/retention.md). Shard thread only.
 //
 // A single broker compares the wall clock with the monotonic one, and at a start with the last time that it knew. A
 // jump ahead is followed, and recorded so that ages leave it out. A long stop looks the same and is treated the same. A

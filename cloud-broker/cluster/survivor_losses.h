@@ -1,5 +1,6 @@
 #pragma once
-// What a recovery gives up, as far as one stopped broker and the bucket can tell (decision 0123). Pure.
+// What a recovery gives up, as far as one stopped broker and the bucket can tell (docs/internals/decisions/backup.md).
+// Pure.
 #include <cstdint>
 #include <string>
 #include <vector>

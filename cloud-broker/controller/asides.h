@@ -1,6 +1,6 @@
 #pragma once
 // History that has left a topic for another reason than retention, compaction or DeleteRecords. It stays in the bucket
-// for `remote.keep_deleted`, and can be brought back as a topic until then (decision 0120).
+// for `remote.keep_deleted`, and can be brought back as a topic until then (docs/internals/decisions/bucket.md).
 #include <cstdint>
 #include <map>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
-// Decides whether brokers may leave the cluster, and where their replicas go (decision 0064). Pure functions on the
-// controller's state; server/removals.h performs what they decide.
+// Decides whether brokers may leave the cluster, and where their replicas go (docs/internals/decisions/cluster.md).
+// Pure functions on the controller's state; server/removals.h performs what they decide.
 #include <functional>
 #include <optional>
 #include <string>

@@ -22,7 +22,8 @@ struct Settings {
   Duration initial_rebalance_delay = seconds(3);  // Kafka's group.initial.rebalance.delay.ms
   Duration session_timeout_min = seconds(6), session_timeout_max = seconds(1800);
   Duration new_member_join_timeout = seconds(300);  // Kafka's constant: a join nobody waits for any more
-  // In the consumer protocol the broker sets these. Decision 0086 says why the intervals are shorter than Kafka's 5 s.
+  // In the consumer protocol the broker sets these. docs/internals/decisions/groups-and-transactions.md says why the
+  // intervals are shorter than Kafka's 5 s.
   Duration consumer_session_timeout = seconds(45);
   Duration consumer_heartbeat_interval = seconds(2);
   Duration awaiting_heartbeat_interval = milliseconds(200);  // of a member whose partitions others still have

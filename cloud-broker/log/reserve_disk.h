@@ -1,7 +1,7 @@
 #pragma once
 // A disk that holds back some space in the empty file `reserve`, where no other program can take it. That space counts
 // as free, and a write that finds the disk full gets a part of it. So the broker can start and delete although another
-// program has filled the disk (decision 0063). Shard thread only.
+// program has filled the disk (docs/internals/decisions/retention.md). Shard thread only.
 #include <algorithm>
 
 #include "common/port/disk.h"

@@ -1,6 +1,6 @@
 #pragma once
 // How far leader epochs advance at a start, and how a restore is recognised in a partition's epochs afterwards.
-// Decision 0059 gives the reasons. Pure functions.
+// docs/internals/decisions/backup.md gives the reasons. Pure functions.
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -12,7 +12,7 @@ namespace edgelog::broker {
 
 // An epoch that lies this far above its predecessor is a leap: the log may have gone back to its start.
 inline constexpr std::int32_t leap_min = 1'000;
-// Gateways use the bits above for the log's generation (decision 0043).
+// Gateways use the bits above for the log's generation (docs/internals/decisions/gateways.md).
 inline constexpr std::int32_t epochs_end = 1 << 24;
 
 // The epoch of a start that would otherwise have `next`, on a directory that has been unused for `idle`.

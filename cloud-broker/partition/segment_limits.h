@@ -1,6 +1,6 @@
 #pragma once
 // How much time and how many bytes a segment may hold, so that deleting whole segments keeps a topic's retention to a
-// tenth (decision 0062). Pure functions.
+// tenth (docs/internals/decisions/retention.md). Pure functions.
 #include <cstdint>
 #include <optional>
 

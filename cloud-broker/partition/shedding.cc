@@ -1,5 +1,6 @@
-// Frees the deleted beginning of a segment that is larger than retention allows now (decision 0062). Such a segment
-// would otherwise hold its deleted records, and their space, until its last record goes.
+// Frees the deleted beginning of a segment that is larger than retention allows now
+// (docs/internals/decisions/retention.md). Such a segment would otherwise hold its deleted records, and their space,
+// until its last record goes.
 //
 // What stays is copied into a new file. If a full disk has no room for that, the segment's end is split off piece by
 // piece, and each piece gives its space back before the next one is copied.

@@ -1,7 +1,7 @@
 #pragma once
-// Decides which transactions a restore from the bucket aborts (decision 0106). Each partition is uploaded at its own
-// pace, so the bucket may hold a part of a committed transaction. The coordinators' log lists each transaction's
-// partitions, and each manifest says which of a producer's markers its partition has. Pure.
+// Decides which transactions a restore from the bucket aborts (docs/internals/decisions/backup.md). Each partition is
+// uploaded at its own pace, so the bucket may hold a part of a committed transaction. The coordinators' log lists each
+// transaction's partitions, and each manifest says which of a producer's markers its partition has. Pure.
 #include <functional>
 #include <map>
 #include <optional>

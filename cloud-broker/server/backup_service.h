@@ -1,7 +1,7 @@
 #pragma once
-// A broker's side of `edgelog backup` (common/wire/backup.h, decision 0060). What it holds back for a backup goes on by
-// itself if the command dies. Refuses: 31 (not the superuser), 6, 56, 1 (compaction has passed the cut). Shard thread
-// only.
+// A broker's side of `edgelog backup` (common/wire/backup.h, docs/internals/decisions/backup.md). What it holds back
+// for a backup goes on by itself if the command dies. Refuses: 31 (not the superuser), 6, 56, 1 (compaction has passed
+// the cut). Shard thread only.
 #include <map>
 
 #include "cloud-broker/server/world.h"

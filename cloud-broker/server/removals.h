@@ -1,7 +1,7 @@
 #pragma once
-// Takes brokers out of the cluster (decision 0064). The controller marks them as leaving, moves their replicas away,
-// and marks them as removed; every broker then drops them from the voters of the metadata. All of that follows from the
-// metadata, so the next controller goes on where this one stops. Shard thread only.
+// Takes brokers out of the cluster (docs/internals/decisions/cluster.md). The controller marks them as leaving, moves
+// their replicas away, and marks them as removed; every broker then drops them from the voters of the metadata. All of
+// that follows from the metadata, so the next controller goes on where this one stops. Shard thread only.
 #include <set>
 #include <vector>
 

@@ -39,7 +39,8 @@ struct BrokerSettings {
   std::int32_t fetch_waiting_max = 100'000;    // parked Fetch requests
   std::size_t plain_bytes_max = 256u << 20;    // of one batch once decompressed
   std::int64_t agent_producer_memory_ms = 7'776'000'000;  // how long the store remembers an agent's id: 90 days
-  std::function<void()> count_skipped_time = {};          // makes all time count towards ages (decision 0051)
+  std::function<void()> count_skipped_time =
+      {};  // makes all time count towards ages (docs/internals/decisions/retention.md)
   ControllerSettings controller;
   group::Settings groups;
   transaction::Settings transactions;

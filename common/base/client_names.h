@@ -5,7 +5,7 @@
 namespace edgelog {
 
 // A client of this name is offered Metadata only up to version 9, the last one without topic ids.
-// docs/internals/decisions/0071 gives the reason.
+// docs/internals/decisions/connect.md gives the reason.
 inline constexpr std::string_view software_without_topic_ids = "edgelog-without-topic-ids";
 
 // The client id of `edgelog status`, the console and `watch`. Default quotas spare it if its login may see the cluster.

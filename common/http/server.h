@@ -1,7 +1,7 @@
 #pragma once
 // The HTTP server of every program. cpp-httplib listens and accepts, parses the request line, answers Expect and HEAD,
 // and writes each answer. Headers and bodies are read by our own code, and a connection has a thread only while it has
-// a request (docs/internals/decisions/0066). Handlers run on the server's threads, several at once, and may block;
+// a request (docs/internals/decisions/inputs.md). Handlers run on the server's threads, several at once, and may block;
 // everything else is for the owner's thread.
 //
 //   http::Server server({.threads = 8, .body_bytes_max = 1 << 20});

@@ -2,7 +2,7 @@
 // Gives a library that opens its own sockets a connection that we have dialled. The library is told to use an HTTP
 // proxy on loopback, and this relay copies its bytes, so TLS stays between the library and the server. In return we
 // choose the address and the real proxy, and we see what the library keeps to itself: why a connection ended, and
-// whether bytes still leave (docs/internals/decisions/0056-the-uplink-runs-on-paho.md). Loop thread only.
+// whether bytes still leave (docs/internals/decisions/mqtt.md). Loop thread only.
 #include <cstdint>
 #include <functional>
 #include <memory>

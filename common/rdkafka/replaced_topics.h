@@ -1,7 +1,7 @@
 #pragma once
 // When the id of a topic changes between two answers, librdkafka 2.4 to 2.8 keeps a pointer to freed memory in its
 // metadata cache, and later crashes or hangs (https://github.com/confluentinc/librdkafka/issues/4964).
-// docs/internals/decisions/0071 explains the way around it.
+// docs/internals/decisions/connect.md explains the way around it.
 #include "common/rdkafka/client.h"
 
 namespace edgelog::rdkafka {

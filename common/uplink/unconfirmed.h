@@ -1,6 +1,6 @@
 #pragma once
 // A site that has nothing else under way sends a small batch at QoS 0, since the log's answer confirms it anyway
-// (docs/internals/decisions/0049-small-batches-go-without-puback.md).
+// (docs/internals/decisions/mqtt.md).
 #include <cstddef>
 
 #include "common/base/time.h"

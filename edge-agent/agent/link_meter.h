@@ -1,6 +1,6 @@
 #pragma once
 // Measures the uplink's rate and round trip from the MQTT server's PUBACKs, and derives how much may be under way
-// (docs/internals/decisions/0111-the-sender-measures-its-link.md). What it has learned outlasts a connection. Pure.
+// (docs/internals/decisions/thin-links.md). What it has learned outlasts a connection. Pure.
 #include <cstddef>
 #include <cstdint>
 #include <deque>

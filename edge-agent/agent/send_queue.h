@@ -1,6 +1,6 @@
 #pragma once
 // Holds what the core has published until the link has room for it, and decides what goes next
-// (docs/internals/decisions/0113-urgent-streams-go-first.md). Each stream keeps its order. A batch that would occupy
+// (docs/internals/decisions/thin-links.md). Each stream keeps its order. A batch that would occupy
 // the link for long is cut into pieces, so that other streams can pass it and a reset loses little. Pure.
 #include <cstdint>
 #include <deque>

@@ -1,7 +1,7 @@
 #pragma once
 // Tells a sender that has stopped to wait for its acknowledgement from one that merely has nothing to say. The first is
 // silent until a commit ends and sends again at once, time after time. On flash, only such a sender is worth a commit
-// of its own (docs/internals/decisions/0235-flash-commits-once-a-second.md). Pure.
+// of its own (docs/internals/decisions/agent-log.md). Pure.
 #include <cstdint>
 #include <map>
 #include <string>

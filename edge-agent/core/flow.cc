@@ -140,8 +140,8 @@ std::string why_not_listed(const State& state, const Stream& stream) {
          std::to_string(partition + 1);
 }
 
-// Rule 9 needs the topic, so a stream asks for one that vanished while leader epochs leapt (decision 0059), even
-// without events. A topic that an operator deleted stays deleted.
+// Rule 9 needs the topic, so a stream asks for one that vanished while leader epochs leapt
+// (docs/internals/decisions/backup.md), even without events. A topic that an operator deleted stays deleted.
 bool restore_took_topic(State& state, Stream& stream, bool listed) {
   constexpr std::int32_t leap_min = 1'000;
   StreamRow& row = stream.row;

@@ -1,6 +1,7 @@
 #pragma once
 // A fleet that has moved to another log sees the new one as the continuation of the former: each generation has its
-// own range of offsets and of leader epochs, above those of the one before (docs/internals/decisions/0043). Pure.
+// own range of offsets and of leader epochs, above those of the one before (docs/internals/decisions/gateways.md).
+// Pure.
 #include <cstdint>
 
 #include "common/base/ids.h"

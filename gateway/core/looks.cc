@@ -12,8 +12,8 @@ std::uint32_t prefix_of(ProducerId id) {
   return static_cast<std::uint32_t>(static_cast<std::uint64_t>(id.value()) >> 32);
 }
 
-// A restored log leaps in its leader epochs (decision 0059). A batch from behind such a leap is not the one that was
-// acknowledged before it, but a late copy that has landed at the same offset.
+// A restored log leaps in its leader epochs (docs/internals/decisions/backup.md). A batch from behind such a leap is
+// not the one that was acknowledged before it, but a late copy that has landed at the same offset.
 bool is_late_copy(const uplink::BatchAnswer& expected, const BatchSeen& batch) {
   constexpr std::int32_t leap_min = 1'000;
   return expected.leader_epoch.value() >= 0 && batch.leader_epoch.value() - leap_min >= expected.leader_epoch.value();

@@ -15,7 +15,7 @@ namespace {
 
 // A mark names every partition, and every partition gets one. Beyond this, the brokers name the group after a recovery.
 constexpr std::size_t marked_partitions_max = 32;
-constexpr std::int64_t recovery_leap_min = 1'000;  // decision 0059
+constexpr std::int64_t recovery_leap_min = 1'000;  // docs/internals/decisions/backup.md
 
 std::int64_t input_id(const Place& place) {
   constexpr std::int64_t topics = 997;

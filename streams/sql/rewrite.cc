@@ -1,5 +1,5 @@
 // Rewrites a SELECT where SQLite's habits would give a wrong value. It resolves each name, infers the kind of each
-// expression, and applies the rules of rules.h. docs/internals/decisions/0072 gives the reasons.
+// expression, and applies the rules of rules.h. docs/internals/decisions/sql.md gives the reasons.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #pragma once
 // Keeps agents' fences (docs/internals/delivery.md) from consumers. A fence is a record without key and value, on which
 // an ordinary loop fails. The log keeps it as it is, and gateways read it; only the responses for others change.
-// Decision 0171 says why each kind of client gets what it does.
+// docs/internals/decisions/gateways.md says why each kind of client gets what it does.
 #include <functional>
 #include <string_view>
 

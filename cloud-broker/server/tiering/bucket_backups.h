@@ -1,7 +1,7 @@
 #pragma once
-// Keeps the cluster restorable from its bucket (decision 0084), and finds out whether it is the bucket's sole owner
-// (decision 0122). The controller renews its claim, uploads the metadata when that has changed, and only then lets the
-// sweep go by it. tier/backup_steps.h decides the order. Shard thread only.
+// Keeps the cluster restorable from its bucket (docs/internals/decisions/bucket.md), and finds out whether it is the
+// bucket's sole owner (docs/internals/decisions/bucket.md). The controller renews its claim, uploads the metadata when
+// that has changed, and only then lets the sweep go by it. tier/backup_steps.h decides the order. Shard thread only.
 //
 // The controller lists its generation's backups before its first upload and after each one. So it never sweeps by a
 // backup that a restore, having left its marker first, could not have seen.

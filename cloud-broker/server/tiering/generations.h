@@ -1,6 +1,7 @@
 #pragma once
-// Follows the committed metadata, and keeps the record of the generation to which the cluster writes (decision 0084).
-// The controller begins a new one when the cluster has gone back, or has met a copy of itself. Shard thread only.
+// Follows the committed metadata, and keeps the record of the generation to which the cluster writes
+// (docs/internals/decisions/bucket.md). The controller begins a new one when the cluster has gone back, or has met a
+// copy of itself. Shard thread only.
 #include <string>
 
 #include "cloud-broker/server/replication.h"

@@ -1,6 +1,7 @@
 #pragma once
-// Keeps the name of a deleted topic free for `edgelog topic undelete` (decision 0207). While its events are set aside,
-// the controller does not create that topic for a program that merely wants to use it. Shard thread only.
+// Keeps the name of a deleted topic free for `edgelog topic undelete` (docs/internals/decisions/bucket.md). While its
+// events are set aside, the controller does not create that topic for a program that merely wants to use it. Shard
+// thread only.
 #include <map>
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #pragma once
-// Names the groups that a recovery has brought back ahead of what they wrote (decision 0206). Groups' offsets continue
-// from the bucket, but the transaction coordinators' log never does. So a transaction that committed offsets after the
-// last record of that log may have lost its other records. Shard thread only.
+// Names the groups that a recovery has brought back ahead of what they wrote (docs/internals/decisions/backup.md).
+// Groups' offsets continue from the bucket, but the transaction coordinators' log never does. So a transaction that
+// committed offsets after the last record of that log may have lost its other records. Shard thread only.
 #include <map>
 #include <optional>
 #include <string>

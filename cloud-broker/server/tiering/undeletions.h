@@ -1,7 +1,7 @@
 #pragma once
-// Brings history that was set aside back as a topic (decision 0121). The controller first builds each partition on its
-// own disk, as its only voter, and then writes the topic's record. The other brokers copy it as after a restore.
-// Shard thread only.
+// Brings history that was set aside back as a topic (docs/internals/decisions/backup.md). The controller first builds
+// each partition on its own disk, as its only voter, and then writes the topic's record. The other brokers copy it as
+// after a restore. Shard thread only.
 #include <map>
 #include <memory>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 // What mqtt_client.h does over Paho, without Paho: an MQTT 5 client with a clean session that runs on the owner's Loop.
 // It is for a gateway, which carries thousands of messages a second
-// (docs/internals/decisions/0013-gateway-mqtt-client.md). What comes is acknowledged once its handler has returned, so
+// (docs/internals/decisions/mqtt.md). What comes is acknowledged once its handler has returned, so
 // that a busy owner slows the server down instead of losing messages. `published` also tells 0x10, nobody subscribes.
 #include <cstdint>
 #include <memory>

@@ -1,9 +1,9 @@
 #pragma once
-// A VFS of SQLite that writes less for a lone commit (docs/internals/decisions/0088). The kernel's page cache writes
-// whole blocks of 4 KiB, so a commit of 2 KB costs one or two of them, and a WAL that grows costs blocks of metadata
-// too. This VFS fills the beginning of the WAL with zeros once, and writes a lone commit in sectors, past the cache.
-// The file's bytes and its syncs stay those of SQLite. Where the file system has no direct I/O in sectors, it changes
-// nothing.
+// A VFS of SQLite that writes less for a lone commit (docs/internals/decisions/agent-log.md). The kernel's page cache
+// writes whole blocks of 4 KiB, so a commit of 2 KB costs one or two of them, and a WAL that grows costs blocks of
+// metadata too. This VFS fills the beginning of the WAL with zeros once, and writes a lone commit in sectors, past the
+// cache. The file's bytes and its syncs stay those of SQLite. Where the file system has no direct I/O in sectors, it
+// changes nothing.
 #include <cstdint>
 #include <functional>
 #include <memory>
