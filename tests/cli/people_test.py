@@ -149,7 +149,7 @@ class Sites(unittest.TestCase):
         self.assertEqual(estate.start('init', estate.bin / 'edgelog-enrol', 'init', 'localhost', '--dir', folder).child.wait(), 0)
         invited = estate.run('agent', 'invite', '--dir', folder, 'new-box', '--site', 'depot', '--code-only')
         self.assertRegex(invited.stdout, r'^EL1-\S+\n$')
-        self.assertEqual(json.loads(estate.edgelog('site', 'describe', 'new-box', '--json'))['state'], 'invited')
+        self.assertEqual(json.loads(estate.edgelog('site', 'describe', 'depot', '--json'))['state'], 'invited')
         estate.await_entry(action='invite', site='depot', detail='agent new-box')
         estate.add_user('eastern', 'viewer', '--sites', 'region=east')
         fleet = write_text(estate.folder / 'fleet/sites.csv', 'agent,bundle,region\nnew-box,,east\n').parent

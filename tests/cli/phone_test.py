@@ -53,7 +53,9 @@ class Phone(unittest.TestCase):
 
     def tap(self, text, within=''):
         path = f'{within}//*[self::button or self::a][normalize-space()="{text}"]'
-        until(lambda: self.browser.driver.find_elements('xpath', path), f'"{text}" is on the page')[0].click()
+        found = until(lambda: self.browser.driver.find_elements('xpath', path), f'"{text}" is on the page')[0]
+        self.browser.run('arguments[0].scrollIntoView({block: "center"})', found)
+        found.click()
 
     def examine(self, name):
         with self.subTest(step=name):

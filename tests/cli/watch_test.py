@@ -252,6 +252,8 @@ class Devices(Case):
         return {row['key']: row['state'] for row in map(json.loads, done.stdout.splitlines())}
 
     def test_a_building_from_its_first_events_to_a_forgotten_device(self):
+        for site in {key.partition('/')[0] for key in self.states()}:  # Other tests leave their devices listed.
+            world.run('device', 'forget', f'{site}/', '--yes')
         hook, sites = self.enterContext(Webhook()), self.enterContext(Sites('ams'))
         first = self.watch()  # without the webhook, whose only digest of the day must not come too early
         furnish('ams')
