@@ -26,7 +26,7 @@ Names topics_going_back(const GoingBack& back) {
   Names names;
   for (const auto& [name, topic] : back.metadata.topics())
     if (!name.starts_with("__") && !name.starts_with("edgelog.") &&
-        (!broker::is_uploaded(topic.config) || !back.aborts_torn_transactions))
+        (!broker::is_uploaded(topic.config) || !back.aborts_torn_transactions || back.kept_as_in_file.contains(name)))
       names.push_back(name);
   return names;
 }

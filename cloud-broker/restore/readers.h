@@ -1,6 +1,7 @@
 #pragma once
 // What a plan says of the groups whose offsets come from the bucket while topics that they may have written go back
 // further (R5). Pure.
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct GoingBack {
   WallMillis moment;  // to which the topics that are not uploaded go back; 0: they begin empty
   // Otherwise an uploaded topic may lack a part of a transaction too.
   bool aborts_torn_transactions = true;
+  std::set<std::string> kept_as_in_file = {};  // uploaded topics whose later records stay in the bucket
 };
 
 // Sentences for the operator.

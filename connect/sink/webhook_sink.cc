@@ -128,6 +128,8 @@ Status WebhookSink::deliver(const Record& record) {
     headers.emplace_back("X-Edgelog-Row", std::to_string(result->row));
     if (result->replaces > 0) headers.emplace_back("X-Edgelog-Replaces", std::to_string(result->replaces));
   }
+  // A query has computed it a second time, at another offset, so the Idempotency-Key does not show the repeat.
+  if (!reader_.header(record, "edgelog.again").empty()) headers.emplace_back("X-Edgelog-Again", "1");
   if (record.key) headers.emplace_back("X-Kafka-Key", header_value(*record.key));
   constexpr std::size_t key_bytes_max = 64 << 10;  // servers drop the connection instead of answering
   const auto reply = headers.back().second.size() > key_bytes_max

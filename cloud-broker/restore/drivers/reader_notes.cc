@@ -38,9 +38,13 @@ Status name_readers_ahead(bucket::Bucket& bucket, Sources sources, Plan& plan) {
   broker::group::GroupReaders readers;
   for (const auto& [partition, history] : sources.bucket->newest)
     if (partition.first == offsets->id) TRY(add_readers(bucket, history, readers));
-  const WallMillis moment = sources.file != nullptr ? sources.file->heading.at : WallMillis{0};
-  for (std::string& note : reader_notes(readers, {plan.metadata.controller, moment}))
-    plan.notes.push_back(std::move(note));
+  GoingBack back{plan.metadata.controller, sources.file != nullptr ? sources.file->heading.at : WallMillis{0}};
+  for (const auto& [key, partition] : plan.partitions) {
+    const auto newest = sources.bucket->newest.find(key);
+    if (!partition.passes_file() && newest != sources.bucket->newest.end() && newest->second.tier.end > partition.end)
+      back.kept_as_in_file.insert(plan.metadata.controller.find(key.first)->name);
+  }
+  for (std::string& note : reader_notes(readers, back)) plan.notes.push_back(std::move(note));
   return Ok{};
 }
 

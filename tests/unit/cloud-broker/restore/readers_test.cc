@@ -56,6 +56,7 @@ TEST_F(ReaderNotes, ARestoreOfUploadedTopicsHasOneMoment) {
   commit("copier", "doors", 2'000, true);
   EXPECT_TRUE(named().empty());
   EXPECT_EQ(named(false), std::vector<std::string>{"copier."});
+  EXPECT_EQ(reader_notes(readers, {metadata, file_at, true, {"copy"}}).size(), 1u) << "--keep file";
 }
 
 TEST(TieredByDefault, LeavesCompactedAndOwnTopicsAndAChoiceAlone) {
