@@ -29,9 +29,10 @@ def seconds_to_build(commit: str, parent: str) -> float:
         subprocess.run(['tar', '-x', '-C', folder], input=files, check=True)
         # The releases' demos build every program.
         target = 'demo' if 'add_custom_target(demo)' in Path(folder, 'cmake/folders.cmake').read_text() else 'programs'
+        preset = 'quick' if "preset='quick'" in Path(folder, 'deploy/demo.py').read_text() else 'release'
         before = seconds_of_children()
         empty_cache = {**os.environ, 'CCACHE_DIR': f'{folder}/ccache'}
-        with subprocess.Popen([f'{folder}/run', 'build', 'release', target], env=empty_cache) as build:
+        with subprocess.Popen([f'{folder}/run', 'build', preset, target], env=empty_cache) as build:
             try:
                 if build.wait() != 0:
                     raise subprocess.CalledProcessError(build.returncode, f'./run build of {commit}')

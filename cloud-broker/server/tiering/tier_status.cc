@@ -82,8 +82,8 @@ void TierService::State::survey() {
   overdue = is_overdue ? notes.back() : std::string();
   add_tier_notes(notes, backups.notes());
   // Each of these is an alert, and no line of the broker's log repeats them.
-  for (const auto& all : {held_names.problems(environment.now), holes.problems()})
-    notes.insert(notes.end(), all.begin(), all.begin() + std::min(std::ssize(all), tier_alerts_max));
+  for (const auto& kind : {held_names.problems(environment.now), holes.problems()})
+    notes.insert(notes.end(), kind.begin(), kind.begin() + std::min(std::ssize(kind), tier_alerts_max));
   add_tier_notes(notes, {halted, folders.obstacle(), trims.problem(), sweeper.problem(), bucket.warning()});
   add_tier_notes(notes, {recoveries.problem(), take_overs.problem(), deleted_topics.problem()});
   add_tier_notes(notes, cold_reads.problems());
