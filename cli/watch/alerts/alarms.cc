@@ -205,6 +205,8 @@ void Alarms::switch_off(Source& source, const Step& step) {
   const bool is_other =
       alarm->alarm.sender != 0 && is_agent_producer_id(producer) && sender_of(producer) != alarm->alarm.sender;
   if (is_other && (site == step.sites.end() || site->second.senders.empty())) return;
+  // The sites "campus" and "campus/b" can both have the key "campus/b/hall".
+  if (is_other && attribution_of(step.sites, step.event).site != alarm->site) return;
   if (step.signal.from_query && !step.signal.ends_itself)
     source.on_from_ms = source.on_until_ms = unknown;  // retracted
   if (alarm->alarm.old && step.origin.old) {

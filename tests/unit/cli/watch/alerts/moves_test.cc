@@ -69,6 +69,13 @@ TEST_F(Moves, AStrangersAlarmStillEndsAfterItIsConfirmed) {
   EXPECT_EQ(tower.titles(0), (Titles{raised, resolved}));
 }
 
+TEST_F(Moves, ASiteWithALongerNameEndsNoAlarmOfAnother) {
+  smoke("a1", true);
+  estate.connect("a2", "ams/hall");
+  smoke("a2", false);
+  EXPECT_EQ(tower.titles(0), (Titles{raised}));
+}
+
 TEST_F(Moves, WithoutOperatorsAStrangerReachesTheSite) {
   tower.listeners[1].audience.is_last_resort = true;
   estate.connect("a2", "ams");
