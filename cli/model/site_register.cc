@@ -34,6 +34,10 @@ std::string encode_assignment(const Assignment& assignment) {
   });
 }
 
+std::string assignment_key(const Assignment& assignment) {
+  return fmt::format("{}{}/{}", assignment_prefix, assignment.agent, assignment.site);
+}
+
 // Agents up to 0.3 send no reports, and promise no pulse.
 bool predates_reports(const Agent& agent) {
   return !agent.health && agent.report->seen_ms > 0 && agent.report->pulse_ms == 0;
@@ -94,14 +98,14 @@ void SiteRegister::put(Assignment assignment) {
 }
 
 // An assumption is not stored while it lasts, so that the agent's first report still counts after its upgrade.
+// At a shared site it must be stored, because no later survey would make it again.
 void SiteRegister::change(Assignment assignment) {
   if (const auto known = by_agent_.find(assignment.agent); known != by_agent_.end() && !assignment.labels)
     for (const Assignment& old : known->second)
       if (old.site == assignment.site)  // The site keeps them if the agent returns.
         std::tie(assignment.labels, assignment.labels_ms) = std::tie(old.labels, old.labels_ms);
-  if (assignment.origin != Origin::assumed || assignment.ended)
-    changes_.emplace_back(fmt::format("{}{}/{}", assignment_prefix, assignment.agent, assignment.site),
-                          encode_assignment(assignment));
+  if (assignment.origin != Origin::assumed || assignment.ended || assignment.apart)
+    changes_.emplace_back(assignment_key(assignment), encode_assignment(assignment));
   put(std::move(assignment));
 }
 
@@ -176,6 +180,9 @@ void SiteRegister::assign(const std::string& agent, const std::string& site, std
   } else {
     end_assignments(agent, std::nullopt, now_ms);
   }
+  // An agent is only assumed to serve the site of its own name, which it is about to share.
+  if (const Assignment* namesake = present(site); namesake && namesake->origin == Origin::assumed && site != agent)
+    changes_.emplace_back(assignment_key(*namesake), encode_assignment(*namesake));
   change({agent, site, Origin::command, now_ms});
 }
 

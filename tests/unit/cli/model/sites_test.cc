@@ -103,6 +103,21 @@ TEST_F(Sites, AnOldAgentServesItsNameUntilItReports) {
   EXPECT_TRUE(sees(released_scope("old"), "old", "mill/door"));
 }
 
+TEST_F(Sites, AnOldAgentKeepsItsSiteWhenANewBoxArrives) {
+  connect("old", "");
+  move("a2", "old");
+  EXPECT_TRUE(sees(scope("old"), "old", "old/door"));
+}
+
+TEST(SitesAtTheUpgrade, AnOldAgentKeepsTheSiteThatItShares) {
+  Estate estate;
+  estate.connect("clinic", "");
+  estate.connect("pharmacy", "clinic");
+  estate.watch();
+  EXPECT_TRUE(estate.sees(Estate::released_scope("clinic"), "clinic", "clinic/ward"));
+  EXPECT_FALSE(estate.sees(Estate::released_scope("clinic"), "pharmacy", "clinic/till"));
+}
+
 TEST_F(Sites, NamesThatBeginAlikeAreDifferentSites) {
   connect("a2", "clinic/b");
   watch();
