@@ -159,6 +159,19 @@ Status let_consoles_act(Cluster& cluster) {
   return Ok{};
 }
 
+// A login acts at all of its sites or at none, so joining two scopes must not let it act where it may only look.
+Status check_joined_scopes(const std::string& name, const Rights& before, const Rights& wanted) {
+  const auto old = scope_of(before), added = scope_of(wanted);
+  if (!old || !added || old->acts == added->acts) return Ok{};
+  const Scope& acting = old->acts ? *old : *added;
+  const Scope& looking = old->acts ? *added : *old;
+  if (std::ranges::includes(acting.agents, looking.agents) && std::ranges::includes(acting.sites, looking.sites))
+    return Ok{};
+  return Error{Code::invalid, fmt::format("a caretaker acts at all of its sites, so {} cannot be a viewer of others. "
+                                          "Use two users, or give it one role and all of its sites with --replace",
+                                          name)};
+}
+
 Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   const std::string& name = call.words[0];
   Cluster& cluster = call.cluster();
@@ -166,6 +179,7 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   if (!before) return before.error();
   const Rights after = rights_after(planned_change(*before, wanted, call.has("replace")));
   if (scope_of(after)) TRY(check_viewer(cluster, name, after));
+  if (!call.has("replace")) TRY(check_joined_scopes(name, before->rights, wanted));
   if ((scope_of(wanted) || is_auditor(wanted)) && !cluster.topic(audit::topic)) {
     TRY(enable_trail(cluster));
     tell("edgelog: the audit trail is enabled now");
