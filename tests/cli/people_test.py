@@ -307,7 +307,7 @@ class Caretaker(unittest.TestCase):
     def test_nobody_comes_to_act_at_a_site_that_was_given_for_viewing(self):
         for user, role in (('of-north', 'viewer'), ('caretaker', 'caretaker')):
             self.assertIn('acts at all of its sites',
-                          estate.edgelog('user', 'add', user, '--role', role, '--sites', 'south', code=1))
+                          estate.edgelog('user', 'add', user, '--role', role, '--sites', 'south', code=2))
 
     def test_every_act_needs_the_role_the_site_and_the_trail(self):
         limit = {'key': 'south/vault', 'field': 'temperature_c', 'test': 'above', 'limit': 99}
