@@ -69,20 +69,23 @@ Status SavedTopic::find_history() {
 }
 
 Status SavedTopic::count() {
-  TRY(read_batches("Counting", [this](PartitionIndex index, Bytes batch, const record::BatchHeader& header) -> Status {
-    std::int64_t events = 0;
-    TRY(read_events(index, batch, header, [&](const cli::EventView& event) -> Status {
-      const std::int64_t bytes = std::ssize(event.key()) + std::ssize(event.value()) + std::ssize(event.record.headers);
-      ++events;
-      summary_.bytes += bytes;
-      // Writer estimates each header at its largest.
-      largest_bytes_ = std::max(largest_bytes_, bytes + std::int64_t{16} * event.record.header_count);
-      newest_ms_ = std::max(newest_ms_, event.time_ms);
-      return Ok{};
-    }));
-    parts_.at(index).committed.add(batch, header, events);
-    return Ok{};
-  }));
+  const Status counted =
+      read_batches("Counting", [this](PartitionIndex index, Bytes batch, const record::BatchHeader& header) -> Status {
+        std::int64_t events = 0;
+        TRY(read_events(index, batch, header, [&](const cli::EventView& event) -> Status {
+          const std::int64_t bytes =
+              std::ssize(event.key()) + std::ssize(event.value()) + std::ssize(event.record.headers);
+          ++events;
+          summary_.bytes += bytes;
+          // Writer estimates each header at its largest.
+          largest_bytes_ = std::max(largest_bytes_, bytes + std::int64_t{16} * event.record.header_count);
+          newest_ms_ = std::max(newest_ms_, event.time_ms);
+          return Ok{};
+        }));
+        parts_.at(index).committed.add(batch, header, events);
+        return Ok{};
+      });
+  TRY(counted);
   summary_.missing += lost_in_bucket_;
   const auto committing = restore::committing_producers(outline_);
   if (!committing) return committing.error();

@@ -214,7 +214,7 @@ Result<Group> read_group(Cluster& cluster, const std::string& name) {
 
 Result<std::vector<std::string>> read_offset_metadata(Cluster& cluster, const std::string& group) {
   std::vector<std::string> texts;
-  TRY(at_coordinator(cluster, group, [&](NodeId node) -> Status {
+  const Status answered = at_coordinator(cluster, group, [&](NodeId node) -> Status {
     const auto response =
         cluster.ask<wire::OffsetFetchResponse>(node, wire::OffsetFetchRequest{group}, last_with_one_group);
     if (!response) return response.error();
@@ -222,7 +222,8 @@ Result<std::vector<std::string>> read_offset_metadata(Cluster& cluster, const st
     for (const auto& topic : response->topics)
       for (const auto& partition : topic.partitions) texts.push_back(partition.metadata.value_or(""));
     return Ok{};
-  }));
+  });
+  TRY(answered);
   return texts;
 }
 
