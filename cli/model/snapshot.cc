@@ -98,6 +98,17 @@ Presences presence_of(const Snapshot& snapshot) {
       site.senders.push_back({sender_named(one.agent), agent && agent->connected() && !agent->misplaced()});
     }
   }
+  // A claimed site that nobody serves has no labels, so its alarms take those of the agent's recorded site. No agent
+  // has the sender id 0, which makes each one a stranger there.
+  for (const Agent& agent : snapshot.agents) {
+    if (!agent.misplaced() || !known_site_of(sites, agent.reported_site()).empty()) continue;
+    fleet::Labels labels = labels_of(sites, agent.site());
+    labels.emplace("site", agent.site());
+    Presence& claimed = sites[agent.reported_site()];
+    claimed.present = false;
+    claimed.labels = std::make_shared<const fleet::Labels>(std::move(labels));
+    claimed.senders.push_back({0, false});
+  }
   return sites;
 }
 

@@ -22,10 +22,20 @@ std::string stranger_title(const std::string& title, std::int64_t sender) {
   return fmt::format("{}\n{}", title, sender);
 }
 
+// The sites "campus" and "campus/b" can both have the key "campus/b/hall". The longer name gets sources of its own.
+std::string title_at_site(const std::string& title, std::string_view site, std::int64_t sender) {
+  return sender > 0 && site.find('/') != std::string_view::npos ? fmt::format("{}\n/{}", title, site) : title;
+}
+
+std::int64_t agent_sender_of(const EventView& event) {
+  return event.from_agent ? std::max<std::int64_t>(0, sender_of(event.producer)) : 0;
+}
+
 std::pair<std::int64_t, std::string> source_name_of(const Notice& notice) {
   const AlarmFacts& facts = notice.alarm;
   const std::string title = source_title(notice.subject, facts.from_query, notice.topic, facts.channel);
-  return {facts.source_hash(), facts.stranger ? stranger_title(title, facts.sender) : title};
+  return {facts.source_hash(),
+          facts.stranger ? stranger_title(title, facts.sender) : title_at_site(title, notice.site, facts.sender)};
 }
 
 // The agent that raised the alarm is gone, and nobody knows what its device has said since.
@@ -88,8 +98,12 @@ Sensing::Emit Alarms::taker(const Presences& sites, Now now) {
 
 void Alarms::apply_changed_rules(Now now) {
   sensing_.apply_changed_rules([&](std::string_view key, const Signal& signal) {
-    const auto found = sources_.find({alarm_key_hash(key), source_title(signal.title, false, "", signal.channel)});
-    if (found != sources_.end() && open_alarm(found->second)) end(found->second, now.wall_ms, "rule", now);
+    const SourceName plain{alarm_key_hash(key), source_title(signal.title, false, "", signal.channel)};
+    for (auto at = sources_.lower_bound(plain); at != sources_.end() && at->first.first == plain.first; ++at) {
+      const std::string& title = at->first.second;
+      const bool of_rule = title == plain.second || title.starts_with(plain.second + '\n');
+      if (of_rule && open_alarm(at->second)) end(at->second, now.wall_ms, "rule", now);
+    }
   });
 }
 
@@ -108,13 +122,23 @@ void Alarms::add(const EventView& event, const Origin& read_from, const Presence
   for (const Signal& signal : signals_.read(event)) take({event, origin, signal, sites, now}, key_hash);
 }
 
+// An alarm that was raised before the sender's site was known stays with its source, or nothing would end it.
+std::string Alarms::own_title(const SourceName& plain, const Step& step) {
+  const std::int64_t sender = agent_sender_of(step.event);
+  const std::string_view site = site_of_alarm(step.event, step.sites);
+  const auto known = sources_.find(plain);
+  const Notice* alarm = known == sources_.end() ? nullptr : open_alarm(known->second);
+  if (alarm && ((sender > 0 && alarm->alarm.sender == sender) || (!step.origin.stranger && alarm->site == site)))
+    return plain.second;
+  return step.origin.stranger ? stranger_title(plain.second, sender_of(step.event.producer))
+                              : title_at_site(plain.second, site, sender);
+}
+
 void Alarms::take(const Step& step, std::int64_t key_hash) {
   const auto& [event, origin, signal, sites, now] = step;
   SourceName name{key_hash, source_title(signal.title, signal.from_query, origin.topic, signal.channel)};
-  if (origin.stranger)
-    name.second = stranger_title(name.second, sender_of(event.producer));
-  else
-    end_claimed(name, step);
+  if (!origin.stranger) end_claimed(name, step);
+  name.second = own_title(name, step);
   const bool off = signal.says == Signal::Says::off;
   if (signal.says == Signal::Says::unsure) {
     if (sources_.contains(name)) stop_expecting_end(sources_[name]);
@@ -250,7 +274,7 @@ void Alarms::raise(Source& source, const Step& step) {
                   event.offset,
                   event.time_ms,
                   alarm_key_hash(event.key()),
-                  event.from_agent ? std::max<std::int64_t>(0, event.producer.value() >> 32) : 0,
+                  agent_sender_of(event),
                   signal.from_query,
                   signal.personal,
                   signal.ends_itself,

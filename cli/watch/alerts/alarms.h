@@ -63,6 +63,7 @@ class Alarms {
   };
 
   Sensing::Emit taker(const Presences& sites, Now now);
+  std::string own_title(const SourceName& plain, const Step& step);
   void take(const Step& step, std::int64_t key_hash);
   void end_claimed(const SourceName& name, const Step& step);
   void stop_expecting_end(Source& source);

@@ -27,10 +27,7 @@ struct Audience {
   bool is_last_resort = false;   // Every destination has labels, so it also gets those of strangers.
 
   bool covers(const std::string& site, const fleet::Labels& its_labels) const;
-  bool wants(const Notice& notice) const {
-    return notice.level() >= level &&
-           (notice.alarm.stranger && !is_last_resort ? labels.empty() : covers(notice.site, notice.labels));
-  }
+  bool wants(const Notice& notice) const;
 };
 
 struct News {

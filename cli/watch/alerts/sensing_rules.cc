@@ -59,8 +59,10 @@ void Sensing::follow_verdict(const Sighting& seen, Detector& detector, const Dev
   const std::string_view key = seen.event.key();
   const bool alarming = verdict == DeviceRule::Verdict::alarming;
   if (alarming && detector.state < State::waiting) change_state(seen, key, detector, State::waiting);
+  // A stranger's detector is not remembered, so its wait would never end.
+  const bool at_once = rule.for_ms == 0 || seen.origin.stranger;
   const bool elapsed =
-      detector.state == State::waiting && (rule.for_ms == 0 || detector.last_ms - detector.since_ms >= rule.for_ms);
+      detector.state == State::waiting && (at_once || detector.last_ms - detector.since_ms >= rule.for_ms);
   if (elapsed && !alarming) raise_waiting(std::string(key), detector, seen.origin.old, seen.emit);
   if (alarming && (elapsed || detector.state == State::on)) {
     Signal signal = signal_of(key, detector, Signal::Says::on);

@@ -83,6 +83,64 @@ TEST_F(Moves, WithoutOperatorsAStrangerReachesTheSite) {
   EXPECT_EQ(tower.titles(1), (Titles{raised}));
 }
 
+TEST_F(Moves, WithoutOperatorsAnUnservedSiteReachesTheAgentsOwnDestinations) {
+  tower.listeners.push_back({{"north", {{"region", {"north"}}}}});
+  tower.listeners.push_back({{"south", {{"region", {"south"}}}}});
+  for (Watchtower::Listener& listener : tower.listeners) listener.audience.is_last_resort = true;
+  estate.connect("a1", "new");
+  tower.sites = presence_of(estate.survey());
+  tower.producer = Estate::producer("a1");
+  tower.publish("new/hall", R"({"smoke":true})");
+  tower.turn();
+  EXPECT_EQ(tower.titles(1), (Titles{"Smoke at new/hall"}));
+  EXPECT_EQ(tower.titles(2), tower.titles(1));
+  EXPECT_TRUE(tower.titles(3).empty());
+}
+
+TEST_F(Moves, WithoutOperatorsEachDestinationHearsOfAWrongSite) {
+  const Notice fault{"misplaced", "a1"};
+  Audience& audience = tower.listeners[1].audience;
+  EXPECT_FALSE(audience.wants(fault));
+  audience.is_last_resort = true;
+  EXPECT_TRUE(audience.wants(fault));
+}
+
+TEST_F(Moves, AnAlarmFromBeforeTheAgentsReportStillEnds) {
+  tower.sites = presence_of(estate.survey());
+  tower.producer = Estate::producer("a1");
+  tower.publish("new/hall", R"({"smoke":true})");
+  tower.turn();
+  estate.connect("a1", "new");
+  tower.sites = presence_of(estate.survey());
+  tower.publish("new/hall", R"({"smoke":false})");
+  tower.turn();
+  EXPECT_EQ(tower.titles(0), (Titles{"Smoke at new/hall", "Resolved: Smoke at new/hall"}));
+}
+
+TEST_F(Moves, AStrangersRuleRaisesWithoutItsWait) {
+  tower.set({"*/freezer*", "temperature_c", DeviceRule::Test::above, "-15", {}, 600'000});
+  estate.connect("a2", "ams");
+  tower.sites = presence_of(estate.survey());
+  tower.producer = Estate::producer("a2");
+  tower.publish("ams/freezer", R"({"temperature_c":-5})");
+  tower.turn();
+  EXPECT_EQ(tower.titles(0).size(), 1U);
+  EXPECT_TRUE(tower.titles(1).empty());
+}
+
+TEST_F(Moves, ASiteWithALongerNameHidesNoAlarmOfAnother) {
+  estate.connect("a2", "ams/hall");
+  smoke("a2", true);
+  smoke("a1", true);
+  EXPECT_EQ(tower.titles(1), (Titles{raised}));
+  tower.restart();
+  smoke("a2", false);
+  EXPECT_EQ(tower.alarm_journal->open_for({"any"}).size(), 1U);
+  EXPECT_EQ(tower.titles(1), (Titles{raised}));
+  smoke("a1", false);
+  EXPECT_TRUE(tower.alarm_journal->open_for({"any"}).empty());
+}
+
 // Keeps its own account of who has served what, without the register.
 class RandomEstate {
  public:
@@ -235,6 +293,7 @@ TEST_F(Moves, AMessageHasTheNameTheRoomTheNoteAndTheLocalTime) {
 TEST_F(Moves, ACaretakersMuteIsToldAtOnceAlthoughTheSiteIsMuted) {
   Mute mute{"ams", "drill", "ada", tower.now_ms + 3'600'000, true};
   mute.caretaker = true;
+  tower.listeners[0].audience.level = Level::critical;
   tower.mute("ams", 3'600'000, true);
   const Snapshot snapshot{.at_ms = tower.now_ms, .mutes = {mute}};
   tower.findings = observe(snapshot).findings;
