@@ -278,6 +278,7 @@ MetadataDecision Controller::alter(const std::string& name, const std::vector<Co
   }
   const Topic* topic = find(name);
   TopicConfig config = topic != nullptr ? topic->config : TopicConfig{};  // bad values are said first
+  config.erase(previous_ids_config);                                      // with_config() keeps it
   for (const ConfigChange& change : changes) {
     const ConfigRow* row = find_topic_config(change.name);
     if (change.op == ConfigOp::remove) {

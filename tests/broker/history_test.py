@@ -79,6 +79,7 @@ class Deleted(Single):
         self.bootstrap = self.launch('original').address
         self.assertEqual(keys_in(self.bootstrap, 'back'), {0: [*range(101)]})
         self.assertEqual(keys_in(self.bootstrap, 'states'), {0: [*range(5)]})
+        self.edgelog('topic', 'set', 'back', '--retention', '30d', '--yes')
         self.assertIn('edgelog.previous.ids', self.edgelog('topic', 'describe', 'back'))
 
         self.edgelog('topic', 'delete', 'states', '--yes')
