@@ -14,10 +14,11 @@ constexpr std::string_view alarm_header = "edgelog.alarm", personal_header = "ed
 }  // namespace
 
 // Offsets tell which events of a partition are known, unless a restored log has given them to later events. Between
-// partitions, only times can tell.
+// partitions, only times can tell. An undeleted topic is another place, whose events have their old offsets and times.
 bool was_seen(const EventView& event, const Origin& origin, const SeenEvent& newest) {
   constexpr std::int64_t clock_error_ms = 60'000;
-  if (newest.place != origin.place) return event.time_ms < newest.time_ms;
+  if (newest.place != origin.place)
+    return event.time_ms < newest.time_ms || (event.time_ms == newest.time_ms && event.offset == newest.offset);
   return event.offset <= newest.offset && event.time_ms <= newest.time_ms + clock_error_ms;
 }
 
