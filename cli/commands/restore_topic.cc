@@ -60,8 +60,8 @@ Consequences consequences_of_copy(const std::string& topic, const std::string& n
   Consequences all;
   all.tell(fmt::format("This copies {} from the backup of {} into the new topic {}, and changes nothing else.", topic,
                        second_text(saved.at.value()), name));
-  for (std::string& line : restore::balance_lines({{.topic = name, .afterwards = saved.events}}, second_text))
-    all.tell(std::move(line));
+  const restore::Balance balance{.topic = name, .afterwards = saved.events, .lost = saved.missing};
+  for (std::string& line : restore::balance_lines({balance}, second_text)) all.tell(std::move(line));
   if (saved.missing > 0)
     all.warn(fmt::format("The copy will be INCOMPLETE: {} of {} were only in the bucket, and cannot be read from it.",
                          plural(saved.missing, "older event"), topic));

@@ -67,7 +67,8 @@ class OneTopic(Single):
         self.put(range(100, 130))
         self.back_up('file')
         self.assertIn('--without-history', self.refusal('history', 'whole'))
-        self.assertIn('INCOMPLETE: 100 older events', self.refusal('history', 'part', '--without-history'))
+        self.assertRegex(self.refusal('history', 'part', '--without-history'),
+                         r'(?s)part +0 +30  100\b.*INCOMPLETE: 100 older events')
         self.copy('history', 'part', '--without-history', '--yes')
         self.copy('history', 'whole', '--url', self.bucket)
         self.assertEqual([keys_in(self.bootstrap, topic) for topic in ('part', 'whole')],
@@ -88,3 +89,22 @@ class OneTopic(Single):
         until(lambda: hook.posts, 'the new alarm is told')
         self.assertEqual([json.loads(line)['title'] for line in self.edgelog('alert', 'list', '--show', 'alarms', '--json')
                           .splitlines()], ['Water leak'])
+
+    def test_an_undelete_repeats_no_alarm(self):
+        def told():
+            return [one['title'] for post in hook.posts for one in post['opened']]
+
+        self.edgelog('topic', 'create', 'edgelog.fleet', '--compact')
+        self.send('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
+        hook = self.enterContext(Webhook())
+        self.addCleanup(start_watch(self.bin, self.folder, self.bootstrap, hook.notify_table() + 'level = "alarm"\n').stop)
+        self.send('history', [event('ams/back', now_ms(), event='forced')])
+        until(told, 'the alarm is told')
+        self.edgelog('alert', 'ack', 'ams/back')
+        until(lambda: any(post['resolved'] for post in hook.posts), 'its end is told')
+        until(lambda: 'can be undeleted' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.edgelog('topic', 'undelete', 'history')
+        self.send('history', [event('ams/cellar', now_ms(), water_leak=True)])
+        until(lambda: 'Water leak' in told(), 'the new alarm is told')
+        self.assertEqual(told(), ['Door forced', 'Water leak'])
