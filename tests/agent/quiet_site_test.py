@@ -2,6 +2,7 @@
 import json
 import subprocess
 
+import pytest
 from procs import Stack, metrics, port_is_free, ready
 
 from tests.support import harness
@@ -89,7 +90,13 @@ class QuietSite(World):
         self.assertEqual(self.last_record()['pulse_ms'], 3_600_000)
 
 
+@pytest.mark.full
 class BesideARelease(World):
+    @classmethod
+    def setUpClass(cls):
+        if not cls.args.released:
+            harness.skip('needs --released')
+
     def test_a_released_agent_gets_new_topics_from_a_new_gateway(self):
         self.stack.start()
         self.start_agent(self.args.released)
@@ -112,10 +119,3 @@ class BesideARelease(World):
         self.restart_gateway(self.args.released)
         self.deliver('energy')
         self.assertEqual(self.agent_log().count('listening for the list'), 2)
-
-
-def load_tests(loader, _tests, _pattern):
-    tests = loader.loadTestsFromTestCase(QuietSite)
-    if harness.TestCase.args.released:
-        tests.addTests(loader.loadTestsFromTestCase(BesideARelease))
-    return tests

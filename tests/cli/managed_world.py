@@ -182,7 +182,8 @@ class ManagedWorld(harness.TestCase):
                 for key, value in dict(self.records('edgelog.sites')).items() if key.startswith('report/') and value}
 
     def is_online(self, name):
-        return dict(self.records('edgelog.fleet')).get(name, {}).get('online', False)
+        # The last record of a forgotten agent is a tombstone, which its next report may overtake.
+        return (dict(self.records('edgelog.fleet')).get(name) or {}).get('online', False)
 
     def await_events(self, topic, count):
         self.until(lambda: len(self.records(topic)) >= count, f'{topic} has {count} events')
