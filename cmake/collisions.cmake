@@ -22,6 +22,7 @@ set(EDGELOG_COLLISIONS
   offset_commit.cc:Request offset_commit.cc:Response
   offset_delete.cc:Response
   offset_fetch.cc:Request offset_fetch.cc:Response
+  power_cut_test.cc:Outcome
   produce.cc:Answer produce.cc:wait_min
   read.cc:plain_bytes_max read.cc:storage_error
   shard.cc:held_max
