@@ -176,7 +176,8 @@ Status topic_undelete(Call& call) {
     return Error{Code::exists, fmt::format("topic {} exists; give the deleted one another name with --as", name)};
   const std::string advice = fmt::format(
       "No right or group offset comes back: whoever may read a topic named {} can read them, and sinks that follow "
-      "that name copy them again",
+      "that name copy them again. Queries of that topic without windows or with previous(), alarm queries too, STOP "
+      "until you give them the `start` that `edgelog status` names",
       name);
   if (call.has("dry-run"))
     return call.done(fmt::format("This would bring back {}. {}. Nothing was changed.", history_text(history), advice));

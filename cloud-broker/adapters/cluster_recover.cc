@@ -37,6 +37,7 @@ Queries compute lost results again; `edgelog status` names other groups that are
 The brokers lower group offsets beyond a partition's end and abort transactions that no coordinator knows; they log each.
 Users, passwords and rights are those of the newest copy: repeat any later removal.
 Next: repeat this on every other broker that lost data or was restored, start all, and restart the clients.
+With a bucket, then run `sudo edgelog restore --take-over` if `edgelog status` asks for it.
 Then check the result: `edgelog topic list` shows the events of each topic, and `edgelog losses` what sites miss.
 )";
 
@@ -45,6 +46,7 @@ This broker now continues by itself, as a new cluster that the old members refus
 Lost: everything that is not listed above, even if it was acknowledged.
 Users, passwords and rights are those of this copy: repeat any later removal.
 Next: start it, and restart the clients. Other brokers join it with empty data directories.
+With a bucket, then run `sudo edgelog restore --take-over` if `edgelog status` asks for it.
 )";
 
 Status check_owner(const std::string& directory) {

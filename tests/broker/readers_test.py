@@ -101,7 +101,9 @@ class Readers(Single):
         refusal = service.create_topics([NewTopic('history', 1)])['history'].exception(TIMEOUT)
         self.assertIn('topic undelete history', str(refusal))
         wait_until(lambda: 'Events wait for a deleted topic' in self.status(), 'status says so', TIMEOUT)
-        self.edgelog('topic', 'create', 'history')
+        advice = 'topic create history --partitions 1 remote.storage.enable=true retention.ms=-1'
+        self.assertIn(advice, self.status())
+        self.edgelog(*advice.split())
         wait_until(lambda: 'Events wait' not in self.status(), 'the alert ends', TIMEOUT)
         self.assertEqual(self.deleted(), [('history', 'deleted', 10)])
 
