@@ -10,6 +10,7 @@ import shutil
 import sys
 
 import base_port
+import logins
 import pytest
 from brokers import Brokers
 from confluent_kafka import Consumer, KafkaError, TopicPartition
@@ -17,7 +18,7 @@ from procs import Process, Stack, wait_until
 from security import Security
 from sites import agent_config
 
-from tests.compat import kafka, logins, packages
+from tests.compat import kafka, packages
 from tests.support import harness
 
 pytestmark = pytest.mark.needs('clients')

@@ -13,6 +13,7 @@ import time
 import urllib.request
 from pathlib import Path
 
+import logins
 from brokers import Brokers
 from procs import DIRECT, Process, Stack, Trouble, get, ready, wait_until, write_text
 from security import Security
@@ -20,7 +21,6 @@ from sites import Site
 
 from tests.agent import mqtt_wire
 from tests.broker.tiered_test import TIERED, remote_flags
-from tests.compat import logins
 from tests.connect.databases import Postgres
 from tests.support import buckets, harness
 
