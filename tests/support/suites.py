@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.harness import ROOT
+from tests.support.harness import PYTHONPATH, ROOT
 
 TIERS = 'first', 'check', 'full'
 # These limits only end a suite that hangs.
@@ -76,6 +76,7 @@ class Writer:
                 'LABELS': f'{suite.tier};{suite.name.partition(".")[0]}',
                 'TIMEOUT': MINUTES[suite.tier] * 60,
                 'WORKING_DIRECTORY': ROOT,
+                'ENVIRONMENT': f'PYTHONPATH={PYTHONPATH}',
                 'RESOURCE_LOCK': ';'.join(arguments('lock', items)),
             }
             lines.append(f'add_test({" ".join(f"[=[{word}]=]" for word in [suite.name, *self.command(suite, items)])})')
