@@ -59,6 +59,7 @@ def set_rules(args):
         devices = f'{site}/*' if i % 2 else f'*{site[3:]}/sensor-{i // args.agents}'
         world.run('device', 'set', devices, '--field', 'temperature_c', '--above', '30', '--for', '10m')
 
+    until(lambda: 'edgelog.devices' in AdminClient(world.kafka).list_topics(timeout=60).topics, 'watch has made its topics')
     print(f'Setting {args.rules:,} rules', file=sys.stderr)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         list(pool.map(set_rule, range(args.rules)))
