@@ -15,18 +15,16 @@ import argparse
 import collections
 import json
 import random
-import shutil
 import socket
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from procs import Stack, Trouble, find_mosquitto, has_librdkafka, metrics, say, wait_until
-from sites import Site
+from procs import Trouble, find_mosquitto, has_librdkafka, metrics, say, wait_until
 
 from tests.support import harness
+from tests.support.installation import Installation
 
 ROOT = harness.ROOT
 
@@ -34,35 +32,20 @@ TOPIC = 'events'
 DONE_SECONDS = 900
 
 
-class World:
-    """A stack with one site whose devices connect to the agent."""
+class ProxiedSite(Installation):
+    """An installation with one site, whose devices connect to the agent."""
 
-    def __init__(self, args: argparse.Namespace, name: str, more: str = ''):
-        self.data = Path(tempfile.mkdtemp(prefix='edgelog-acknowledged-'))
-        self.name, self.failed = name, False
-        self.stack = Stack(args.bin, self.data, args.base_port, ['site-1'], [f'{TOPIC}:1'])
-        self.site = Site(self.stack, 0, 'site-1', 'plain-json', 'site', more=more)
+    def __init__(self, args: argparse.Namespace, name: str):
+        super().__init__(args.bin, base=args.base_port)
+        self.name = name
 
-    def __enter__(self) -> 'World':
-        try:
-            self.stack.start()
-            self.site.start()
-        except BaseException:
-            self.__exit__(Trouble)
-            raise
-        return self
-
-    def __exit__(self, kind: type | None, *_: object) -> None:
-        self.site.stop()
-        self.stack.stop()
-        if kind is None and not self.failed:
-            shutil.rmtree(self.data)
-        else:
-            say(f'{self.name}: logs are in {self.stack.logs}')
+    def set_up(self) -> None:
+        self.add_gateways(['site-1'], [f'{TOPIC}:1']).start()
+        self.site = self.start_site(0, 'site-1', 'plain-json', 'site')
 
     def play(self, kind: str, *flags: object) -> Path:
         """Starts devices of that kind. Gives their ledger."""
-        ledger = self.data / 'ledger'
+        ledger = self.folder / 'ledger'
         self.site.play('plain', '--kind', kind, '--topic', f'events/{TOPIC}/{{device}}', '--ledger', ledger,
                        '--quirks-repeat-per-million', 0, '--quirks-reboot-per-million', 0, *flags)
         return ledger
@@ -97,7 +80,7 @@ def identity(device: str, payload: dict[str, object]) -> str:
     return device + json.dumps({name: item for name, item in payload.items() if name not in ('boot', 'n')}, sort_keys=True)
 
 
-def compare(world: World, ledger: Path) -> dict[str, object]:
+def compare(world: ProxiedSite, ledger: Path) -> dict[str, object]:
     made: collections.Counter[str] = collections.Counter()
     with open(ledger, encoding='utf-8') as lines:
         for line in lines:
@@ -116,7 +99,7 @@ def kills(args: argparse.Namespace, kind: str) -> dict[str, object]:
     rounds, away_max, restarts = (10, 30.0, {3, 7}) if args.long else (3, 2.0, {1})
     chance = random.Random(args.seed)
     pauses = [(chance.uniform(0.5, 3), chance.uniform(0.1, away_max)) for _ in range(rounds)]
-    with World(args, f'kills, {kind} devices') as world:
+    with ProxiedSite(args, f'kills, {kind} devices') as world:
         # A thermostat reports every second of its own time: 100 a second in all.
         ledger = world.play(kind, '--speed', 1, '--model-thermostats', 100, '--model-interval-ms', 1000, '--duration',
                             f'{int(sum(map(sum, pauses))) + 3}s')
@@ -213,7 +196,7 @@ class Device:
 
 def resends(args: argparse.Namespace) -> dict[str, object]:
     chance = random.Random(args.seed)
-    with World(args, 'resends') as world:
+    with ProxiedSite(args, 'resends') as world:
         # Without an uplink a few events wait 100 ms for more before they are written: some are acknowledged when the
         # connection is cut, and some are not.
         world.site.link.cut()
@@ -238,7 +221,7 @@ def resends(args: argparse.Namespace) -> dict[str, object]:
 
 def offline(args: argparse.Namespace) -> dict[str, object]:
     events = 1_000_000 if args.long else 50_000
-    with World(args, 'offline') as world:
+    with ProxiedSite(args, 'offline') as world:
         world.site.link.cut()
         begin = time.monotonic()
         # All of it is due within a second: acknowledgements alone slow the devices down.

@@ -1,49 +1,40 @@
 """A site that asks for its topics, with real processes. With --released DIR, also beside the programs of a release."""
 import json
-import subprocess
 
 import pytest
-from procs import Stack, metrics, port_is_free, ready
+from procs import metrics, ready
 
 from tests.support import harness
+from tests.support.agent import Agent
+from tests.support.installation import Installation, free_base_port
 
 AGENT, PATIENCE = 'site-1', 90
 
 
-class World(harness.TestCase):
+class SiteCase(harness.TestCase):
     def setUp(self):
         super().setUp()
-        base = next(base for base in range(14_040, 32_000, 1_000) if all(port_is_free(base + n) for n in (0, 100, 200, 300)))
-        self.stack = Stack(self.bin, self.folder / 'cloud', base, [AGENT])
-        self.addCleanup(self.stack.stop)
-        self.admin = f'127.0.0.1:{harness.free_port()}'
+        self.cloud = self.enterContext(Installation(self.bin, base=free_base_port()))
+        self.stack = self.cloud.add_gateways([AGENT])
 
     def start_agent(self, programs, *flags):
-        with (self.folder / 'agent.log').open('ab') as log:
-            self.agent = subprocess.Popen(
-                [programs / 'edgelog-agent', '--id', AGENT, '--data', self.folder / 'agent', '--admin', self.admin, '--stdin',
-                 'json', '--uplink-port', str(self.stack.ports.mqtt), '--uplink-password-file', self.stack.passwords[AGENT],
-                 *flags], stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0)
-        self.addCleanup(self.agent.communicate)
-        self.addCleanup(self.agent.kill)
-        self.until(lambda: ready(f'http://{self.admin}'), 'the agent is ready')
+        self.agent = Agent(programs, AGENT, self.folder / 'agent.log', '--id', AGENT, '--data', self.folder / 'agent',
+                           '--uplink-port', self.stack.ports.mqtt, '--uplink-password-file', self.stack.passwords[AGENT], *flags,
+                           lines='json')
+        self.addCleanup(self.agent.close)
+        self.agent.start().await_ready(PATIENCE)
 
     def until(self, condition, what):
         harness.wait_until(condition, what, PATIENCE)
 
-    def of_agent(self, name):
-        return metrics(f'http://{self.admin}').get(f'edgelog_agent_{name}', 0)
-
     def of_gateway(self, name):
-        return metrics(self.stack.admins()[1]).get(f'edgelog_gateway_{name}', 0)
+        return metrics(self.stack.admins()[0]).get(f'edgelog_gateway_{name}', 0)
 
     def write(self, stream):
-        self.agent.stdin.write(json.dumps({'stream': stream, 'device': 'hall', 'open': True}).encode() + b'\n')
+        self.agent.write({'stream': stream, 'device': 'hall', 'open': True})
 
     def deliver(self, stream):
-        before = self.of_agent('events_acknowledged_total')
-        self.write(stream)
-        self.until(lambda: self.of_agent('events_acknowledged_total') > before, f'the log has the event of {stream}')
+        self.agent.deliver({'stream': stream, 'device': 'hall', 'open': True}, PATIENCE)
 
     def last_record(self):
         from tests.e2e.verify import read_topic
@@ -58,13 +49,13 @@ class World(harness.TestCase):
         gateway.stop()
         gateway.command[0] = str(programs / 'edgelog-gateway')
         gateway.start()
-        self.until(lambda: ready(self.stack.admins()[1]), 'the gateway is ready')
+        self.until(lambda: ready(self.stack.admins()[0]), 'the gateway is ready')
 
     def agent_log(self):
         return (self.folder / 'agent.log').read_text()
 
 
-class QuietSite(World):
+class QuietSite(SiteCase):
     def test_a_new_gateway_and_a_new_leader_call_an_idle_site(self):
         self.stack.start()
         self.start_agent(self.bin)
@@ -73,12 +64,12 @@ class QuietSite(World):
         self.until(lambda: self.of_gateway('site_lists_total') > 0, 'the new gateway has called, and was asked')
         calls = self.of_gateway('site_calls_total')
         self.assertGreater(calls, 0)
-        self.stack.broker.stop()
-        self.stack.broker.start()
+        self.cloud.log.stop()
+        self.cloud.log.start()
         self.until(lambda: self.of_gateway('site_calls_total') > calls, 'the site is called for the new leader epoch')
         self.deliver('doors')
         self.assertEqual(self.last_record()['pulse_ms'], 900_000)
-        self.assertEqual(self.of_agent('fences_total'), 0)
+        self.assertEqual(self.agent.metric('fences_total'), 0)
 
     def test_on_a_metered_link_a_door_overtakes_a_reading(self):
         self.stack.start()
@@ -91,7 +82,7 @@ class QuietSite(World):
 
 
 @pytest.mark.full
-class BesideARelease(World):
+class BesideARelease(SiteCase):
     @classmethod
     def setUpClass(cls):
         if not cls.args.released:

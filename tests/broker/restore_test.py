@@ -10,7 +10,6 @@ import json
 import re
 import shutil
 import sqlite3
-import subprocess
 import sys
 import threading
 import time
@@ -19,9 +18,10 @@ from contextlib import closing
 import pytest
 from brokers import Brokers
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from procs import Process, Stack, get, ready, write_text
+from procs import Stack, get, ready, write_text
 
 from tests.support import harness
+from tests.support.agent import Agent
 from tests.support.harness import wait_until
 
 BASE = 29_092
@@ -59,30 +59,25 @@ class Site:
 
     def __init__(self, test, name):
         self.name, self.sent = name, 0
-        self.process = Process(name, [
-            test.bin / 'edgelog-agent', '--id', name, '--data', test.folder / name, '--stdin', 'json', '--drain', f'{PATIENCE}s',
-            '--uplink-port', test.stack.ports.mqtt, '--uplink-password-file', test.stack.passwords[name],
-            '--admin', f'127.0.0.1:{harness.free_port()}'], test.folder / f'logs/{name}.log', stdin=subprocess.PIPE)
+        self.process = Agent(test.bin, name, test.folder / f'logs/{name}.log', '--id', name, '--data', test.folder / name,
+                             '--drain', f'{PATIENCE}s', '--uplink-port', test.stack.ports.mqtt,
+                             '--uplink-password-file', test.stack.passwords[name], lines='json')
         test.addCleanup(self.stop)
 
     def send(self, count, stream='doors'):
         if not self.process.running():
             self.process.start()
-        lines = (json.dumps({'stream': stream, 'device': 'd', 'n': n}) + '\n' for n in range(self.sent, self.sent + count))
-        self.process.child.stdin.write(''.join(lines).encode())
-        self.process.child.stdin.flush()
+        self.process.write(*({'stream': stream, 'device': 'd', 'n': n} for n in range(self.sent, self.sent + count)))
         self.sent += count
 
     def drain(self):
         """Ends once everything is acknowledged."""
-        self.process.child.stdin.close()
-        code = self.process.child.wait(PATIENCE + 10)
+        code = self.process.drain(PATIENCE + 10)
         assert code == 0 or "the cloud's log lost events" in self.process.tail(3), self.process.tail()
 
     def stop(self):
         self.process.stop()
-        if self.process.child:
-            self.process.child.stdin.close()
+        self.process.close()
 
 
 class Pipeline(harness.TestCase):

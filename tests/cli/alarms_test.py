@@ -6,9 +6,10 @@ import urllib.error
 import urllib.request
 
 import pytest
+from procs import ready, write_text
 
 from tests.cli.building import Sites, event, tell_health
-from tests.cli.world import BASE, ROOT, now_ms, ready, until, world, write_text
+from tests.cli.world import BASE, ROOT, now_ms, until, world
 from tests.support.alerting import Webhook, start_watch
 
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]

@@ -3,9 +3,9 @@ import json
 import unittest
 
 import pytest
+from procs import ready, write_text
 
 from tests.cli.estate import BASE, basic, bearer, estate, until
-from tests.cli.world import ready, write_text
 from tests.support import harness
 from tests.support.apache_kafka import require_log
 

@@ -6,10 +6,11 @@ import re
 import unittest
 
 import pytest
+from procs import write_text
 
 from tests.cli.browser import Browser, Keys, require_browser
 from tests.cli.building import MARKUP, Sites, event, furnish, tell_health
-from tests.cli.world import BASE, now_ms, report, until, world, write_text
+from tests.cli.world import BASE, now_ms, report, until, world
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 

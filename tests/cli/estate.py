@@ -10,9 +10,10 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from procs import DIRECT
+from console import Console
+from procs import DIRECT, Process, Stack, write_text
 
-from tests.cli.world import SECONDS, Console, Process, Stack, until, write_text
+from tests.cli.world import SECONDS, until
 from tests.compat.secured import LOGS, password_of, scram_upsertion
 
 BASE = 24_100

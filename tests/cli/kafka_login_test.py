@@ -2,8 +2,9 @@
 import subprocess
 
 import pytest
+from procs import write_text
 
-from tests.cli.world import SECONDS, write_text
+from tests.cli.world import SECONDS
 from tests.compat import kafka
 from tests.support import harness
 

@@ -3,11 +3,12 @@ import json
 
 import certificates
 import pytest
+from procs import write_text
 
 from tests.cli.browser import Browser, require_browser
 from tests.cli.browser_test import InBrowser
 from tests.cli.building import MARKUP
-from tests.cli.world import BASE, now_ms, report, world, write_text
+from tests.cli.world import BASE, now_ms, report, world
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 

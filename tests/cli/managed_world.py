@@ -6,12 +6,11 @@ import threading
 from procs import Process, find_mosquitto, metrics, port_answers, port_is_free, ready
 
 from tests.agent.mqtt_wire import CONNACK, PUBACK, Client, Message
-from tests.e2e.logs import ApacheKafka, CloudBroker
+from tests.e2e.logs import LOGS
 from tests.enrol.enrolled_server import EnrolledServer
 from tests.support import harness
 
 PATIENCE = 180
-LOGS = {'cloud-broker': CloudBroker, 'apache-kafka': ApacheKafka}
 
 
 def mapping(pattern='events/{stream}/{device}', *, head='', event=''):

@@ -8,8 +8,9 @@ import urllib.parse
 
 import pytest
 import yaml
+from procs import get, write_text
 
-from tests.cli.world import BASE, ROOT, SECONDS, get, now_ms, report, until, world, write_text
+from tests.cli.world import BASE, ROOT, SECONDS, now_ms, report, until, world
 from tests.support import harness
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]

@@ -5,9 +5,9 @@ import json
 import unittest
 
 import pytest
+from procs import write_text
 
 from tests.cli.estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, password_of, until
-from tests.cli.world import write_text
 
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('furnished_estate')]
 

@@ -8,10 +8,10 @@ import unittest
 
 import certificates
 import pytest
-from procs import get, metrics
+from procs import get, metrics, write_text
 
 from tests.cli.building import Sites, event, furnish, tell_health
-from tests.cli.world import now_ms, until, world, write_text
+from tests.cli.world import now_ms, until, world
 from tests.support.alerting import MailServer, Webhook, start_watch
 
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]

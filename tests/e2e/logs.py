@@ -1,5 +1,6 @@
 """The two logs that scenarios run on: cloud-broker and Apache Kafka. Each can be started, killed with -9, frozen,
 copied and put back while it stands still, and made to forget its producers."""
+import itertools
 import os
 import shutil
 import signal
@@ -7,6 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 from tests.compat import kafka
+from brokers import Brokers
 from procs import Process, Trouble, metrics, ready, wait_until
 
 
@@ -163,6 +165,25 @@ class ApacheKafkaCluster:
                 server.process.terminate()
         for server in self.servers:
             server.stop()
+
+
+class ThreeBrokers:
+    """Three of our brokers, which are killed in turn."""
+
+    def __init__(self, bin_dir, directory, port, _admin_port):
+        self.nodes = Brokers(bin_dir, directory, directory, port)
+        self.brokers, self.stop, self.victims = self.nodes.bootstrap, self.nodes.stop, itertools.cycle(self.nodes.processes)
+
+    def start(self):
+        for process in self.nodes.processes:
+            if not process.running():
+                process.start()
+        for index in range(3):
+            self.nodes.await_ready(index, 120)
+
+    def kill(self):
+        next(self.victims).kill()
+
 
 LOGS = {log.name: log for log in (CloudBroker, ApacheKafka)}
 

@@ -22,18 +22,17 @@ import argparse
 import collections
 import json
 import os
-import shutil
 import socket
 import struct
 import sys
-import tempfile
 import time
 from pathlib import Path
 from tests.e2e.logs import LOGS, copy, freeze, thaw
 from tests.compat import kafka
-from procs import Process, Stack, Trouble, metrics, port_is_free, ready, say, wait_until
+from procs import Process, Trouble, metrics, port_is_free, ready, say, wait_until
 from sites import Link, Site, agent_config, socket_input
 from tests.e2e.verify import parse, read_topic
+from tests.support.installation import Installation
 
 
 TOPIC = 'events-of-scenarios'
@@ -107,37 +106,25 @@ class Agent:
                    [self.process])
 
 
-class World:
+class World(Installation):
     def __init__(self, args, name, agents, gateways=1, stream='linger = "20ms"', topics=(f'{TOPIC}:{PARTITIONS}',)):
-        self.dir = Path(tempfile.mkdtemp(prefix=f'edgelog-{name}-', dir='/var/tmp'))
+        super().__init__(args.bin, args.log, args.base_port, '/var/tmp')
+        self.dir = self.folder / name
         self.taken = {}  # (agent, i) -> life
-        self.log = LOGS[args.log](args.bin, self.dir / 'log', args.base_port, args.base_port + 200)
-        self.stack = Stack(args.bin, self.dir / 'stack', args.base_port, agents, topics,
-                           brokers=self.log.brokers, gateways=gateways, gateway_args=['--retention', '2000d'])
+        self.add_gateways(agents, topics, gateways=gateways, gateway_args=['--retention', '2000d'])
         self.agents = [Agent(self, k, agent, stream) for k, agent in enumerate(agents)]
+        self.started.callback(self.stop_agents)
 
-    def __enter__(self):
-        try:
-            self.log.start()
-            self.stack.start(120)
-        except BaseException:
-            self.__exit__(Trouble)
-            raise
-        return self
+    def set_up(self):
+        self.stack.start(120)
 
-    def __exit__(self, kind, *_):
+    def stop_agents(self):
         for agent in self.agents:
             thaw(agent.process)
             agent.process.stop()
             agent.link.close()
         for gateway in self.stack.gateways:
             thaw(gateway)
-        self.stack.stop()
-        self.log.stop()
-        if kind is None:
-            shutil.rmtree(self.dir)
-        else:
-            say(f'what is left is in {self.dir}')
 
     def in_hand(self, gateway=0):
         return metrics(self.stack.admins()[gateway]).get('edgelog_gateway_in_hand', 0)

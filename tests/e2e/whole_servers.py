@@ -6,12 +6,13 @@ import json
 import re
 import secrets
 import signal
-import subprocess
 import sys
 from pathlib import Path
 
 import machines
 from procs import ROOT, Process, find_mosquitto, get, ready, wait_until, write_text
+
+from tests.support.agent import Agent
 
 APART = machines.entered()
 NAMES, SHARED_NAME = [f'log{i}' if APART else f'127.0.99.{i}' for i in (1, 2, 3)], 'log.example.org'
@@ -73,19 +74,18 @@ class Site:
     """Even numbers list the servers; odd ones use the name with three addresses."""
 
     def __init__(self, bin_dir: Path, data: Path, number: int) -> None:
-        self.name, self.admin = f'site-{number}', f'http://127.0.0.1:{9590 + number}'
+        self.name = f'site-{number}'
         keys = data / 'mosquitto'
         servers = {'uplink__host': SHARED_NAME} if number % 2 and APART else {'uplink__servers': NAMES}
-        config = toml(data / f'{self.name}.toml', id=self.name, data=data / self.name, admin=self.admin.removeprefix('http://'),
-                      **servers, uplink__port=8883, uplink__ca_file=keys / 'ca.pem',
-                      uplink__certificate_file=keys / f'{self.name}.pem', uplink__key_file=keys / f'{self.name}.key')
-        self.agent = Process(self.name, [bin_dir / 'edgelog-agent', '--config', config, '--stdin', 'plain-json', '--drain', '2m'],
-                             data / f'logs/{self.name}.log', stdin=subprocess.PIPE)
+        config = toml(data / f'{self.name}.toml', id=self.name, data=data / self.name, **servers, uplink__port=8883,
+                      uplink__ca_file=keys / 'ca.pem', uplink__certificate_file=keys / f'{self.name}.pem',
+                      uplink__key_file=keys / f'{self.name}.key')
+        self.agent = Agent(bin_dir, self.name, data / f'logs/{self.name}.log', '--config', config, '--drain', '2m',
+                           lines='plain-json', admin_port=9590 + number)
+        self.admin = self.agent.admin
 
     def send(self, number: int) -> None:
-        event = {'stream': TOPIC, 'device': 'counter', 'from': self.name, 'number': number}
-        self.agent.child.stdin.write(json.dumps(event).encode() + b'\n')
-        self.agent.child.stdin.flush()
+        self.agent.write({'stream': TOPIC, 'device': 'counter', 'from': self.name, 'number': number})
 
     def uses(self, server: Server) -> bool:
         last = self.agent.log.read_text().rpartition('uplink connected to ')[2]

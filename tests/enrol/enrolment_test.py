@@ -4,7 +4,6 @@
 """
 import concurrent.futures
 import contextlib
-import json
 import os
 import re
 import select
@@ -24,12 +23,13 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.enrol.enrolled_server import NOBODY, EnrolledServer  # also puts deploy/ on the path
-from tests.support.harness import options
-
-import mosquitto  # isort: skip
-from procs import Process, find_mosquitto, get, metrics, port_answers, ready, wait_until  # isort: skip
+import mosquitto
 import pytest
+from procs import Process, find_mosquitto, get, metrics, port_answers, ready, wait_until
+
+from tests.enrol.enrolled_server import NOBODY, EnrolledServer
+from tests.support.agent import Agent
+from tests.support.harness import options
 
 BASE = 27400
 BROKERS = f'127.0.0.1:{BASE}'
@@ -138,9 +138,9 @@ class Site:
         self.data, self.environment = case.dir / folder, environment or {}
         self.files = [self.data / 'enrolment' / name for name in ('ca.pem', 'site.pem', 'site.key')]
         case.sites += 1
-        self.admin = f'http://127.0.0.1:{BASE + 50 + case.sites}'
-        self.agent = Process(folder, [options.bin / 'edgelog-agent', '--data', self.data, '--stdin', 'plain-json', '--admin',
-                                      self.admin[7:]], case.dir / f'{folder}.log', self.environment, subprocess.PIPE)
+        self.agent = Agent(options.bin, folder, case.dir / f'{folder}.log', '--data', self.data, lines='plain-json',
+                           admin_port=BASE + 50 + case.sites, environment=self.environment)
+        self.admin, self.acknowledged, self.stop = self.agent.admin, self.agent.acknowledged, self.agent.close
         case.addCleanup(self.stop)
 
     def attempt(self, code):
@@ -158,19 +158,8 @@ class Site:
             self.stop()
             self.agent.start()
         wait_until(lambda: metrics(self.admin), 'the agent runs', PATIENCE, [self.agent])
-        before = self.acknowledged()
-        self.agent.child.stdin.write(json.dumps({'stream': 'doors', 'device': 'front', 'open': True}).encode() + b'\n')
-        self.agent.child.stdin.flush()
-        wait_until(lambda: self.acknowledged() > before, 'the log has the event', PATIENCE, [self.agent])
+        self.agent.deliver({'stream': 'doors', 'device': 'front', 'open': True}, PATIENCE)
         assert metrics(self.admin)['edgelog_agent_input_refused_total{input="stdin"}'] == 0, 'that was a dead letter'
-
-    def acknowledged(self):
-        return metrics(self.admin).get('edgelog_agent_events_acknowledged_total', 0)
-
-    def stop(self):
-        self.agent.kill()
-        if self.agent.child:
-            self.agent.child.stdin.close()
 
 
 class Case(unittest.TestCase):

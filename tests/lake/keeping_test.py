@@ -157,8 +157,8 @@ class Keeping(LakeTest):
 
     def restore_log(self, backup):
         self.world.broker.stop()
-        shutil.rmtree(self.world.data / 'broker')
-        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
+        shutil.rmtree(self.world.log.data)
+        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.log.data)
         self.assertEqual(restored.returncode, 0, restored.stderr)
         self.world.start_broker()
 
@@ -192,7 +192,7 @@ class Keeping(LakeTest):
             self.assertEqual(undeleted.returncode, 0, undeleted.stderr)
         for topic in ('earlier', 'lifts'):
             self.send(topic, [{'value': '{"n":8,"next_holder":true}'}])
-        self.assertEqual(metrics(f'http://127.0.0.1:{self.world.admin}')['edgelog_broker_tier_scrubbed_bytes_total'], 0)
+        self.assertEqual(metrics(self.world.log.admin)['edgelog_broker_tier_scrubbed_bytes_total'], 0)
         self.worker('earlier', 'lifts')
         for topic in ('earlier', 'lifts'):
             self.world.wait(lambda topic=topic: 'next_holder' in json.dumps(self.metadata(topic)), f'the table {topic}')

@@ -51,8 +51,8 @@ class Corrections(LakeTest):
 
         worker.process.stop()
         self.world.broker.stop()
-        shutil.rmtree(self.world.data / 'broker')
-        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
+        shutil.rmtree(self.world.log.data)
+        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.log.data)
         self.assertEqual(restored.returncode, 0, restored.stderr)
         self.world.start_broker()
         worker.start()

@@ -5,15 +5,12 @@
 ./run test tests/streams/run.py --log apache-kafka --all
 """
 
-import itertools
 import sys
 import tempfile
 import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-
-from brokers import Brokers
 
 from tests.e2e import logs
 from tests.streams import mishaps, operation, promises
@@ -47,24 +44,6 @@ GENTLE = [
 SCENARIOS = [*GENTLE, mishaps.hanging_offsets_do_not_stop_a_query, promises.examples_survive_kills]
 
 
-class Cluster:
-    """Three of our brokers, which are killed in turn."""
-
-    def __init__(self, bin_dir, directory, port, _admin_port):
-        self.nodes = Brokers(bin_dir, directory, directory, port)
-        self.brokers, self.stop, self.victims = self.nodes.bootstrap, self.nodes.stop, itertools.cycle(self.nodes.processes)
-
-    def start(self):
-        for process in self.nodes.processes:
-            if not process.running():
-                process.start()
-        for index in range(3):
-            self.nodes.await_ready(index, 120)
-
-    def kill(self):
-        next(self.victims).kill()
-
-
 def play(scenario, args, directory, log):
     begin = time.monotonic()
     stage = Stage(args.bin, directory / scenario.__name__, log, args.base_port + 400 + 10 * SCENARIOS.index(scenario))
@@ -88,7 +67,7 @@ def play(scenario, args, directory, log):
 
 
 def main():
-    kinds = {**logs.LOGS, 'cluster': Cluster}
+    kinds = {**logs.LOGS, 'cluster': logs.ThreeBrokers}
     parser = harness.parser(__doc__)
     parser.add_argument('--log', choices=kinds, default='cloud-broker')
     parser.add_argument('--base-port', type=int, default=27092)

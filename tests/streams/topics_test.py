@@ -2,25 +2,12 @@
 
 import json
 
-from brokers import Brokers
 from confluent_kafka.admin import ConfigResource
 
 from tests.compat import raw
 from tests.e2e import logs
 from tests.streams.stage import Stage, eventually
 from tests.support import harness
-
-
-class Cluster:
-    def __init__(self, bin_dir, directory, port, _admin_port):
-        self.nodes = Brokers(bin_dir, directory, directory, port)
-        self.brokers, self.stop = self.nodes.bootstrap, self.nodes.stop
-
-    def start(self):
-        for process in self.nodes.processes:
-            process.start()
-        for index in range(3):
-            self.nodes.await_ready(index, 120)
 
 
 class Topics(harness.TestCase):
@@ -86,7 +73,7 @@ class Topics(harness.TestCase):
         self.assertEqual(json.loads(letters.all()[0][1]['value']), {'n': 5, 's': '{'})
 
     def test_a_result_topic_survives_the_loss_of_one_of_three_brokers(self):
-        stage = self.stage(Cluster, 25092)
+        stage = self.stage(logs.ThreeBrokers, 25092)
         stage.topic('in1')
         eventually(lambda: len(stage.admin.list_topics(timeout=60).brokers), 3)
         stage.query('out', 'SELECT key FROM in1', 'from.in1 = {}')
