@@ -49,7 +49,7 @@ Result<bool> Correction::correct_next() {
       pending_.take({*window, next});
       continue;
     }
-    TRY(evaluator_.run_window(store_, *window));
+    TRY(evaluator_.correct_window(store_, *window));
     pending_.take({*window, query_.windows.next(*window)});
     TRY(store_.drop_before(query_.windows.next(*window)));
     return true;

@@ -235,7 +235,7 @@ Result<bool> Engine::correct_next() {
     const Millis next = store_.next_to_run(*window);
     dirty_.take({*window, next == *window ? windows_.next(next) : next});
     if (next != *window) continue;
-    TRY(evaluator_.run_window(store_, *window));
+    TRY(evaluator_.correct_window(store_, *window));
     TRY(make_room());
     return true;
   }

@@ -24,6 +24,10 @@ bool has_no_field(const Decoder& decoder, const Source& view) {
   return !view.declared.empty();
 }
 
+void mark_as_corrections(std::vector<Output>& results, std::size_t first) {
+  for (std::size_t i = first; i < results.size(); ++i) results[i].corrects = true;
+}
+
 }  // namespace
 
 bool is_early(const Query& query, const Output& result) {
@@ -97,7 +101,7 @@ Status Evaluator::remember_from(std::size_t first_result) {
 }
 
 Status Evaluator::run_record(const Event& event, const Row& row) {
-  if (batches_ && select_.takes_batches() && batch_.add(event, row)) {
+  if (batches_ && !event.corrects && select_.takes_batches() && batch_.add(event, row)) {
     if (batch_.rows().size() == 1) rejections_before_batch_ = rejections_;
     rejections_.accepted();
     return Ok{};
@@ -122,6 +126,7 @@ Status Evaluator::run_alone(const Event& event, const Row& row) {
   Status status = select_.run_records(event.source, {&row, 1}, outbox_.results);
   if (status) {
     rejections_.accepted();
+    if (event.corrects) mark_as_corrections(outbox_.results, first);
     return remember_from(first);
   }
   if (status.error().code != Code::invalid) return status;
@@ -130,6 +135,13 @@ Status Evaluator::run_alone(const Event& event, const Row& row) {
 }
 
 Status Evaluator::run_window(WindowStore& store, Millis window) { return write_window(store, window, end_of_time); }
+
+Status Evaluator::correct_window(WindowStore& store, Millis window) {
+  const std::size_t first = outbox_.results.size();
+  TRY(run_window(store, window));
+  mark_as_corrections(outbox_.results, first);
+  return Ok{};
+}
 
 Status Evaluator::run_early(WindowStore& store, Millis window, Millis known_until) {
   const std::size_t dead_letters = outbox_.dead_letters.size();

@@ -49,6 +49,8 @@ class Evaluator {
   void use_batches() { batches_ = true; }
   Status run_batch();
   Status run_window(WindowStore& store, Millis window);
+  // For a window that had closed before.
+  Status correct_window(WindowStore& store, Millis window);
   // For a window that is still open at `known_until`. Its dead letters wait until it closes.
   Status run_early(WindowStore& store, Millis window, Millis known_until);
 

@@ -125,6 +125,7 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
   if (newest && headers_.empty()) headers.emplace_back(writer_header, task_.name());
   if (result.row > 0) headers.emplace_back(row_header, std::to_string(result.row));
   if (result.replaces > 0) headers.emplace_back(replaces_header, std::to_string(result.replaces));
+  if (result.corrects) headers.emplace_back(correction_header, "1");
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
   if (!replay_.repeats(result.time)) return headers;
   std::erase_if(headers, [](const rdkafka::Header& header) { return header.first == alarm_header; });
@@ -163,7 +164,7 @@ Status Publisher::send_results(const std::vector<Output>& results) {
     if (const auto partition = static_cast<std::size_t>(partitions[i]);
         partition < last.size() && last[partition] == &result)
       held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
-    else if (!is_newest && result.row == 0 && result.replaces == 0 && !replay_.repeats(result.time))
+    else if (!is_newest && result.row == 0 && result.replaces == 0 && !result.corrects && !replay_.repeats(result.time))
       TRY(send(result, record, headers_));
     else
       TRY(send(result, record, headers_of(result, is_newest)));

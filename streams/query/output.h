@@ -15,6 +15,7 @@ inline constexpr const char* writer_header = "edgelog.writer";  // on a sample o
 inline constexpr const char* early_header = "edgelog.early";    // the member `final` is ours, and no column
 inline constexpr const char* row_header = "edgelog.row";
 inline constexpr const char* replaces_header = "edgelog.replaces";
+inline constexpr const char* correction_header = "edgelog.correction";  // so that it is taken for no command
 inline constexpr const char* windows_header = "edgelog.windows";  // Query::grid, on a sample of the results
 inline constexpr const char* mark_header = "edgelog.mark";        // core/marks.h
 inline constexpr const char* again_header = "edgelog.again";      // core/replay.h
@@ -27,6 +28,7 @@ struct Output {
   Millis time = 0;             // of the record, or the start of the window
   std::uint32_t row = 0;       // among the results of one key and window; 0 replaces all earlier ones
   std::uint32_t replaces = 0;  // with row 0: how many earlier rows there were
+  bool corrects = false;       // It is of a window that had closed before, or was computed from such a result.
 };
 
 // Says that a corrected window no longer has a result for `key`.

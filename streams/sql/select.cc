@@ -190,6 +190,7 @@ Output& Select::add_result(Millis time, std::vector<Output>& results) {
   Output& result = spare_.empty() ? results.emplace_back() : results.emplace_back(std::move(spare_.back()));
   if (!spare_.empty()) spare_.pop_back();
   result.row = result.replaces = 0;
+  result.corrects = false;
   result.time = time;
   if (timed_by_ != nullptr) {
     std::string_view cells = timed_by_->records[timed_by_->current].cells;

@@ -46,6 +46,7 @@ class Story {
           if (reading.time < start + query_.windows.size) expected[{start, reading.key}] += reading.n;
     std::erase_if(expected, [](const auto& sum) { return sum.second % 2 != 0; });
     for (const Output& result : topic_) {
+      if (found.contains({result.time, result.key}) && !result.corrects) return false;
       const bool changed = is_retraction(result.value)
                                ? found.erase({result.time, result.key}) == 1
                                : std::exchange(found[{result.time, result.key}], n_of(result)) != n_of(result);
