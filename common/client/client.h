@@ -43,7 +43,7 @@ struct ClientOptions {
 };
 
 // Connections to one broker, by what goes over them: what may wait long does not hold up the rest.
-enum class Way : std::uint8_t { control, fetch, group, produce };
+enum class Way : std::uint8_t { control, fetch, group, tail, produce };
 
 struct FetchResult {
   wire::ErrorCode error = wire::ErrorCode::none;

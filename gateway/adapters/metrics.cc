@@ -51,11 +51,21 @@ void list_assembly_metrics(const AssemblyMetrics& assemblies, MetricList& list) 
   list.add("edgelog_gateway_assembly_bytes", "Memory reserved for batches that come in pieces.", assemblies.bytes);
 }
 
+void list_command_metrics(const CommandMetrics& commands, MetricList& list) {
+  list.add("edgelog_gateway_command_polls_total", "Requests of sites for their commands.", commands.polls);
+  list.add("edgelog_gateway_commands_offered_total", "Commands sent to sites, including repeats.", commands.offered);
+  list.add("edgelog_gateway_commands_open", "Commands of all sites that have no outcome yet.", commands.open);
+  const char* const outcomes = "Outcomes that this gateway gave to commands, because no site did.";
+  list.add("edgelog_gateway_command_outcomes_total", outcomes, commands.unknown, {{"outcome", "unknown"}});
+  list.add("edgelog_gateway_command_outcomes_total", outcomes, commands.refused, {{"outcome", "refused"}});
+}
+
 }  // namespace
 
 void list_metrics(const Bridge& bridge, const client::Client& client, MetricList& list) {
   list_core_metrics(bridge, list);
   list_assembly_metrics(bridge.assembly_metrics(), list);
+  list_command_metrics(bridge.command_metrics(), list);
   const BridgeMetrics& own = bridge.metrics();
   list.add("edgelog_gateway_messages_total", "MQTT messages.", own.messages);
   list.add("edgelog_gateway_bad_messages_total", "Messages that could not be decoded.", own.bad_topics,

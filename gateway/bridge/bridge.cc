@@ -54,6 +54,8 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       reader_(generation_, ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
       fleet_(config.fleet, config.name, ports_.client, ports_.timer),
       courier_({ports_.client, ports_.uplink, ports_.timer, ports_.wall}, courier_events()),
+      commands_({ports_.client, ports_.uplink, ports_.timer, ports_.wall}, courier_,
+                {[this] { topics_.start(); }, [this] { schedule(); }}),
       read_check_(config.name),
       membership_(
           config.group, ports_.client, ports_.timer, [this](const Shards& shards) { own(shards); },
@@ -71,13 +73,15 @@ Topics::Events Bridge::topic_events() {
           },
           [this](const std::string& topic) { return former_ ? former_->partitions(topic) : 0; },
           [this] { sites_.poll_began(ports_.timer.now()); },
-          [this](const std::string& topic) { return sites_.is_named(topic); }};
+          [this](const std::string& topic) { return sites_.is_named(topic); },
+          [this](const std::string& topic) { return commands_.is_for_commands(topic); }};
 }
 
 Courier::Events Bridge::courier_events() {
   return {[this](std::string_view topic) { topics_.needs_own(topic); },
           [this](const std::string& agent, const Courier::Named& named) {
             fleet_.named(agent, {named.site, named.twin}, named.at_start);
+            commands_.core().twin(agent, named.twin);
           },
           [this] { schedule(); },
           [this](const std::string& agent, bool forgotten) { fleet_.forgotten(agent, forgotten); }};
@@ -95,6 +99,7 @@ void Bridge::start() {
   events_.state("log", "no broker has answered yet");
   events_.state("mqtt", "not connected yet");
   ports_.client.on_metadata([this] {
+    commands_.review_declarations();
     topics_.metadata_changed();
     schedule();
   });
@@ -121,6 +126,7 @@ void Bridge::own(const Shards& shards) {
   metrics_.shards.set(static_cast<std::int64_t>(shards.count()));
   fleet_.own(shards);
   courier_.own(shards);
+  commands_.core().own(shards);
   sites_.own(ports_.timer.now(), shards);
   ShardsAssigned assigned;
   for (std::uint32_t shard = 0; shard < uplink::shard_count; ++shard)
@@ -145,6 +151,7 @@ void Bridge::on_alarm() {
   publish_list();
   tell_sites();
   courier_.tick();
+  commands_.tick();
   schedule();
 }
 
@@ -185,6 +192,10 @@ void Bridge::judge_delivery() {
     obstacles_.met("sites", std::move(denial), ports_.timer.now());
   else
     obstacles_.passed("sites");
+  if (std::string problem = commands_.problem(); !problem.empty())
+    obstacles_.met("commands", std::move(problem), ports_.timer.now());
+  else
+    obstacles_.passed("commands");
   if (std::string now = obstacles_.problem(ports_.timer.now()); now != obstacle_trouble_) {
     events_.state("agents", now);
     obstacle_trouble_ = std::move(now);
@@ -231,7 +242,7 @@ void Bridge::schedule() {
   topics_.poll_by(sites_.poll_due());
   if (due_) return;
   Instant at = std::min({core_.deadline(), topics_.deadline(), membership_.deadline(), fleet_.deadline(),
-                         attendance_.deadline(), courier_.deadline()});
+                         attendance_.deadline(), courier_.deadline(), commands_.deadline()});
   if (former_) at = std::min(at, former_->deadline());
   // A turn later, so that what is answered together is told together.
   if (ports_.uplink.connected())
@@ -269,6 +280,7 @@ void Bridge::connected() {
   outbox_.room();
   list_retry_at_ = sites_retry_at_ = {};
   sites_.session_started(ports_.timer.now());
+  commands_.core().session_started();
   feed(SessionStarted{});
   topics_.start();  // the server may have forgotten the list
   schedule();
@@ -309,6 +321,7 @@ void Bridge::room() {
   outbox_.flush(ports_.timer.now(), ports_.wall());
   publish_list();
   tell_sites();
+  commands_.core().room();
   schedule();
 }
 
@@ -351,9 +364,12 @@ void Bridge::state_came(const std::string& agent, const UplinkMessage& message) 
   if (state == "online") return sites_.online(ports_.timer.now(), agent, pulse.has_value());
   sites_.offline(agent);
   courier_.offline(agent);
+  commands_.core().offline(ports_.wall(), agent);
 }
 
 void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& message) {
+  if (auto poll = uplink::command_poll_in(message.payload))
+    return commands_.core().polled(ports_.timer.now(), agent, std::move(*poll));
   if (const auto document = uplink::document_in(message.payload)) {
     if (!courier_.document(agent, *document, message.properties)) metrics_.bad_messages.add();
     return;

@@ -10,6 +10,7 @@
 
 #include "common/client/client.h"
 #include "common/record/batch.h"
+#include "gateway/bridge/command_carrier.h"
 #include "gateway/bridge/courier.h"
 #include "gateway/bridge/fleet.h"
 #include "gateway/bridge/joined_log.h"
@@ -78,6 +79,7 @@ class Bridge final : public UplinkEvents {
   const SitesMetrics& sites_metrics() const { return sites_.metrics(); }
   const AssemblyMetrics& assembly_metrics() const { return assemblies_.metrics(); }
   const FleetMetrics& fleet_metrics() const { return fleet_.metrics(); }
+  const CommandMetrics& command_metrics() const { return commands_.core().metrics(); }
   const Courier& courier() const { return courier_; }
 
  private:
@@ -136,6 +138,7 @@ class Bridge final : public UplinkEvents {
   JoinedLog reader_;
   Fleet fleet_;
   Courier courier_;
+  CommandCarrier commands_;
   ReadCheck read_check_;
   Attendance attendance_;
   Membership membership_;

@@ -13,7 +13,7 @@ namespace {
 // A thousand documents a second leave the MQTT server's one thread to the events.
 constexpr std::size_t documents_at_once = 50, document_bytes_at_once = 512 << 10;
 constexpr Duration documents_pause = milliseconds(50), failed_fetch_pause = seconds(1);
-constexpr std::size_t outgoing_bytes_max = 4 << 20;
+constexpr std::size_t outgoing_bytes_max = 4 << 20, declarations_max = 1000;
 constexpr int unanswered_max = 8;
 
 }  // namespace
@@ -34,12 +34,20 @@ OwnTopic::Events Courier::site_events() {
           },
           [this] {
             caught_up_ = false;
+            declarations_.clear();
             stamps_.forget_log(ports_.timer.now());
           },
           events_.changed};
 }
 
+void Courier::declaration_record(const std::string& topic, const OwnTopic::Record& record) {
+  declarations_.erase(topic);
+  const auto declaration = record.value ? fleet::decode_declaration(*record.value) : std::nullopt;
+  if (declaration && declarations_.size() < declarations_max) declarations_.emplace(topic, *declaration);
+}
+
 void Courier::site_record(const OwnTopic::Record& record) {
+  if (const auto topic = fleet::declared_topic(record.key)) return declaration_record(*topic, record);
   const auto key = fleet::parse_key(record.key);
   if (!key) return;
   const Instant now = ports_.timer.now();

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "common/fleet/declaration.h"
 #include "gateway/bridge/own_topic.h"
 #include "gateway/bridge/uplink.h"
 #include "gateway/core/stamps.h"
@@ -52,12 +53,16 @@ class Courier {
   Instant deadline() const;
   // What the log's rights keep it from doing; empty: nothing.
   std::string problem() const;
+  // The topics that are declared for commands. Null until edgelog.sites has been read to its end.
+  using Declarations = std::map<std::string, fleet::Declaration>;
+  const Declarations* declarations() const { return caught_up_ ? &declarations_ : nullptr; }
   const CourierMetrics& metrics() const { return metrics_; }
   const OwnTopic& sites_topic() const { return sites_; }
 
  private:
   OwnTopic::Events site_events();
   void site_record(const OwnTopic::Record& record);
+  void declaration_record(const std::string& topic, const OwnTopic::Record& record);
   void question_record(const OwnTopic::Record& record);
   bool report_came(const std::string& agent, std::string_view report, const UserProperties& properties);
   bool answer_came(const std::string& agent, std::string_view answer);
@@ -72,6 +77,7 @@ class Courier {
   Stamps stamps_;
   OwnTopic sites_, questions_;
   bool caught_up_ = false;
+  Declarations declarations_;
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;
   std::map<std::string, int> unanswered_;  // how many questions each site was sent and has not answered

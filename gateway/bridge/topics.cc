@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/fleet/records.h"
+#include "common/uplink/commands.h"
 #include "common/uplink/names.h"
 #include "common/wire/describe_configs.h"
 #include "gateway/bridge/obstacles.h"
@@ -99,6 +100,8 @@ TopicShape Topics::told_shape(const std::string& name) const {
 }
 
 bool Topics::listed(const std::string& name, const client::TopicState& state) const {
+  if (name == uplink::outcomes_topic) return !state.partitions.empty();
+  if (events_.is_for_commands(name)) return false;
   const bool for_sites =
       uplink::valid_event_topic(name) || name == uplink::gaps_topic || name == uplink::dead_letter_topic;
   return for_sites && !state.internal && !state.partitions.empty() && allows(config_.rules, name);
@@ -124,7 +127,10 @@ std::vector<std::pair<std::string, std::int32_t>> Topics::missing_topics() {
       there.begin(), there.end(), [](const auto& topic) { return uplink::valid_event_topic(topic.first); }));
   for (const std::string& topic : demand_.topics(timer_.now())) {
     const auto same = [&](const auto& other) { return other.first == topic; };
-    if (!allows(config_.rules, topic))
+    if (events_.is_for_commands(topic))
+      create_errors_[topic] =
+          fmt::format("topic {}: agents have events for it, but it is for commands: change their mappings", topic);
+    else if (!allows(config_.rules, topic))
       create_errors_[topic] =
           fmt::format("topic {}: agents have events for it, but `topics` excludes it: add it there", topic);
     else if (there.contains(topic) || std::any_of(missing.begin(), missing.end(), same))
@@ -305,7 +311,7 @@ void Topics::judge() {
   for (const auto& [name, error] : create_errors_) findings.push_back(error);
   for (const auto& [name, settings] : topic_settings_) {
     // Where agents may write any topic, most may belong to others.
-    if (name != uplink::fleet_topic && !is_used(name)) continue;
+    if (name == uplink::outcomes_topic || (name != uplink::fleet_topic && !is_used(name))) continue;
     auto more = judge_topic(name, settings, name == uplink::fleet_topic, told_shape(name), expected());
     findings.insert(findings.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
   }
@@ -354,7 +360,7 @@ void Topics::keep_missing(TopicsKnown& known) {
   std::map<std::string, Missing> seen;
   for (const auto& topic : known.topics) seen[topic.name] = {topic.partitions.size(), never};
   for (auto& [name, before] : seen_) {
-    if (seen.contains(name)) continue;
+    if (seen.contains(name) || events_.is_for_commands(name)) continue;
     const Instant since = before.since == never ? timer_.now() : before.since;
     if (timer_.now() - since >= missing_kept) continue;
     seen[name] = {before.partitions, since};

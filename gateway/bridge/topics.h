@@ -51,6 +51,8 @@ class Topics {
     std::function<void()> began = [] {};
     // Whether a heartbeat has named the topic.
     std::function<bool(const std::string&)> in_use = [](const std::string&) { return false; };
+    // Agents may not write such a topic. Call start() when the answer changes.
+    std::function<bool(const std::string&)> is_for_commands = [](const std::string&) { return false; };
   };
   Topics(TopicsConfig config, client::Client& client, Timer& timer, Events events);
   void start();

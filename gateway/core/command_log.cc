@@ -1,0 +1,281 @@
+#include "gateway/core/command_log.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/fleet/declaration.h"
+
+namespace edgelog::gateway {
+namespace {
+
+constexpr std::size_t channel_holders_max = 16, kept_key_bytes_max = 300;
+
+// A restore advances the leader epochs by a thousand or more (docs/internals/decisions/backup.md).
+bool is_before_restore(const CommandTopic& topic, LeaderEpoch epoch) {
+  return std::int64_t{topic.epoch.value()} - epoch.value() >= 1000;
+}
+
+std::size_t bytes_held_by(const LoggedCommand& command) {
+  constexpr std::size_t bookkeeping_bytes = 512;
+  return bookkeeping_bytes + 2 * command.key.size() + command.value.size() + command.correlation.value.size();
+}
+
+// Timestamps are a producer's, and a Duration holds only 292 years.
+Duration age_of(WallMillis timestamp, WallMillis wall) {
+  constexpr std::int64_t century_ms = 36'500LL * 86'400'000;
+  return wall - std::clamp(timestamp, WallMillis{wall.value() - century_ms}, WallMillis{wall.value() + century_ms});
+}
+
+}  // namespace
+
+CommandLog::CommandLog(CommandLimits limits, const CommandTopics& topics) : limits_(limits) {
+  for (const auto& [name, topic] : topics) topics_.emplace(name, Topic{topic});
+}
+
+const CommandTopic* CommandLog::find_topic(const std::string& topic) const {
+  const auto found = topics_.find(topic);
+  return found == topics_.end() ? nullptr : &found->second.declared;
+}
+
+uplink::CommandPosition CommandLog::position_of(const fleet::CommandId& id) const {
+  return {topics_.at(id.topic).declared.declared, id.epoch, id.offset};
+}
+
+void CommandLog::caught_up(const std::string& topic, Instant as_of) {
+  if (topic == uplink::outcomes_topic) outcomes_until_ = as_of;
+  if (topic == fleet::handovers_topic) handovers_until_ = as_of;
+  if (const auto found = topics_.find(topic); found != topics_.end()) found->second.read_until = as_of;
+}
+
+std::optional<Instant> CommandLog::known_until(const std::string& topic) const {
+  const auto found = topics_.find(topic);
+  if (found == topics_.end()) return std::nullopt;
+  return std::min({found->second.read_until, outcomes_until_, handovers_until_});
+}
+
+// The outcomes wait only for commands that are being read, so the two readers never wait for each other.
+bool CommandLog::has_room_for_outcomes() const {
+  const auto is_awaited = [](const auto& topic) { return !topic.second.read_until && !topic.second.early.empty(); };
+  if (!handovers_until_) return false;
+  return early_count_ < limits_.early_outcomes_max / 2 || !has_room_for_commands() ||
+         std::ranges::none_of(topics_, is_awaited);
+}
+
+bool CommandLog::had_early_outcome(Topic& topic, const Open& open) {
+  const fleet::CommandId& id = open.logged.id;
+  bool had = false;
+  for (; !topic.early.empty(); topic.early.erase(topic.early.begin()), --early_count_) {
+    const auto& [epoch, offset, sent, site] = *topic.early.begin();
+    if (std::tie(epoch, offset) > std::tie(id.epoch, id.offset)) break;
+    had = had || (fleet::CommandId{id.topic, epoch, offset, sent} == id && (site == open.site || open.site.empty()));
+  }
+  return had;
+}
+
+void CommandLog::supersede(const CommandChannel& channel, const std::string& key) {
+  const auto found = channels_.find(channel);
+  if (found == channels_.end()) return;
+  if (const auto earlier = found->second.newest.extract(key))
+    open_.at({channel.topic, earlier.mapped()}).superseded = true;
+}
+
+std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand command) {
+  const fleet::CommandId id = command.id;
+  const auto known = topics_.find(id.topic);
+  if (known == topics_.end() || id.offset <= known->second.read.offset) return std::nullopt;
+  Topic& topic = known->second;
+  topic.read = position_of(id);
+
+  const Duration age = age_of(id.sent, wall);
+  Open open{std::move(command), "", "", std::min(id.sent, wall) + topic.declared.wait};
+  open.refusal = fleet::command_fault(open.logged.key, open.logged.value);
+  if (open.refusal.empty()) open.site = fleet::site_of_command(open.logged.key);
+  open.history = id.sent < topic.declared.declared || is_before_restore(topic.declared, id.epoch);  // K1
+  if (age.value() < -uplink::command_ahead_max.value()) open.age_when_ahead = age;
+
+  const CommandChannel channel{id.topic, open.site};
+  if (!open.history) supersede(channel, open.logged.key);
+  // The outcomes of such old commands lie before the point from which outcomes are read.
+  const bool is_ancient = !topic.read_until && open.deadline + command_catch_up < wall;
+  if (had_early_outcome(topic, open) || is_ancient) return channel;
+
+  if (!open.refusal.empty()) {
+    open.logged.key.resize(std::min(open.logged.key.size(), kept_key_bytes_max));
+    if (open.logged.value.size() > uplink::command_bytes_max) open.logged.value.clear();
+    open.deadline = WallMillis{0};
+  }
+  const Place place{id.topic, id.offset};
+  Channel& line = channels_[channel];
+  line.waiting.insert(id.offset);
+  if (!open.history) line.newest[open.logged.key] = id.offset;
+  if (line.waiting.size() > limits_.channel_commands_max) crowded_.insert(channel);
+  waiting_.emplace(open.deadline, place);
+  waiting_bytes_ += bytes_held_by(open.logged);
+  held_bytes_ += bytes_held_by(open.logged);
+  open_.emplace(place, std::move(open));
+  return channel;
+}
+
+void CommandLog::stop_waiting(const Open& open) {
+  const fleet::CommandId& id = open.logged.id;
+  waiting_.erase({open.deadline, {id.topic, id.offset}});
+  waiting_bytes_ -= bytes_held_by(open.logged);
+  const auto channel = channels_.find({id.topic, open.site});
+  ASSERT(channel != channels_.end());
+  Channel& line = channel->second;
+  line.waiting.erase(id.offset);
+  if (const auto newest = line.newest.find(open.logged.key); newest != line.newest.end() && newest->second == id.offset)
+    line.newest.erase(newest);
+  if (line.waiting.size() <= limits_.channel_commands_max) crowded_.erase(channel->first);
+  if (line.waiting.empty() && line.holders.empty()) channels_.erase(channel);
+}
+
+void CommandLog::settle(const fleet::CommandId& id, const std::string& site) {
+  if (Topic& topic = topics_.at(id.topic); position_of(id) > topic.read) {
+    if (early_count_ < limits_.early_outcomes_max && topic.early.emplace(id.epoch, id.offset, id.sent, site).second)
+      ++early_count_;
+    return;
+  }
+  const auto found = open_.find({id.topic, id.offset});
+  if (found == open_.end()) return;
+  const Open& open = found->second;
+  if (open.logged.id != id || (open.site != site && !open.site.empty())) return;
+  if (open.overdue_since)
+    overdue_.erase({*open.overdue_since, found->first});
+  else
+    stop_waiting(open);
+  held_bytes_ -= bytes_held_by(open.logged);
+  open_.erase(found);
+}
+
+// An agent chooses its keys, so its word counts only for a command that it was handed (K5).
+std::optional<CommandChannel> CommandLog::add(const LoggedOutcome& outcome) {
+  if (!topics_.contains(outcome.id.topic)) return std::nullopt;
+  const std::string key = outcome.key.substr(0, kept_key_bytes_max);
+  const CommandChannel channel{outcome.id.topic, std::string(fleet::site_of_command(key))};
+  const CommandHolder* const holder = holder_at(channel, position_of(outcome.id));
+  if (outcome.agent.empty() || (holder && holder->agent == outcome.agent)) {
+    settle(outcome.id, channel.site);
+    return channel;
+  }
+  if (!holder && unproven_.size() < limits_.early_outcomes_max &&
+      unproven_.count(channel) < limits_.channel_commands_max)
+    unproven_.emplace(channel, LoggedOutcome{outcome.id, key, outcome.agent});
+  return std::nullopt;
+}
+
+// Dropping the oldest holder gives its commands to one that is not the last, so they stay `handed_before`.
+std::optional<CommandChannel> CommandLog::add(const Handover& handover) {
+  const CommandTopic* const topic = find_topic(handover.channel.topic);
+  const uplink::CommandPosition through = handover.through;
+  if (!topic || through.declared < topic->declared) return std::nullopt;
+  // This gateway will soon read the later declaration, unless a restore has undone it.
+  if (through.declared > topic->declared && is_before_restore(*topic, through.epoch)) return std::nullopt;
+  auto& holders = channels_[handover.channel].holders;
+  if (!holders.empty()) {
+    const auto last = std::prev(holders.end());
+    if (through <= last->first) return std::nullopt;
+    if (last->second == handover.holder) holders.erase(last);
+  }
+  holders.emplace(through, handover.holder);
+  if (holders.size() > channel_holders_max) holders.erase(holders.begin());
+
+  std::vector<LoggedOutcome> unproven;
+  while (auto one = unproven_.extract(handover.channel)) unproven.push_back(std::move(one.mapped()));
+  for (const LoggedOutcome& outcome : unproven) add(outcome);
+  return handover.channel;
+}
+
+const CommandHolder* CommandLog::holder_at(const CommandChannel& channel, uplink::CommandPosition position) const {
+  const auto found = channels_.find(channel);
+  if (found == channels_.end()) return nullptr;
+  const auto covering = found->second.holders.lower_bound(position);
+  return covering == found->second.holders.end() ? nullptr : &covering->second;
+}
+
+const CommandHolder* CommandLog::holder_of(const Open& open) const {
+  return holder_at({open.logged.id.topic, open.site}, position_of(open.logged.id));
+}
+
+uplink::Command CommandLog::to_offer(WallMillis wall, const Open& open) const {
+  const LoggedCommand& logged = open.logged;
+  return {.position = position_of(logged.id),
+          .timestamp = logged.id.sent,
+          .age_ms = to_millis(open.age_when_ahead.value_or(age_of(logged.id.sent, wall))),
+          .history = open.history,
+          .superseded = open.superseded,
+          .device = logged.key.substr(open.site.size() + 1),
+          .value = logged.value,
+          .correlation = logged.correlation};
+}
+
+CommandLog::Selection CommandLog::select(WallMillis wall, const CommandChannel& channel, const CommandHolder& asker,
+                                         uplink::CommandPosition taken) const {
+  const auto found = channels_.find(channel);
+  if (found == channels_.end() || found->second.waiting.empty()) return {};
+  const auto& holders = found->second.holders;
+  if (!holders.empty() && holders.rbegin()->first > topics_.at(channel.topic).read) return {.lags = true};
+
+  if (taken.declared != topics_.at(channel.topic).declared.declared) taken = {};
+  Selection chosen;
+  std::size_t count = 0, bytes = 0;
+  for (const Offset offset : found->second.waiting) {
+    const Open& open = open_.at({channel.topic, offset});
+    const uplink::CommandPosition position = position_of(open.logged.id);
+    const CommandHolder* const holder = holder_of(open);
+    if (position <= taken || wall >= open.deadline || (holder && holder->agent != asker.agent)) continue;
+    if (holder) {
+      chosen.commands.push_back(to_offer(wall, open));
+      chosen.commands.back().handed_before = *holder != asker || holder != &holders.rbegin()->second;  // K2
+    } else if (chosen.commands.empty()) {
+      chosen.first = chosen.first.value_or(position);
+      chosen.last = position;
+    } else {
+      break;
+    }
+    bytes += open.logged.key.size() + open.logged.value.size() + open.logged.correlation.value.size();
+    if (++count == uplink::offer_commands_max || bytes >= uplink::offer_bytes_max) break;
+  }
+  return chosen;
+}
+
+void CommandLog::make_overdue(Instant now, Open& open) {
+  stop_waiting(open);
+  open.overdue_since = now;
+  overdue_.emplace(now, Place{open.logged.id.topic, open.logged.id.offset});
+}
+
+// Until the outcomes have been read, most commands only seem to be open.
+void CommandLog::expire(Instant now, WallMillis wall) {
+  if (!may_expire()) return;
+  while (!waiting_.empty() && waiting_.begin()->first <= wall) make_overdue(now, open_.at(waiting_.begin()->second));
+  while (!crowded_.empty() || waiting_bytes_ > limits_.waiting_bytes_max) {
+    Open& open = open_.at(crowded_.empty()
+                              ? waiting_.begin()->second
+                              : Place{crowded_.begin()->topic, *channels_.at(*crowded_.begin()).waiting.begin()});
+    open.crowded_out = true;
+    make_overdue(now, open);
+  }
+}
+
+Instant CommandLog::next_expiry(Instant now, WallMillis wall) const {
+  if (!may_expire() || waiting_.empty()) return never;
+  const WallMillis first = waiting_.begin()->first;
+  if (first <= wall || !crowded_.empty() || waiting_bytes_ > limits_.waiting_bytes_max) return now;
+  return now + (first - wall);
+}
+
+const CommandLog::Open* CommandLog::next_overdue() const {
+  if (overdue_.empty() || overdue_.begin()->first > outcomes_until_) return nullptr;  // K4
+  return &open_.at(overdue_.begin()->second);
+}
+
+void CommandLog::postpone(const Open& open, Instant until) {
+  const Place place{open.logged.id.topic, open.logged.id.offset};
+  overdue_.erase({*open.overdue_since, place});
+  open_.at(place).overdue_since = until;
+  overdue_.emplace(until, place);
+}
+
+}  // namespace edgelog::gateway
