@@ -10,6 +10,7 @@
 #include "common/config/flags.h"
 #include "common/config/nearest.h"
 #include "common/config/quantity.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -42,7 +43,9 @@ Status check_arguments(const Command& command, const Call& call) {
     if (std::ranges::find(known, "--" + name) == known.end())
       return Error{Code::invalid, fmt::format("{0} has no flag --{1}{2} (edgelog {0} --help lists its flags)",
                                               command.name, name, config::did_you_mean(name, known))};
-  const std::size_t allowed = command.words.empty() ? 0 : 1, needed = command.words.starts_with('[') ? 0 : allowed;
+  std::size_t allowed = 0, needed = 0;
+  for (std::string_view rest = command.words; !rest.empty(); ++allowed)
+    if (!text::take_until(rest, ' ').starts_with('[')) ++needed;
   const bool too_many = call.words.size() > allowed && !command.words.ends_with("...]");
   if (too_many || call.words.size() < needed || std::ranges::count(call.words, std::string()) > 0)
     return Error{Code::invalid, fmt::format("{} expects {}, got \"{}\"", command.name,

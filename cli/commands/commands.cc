@@ -5,6 +5,7 @@
 #include "cli/commands/alert.h"
 #include "cli/commands/device.h"
 #include "cli/commands/query.h"
+#include "cli/commands/send.h"
 #include "cli/kafka/roles.h"
 
 namespace edgelog::cli {
@@ -92,11 +93,13 @@ std::vector<Command> log_commands() {
     {"topic describe", "TOPIC", "Show a topic's partitions and settings", topic_describe, {}, {"doors"}},
     {"topic create", "TOPIC [KEY=VALUE...]", "Create a topic", topic_create,
      {{"partitions", "N", "default: the broker's"}, {"replicas", "N", "default: the broker's"}, retention_flag,
-      {"compact", "", "keep only the last event of each key"}, {"if-absent", "", "succeed if the topic exists"}},
-     {"lifts --partitions 3 --retention 90d", "pictures max.message.bytes=9000000"}},
+      {"compact", "", "keep only the last event of each key"}, {"if-absent", "", "succeed if the topic exists"},
+      {"commands", "AGE", "gateways forward its records to the sites as commands, which may wait so long: 1s to 7d"}},
+     {"lifts --partitions 3 --retention 90d", "setpoints --commands 12h", "pictures max.message.bytes=9000000"}},
     {"topic set", "TOPIC [KEY=VALUE...]", "Change a topic; KEY= restores the default", topic_set,
-     {{"partitions", "N", "raise the number of partitions"}, retention_flag, dry_run_flag, yes_flag},
-     {"doors --retention 30d", "doors retention.bytes=1000000000 segment.ms="}},
+     {{"partitions", "N", "raise the number of partitions"}, retention_flag,
+      {"commands", "AGE", "declare it for commands, or change how long they may wait; off ends that"}, dry_run_flag, yes_flag},
+     {"doors --retention 30d", "setpoints --commands 1h", "doors retention.bytes=1000000000 segment.ms="}},
     {"topic delete", "TOPIC", "Delete a topic and its events", topic_delete, {dry_run_flag, yes_flag}, {"lifts"}},
     {"topic undelete", "TOPIC", "Bring back a deleted topic, or other history that the bucket has set aside", topic_undelete,
      {{"as", "TOPIC", "its new name; default: the old one"}, deleted_id_flag, dry_run_flag},
@@ -268,8 +271,8 @@ const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
     for (const auto& family :
-         {fleet_commands(), alert_commands(), device_commands(), log_commands(), lake_commands(), query_commands(),
-          broker_commands(), user_commands(), quota_commands(), backup_commands()})
+         {fleet_commands(), alert_commands(), device_commands(), send_commands(), log_commands(), lake_commands(),
+          query_commands(), broker_commands(), user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

@@ -18,7 +18,7 @@ struct Flag {
 
 struct Command {
   std::string_view name;
-  std::string_view words;  // "TOPIC", "TOPIC [KEY=VALUE...]" or empty
+  std::string_view words;  // "TOPIC", "TOPIC KEY", "[FILE]", "TOPIC [KEY=VALUE...]" or empty
   std::string_view help;
   Status (*run)(Call&);
   std::vector<Flag> flags;

@@ -24,7 +24,7 @@ constexpr std::array<HelpSection, 8> help_sections{{
     {"Every day", "status,alert list,alert ack,site list,agent list,device list,consume,query"},
     {"Set up and back up", "setup,agent invite,user add,backup,restore"},
     {"Sites and their agents", "site,agent,fleet,losses"},
-    {"Devices and alerts", "device,alert"},
+    {"Devices and alerts", "device,send,alert"},
     {"Topics and consumers", "topic,produce,group"},
     {"The lake", "lake"},
     {"Users and their rights", "user,audit,quota"},

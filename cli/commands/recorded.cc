@@ -30,7 +30,7 @@ constexpr RecordedCommand recorded_commands[] = {
     {"device forget", "forget", RecordedWords::keys},     {"backup", "backup", RecordedWords::left_out},
     {"device set", "change-device", RecordedWords::keys}, {"alert mute", "mute", RecordedWords::site},
     {"alert unmute", "unmute", RecordedWords::site},      {"alert ack", "acknowledge", RecordedWords::keys},
-    {"agent move", "change-site", RecordedWords::site}};
+    {"agent move", "change-site", RecordedWords::site},   {"send", "send-command", RecordedWords::keys}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);

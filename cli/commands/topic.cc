@@ -2,8 +2,10 @@
 #include <fmt/core.h>
 
 #include "cli/commands/call.h"
+#include "cli/commands/command_topic.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/deleted.h"
+#include "cli/kafka/declarations.h"
 #include "cli/kafka/topics.h"
 #include "common/config/quantity.h"
 #include "common/io/process.h"
@@ -148,13 +150,16 @@ Status topic_describe(Call& call) {
   const Topic& topic = topics->front();
   const auto settings = topic_settings(call.cluster(), topic.name);
   if (!settings) return settings.error();
+  const auto wait = topic.partitions.size() == 1 ? wait_of_commands(call.cluster(), topic.name) : std::nullopt;
   if (call.has("json"))
     return print_json([&](Document& out) {
       describe_fully(out, topic);
+      if (wait) out.put("commands_wait_ms", to_millis(*wait));
       out.put_texts("bucket_troubles", bucket_problems);
       out.put_rows("settings", *settings);
     });
   print_table({topic_head(), topic_cells(topic)});
+  if (wait) print_line("\nIt is for commands, which may wait " + duration_text(to_millis(*wait)) + ".");
   print_tier(topic, bucket_problems);
   std::vector<Cells> partitions{{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE"}};
   for (const Partition& p : topic.partitions)
@@ -179,9 +184,10 @@ Status topic_create(Call& call) {
   TRY(call.number("replicas", replicas, {1, 100}));
   const auto settings = wanted_settings(call);
   if (!settings) return settings.error();
+  const NewTopic wanted{name, static_cast<std::int32_t>(partitions), static_cast<std::int16_t>(replicas), *settings};
+  if (call.has("commands")) return create_command_topic(call, wanted);
   TRY(call.connect());
-  Status created = create_topic(
-      call.cluster(), {name, static_cast<std::int32_t>(partitions), static_cast<std::int16_t>(replicas), *settings});
+  Status created = create_topic(call.cluster(), wanted);
   if (!created && created.error().code == Code::exists && call.has("if-absent"))
     return call.done("Topic " + name + " exists");
   if (!created) return created;
@@ -195,6 +201,7 @@ Status topic_create(Call& call) {
 }
 
 Status topic_set(Call& call) {
+  if (call.has("commands")) return set_commands(call);
   const std::string& name = call.words[0];
   const auto changes = wanted_settings(call);
   if (!changes) return changes.error();
@@ -204,6 +211,7 @@ Status topic_set(Call& call) {
   const std::int64_t present = std::ssize(call.cluster().topic(name)->partitions);
   std::int64_t partitions = present;
   TRY(call.number("partitions", partitions, {present, 100'000}));
+  if (present == 1) TRY(check_change_spares_commands(call.cluster(), name, partitions, *changes));
   const auto settings = topic_settings(call.cluster(), name);
   if (!settings) return settings.error();
 
@@ -232,7 +240,9 @@ Status topic_delete(Call& call) {
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   const WallMillis began = io::wall_now();
+  const bool was_for_commands = wait_of_commands(call.cluster(), name).has_value();
   TRY(delete_topic(call.cluster(), name));
+  if (was_for_commands) TRY(withdraw_declaration(call.cluster(), name));
   return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began));
 }
 

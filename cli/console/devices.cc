@@ -50,6 +50,7 @@ void put_device_settings(Document& out, const Visit& visit, const DeviceRow& dev
       if (!given.room.empty()) rooms.insert(given.room);
   });
   out.put_texts("rooms", {rooms.begin(), rooms.end()});
+  out.put("has_commands", !visit.snapshot.command_topics.empty());
 }
 
 }  // namespace

@@ -204,6 +204,7 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/alerts",            Need::state,  own_sites, "view",     answer_json<write_alerts<&Snapshot::notices>>},
     {"/api/v1/devices",           Need::events, own_sites, "view",     answer_json<write_devices>},
     {"/api/v1/devices/csv",       Need::events, own_sites, "download", answer_json<write_device_sheet>},
+    {"/api/v1/commands",          Need::events, own_sites, "view",     answer_json<write_commands>},
     {"/api/v1/topics",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::topics>>},
     {"/api/v1/topics/*/messages", Need::events, own_sites, "search",   answer_json<write_events<write_messages>>},
     {"/api/v1/topics/*/csv",      Need::events, own_sites, "download", answer_json<write_events<write_sheet>>},

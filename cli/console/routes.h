@@ -41,6 +41,7 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster);
 Status write_site(Document& out, Visit& visit);
 Status write_devices(Document& out, Visit& visit);
 Status write_device_sheet(Document& out, Visit& visit);
+Status write_commands(Document& out, Visit& visit);
 // The tables of each lake as the workers survey them, and the commands that take an analyst to a first answer.
 Result<http::Answer> answer_lake(Visit& visit);
 

@@ -4,8 +4,10 @@
 
 #include "cli/kafka/readings.h"
 #include "common/config/quantity.h"
+#include "common/fleet/declaration.h"
 #include "common/sasl/scram.h"
 #include "common/text/strings.h"
+#include "common/uplink/commands.h"
 
 namespace edgelog::cli {
 namespace {
@@ -51,6 +53,23 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
     alarm.event = std::make_shared<const Event>(std::move(shown));
   }
   return status;
+}
+
+// A site writes outcomes only, and only those of an agent that the register has at this site are shown.
+Status Visit::with_commands_of(const std::string& key, const std::function<Status(Cluster&)>& work) {
+  const std::string_view site = fleet::site_of_command(key);
+  if (site.empty() || (is_viewer() && (!view_->whole_sites.contains(site) || snapshot.command_topics.empty())))
+    return Ok{};
+  const Building* const building = find_named(snapshot.buildings, site);
+  const auto shows = [building](const std::string& of, ProducerId producer, std::optional<std::string_view>) {
+    const auto is_sender = [producer](const Assignment& one) { return sender_named(one.agent) == sender_of(producer); };
+    return !is_agent_producer_id(producer) ||
+           (of == uplink::outcomes_topic && building && std::ranges::any_of(building->agents, is_sender));
+  };
+  if (is_viewer() || !snapshot.log_error.empty()) return connect_showing(shows, "", work);
+  ClusterOptions options = console.watcher.options().cluster;
+  options.shows = shows;
+  return connect(std::move(options), "", work);
 }
 
 std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {

@@ -56,6 +56,8 @@ class Visit {
   Status with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work);
   // Gives alarms of the snapshot the events that raised them, as far as the visitor may read their topics.
   Status fetch_events(std::span<Notice> alarms);
+  // Connects to read the commands for this key and their outcomes. It does nothing if the visitor may see none.
+  Status with_commands_of(const std::string& key, const std::function<Status(Cluster&)>& work);
   // The limits that caretakers have set for this device.
   std::vector<DeviceRule> limits_of(const DeviceRow& device) const;
   // Connects with the visitor's own login.

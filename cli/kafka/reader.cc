@@ -2,9 +2,8 @@
 
 #include <fmt/core.h>
 
-#include <set>
-
 #include "cli/kafka/topics.h"
+#include "common/client/aborted_transactions.h"
 #include "common/record/check.h"
 #include "common/uplink/names.h"
 #include "common/wire/fetch.h"
@@ -34,27 +33,6 @@ std::string range_text(const std::string& topic, const Range& range) {
 Error unread(const std::string& topic, const Range& range, const Error& cause) {
   return {cause.code, fmt::format("{}: {}", range_text(topic, range), cause.what)};
 }
-
-// A transaction is aborted from its first offset to its producer's next marker (KIP-98).
-class AbortedTransactions {
- public:
-  explicit AbortedTransactions(const FetchAnswer& fetched) {
-    if (!fetched.aborted_transactions) return;
-    for (const auto& aborted : *fetched.aborted_transactions) ahead_[aborted.first_offset] = aborted.producer_id;
-  }
-
-  // Called for each batch in order.
-  bool hides(const record::BatchHeader& batch) {
-    for (; !ahead_.empty() && ahead_.begin()->first <= batch.last_offset(); ahead_.erase(ahead_.begin()))
-      open_.insert(ahead_.begin()->second);
-    if (batch.control()) open_.erase(batch.producer_id);
-    return batch.control() || (batch.transactional() && open_.contains(batch.producer_id));
-  }
-
- private:
-  std::map<Offset, ProducerId> ahead_;
-  std::set<ProducerId> open_;
-};
 
 }  // namespace
 
@@ -150,7 +128,7 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
   TRY(check(fetched->error_code, place()));
 
   const std::int64_t began = range.from;
-  AbortedTransactions aborted(*fetched);
+  client::AbortedTransactions aborted(*fetched);
   Bytes rest = fetched->records.value_or(Bytes{});
   for (auto batch = record::next_batch(rest); batch && range.size() > 0; batch = record::next_batch(rest)) {
     const auto header = record::parse_header(*batch);

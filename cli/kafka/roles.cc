@@ -8,8 +8,10 @@
 
 #include "cli/model/watched.h"
 #include "common/audit/entry.h"
+#include "common/fleet/declaration.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "common/uplink/commands.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -130,6 +132,7 @@ void Granting::gateway() {
   for (const auto own :
        {uplink::gaps_topic, uplink::dead_letter_topic, uplink::fleet_topic, fleet::sites_topic, fleet::questions_topic})
     topics.emplace_back(own);
+  for (const auto own : {uplink::outcomes_topic, fleet::handovers_topic}) topics.emplace_back(own);
   allow({read, write, create, describe_configs}, Resource::topic, topics);
   allow({read}, Resource::group, given("groups", {"edgelog-gateway"}));
   allow_on_cluster(describe_configs);

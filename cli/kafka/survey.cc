@@ -4,6 +4,7 @@
 
 #include "cli/kafka/brokers.h"
 #include "cli/kafka/topics.h"
+#include "common/fleet/declaration.h"
 #include "common/http/client.h"
 #include "common/uplink/names.h"
 #include "common/wire/metadata.h"
@@ -73,6 +74,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
     if (!fleet && !watch && !sites && !alerts && !losses) continue;
     const Status read = read_on(topic, [&](const EventView& record) {
       if (watch) site_register_.add(json_, record);
+      if (sites) note_declaration(record);
       if (fleet)
         fleet_.add(record);
       else if (sites)
@@ -97,6 +99,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
   healths_.attach(labelled);
   attribute_buildings(snapshot, std::move(labelled), knows_sites);
   snapshot.losses = losses_.all();
+  snapshot.command_topics = command_topics_;
   attribute_losses(snapshot);
   snapshot.watch = watched_.state();
   snapshot.sites = watched_.sites(snapshot.agents);
@@ -104,6 +107,15 @@ void Survey::read_fleet(Snapshot& snapshot) {
   snapshot.notices = alerts_.history();
   snapshot.mutes = alerts_.mutes(snapshot.at_ms);
   attribute_sites(snapshot);
+}
+
+void Survey::note_declaration(const EventView& record) {
+  constexpr std::size_t command_topics_max = 1000;
+  const auto topic = fleet::declared_topic(record.key());
+  if (!topic) return;
+  command_topics_.erase(*topic);
+  if (command_topics_.size() < command_topics_max && fleet::decode_declaration(record.value()))
+    command_topics_.insert(*topic);
 }
 
 // A topic that was deleted, created again or restored from a backup is read from its start.
@@ -119,6 +131,7 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     if (entry.first == watch_topic) site_register_ = {};
     if (entry.first == alerts_topic) alerts_.clear();
     if (entry.first == fleet::sites_topic) healths_.clear();
+    if (entry.first == fleet::sites_topic) command_topics_.clear();
     losses_.forget(entry.first);
     caught_up_ = false;
     return true;

@@ -33,6 +33,7 @@ class Survey {
     std::map<PartitionIndex, std::int64_t> next;
   };
   void read_fleet(Snapshot& snapshot);
+  void note_declaration(const EventView& record);
   void forget_replaced(const std::vector<Topic>& topics);
   Status read_on(const Topic& topic, const Reader::Visit& visit);
 
@@ -47,6 +48,7 @@ class Survey {
   SiteRegister site_register_;
   json::Reader json_;
   Losses losses_;
+  std::set<std::string> command_topics_;
   Watched watched_;
   AlertLog alerts_{parts_.history};
   std::map<std::string, Followed> followed_;

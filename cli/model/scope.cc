@@ -186,6 +186,8 @@ View view_of(const Snapshot& all, const Scope& scope) {
   for (const Topic& topic : all.topics)
     if (scope.has_topic(topic.name))
       own.topics.push_back({.name = topic.name, .cleanup = topic.cleanup, .retention_ms = topic.retention_ms});
+  for (const std::string& topic : all.command_topics)
+    if (scope.has_topic(topic)) own.command_topics.insert(topic);
   own.alerts = alerts_of(own);
   return view;
 }

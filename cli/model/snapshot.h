@@ -1,6 +1,8 @@
 #pragma once
 // Everything that is known of a pipeline at one moment. The command prints one; the console takes one every few
 // seconds.
+#include <set>
+
 #include "cli/model/fleet.h"
 #include "cli/model/losses.h"
 #include "cli/model/notice.h"
@@ -51,6 +53,7 @@ struct Snapshot {
   Notices notices;                  // the history of alarms and faults, if the survey reads it
   std::vector<Mute> mutes;          // those in force, by site
   std::vector<Building> buildings;  // by name, also those that no agent serves any more
+  std::set<std::string> command_topics = {};
   std::shared_ptr<const SiteRegister> site_register;  // null if it could not be read to its end
 };
 

@@ -29,10 +29,12 @@ CommandCarrier::CommandCarrier(Courier::Ports ports, const Courier& courier, Eve
     : ports_(std::move(ports)),
       courier_(courier),
       events_(std::move(events)),
-      tail_(ports_.client, ports_.timer, {[this](const Tail::Record& record) { take(record); }, [this] {
-                                            due_ = true;
-                                            events_.changed();
-                                          }}),
+      tail_(ports_.client, ports_.timer,
+            {[this](const Tail::Record& record) { take(record); },
+             [this] {
+               due_ = true;
+               events_.changed();
+             }}),
       handovers_{std::string(fleet::handovers_topic)},
       outcomes_{std::string(uplink::outcomes_topic)} {}
 
@@ -88,7 +90,8 @@ void CommandCarrier::review_declarations() {
     // A topic is declared a moment after it was created, so older metadata may lack it.
     if (!fault.empty() && ports_.client.metadata().at() > declarations_changed_at_)
       fault_ = fmt::format("the commands of {} reach no site, because {}", name, fault);
-    if (fault.empty()) topics[name] = {declaration.wait, declaration.since, find_topic(name)->partitions[0].leader_epoch};
+    if (fault.empty())
+      topics[name] = {declaration.wait, declaration.since, find_topic(name)->partitions[0].leader_epoch};
   }
   if (topics_ == topics) return;
   topics_ = std::move(topics);
@@ -171,8 +174,8 @@ void CommandCarrier::write(Writing& to, const record::BatchBuilder& batch) {
   ports_.client.produce({to.topic, PartitionIndex{0}}, 0, std::make_shared<const Buffer>(batch.finish({}, compressor_)),
                         ports_.timer.now() + command_write_timeout, [this, &to](const client::ProduceResult& result) {
                           to.denied = is_denied(result.error);
-                          to.from = result.error == ErrorCode::none ? Instant{}
-                                                                    : ports_.timer.now() + command_write_pause;
+                          to.from =
+                              result.error == ErrorCode::none ? Instant{} : ports_.timer.now() + command_write_pause;
                           due_ = true;
                           events_.changed();
                         });

@@ -53,10 +53,11 @@ std::string handover_json(const Handover& handover) {
 std::optional<Handover> read_handover(std::string_view value) {
   const auto fields = json::Object::parse(value);
   if (!fields || fields->integer("v") != 1) return std::nullopt;
-  return Handover{{fields->text("topic"), fields->text("site")},
-                  {fields->text("agent"), uplink::RunId{fields->integer("run")}},
-                  {WallMillis{fields->integer("declared_ms")},
-                   LeaderEpoch{static_cast<std::int32_t>(fields->integer("epoch"))}, Offset{fields->integer("offset")}}};
+  return Handover{
+      {fields->text("topic"), fields->text("site")},
+      {fields->text("agent"), uplink::RunId{fields->integer("run")}},
+      {WallMillis{fields->integer("declared_ms")}, LeaderEpoch{static_cast<std::int32_t>(fields->integer("epoch"))},
+       Offset{fields->integer("offset")}}};
 }
 
 }  // namespace edgelog::gateway

@@ -251,9 +251,9 @@ void CommandLog::expire(Instant now, WallMillis wall) {
   if (!may_expire()) return;
   while (!waiting_.empty() && waiting_.begin()->first <= wall) make_overdue(now, open_.at(waiting_.begin()->second));
   while (!crowded_.empty() || waiting_bytes_ > limits_.waiting_bytes_max) {
-    Open& open = open_.at(crowded_.empty()
-                              ? waiting_.begin()->second
-                              : Place{crowded_.begin()->topic, *channels_.at(*crowded_.begin()).waiting.begin()});
+    Open& open =
+        open_.at(crowded_.empty() ? waiting_.begin()->second
+                                  : Place{crowded_.begin()->topic, *channels_.at(*crowded_.begin()).waiting.begin()});
     open.crowded_out = true;
     make_overdue(now, open);
   }

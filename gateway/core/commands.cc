@@ -218,8 +218,9 @@ std::vector<Handover> Commands::take_handovers(std::size_t count_max) {
 std::string Commands::why_not_handed(WallMillis wall, const CommandChannel& channel) const {
   const auto agents = agents_.find(channel);
   if (agents == agents_.end())
-    return fmt::format("no agent of site {} has asked for it: the site is offline, or has no [[command]] for this topic",
-                       channel.site);
+    return fmt::format(
+        "no agent of site {} has asked for it: the site is offline, or has no [[command]] for this topic",
+        channel.site);
   std::string offline;
   for (const std::string& agent : agents->second) {
     const auto& [key, poll] = *polls_.find({agent, channel.topic});
@@ -229,7 +230,8 @@ std::string Commands::why_not_handed(WallMillis wall, const CommandChannel& chan
     }
     switch (state_of(key, poll)) {
       case uplink::OfferState::twins: return fmt::format("two machines use the name {}", agent);
-      case uplink::OfferState::other_agent: return fmt::format("several agents of site {} take this topic", channel.site);
+      case uplink::OfferState::other_agent:
+        return fmt::format("several agents of site {} take this topic", channel.site);
       default: return fmt::format("agent {} is online, but the command ran out before its turn", agent);
     }
   }

@@ -3,8 +3,8 @@
 // says `unknown` (docs/internals/decisions/commands.md). It keeps nothing that must survive: a gateway that starts
 // reads the log, and its sites poll when they are called. Pure.
 //
-// The driver feeds it the log and the polls. Whenever deadline() has come it calls offer(), and whenever it can write it
-// takes handovers and verdicts. It need not report a failed write: what is not read back is handed out again.
+// The driver feeds it the log and the polls. Whenever deadline() has come it calls offer(), and whenever it can write
+// it takes handovers and verdicts. It need not report a failed write: what is not read back is handed out again.
 #include <functional>
 #include <map>
 #include <optional>

@@ -16,10 +16,10 @@ inline constexpr const char* early_header = "edgelog.early";    // the member `f
 inline constexpr const char* row_header = "edgelog.row";
 inline constexpr const char* replaces_header = "edgelog.replaces";
 inline constexpr const char* correction_header = "edgelog.correction";  // so that it is taken for no command
-inline constexpr const char* windows_header = "edgelog.windows";  // Query::grid, on a sample of the results
-inline constexpr const char* mark_header = "edgelog.mark";        // core/marks.h
-inline constexpr const char* again_header = "edgelog.again";      // core/replay.h
-inline constexpr std::size_t result_bytes_max = 900'000;          // fits a broker's default limit
+inline constexpr const char* windows_header = "edgelog.windows";        // Query::grid, on a sample of the results
+inline constexpr const char* mark_header = "edgelog.mark";              // core/marks.h
+inline constexpr const char* again_header = "edgelog.again";            // core/replay.h
+inline constexpr std::size_t result_bytes_max = 900'000;                // fits a broker's default limit
 inline constexpr std::string_view window_member = R"({"window_start_ms":)";
 
 struct Output {

@@ -4,6 +4,7 @@ import * as detectors from './detectors.js';
 import { download } from './download.js';
 import * as entries from './entries.js';
 import { listBody } from './list.js';
+import * as sent from './sent.js';
 import * as series from './series.js';
 import { ago, commands, duration, facts, h, link, status, word } from './ui.js';
 import { chartable, deviceTitle, fieldOf, isMinor, shown } from './values.js';
@@ -71,7 +72,7 @@ export function deviceTable(data, context, site) {
     detectors.idleRules(data));
 }
 
-const tabs = new Map([['chart', ['Chart', series]], ['table', ['Events', entries]]]);
+const tabs = new Map([['chart', ['Chart', series]], ['table', ['Events', entries]], ['commands', ['Commands', sent]]]);
 
 export async function load(route, api) {
   if (!route.name) return loadList(route.query, route.query.site, api);
@@ -87,7 +88,8 @@ export async function load(route, api) {
   const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
   const query = tab === 'chart' ? { ...route.query, field: value && [undefined, value.name].includes(route.query.field) ? value.field : route.query.field } : route.query;
-  const loaded = await tabs.get(tab)[1].load({ name: topic, query }, part, source?.key ?? device.last_key).catch(failed);
+  const loading = tab === 'commands' ? sent.load(api, device.key) : tabs.get(tab)[1].load({ name: topic, query }, part, source?.key ?? device.last_key);
+  const loaded = await loading.catch(failed);
   return { ...data, ...loaded, device, tab, name: topic, more_fields: numbers.map((v) => v.name), chosen_field: route.query.field ?? value?.name };
 }
 
@@ -103,7 +105,7 @@ function details(data, context) {
     h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), acts.limit(d, context), acts.muteDevice(d, context)]),
     h('ul', { class: 'mutes', 'aria-label': 'Limits' }, data.limits.map((rule) => h('li', { 'data-key': rule.id },
       h('span', {}, `Alarm if ${rule.condition}, set by ${rule.by}`), data.acts && acts.removeLimit(d, rule, context)))),
-    h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].map(tab)),
+    h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].filter(([id]) => id !== 'commands' || data.has_commands).map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
     commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device set ${word(d.key)} --interval 10m`, `edgelog device forget ${word(d.key)}`));
 }

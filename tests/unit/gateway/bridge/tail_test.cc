@@ -107,7 +107,8 @@ TEST_F(TailTest, ARefusedReadIsNotTakenForTheEnd) {
 TEST(HandoverRecord, IsStoredAsDocumented) {
   constexpr std::string_view stored =
       R"({"v":1,"topic":"setpoints","site":"ams","agent":"ams-1","run":-7,"declared_ms":5,"epoch":2,"offset":9})";
-  const Handover handover{{"setpoints", "ams"}, {"ams-1", uplink::RunId{-7}}, {WallMillis{5}, LeaderEpoch{2}, Offset{9}}};
+  const Handover handover{
+      {"setpoints", "ams"}, {"ams-1", uplink::RunId{-7}}, {WallMillis{5}, LeaderEpoch{2}, Offset{9}}};
   EXPECT_EQ(handover_json(handover), stored);
   EXPECT_EQ(read_handover(stored), handover);
 }

@@ -32,7 +32,8 @@ class CommandsTest : public ::testing::Test {
       core.caught_up(std::string(topic), now);
   }
   LoggedCommand command(const std::string& key = "ams/office", std::optional<WallMillis> sent = {}) {
-    LoggedCommand made{{"setpoints", first_epoch, Offset{end++}, sent.value_or(wall)}, key, R"({"t":18})", {"correlation", "7"}};
+    LoggedCommand made{
+        {"setpoints", first_epoch, Offset{end++}, sent.value_or(wall)}, key, R"({"t":18})", {"correlation", "7"}};
     core.logged(wall, made);
     return made;
   }
@@ -92,11 +93,11 @@ TEST_F(CommandsTest, NothingIsOfferedBeforeItsHandoverWasReadBack) {
   ASSERT_EQ(sent.size(), 1U);
   EXPECT_EQ(sent[0].held_ms, 2000);
   EXPECT_EQ(sent[0].commands, (std::vector<uplink::Command>{{.position = lost[0].through,
-                                                              .timestamp = declared_at + seconds(60),
-                                                              .age_ms = 2000,
-                                                              .device = "office",
-                                                              .value = R"({"t":18})",
-                                                              .correlation = {"correlation", "7"}}}));
+                                                             .timestamp = declared_at + seconds(60),
+                                                             .age_ms = 2000,
+                                                             .device = "office",
+                                                             .value = R"({"t":18})",
+                                                             .correlation = {"correlation", "7"}}}));
 }
 
 TEST_F(CommandsTest, APollWaitsUntilAllThreeTopicsWereRead) {

@@ -1,0 +1,150 @@
+#include "cli/commands/command_topic.h"
+
+#include <fmt/core.h>
+
+#include "cli/commands/consent.h"
+#include "cli/kafka/declarations.h"
+#include "common/config/quantity.h"
+#include "common/uplink/commands.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+// The log refuses a command from the future, since nobody could tell an hour later that it was one.
+constexpr const char* ahead_setting = "message.timestamp.after.max.ms";
+std::string ahead_limit() { return std::to_string(to_millis(uplink::command_ahead_max)); }
+
+Result<Duration> wanted_wait(const Call& call) {
+  if (!uplink::valid_event_topic(call.words[0]))
+    return Error{Code::invalid, "--commands: expected a topic whose name begins neither with edgelog. nor with __"};
+  const auto wait = config::parse_duration(call.text("commands"));
+  if (wait && *wait >= fleet::command_wait_min && *wait <= fleet::command_wait_max) return *wait;
+  return Error{Code::invalid, fmt::format("--commands: expected how long a command may wait, from 1s to 7d, got \"{}\"",
+                                          call.text("commands"))};
+}
+
+// Every command has to stay in the log until a gateway has given it an outcome.
+Status check_fit_for_commands(std::int64_t partitions, const SettingChanges& settings, Duration wait) {
+  const auto setting = [&](const char* name) { return settings.contains(name) ? settings.at(name).value_or("") : ""; };
+  const std::int64_t needed_ms = to_millis(wait) + 86'400'000;
+  if (partitions > 1) return Error{Code::invalid, "a topic for commands has one partition, which keeps them in order"};
+  if (setting("cleanup.policy").find("compact") != std::string::npos)
+    return Error{Code::invalid, "a topic for commands cannot be compacted; set `latest` in the sites' files instead"};
+  if (setting("message.timestamp.type") == "LogAppendTime")
+    return Error{Code::invalid, "a topic for commands cannot have LogAppendTime: old commands would look new"};
+  if (const auto kept_ms = config::parse_integer(setting("retention.ms"));
+      kept_ms && *kept_ms >= 0 && *kept_ms < needed_ms)
+    return Error{Code::invalid, fmt::format("a topic whose commands may wait {} needs a --retention of at least {}",
+                                            duration_text(to_millis(wait)), duration_text(needed_ms))};
+  return Ok{};
+}
+
+Status tell_declared(const Call& call, const char* verb, Duration wait) {
+  return call.done(fmt::format("{} topic {} for commands, which may wait {}. Their outcomes go to {}", verb,
+                               call.words[0], duration_text(to_millis(wait)), uplink::outcomes_topic),
+                   {{"commands_wait_ms", to_millis(wait)}});
+}
+
+Status end_commands(Call& call, const std::string& name, bool declared) {
+  if (!declared) return call.done("Topic " + name + " is not for commands");
+  Consequences consequences;
+  consequences.warn(fmt::format(
+      "Commands that still wait in {} reach no site and get no outcome, and sites may then write events to it.", name));
+  const auto agreed = consequences.agreed(call, name);
+  if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
+  TRY(withdraw_declaration(call.cluster(), name));
+  if (call.cluster().topic(name))
+    TRY(change_settings(call.cluster(), name, {{ahead_setting, std::to_string(INT64_MAX)}}));
+  return call.done("Topic " + name + " is no longer for commands");
+}
+
+Consequences consequences_of_declaring(Cluster& cluster, const std::string& name) {
+  std::vector<Topic> topics{*cluster.topic(name)};
+  add_offsets(cluster, topics);
+  Consequences consequences;
+  const std::string sentence =
+      fmt::format("Sites can then write no events to {}, and whoever may write it can send commands.", name);
+  if (const std::int64_t events = topics[0].sum(&Partition::events); events != 0)
+    consequences.warn(fmt::format("{} None of its {} is carried out.", sentence, events_text(events, unknown)));
+  else
+    consequences.tell(sentence);
+  return consequences;
+}
+
+}  // namespace
+
+Status create_command_topic(Call& call, const NewTopic& wanted) {
+  const auto wait = wanted_wait(call);
+  if (!wait) return wait.error();
+  TRY(check_fit_for_commands(wanted.partitions, wanted.settings, *wait));
+  TRY(call.connect());
+  NewTopic topic = durable_topic(call.cluster(), wanted.name, wanted.replicas);
+  for (const auto& [name, value] : wanted.settings) topic.settings[name] = value;
+  topic.settings["message.timestamp.type"] = "CreateTime";
+  topic.settings[ahead_setting] = ahead_limit();
+  const std::string remedy = fmt::format("`edgelog topic set {} --commands {}`", topic.name, call.text("commands"));
+  const Status created = create_topic(call.cluster(), topic);
+  if (!created && created.error().code != Code::exists) return created;
+  if (!created && !wait_of_commands(call.cluster(), topic.name))
+    return Error{Code::exists,
+                 fmt::format("topic {} exists, and is not for commands; {} declares it", topic.name, remedy)};
+  if (!created) return call.has("if-absent") ? call.done("Topic " + topic.name + " exists") : created;
+  if (const Status declared = declare_for_commands(call.cluster(), topic.name, *wait); !declared)
+    return Error{Code::io, fmt::format("topic {} was created, but is not for commands yet: {}. Run {}", topic.name,
+                                       declared.error().what, remedy)};
+  return tell_declared(call, "Created", *wait);
+}
+
+Status set_commands(Call& call) {
+  const std::string& name = call.words[0];
+  if (call.words.size() > 1 || call.has("partitions") || call.has("retention"))
+    return Error{Code::invalid, "expected --commands alone; make the other changes in a call of their own"};
+  const bool ends = call.text("commands") == "off";
+  const Result<Duration> wait = ends ? Result<Duration>(Duration{0}) : wanted_wait(call);
+  if (!wait) return wait.error();
+  TRY(call.connect());
+  const auto declaration = read_declaration(call.cluster(), name);
+  if (!declaration) return declaration.error();
+  if (ends && declaration->has_value()) return end_commands(call, name, true);
+  const auto topic = call.cluster().topic(name);
+  if (!topic) return topic.error();
+  if (ends) return end_commands(call, name, false);
+
+  const auto settings = topic_settings(call.cluster(), name);
+  if (!settings) return settings.error();
+  SettingChanges present;
+  for (const TopicSetting& setting : *settings) present[setting.name] = setting.value;
+  TRY(check_fit_for_commands(std::ssize(topic->partitions), present, *wait));
+  const bool declared = *declaration && holds(**declaration, call.cluster(), name);
+  const auto agreed = (declared ? Consequences() : consequences_of_declaring(call.cluster(), name)).agreed(call, name);
+  if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
+  TRY(change_settings(call.cluster(), name, {{ahead_setting, ahead_limit()}}));
+  TRY(declare_for_commands(call.cluster(), name, *wait));
+  return tell_declared(call, "Declared", *wait);
+}
+
+Status check_change_spares_commands(Cluster& cluster, const std::string& topic, std::int64_t partitions,
+                                    const SettingChanges& changes) {
+  if (topic == fleet::handovers_topic) {
+    const bool limits_bytes =
+        changes.contains("retention.bytes") && changes.at("retention.bytes").value_or("-1") != "-1";
+    if (!limits_bytes && check_fit_for_commands(partitions, changes, fleet::command_wait_max)) return Ok{};
+    return Error{Code::invalid, fmt::format("{} must keep all records of 8 days in one partition, or commands could be "
+                                            "carried out twice",
+                                            topic)};
+  }
+  // Most changes suit every topic for commands, and need no look at the declarations.
+  if (check_fit_for_commands(partitions, changes, fleet::command_wait_max)) return Ok{};
+  const auto wait = wait_of_commands(cluster, topic);
+  return wait ? check_fit_for_commands(partitions, changes, *wait) : Ok{};
+}
+
+std::optional<Duration> wait_of_commands(Cluster& cluster, const std::string& topic) {
+  if (!cluster.refresh("") || !cluster.topic(fleet::handovers_topic)) return std::nullopt;
+  const auto declaration = read_declaration(cluster, topic);
+  if (!declaration || !*declaration || !holds(**declaration, cluster, topic)) return std::nullopt;
+  return (*declaration)->wait;
+}
+
+}  // namespace edgelog::cli
