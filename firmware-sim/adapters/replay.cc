@@ -55,7 +55,7 @@ Status Replay::open_series(const std::string& input) {
   if (!members) return std::move(members).error();
   for (auto& member : *members) {
     std::string device = member.name.substr(0, member.name.rfind('.'));
-    if (!is_ours(device)) continue;
+    if (!is_ours(device) && config_.rows_max == 0) continue;  // the limit counts the rows of other parts too
     Source source{input + "/" + member.name, std::make_shared<const std::string>(std::move(member.data))};
     auto series = Recording::open(std::move(source), config_, form_, encoding_ ? &*encoding_ : nullptr, device);
     if (!series) return std::move(series).error();
@@ -110,12 +110,15 @@ Status Replay::push_head(std::size_t index) {
 }
 
 Result<Recording*> Replay::next_series_row() {
-  if (taken_) TRY(push_head(*std::exchange(taken_, std::nullopt)));
-  if (heads_.empty()) return nullptr;
-  taken_ = heads_.top().second;
-  heads_.pop();
-  ++rows_;
-  return series_[*taken_].get();
+  while (config_.rows_max == 0 || rows_ < config_.rows_max) {
+    if (taken_) TRY(push_head(*std::exchange(taken_, std::nullopt)));
+    if (heads_.empty()) break;
+    taken_ = heads_.top().second;
+    heads_.pop();
+    ++rows_;
+    if (is_ours(series_[*taken_]->device())) return series_[*taken_].get();
+  }
+  return nullptr;
 }
 
 Status Replay::advance() {

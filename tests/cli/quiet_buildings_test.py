@@ -12,7 +12,7 @@ from tests.support.alerting import Webhook, start_watch
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 
 RECORDINGS = {'nordwijk': 'smartthings.*.tsv.gz', 'opensmarthome': 'measurements.tar.zst', 'calit2': 'CalIt2.data'}
-ROWS = 10_000  # of each, except that the archive of opensmarthome is always played whole
+ROWS = 10_000  # of each
 
 
 class QuietBuildings(unittest.TestCase):

@@ -111,6 +111,12 @@ TEST_F(ReplayTest, SeriesAreMergedByTime) {
   std::vector<std::string> devices;
   for (const auto& said : all(**replay)) devices.push_back(said.substr(0, 1));
   EXPECT_EQ(devices, (std::vector<std::string>{"b", "a", "a", "b"}));
+
+  config.rows_max = 3;
+  config.parts = 2;
+  std::size_t rows = 0;
+  for (config.part = 0; config.part < config.parts; ++config.part) rows += all(**Replay::open(config)).size();
+  EXPECT_EQ(rows, 3U);
 }
 
 TEST_F(ReplayTest, PartsShareTheDevicesOut) {
