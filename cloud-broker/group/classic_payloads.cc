@@ -40,14 +40,23 @@ bool is_standard_assignor(const std::string& name) {
 }
 
 template <class Payload>
+std::optional<Payload> decode_payload(Bytes bytes, wire::Version version) {
+  wire::Decoder decoder(bytes, version, false);
+  Payload payload;
+  decoder.field(payload);
+  if (!decoder.ok()) return std::nullopt;
+  return payload;
+}
+
+template <class Payload>
 std::optional<Payload> read_payload(const std::string& assignor, Bytes bytes) {
   if (bytes.size() < sizeof(wire::Version)) return std::nullopt;
   const auto version = load_big<wire::Version>(bytes.data());
-  wire::Decoder decoder(bytes.subspan(sizeof version), std::min(version, payload_version_max), false);
-  Payload payload;
-  decoder.field(payload);
-  if (version < 0 || !decoder.ok()) return std::nullopt;
-  if (!payload.user_data.value_or(Bytes{}).empty() && !is_standard_assignor(assignor)) return std::nullopt;
+  if (version < 0) return std::nullopt;
+  auto payload = decode_payload<Payload>(bytes.subspan(sizeof version), std::min(version, payload_version_max));
+  // kafka-go announces version 1 and sends version 0 (its issue 1156).
+  if (!payload && version == 1) payload = decode_payload<Payload>(bytes.subspan(sizeof version), 0);
+  if (payload && !payload->user_data.value_or(Bytes{}).empty() && !is_standard_assignor(assignor)) return std::nullopt;
   return payload;
 }
 

@@ -254,6 +254,21 @@ TEST_F(Mixed, AMemberWithAnAssignorOfItsOwnIsNotMixed) {
   EXPECT_EQ(joined(join(streams)).error, ErrorCode::coordinator_load_in_progress);
 }
 
+TEST_F(Mixed, KafkaGosShortSubscriptionIsMixed) {
+  Buffer subscription;
+  wire::Encoder encoder(subscription, 0, false);
+  encoder.field(std::int16_t{1});
+  encoder.field(std::vector<std::string>{"t"});
+  encoder.field(std::int32_t{-1});
+  JoinRequest wanted = request("", {{"range", subscription}});
+  wanted.may_mix = true;
+  std::string id;
+  const std::int32_t generation = joined(enter(id, wanted)).generation;
+  sync(id, generation, {{id, assignment_payload({0, 1, 2, 3})}});
+  convert();
+  EXPECT_EQ(send(one).error, ErrorCode::none);
+}
+
 TEST_F(Mixed, ClassicMembersNeedACommonAssignorAndTheRightToTheirTopics) {
   mix();
   topics.add("secret", 2);
