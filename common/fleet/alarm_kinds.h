@@ -18,6 +18,11 @@ inline constexpr std::string_view forced_title = "Door forced", held_open_title 
 // Values of the field `event` that are an alarm each time.
 inline constexpr std::string_view alarm_events[] = {"forced", "held_open", "duress", "tamper"};
 
+// Whether this field says that the device will not report the end of the alarm beside it. "Pulse" is Dahua's word.
+constexpr bool says_momentary(std::string_view name, std::string_view value) {
+  return (name == "momentary" && value == "true") || (name == "state" && value == "Pulse");
+}
+
 // Returns null if no kind has this field.
 constexpr const AlarmKind* find_alarm_kind(std::string_view field) {
   const auto* const found = std::ranges::find(alarm_kinds, field, &AlarmKind::field);

@@ -106,6 +106,7 @@ class Trial {
       for (const Translated& message : translator_.translate(topic_, payloads, false, io::wall_now())) show(message);
       translator_.sparkplug().births().take_changes();  // there is no log to keep them
       translator_.device_classes().take_changes();
+      translator_.device_models().take_changes();
       translator_.device_classes().forget_missed_alarm();
     } else {
       show_refusal("the payload is not hexadecimal");

@@ -42,7 +42,7 @@ bool AlarmChanges::changes(std::string_view key, std::string_view value) {
   bool changed = false, has_alarm_field = false, pulse = false;
   for (const json::Field& field : fields_) {
     if (field.name == "event" && std::ranges::count(alarm_events, field.value.text) > 0) changed = true;
-    if (field.name == "state" && field.value.text == "Pulse") pulse = true;  // an alarm without an end
+    pulse = pulse || says_momentary(field.name, field.value.text);
     if (field.value.kind == json::Kind::nested || !is_alarm_field(field.name) || is_amount(field.value)) continue;
     has_alarm_field = true;
     if (changes(key, field)) changed = true;

@@ -65,16 +65,16 @@ std::optional<std::string> selected_field(std::string_view value_template) {
 }
 
 std::string encode_detector(std::string_view state_topic, const Detector& detector) {
-  return InputNotes::entry(state_topic, detector.field) + InputNotes::entry(detector.alarm, {}) +
+  return InputNotes::entry(state_topic, detector.field) + InputNotes::entry(detector.alarm, detector.momentary ? "momentary" : "") +
          InputNotes::entry(detector.on, detector.off);
 }
 
 template <class Use>
 void each_detector(std::string_view encoded, Use use) {
-  std::string_view state_topic, field, alarm, unused, on, off;
-  while (InputNotes::next_entry(encoded, state_topic, field) && InputNotes::next_entry(encoded, alarm, unused) &&
+  std::string_view state_topic, field, alarm, manner, on, off;
+  while (InputNotes::next_entry(encoded, state_topic, field) && InputNotes::next_entry(encoded, alarm, manner) &&
          InputNotes::next_entry(encoded, on, off))
-    use(state_topic, Detector{std::string(alarm), std::string(field), std::string(on), std::string(off)});
+    use(state_topic, Detector{std::string(alarm), std::string(field), std::string(on), std::string(off), !manner.empty()});
 }
 
 std::string encode_entity(std::string_view topic, const Entity& entity) {
@@ -89,7 +89,7 @@ std::string encode_entity(std::string_view topic, const Entity& entity) {
   }
   return encode_detector(state_topic,
                          {std::string(alarm), *field, std::string(entity.setting("payload_on", "pl_on", "ON")),
-                          std::string(entity.setting("payload_off", "pl_off", "OFF"))});
+                          std::string(entity.setting("payload_off", "pl_off", "OFF")), !entity.setting("off_delay", "off_dly").empty()});
 }
 
 // A message for a whole device has its entities in `components`.

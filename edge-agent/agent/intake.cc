@@ -56,6 +56,7 @@ void Intake::restore(const InputRows& rows) {
   for (const NotesRow& row : rows.notes)
     if (row.input == options_.identity) notes_.apply(row.entries);
   translator_.device_classes().restore(notes_);
+  translator_.device_models().restore(notes_);
 }
 
 void Intake::keep_notes(std::string entries) {
@@ -148,6 +149,7 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
     driver_.keep_birth(std::move(row));
   }
   keep_notes(translator_.device_classes().take_changes());
+  keep_notes(translator_.device_models().take_changes());
   return messages;
 }
 
@@ -256,6 +258,7 @@ Outcome Intake::take(Translated& message) {
 bool Intake::wants(std::string_view topic) {
   if (topic == mapping().republished.topic || (trial_ && trial_->other_wants(topic))) return true;
   if (mapping().device_classes && DeviceClasses::is_discovery(topic)) return true;
+  if (topic == mapping().models.list_topic) return true;
   const TopicRule* rule = mapping().match(topic, captures_, true);
   if (rule == nullptr) note_unmatched(topic);
   return rule != nullptr && (!rule->ignore || !rule->bare.empty());

@@ -150,6 +150,7 @@ std::vector<std::string> Mapping::filters() const {
   std::vector<std::string> all;
   for (const TopicRule& rule : topics)
     if (!rule.ignore) all.push_back(rule.pattern.filter());
+  if (!models.list_topic.empty()) all.push_back(models.list_topic);
   return without_covered(all);
 }
 
@@ -267,7 +268,7 @@ void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallM
     understood = make_events(rule, inputs, told, out);
   } else {
     for (const JsonObject& part : parts_of(rule, payload)) {
-      understood |= make_events(rule, {inputs.site, inputs.topic, inputs.captures, &part}, told, out);
+      understood |= make_events(rule, {inputs.site, inputs.topic, inputs.captures, &part, {}, inputs.model}, told, out);
       if (out.verdict == Mapped::Verdict::refused) return;
     }
   }

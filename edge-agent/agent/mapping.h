@@ -25,6 +25,7 @@ struct Detector {
   std::string alarm;    // the field of the event model
   std::string field;    // of the payload; empty: the payload is a bare value
   std::string on, off;  // its two values, in any case
+  bool momentary = false;  // it may never send `off`
 
   bool operator==(const Detector&) const = default;
 };
@@ -47,6 +48,7 @@ class Template {
     const Captures* captures;
     const JsonObject* payload;                 // may be null if !needs_payload()
     std::span<const Detector> detectors = {};  // that report on this topic
+    std::string_view model = {};               // of the device; empty: it is not known
   };
   // Appends; false if a name has no value or an empty one.
   bool render(const Inputs& inputs, std::string& out) const;
@@ -72,6 +74,7 @@ struct ValueRule {
   Template from;                                         // the unit in which the device sends the number
   std::string stream;                                    // with Others::apart, instead of the rule's
   std::vector<std::string> with;  // if not empty, the line counts only beside one of these fields
+  std::vector<std::string> models;  // if not empty, the line counts only for a device whose model fits one of these
   // If not empty, the value says whether the field has one of these words. Without any, one of `unsure` gives no value.
   std::vector<std::string> words, unsure;
   bool keep = false;  // the field also stays among the others
@@ -159,6 +162,13 @@ struct RepublishRule {
   std::vector<std::string> by_the_bridge;  // fields that may change without the device
 };
 
+// Where the model of a device is found: in its message, or else in a bridge's list (device_models.h).
+struct ModelsRule {
+  std::string field;                  // of the payload
+  std::string list_topic;             // empty: there is no list
+  std::string list_name, list_model;  // fields of each of its elements
+};
+
 struct SourceMark {
   SourceKind kind = SourceKind::plain;
   std::int64_t number = 0;
@@ -199,6 +209,7 @@ class Mapping {
   std::vector<IdentityRule> identities;  // the first that applies counts
   TimeRule time;
   RepublishRule republished;
+  ModelsRule models;
   bool snapshots = false;                // retained deliveries are events too
   bool ignore_empty = false;             // an empty payload only clears a retained message
   std::vector<std::string> secrets;      // names of fields and topic levels that are never stored: mapping_secrets.h

@@ -70,6 +70,7 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   rule.name = name;
   const Table table = values.table(name);
   rule.with = table.texts("with", {});
+  rule.models = table.texts("models", {});
   rule.text = read_template(table, "text", "", pattern);
   if (!rule.text.empty()) return rule;
   rule.field = table.required_text("field");
@@ -134,8 +135,8 @@ Others read_others(const Table& table, const EventRule& rule) {
   if (!table.has("others")) {
     if (table.has("use") || std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.from.empty(); }))
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule with `use` or `from`");
-    else if (std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.with.empty(); }))
-      table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `with`");
+    else if (std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.with.empty() || !v.models.empty(); }))
+      table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `with` or `models`");
     else if (std::ranges::any_of(rule.value, &ValueRule::keep))
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `keep` or `words`");
     return Others::as_rest_says;
@@ -297,6 +298,14 @@ RepublishRule read_republished(const Table& table) {
   return rule;
 }
 
+ModelsRule read_models(const Table& table) {
+  ModelsRule rule{table.text("field", ""), table.text("list_topic", ""), "", ""};
+  if (rule.list_topic.empty()) return rule;
+  rule.list_name = table.required_text("list_name");
+  rule.list_model = table.required_text("list_model");
+  return rule;
+}
+
 void check_whole(const Table& root, const Mapping& mapping) {
   if (mapping.topics.empty()) root.refuse("topic", "at least one [[topic]]");
   if (mapping.source.kind == SourceKind::ring && !mapping.identities.empty())
@@ -330,6 +339,7 @@ void read_settings(const Table& root, Mapping& mapping) {
   if (!mapping.charset.empty() && !is_known_charset(mapping.charset)) root.refuse("charset", expected_charset);
   if (root.has("time")) mapping.time = read_time(root.table("time"));
   if (root.has("republished")) mapping.republished = read_republished(root.table("republished"));
+  if (root.has("models")) mapping.models = read_models(root.table("models"));
   mapping.ignore_empty = root.boolean("ignore_empty", mapping.ignore_empty);
   mapping.advice = root.text("advice", mapping.advice);
   mapping.device_classes = root.boolean("device_classes", mapping.device_classes);

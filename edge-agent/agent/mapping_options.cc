@@ -42,6 +42,7 @@ Status set_base_topic(std::string base, Mapping& mapping) {
     rule.pattern = std::move(*pattern);
   }
   mapping.republished.topic = moved_topic(mapping.republished.topic, own, base);
+  mapping.models.list_topic = moved_topic(mapping.models.list_topic, own, base);
   return Ok{};
 }
 

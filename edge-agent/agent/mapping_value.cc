@@ -6,6 +6,7 @@
 
 #include "common/text/strings.h"
 #include "edge-agent/agent/json_text.h"
+#include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"
 
 namespace edgelog::agent {
@@ -62,6 +63,7 @@ class ValueWriter {
       if (listed(written_, detector.alarm) || (!on && said != text::lower_case(detector.off))) continue;
       write(detector.alarm, on ? "true" : "false");
       written_.push_back(detector.alarm);
+      if (on && detector.momentary && !listed(written_, "momentary")) write(written_.emplace_back("momentary"), "true");
     }
   }
 
@@ -162,7 +164,8 @@ class ValueWriter {
 
   bool applies(const ValueRule& part) const {
     const auto there = [&](const std::string& name) { return present(*inputs_.payload, name); };
-    return part.with.empty() || std::ranges::any_of(part.with, there);
+    return (part.with.empty() || std::ranges::any_of(part.with, there)) &&
+           (part.models.empty() || fits_any(part.models, inputs_.model));
   }
 
   bool is_null(std::string_view name) const {

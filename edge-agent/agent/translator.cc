@@ -95,6 +95,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (names_a_secret(mapping_->secrets, topic_)) return;
   const bool discovery = mapping_->device_classes && DeviceClasses::is_discovery(topic_);
   if (discovery || (mapping_->device_classes && DeviceClasses::is_attribute(topic_))) learn_classes(payload);
+  if (!topic_.empty() && topic_ == mapping_->models.list_topic) return learn_models(payload);
   const TopicRule* rule = mapping_->match(topic_, captures_, true);
   if (rule == nullptr && (discovery || message.snapshot)) return;
   if (rule == nullptr) return message.refuse(reason_no_rule);
@@ -130,6 +131,20 @@ bool Translator::may_make_events(std::string_view topic) {
 void Translator::learn_classes(const Payload& payload) {
   if (payload.bytes.empty()) return classes_.learn(topic_, {});
   if (parse_(payload.bytes, object_).empty()) classes_.learn(topic_, object_);
+}
+
+void Translator::learn_models(const Payload& payload) {
+  models_.learn(mapping_->models, trim_payload(as_text(payload.bytes)), [this](std::string_view element) {
+    return parse_(as_bytes(element), object_).empty() && !object_.bare ? &object_ : nullptr;
+  });
+}
+
+std::string_view Translator::model_of(const TopicRule& rule, Translated& message) {
+  const ModelsRule& models = mapping_->models;
+  if (!models.field.empty() && present(object_, models.field)) return object_.find(models.field)->text;
+  if (models.list_topic.empty() || models_.empty()) return {};
+  mapping_->name_device(rule, {site_, topic_, &captures_, &object_}, message);
+  return models_.find(message.device);
 }
 
 void Translator::translate_missed_alarm() {
@@ -170,7 +185,8 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
 
 void Translator::apply(const TopicRule& rule) {
   const std::size_t first = count_ - 1;
-  mapping_->apply(rule, {site_, topic_, &captures_, &object_, classes_.find(topic_)}, now_, messages_[first]);
+  const std::string_view model = model_of(rule, messages_[first]);
+  mapping_->apply(rule, {site_, topic_, &captures_, &object_, classes_.find(topic_), model}, now_, messages_[first]);
   const std::size_t count = messages_[first].count;
   for (const MappedEvent& event : std::span(messages_[first].events).first(count))
     bytes_out_ += event.value.size() + event.key.size() - messages_[first].key.size();

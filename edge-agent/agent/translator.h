@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "edge-agent/agent/device_classes.h"
+#include "edge-agent/agent/device_models.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/sparkplug.h"
 
@@ -62,12 +63,15 @@ class Translator {
   Sparkplug& sparkplug() { return sparkplug_; }
   // The caller has it forget a missed alarm once the delivery that has revealed it is taken.
   DeviceClasses& device_classes() { return classes_; }
+  DeviceModels& device_models() { return models_; }
   bool may_make_events(std::string_view topic);
 
  private:
   Translated& add_message(const Payload& payload);
   void translate_one(const Payload& payload, bool retained);
   void learn_classes(const Payload& payload);
+  void learn_models(const Payload& payload);
+  std::string_view model_of(const TopicRule& rule, Translated& message);
   void translate_missed_alarm();
   void translate_list(const TopicRule& rule, const JsonField& list);
   // Applies the rule to object_, for the last message. Events beyond the limit for one message get further ones.
@@ -88,6 +92,7 @@ class Translator {
   ParseJson parse_;
   Sparkplug sparkplug_;
   DeviceClasses classes_;
+  DeviceModels models_;
   // Of the delivery at hand. Kept between deliveries, so that strings keep their memory.
   std::string_view topic_;
   WallMillis now_{0};

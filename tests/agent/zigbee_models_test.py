@@ -1,7 +1,7 @@
-"""The mapping zigbee2mqtt-2 against every model that Zigbee2MQTT defines in zigbee-herdsman-converters.
-
-The messages go through `edgelog-agent try`. An alarm is counted as the watcher raises it: whenever a field of a key
-becomes true."""
+"""Every model that Zigbee2MQTT defines in zigbee-herdsman-converters, from a site's Mosquitto through the agent and
+`edgelog watch` to a webhook."""
+import contextlib
+import itertools
 import json
 import re
 import subprocess
@@ -10,26 +10,31 @@ from pathlib import Path
 
 import pytest
 
+from tests.agent.mqtt_wire import CONNACK, Client, Message
 from tests.compat import kafka, packages
 from tests.support import harness
+from tests.support.alerting import Webhook, start_watch
+from tests.support.installation import Installation, free_base_port
 
 pytestmark = [pytest.mark.full, pytest.mark.needs('zigbee_converters')]
 
 SETTABLE = 2  # a bit of `access`
-KINDS = {'smoke': 'smoke', 'gas': 'gas', 'carbon_monoxide': 'carbon_monoxide|^co_', 'water_leak': 'leak|^water_sensor$'}
+KINDS = {'Smoke': 'smoke', 'Gas': 'gas', 'Carbon monoxide': 'carbon.monoxide|^co_', 'Water leak': 'leak|flood|^water_sensor$'}
 NO_DETECTION = 'silenced|leakage_breaker'  # the second is about an electric current
 ON, OFF = ('alarm', 'water_leakage_yes', 'water_leakage'), ('normal', 'none', 'water_leakage_no', 'normal_state')
 DETECTOR = r'(?i)(smoke|gas|monoxide|leak(age)?|flood)(/lack)? (alarm|sensor|detector)'
-# They call their state `alarm` or `alarm_1`, as door sensors do. docs/mappings.md says how to set them up.
-UNNAMED = {'ZB-WS01', 'MIR-SM100-E', 'FFZB1-SM-ECO'}
+UNNAMED = r'alarm(_\d|_status)?'
+# For each topic of the mapping, a message that goes only there.
+TOPICS = {'zigbee': {}, 'doors': {'contact': True}, 'locks': {'lock_state': 'locked'}, 'motion': {'occupancy': False},
+          'climate': {'temperature': 20}, 'energy': {'power': 0}}
 
 
 def properties(exposes):
     for one in exposes:
-        if one.get('property'):
-            yield one
-        else:
+        if not one.get('property'):
             yield from properties(one.get('features', []))
+        elif not one['property'].startswith('tamper'):
+            yield one
 
 
 def values_of(exposed):
@@ -38,16 +43,33 @@ def values_of(exposed):
     return exposed.get('values') or {'numeric': [0, 1, 50], 'text': ['on']}.get(exposed['type'], [])
 
 
-def detection(model, exposed):
+def detection(exposed, named):
     """The kind of alarm that this property declares, with its values for on and off; or None."""
-    name, values = exposed['property'], values_of(exposed)
-    if exposed['access'] & SETTABLE or exposed['type'] not in ('binary', 'enum') or re.search(NO_DETECTION, name):
+    values = values_of(exposed)
+    if exposed['access'] & SETTABLE or exposed['type'] not in ('binary', 'enum') or re.search(NO_DETECTION, named):
         return None
-    named = model['description'] if name == 'alarm_status' else 'leak' if 'water_leakage' in values else name
+    named = 'leak' if 'water_leakage' in values else named.lower()
     kind = next((kind for kind, pattern in KINDS.items() if re.search(pattern, named)), None)
     if exposed['type'] == 'enum':
         values = [next((one for one in values if one in words), None) for words in (ON, OFF)]
     return (kind, *values) if kind and None not in values else None
+
+
+class Model:
+    """If no property names a kind, the model's description says what its `alarm` is."""
+
+    def __init__(self, definition):
+        self.name, self.description = definition['model'], definition['description']
+        exposed = {one['property']: one for one in properties(definition['exposes'])}
+        self.values = {name: values_of(one) for name, one in exposed.items()}
+        self.detectors = {name: found for name, one in exposed.items() if (found := detection(one, name))} or {
+            name: found for name, one in exposed.items()
+            if re.fullmatch(UNNAMED, name) and (found := detection(one, self.description))}
+
+    def others(self, choice=0):
+        """A value for each property that is no detector."""
+        return {name: values[min(choice, len(values) - 1)]
+                for name, values in self.values.items() if values and name not in self.detectors}
 
 
 class Models(harness.TestCase):
@@ -60,69 +82,82 @@ class Models(harness.TestCase):
             harness.skip(f'no zigbee-herdsman-converters: {why}')
         listed = subprocess.run(['node', Path(__file__).with_name('zigbee_models.js'), folder], stdout=subprocess.PIPE,
                                 check=True, timeout=600)
-        cls.models = json.loads(listed.stdout)
-        for model in cls.models:
-            model['exposes'] = [(one, detection(model, one)) for one in properties(model['exposes'])]
+        cls.models = [Model(definition) for definition in json.loads(listed.stdout)]
 
-    def alarms(self, messages):
-        """Takes lists of payloads by a name. Returns for each name how often each kind of alarm was raised."""
-        names = list(messages)
-        lines = ''.join(f'zigbee2mqtt/{number} {json.dumps(payload)}\n'
-                        for number, name in enumerate(names) for payload in messages[name])
-        done = subprocess.run([self.bin / 'edgelog-agent', 'try', '--mapping', 'zigbee2mqtt-2'], input=lines, text=True,
-                              stdout=subprocess.PIPE, timeout=1800)
-        self.assertEqual(done.returncode, 0, [line for line in done.stdout.splitlines() if '"refused"' in line][:3])
-        raised, is_on = defaultdict(Counter), {}
-        for event in map(json.loads, done.stdout.splitlines()):
-            for kind in set(KINDS) & set(event.get('value', ())):
-                state, source = event['value'][kind], (event['key'].removesuffix('/action'), kind)
-                if state is True and not is_on.get(source):
-                    raised[names[int(event['topic'].split('/')[1])]][kind] += 1
-                is_on[source] = state
+    def start_building(self):
+        self.world = self.enterContext(Installation(self.bin, base=free_base_port()))
+        self.world.add_gateways(['a1'], [f'{topic}:1' for topic in TOPICS]).start()
+        site = self.world.start_site(0, 'a1', 'zigbee2mqtt-2', 'ams', subscribe=True, link=False)
+        self.hook = self.enterContext(Webhook())
+        table = self.hook.notify_table() + 'level = "alarm"\n'
+        self.addCleanup(start_watch(self.bin, self.world.folder, self.world.brokers, table).stop)
+        self.bridge = self.enterContext(contextlib.closing(Client(site.mqtt_port)))
+        self.assertEqual(self.bridge.ask(self.bridge.hello('zigbee2mqtt', 'bridge')), (CONNACK, b'\0\0'))
+        self.marks = itertools.count()
+
+    def told(self):
+        """The alarms that the webhook has heard of, by their ids."""
+        return {row['id']: row for post in list(self.hook.posts) for row in post['opened'] + post['resolved']}
+
+    def publish(self, messages):
+        """Returns once the webhook has heard of a later alarm in each topic."""
+        marks = {f'mark-{next(self.marks)}': payload | {'tamper': True} for payload in TOPICS.values()}
+        packets = [Message(f'zigbee2mqtt/{name}', json.dumps(payload), 1) for name, payload in [*messages, *marks.items()]]
+        for start in range(0, len(packets), 200):
+            self.bridge.complete(*packets[start:start + 200])
+        harness.until(lambda: {f'ams/{name}' for name in marks} <= {row['key'] for row in self.told().values()},
+                      'the watcher has read all', 900)
+
+    def alarms(self, devices):
+        """Takes a name, a model and its rounds of payloads for each device. Each round is told before the next is sent.
+        Returns by name how often each of the four kinds was raised."""
+        self.start_building()
+        self.publish([('bridge/devices', [{'friendly_name': f'd{number}', 'definition': {'model': model.name}}
+                                          for number, (_, model, _) in enumerate(devices)])])
+        for step in range(len(devices[0][2])):
+            self.publish([(f'd{number}', payload) for number, (*_, rounds) in enumerate(devices) for payload in rounds[step]])
+        raised = defaultdict(Counter)
+        for row in self.told().values():
+            if row['subject'] in KINDS:
+                raised[devices[int(row['key'].split('/')[1][1:])][0]][row['subject']] += row['count']
         return raised
 
-    @staticmethod
-    def others(model, choice=0):
-        """A value for each property that is no detector."""
-        return {one['property']: values[min(choice, len(values) - 1)]
-                for one, detects in model['exposes'] if not detects and (values := values_of(one))}
-
-    def test_each_detector_raises_an_alarm_each_time(self):
-        messages, expected = {}, {}
+    def test_each_detector_raises_an_alarm_each_time_and_no_warning(self):
+        devices, expected = [], {}
         for model in self.models:
-            for exposed, (kind, on, off) in (pair for pair in model['exposes'] if pair[1]):
-                name = (model['model'], exposed['property'])
-                messages[name] = [self.others(model) | {exposed['property']: value} for value in (on, off, on)]
-                expected[name] = {kind: 2}
+            for name, (kind, on, off) in model.detectors.items():
+                devices.append(((model.name, name), model, [[model.others() | {name: value}] for value in (on, off, on)]))
+                expected[model.name, name] = {kind: 2}
         print(f'{len(expected)} detectors of {len({model for model, _ in expected})} among {len(self.models)} models')
         self.assertGreater(len(expected), 200)
-        raised = self.alarms(messages)
+        raised = self.alarms(devices)
         self.assertEqual({name: raised[name] for name in expected if raised[name] != expected[name]}, {})
+        self.assertEqual(sum(row['subject'] in KINDS for row in self.told().values()), 2 * len(devices))
+        self.assertEqual([(devices[int(row['key'].split('/')[1][1:])][0], row['field'])
+                          for row in self.world.rows('device', 'list', '--show', 'detectors') if row['state'] == 'unusable'], [])
 
     def test_the_all_clear_of_one_channel_ends_no_alarm_of_another(self):
-        messages = {}
+        devices = []
         for model in self.models:
-            channels = [(one['property'], *detects[1:]) for one, detects in model['exposes']
-                        if detects and re.search(r'_\d+$', one['property'])]
-            for name, on, _ in channels:
-                all_clear = {other: off for other, _, off in channels if other != name}
-                messages[model['model'], name] = [{name: on}, all_clear, all_clear | {name: on}]
-        self.assertGreater(len(messages), 30)
-        raised = self.alarms(messages)
-        self.assertEqual([name for name in messages if raised[name].total() != 1], [])
+            channels = {name: found for name, found in model.detectors.items() if re.search(r'_\d+$', name)}
+            for name, (_, on, _) in channels.items():
+                all_clear = {other: off for other, (*_, off) in channels.items() if other != name}
+                devices.append(((model.name, name), model, [[{name: on}], [all_clear], [all_clear | {name: on}]]))
+        self.assertGreater(len(devices), 30)
+        raised = self.alarms(devices)
+        self.assertEqual([name for name, *_ in devices if raised[name].total() != 1], [])
 
     def test_no_other_model_no_self_test_and_no_setting_raises_one(self):
-        messages = defaultdict(list)
+        devices = []
         for model in self.models:
-            plain = [values_of(one) for one, detects in model['exposes'] if not detects]
             # The first three values of everything, and all values of a detector's own settings.
-            is_detector = any(detects for _, detects in model['exposes'])
-            choices = range(max(map(len, plain), default=0))
-            messages[model['model']] += [self.others(model, choice) for choice in (choices if is_detector else choices[:3])]
-            messages[model['model']] += [{one['property']: value} for one, detects in model['exposes'] if detects
-                                         for value in set(values_of(one)) & {'detecting', 'unknown', 'water_shortage'}]
-        self.assertEqual(dict(self.alarms(messages)), {})
+            choices = range(max(map(len, model.values.values()), default=0))
+            payloads = [model.others(choice) for choice in (choices if model.detectors else choices[:3])]
+            payloads += [{name: value} for name in model.detectors
+                         for value in set(model.values[name]) & {'detecting', 'unknown', 'water_shortage'}]
+            devices.append((model.name, model, [payloads]))
+        self.assertEqual(dict(self.alarms(devices)), {})
 
     def test_every_model_that_is_called_a_detector_declares_one(self):
-        self.assertEqual({model['model'] for model in self.models if re.search(DETECTOR, model['description'])
-                          and not any(detects for _, detects in model['exposes'])}, UNNAMED)
+        self.assertEqual([model.name for model in self.models if re.search(DETECTOR, model.description) and not model.detectors],
+                         [])

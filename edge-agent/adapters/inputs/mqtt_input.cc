@@ -92,6 +92,7 @@ mqtt::SessionOptions MqttInput::session_options() const {
   out.expiry = options_.session_expiry;
   out.receive_maximum = unacknowledged_max;
   out.payload_bytes_max = intake_.options().message_bytes_max;
+  if (!intake_.mapping().models.list_topic.empty()) out.payload_bytes_max += list_growth_bytes_max;
   out.filters = discovery_filters();
   for (const std::string& filter : filters_) out.filters.push_back(filter_for(filter));
   out.filters.push_back({std::string(drops_topic), mqtt::Qos::at_most_once, true, true});

@@ -29,6 +29,13 @@ TEST(DeviceClass, ABinarySensorGainsItsAlarmUntilItIsRemoved) {
   EXPECT_EQ(value_of_last(b, state, "ON"), R"({"state":"ON"})");
 }
 
+TEST(DeviceClass, ASensorThatHomeAssistantTurnsOffByItselfIsMomentary) {
+  Bench b("esphome-2");
+  const std::string state = "n/binary_sensor/radio/state";
+  b.deliver("homeassistant/binary_sensor/n/radio/config", R"({"dev_cla":"smoke","off_dly":9,"stat_t":")" + state + "\"}");
+  EXPECT_EQ(value_of_last(b, state, "ON"), R"({"state":"ON","smoke":true,"momentary":true})");
+}
+
 TEST(DeviceClass, AMeterOfTheSameClassIsNoDetector) {
   Bench b("homeassistant-2");
   b.deliver("homeassistant/sensor/m/config", R"({"device_class":"gas","state_topic":"homeassistant/sensor/m/state"})");
@@ -66,6 +73,27 @@ TEST(DeviceClass, ItOutlivesARestart) {
   b.open("homeassistant-2", config);
   EXPECT_EQ(value_of_last(b, "homeassistant/binary_sensor/hall/state", "on"),
             R"({"state":"on","carbon_monoxide":true})");
+}
+
+TEST(DeviceModels, TheBridgesListSaysWhatAnUnnamedAlarmDetects) {
+  Bench b("zigbee2mqtt-2");
+  const std::string list = "zigbee2mqtt/bridge/devices", state = R"({"alarm_1":true})";
+  const std::string plain = R"({"extra":{"alarm_1":true}})", leak = R"({"water_leak":true,"extra":{"alarm_1":true}})";
+  EXPECT_TRUE(b.intake->wants(list));
+  b.deliver(list, R"([{"friendly_name":"Coordinator","definition":null},
+    {"friendly_name":"cellar/sink","definition":{"model":"ZB-WS01","exposes":[{"name":"alarm_1"}]}},
+    {"friendly_name":"door","definition":{"model":"other"}}])", true);
+  EXPECT_EQ(value_of_last(b, "zigbee2mqtt/door", state), plain);
+  b.settle();
+  Config config;
+  config.agent = "edge-1";
+  b.open("zigbee2mqtt-2", config);
+  EXPECT_EQ(value_of_last(b, "zigbee2mqtt/cellar/sink", state), leak);
+
+  b.deliver(list, R"([{"friendly_name":"bath","definition":{"model":"ZB-WS01"}},{"friendly_name":"cut off)");
+  for (const char* topic : {"zigbee2mqtt/bath", "zigbee2mqtt/cellar/sink"}) EXPECT_EQ(value_of_last(b, topic, state), leak);
+  b.deliver(list, "[]");
+  EXPECT_EQ(value_of_last(b, "zigbee2mqtt/bath", state), plain);
 }
 
 TEST(MappingRemarks, EachOlderMappingNamesItsSuccessor) {
