@@ -56,7 +56,7 @@ Status aim_at_device_alarm(Visit& visit, const Object& form, Mute& mute) {
   const auto row = device_of(visit, form);
   TRY(row);
   mute.site = row->site;
-  mute.alarm = form.text("alarm");
+  mute.alarm = form.text("alarm", 1024);
   const auto is_it = [&](const DetectorRow& one) { return one.detector.title == mute.alarm; };
   const bool known = std::ranges::any_of(row->detectors, is_it) || mute.alarm == forced_title ||
                      mute.alarm == held_open_title ||

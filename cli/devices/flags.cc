@@ -13,6 +13,11 @@ bool is_listed(std::string_view word, std::initializer_list<std::string_view> wo
   return std::ranges::find(words, word) != words.end();
 }
 
+bool is_filler(std::string_view word) {
+  return is_listed(word, {"alarm", "alarming", "alert", "active", "detected", "detection", "detector", "is", "sensor",
+                          "state", "status", "triggered", "warning"});
+}
+
 // In lower case, without numbers: "waterLeak_2" has "water" and "leak".
 std::vector<std::string> words_of_name(std::string_view name) {
   const auto is_lower = [](char c) { return c >= 'a' && c <= 'z'; };
@@ -21,7 +26,7 @@ std::vector<std::string> words_of_name(std::string_view name) {
   for (std::size_t i = 0; i < name.size(); ++i) {
     const char c = name[i];
     if (i > 0 && is_upper(c) && is_lower(name[i - 1])) spaced += ' ';
-    spaced += c == '_' || c == '-' ? ' ' : c;
+    spaced += std::string_view("_-.:/").find(c) != std::string_view::npos ? ' ' : c;
   }
   std::vector<std::string> words = text::split(text::lower_case(spaced), ' ');
   for (std::string& word : words)
@@ -36,12 +41,18 @@ constexpr std::pair<std::string_view, std::string_view> own_names[] = {
 constexpr std::pair<std::string_view, std::string_view> similar_names[] = {
     {"fire", "smoke"},         {"gasleak", "gas"},      {"co", "carbon_monoxide"},      {"leak", "water_leak"},
     {"leakage", "water_leak"}, {"flood", "water_leak"}, {"waterleakage", "water_leak"}, {"flooding", "water_leak"},
-    {"tampered", "tamper"},    {"tampering", "tamper"}};
+    {"tampered", "tamper"},    {"tampering", "tamper"}, {"leaking", "water_leak"},      {"gasleakage", "gas"},
+    {"panic", "duress"},       {"sos", "duress"}};
 
 const AlarmKind* kind_among(const auto& names, std::string_view name) {
   for (const auto& [known, field] : names)
     if (known == name) return find_alarm_kind(field);
   return nullptr;
+}
+
+const AlarmKind* kind_like(std::string_view stem) {
+  const AlarmKind* const kind = kind_among(own_names, stem);
+  return kind ? kind : kind_among(similar_names, stem);
 }
 
 // The last four bytes of a text, without regard to case.
@@ -83,12 +94,24 @@ AlarmName alarm_name_of(std::string_view field) {
   std::string whole, stem;
   for (const std::string& word : words_of_name(field)) {
     whole += word;
-    if (!is_listed(word, {"alarm", "alert", "detected", "detector", "is", "sensor", "state", "status", "warning"}))
-      stem += word;
+    if (!is_filler(word)) stem += word;
   }
   if (const AlarmKind* kind = kind_among(own_names, whole)) return {kind, true};
-  const AlarmKind* kind = kind_among(own_names, stem);
-  return {kind ? kind : kind_among(similar_names, stem)};
+  return {stem.empty() && whole.find("alarm") != std::string::npos ? &unnamed_alarm : kind_like(stem)};
+}
+
+// "Gas" alone may be a boiler's switch, and "fire" a stove's.
+const AlarmKind* alarm_in_title(std::string_view title) {
+  constexpr std::size_t title_bytes_max = 128;
+  if (title.size() > title_bytes_max || !may_name_an_alarm(title)) return nullptr;
+  std::vector<std::string> words = words_of_name(title);
+  bool qualified = false;
+  for (; !words.empty() && (is_filler(words.back()) || std::ranges::any_of(words.back(), text::is_digit));
+       words.pop_back())
+    qualified = qualified || (is_filler(words.back()) && !is_listed(words.back(), {"active", "state", "status"}));
+  if (words.empty() || (!qualified && is_listed(words.back(), {"gas", "fire", "co"}))) return nullptr;
+  const AlarmKind* const of_two = words.size() > 1 ? kind_like(words[words.size() - 2] + words.back()) : nullptr;
+  return of_two ? of_two : kind_like(words.back());
 }
 
 bool may_name_an_alarm(std::string_view json) {
@@ -98,14 +121,16 @@ bool may_name_an_alarm(std::string_view json) {
       case window_of("smok"):
       case window_of("fire"):
       case window_of("mono"):
-      case window_of("co_a"):
-      case window_of("coal"):
+      case window_of("alar"):
+      case window_of("co_s"):
+      case window_of("co_d"):
+      case window_of("pani"):
       case window_of("leak"):
       case window_of("floo"):
       case window_of("ampe"):  // "tamp" is in each timestamp
       case window_of("dure"): return true;
       default:
-        if ((window & 0xffffffU) == window_of("gas")) return true;
+        if ((window & 0xffffffU) == window_of("gas") || (window & 0xffffffU) == window_of("sos")) return true;
     }
   }
   return false;

@@ -193,7 +193,7 @@ void Mutes::add(json::Reader& reader, const EventView& record) {
             told.text("by"),
             told.count("until_ms"),
             told.is_true("alarms"),
-            told.text("alarm")};
+            told.text("alarm", 1024)};  // as long as a notice's subject
   for (const json::Value& hash : told.array("keys", keys_max))
     mute.keys.push_back(text::number_in<std::int64_t>(hash.raw, unknown));
   mute.caretaker = told.is_true("caretaker");

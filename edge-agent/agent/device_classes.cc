@@ -65,7 +65,8 @@ std::optional<std::string> selected_field(std::string_view value_template) {
 }
 
 std::string encode_detector(std::string_view state_topic, const Detector& detector) {
-  return InputNotes::entry(state_topic, detector.field) + InputNotes::entry(detector.alarm, detector.momentary ? "momentary" : "") +
+  return InputNotes::entry(state_topic, detector.field) +
+         InputNotes::entry(detector.alarm, detector.momentary ? "momentary" : "") +
          InputNotes::entry(detector.on, detector.off);
 }
 
@@ -74,7 +75,8 @@ void each_detector(std::string_view encoded, Use use) {
   std::string_view state_topic, field, alarm, manner, on, off;
   while (InputNotes::next_entry(encoded, state_topic, field) && InputNotes::next_entry(encoded, alarm, manner) &&
          InputNotes::next_entry(encoded, on, off))
-    use(state_topic, Detector{std::string(alarm), std::string(field), std::string(on), std::string(off), !manner.empty()});
+    use(state_topic,
+        Detector{std::string(alarm), std::string(field), std::string(on), std::string(off), !manner.empty()});
 }
 
 std::string encode_entity(std::string_view topic, const Entity& entity) {
@@ -87,9 +89,10 @@ std::string encode_entity(std::string_view topic, const Entity& entity) {
         "{} announces a detector whose value_template the agent cannot follow; see `edgelog device set --help`", topic);
     return {};
   }
-  return encode_detector(state_topic,
-                         {std::string(alarm), *field, std::string(entity.setting("payload_on", "pl_on", "ON")),
-                          std::string(entity.setting("payload_off", "pl_off", "OFF")), !entity.setting("off_delay", "off_dly").empty()});
+  return encode_detector(
+      state_topic,
+      {std::string(alarm), *field, std::string(entity.setting("payload_on", "pl_on", "ON")),
+       std::string(entity.setting("payload_off", "pl_off", "OFF")), !entity.setting("off_delay", "off_dly").empty()});
 }
 
 // A message for a whole device has its entities in `components`.

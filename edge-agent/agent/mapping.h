@@ -22,9 +22,9 @@ namespace edgelog::agent {
 
 // A binary sensor whose discovery message says that it is a detector: device_classes.h.
 struct Detector {
-  std::string alarm;    // the field of the event model
-  std::string field;    // of the payload; empty: the payload is a bare value
-  std::string on, off;  // its two values, in any case
+  std::string alarm;       // the field of the event model
+  std::string field;       // of the payload; empty: the payload is a bare value
+  std::string on, off;     // its two values, in any case
   bool momentary = false;  // it may never send `off`
 
   bool operator==(const Detector&) const = default;
@@ -73,7 +73,7 @@ struct ValueRule {
   Template text;                                         // instead of a field
   Template from;                                         // the unit in which the device sends the number
   std::string stream;                                    // with Others::apart, instead of the rule's
-  std::vector<std::string> with;  // if not empty, the line counts only beside one of these fields
+  std::vector<std::string> with;    // if not empty, the line counts only beside one of these fields
   std::vector<std::string> models;  // if not empty, the line counts only for a device whose model fits one of these
   // If not empty, the value says whether the field has one of these words. Without any, one of `unsure` gives no value.
   std::vector<std::string> words, unsure;

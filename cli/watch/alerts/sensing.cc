@@ -80,7 +80,7 @@ void Sensing::apply_changed_rules(const Retired& retired) {
 
 void Sensing::read(const EventView& event, const Origin& origin, const Presences& sites, Now now, const Emit& emit) {
   RuleMatches rules = table_.rules.matching(event.key(), origin.topic);
-  const bool named = may_name_an_alarm(event.value());
+  const bool named = may_name_an_alarm(event.value()) || may_name_an_alarm(event.key());
   if (rules.empty() && !named) return;
   fields_.clear();
   reader_.clear(event.value().size(), 1);

@@ -61,8 +61,11 @@ class Sensing {
 
   void read_names(const Sighting& seen, const RuleMatches& rules);
   void read_nested(const Sighting& seen, const RuleMatches& rules, const json::Field& outer, const std::string& path);
+  void read_titles(const Sighting& seen, const RuleMatches& rules);
   void read_flag(const Sighting& seen, const json::Field& field, const AlarmKind& kind, bool has_rule);
   void suspect(const Sighting& seen, const std::string& field, const json::Value& value, const AlarmKind& kind);
+  bool has_working(std::string_view key, const AlarmKind& kind) const;
+  void withdraw_suspicion_of_channel(std::string_view key);
   void apply(const Sighting& seen, const Rules::Entry& entry);
   void follow_verdict(const Sighting& seen, Detector& detector, const DeviceRule& rule, DeviceRule::Verdict verdict);
   void raise_waiting(const std::string& key, Detector& detector, bool old, const Emit& emit);

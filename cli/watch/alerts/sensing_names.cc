@@ -5,11 +5,23 @@ namespace edgelog::cli {
 namespace {
 
 // Some controllers report an opened case once, and never that it is closed again.
-bool is_pulse(const std::vector<json::Field>& fields) {
-  return std::ranges::any_of(fields, [](const json::Field& field) {
-    return (field.name == "event" && field.value.text == "tamper") ||
-           (field.name == "state" && field.value.text == "Pulse");
+bool is_pulse(const std::vector<json::Field>& fields, const AlarmKind& kind) {
+  return std::ranges::any_of(fields, [&](const json::Field& field) {
+    return says_momentary(field.name, field.value.text) || (field.name == "event" && field.value.text == kind.field &&
+                                                            std::ranges::count(alarm_events, kind.field) > 0);
   });
+}
+
+std::string key_below(std::string_view key, std::string_view name) {
+  return std::string(detector_key(key)).append("/").append(name);
+}
+
+// Mappings that give each field a key of its own put its name there. Home Assistant has its kind of entity before that.
+const AlarmKind* alarm_in_key(std::string_view key) {
+  const std::string_view name = key.substr(key.rfind('/') + 1);
+  if (name.find('.') != std::string_view::npos && !name.starts_with("binary_sensor.")) return nullptr;
+  const AlarmKind* const kind = alarm_in_title(name);
+  return kind && kind->field != "tamper" ? kind : nullptr;  // they send `tamper` beside the device's own field
 }
 
 }  // namespace
@@ -30,10 +42,29 @@ void Sensing::read_names(const Sighting& seen, const RuleMatches& rules) {
     else if (kind && !has_rule_for(rules, key, field.name))
       suspect(seen, std::string(field.name), field.value, *kind);
   }
+  read_titles(seen, rules);
 }
 
-// A nested flag may as well be a setting or a capability, so it raises nothing. What a mapping has left in `extra`
-// under a similar name, it has either judged to be no alarm or sent under a key of its own.
+// The alarm is named by a value, as in {"event":"smoke"}, or by the key of a plain flag.
+void Sensing::read_titles(const Sighting& seen, const RuleMatches& rules) {
+  const std::string_view key = seen.event.key();
+  for (const auto& [name, value] : fields_) {
+    const AlarmKind* kind = nullptr;
+    if (name == "state" || name == "value") {
+      const Meaning meaning = meaning_of(value);
+      const bool repeats_state = name == "value" && std::ranges::count(fields_, "state", &json::Field::name) > 0;
+      if ((meaning == Meaning::on || meaning == Meaning::off) && !repeats_state) kind = alarm_in_key(key);
+    } else if (name == "event" || name == "action" || name == "status" || name == "type") {
+      const bool raises = name == "event" && std::ranges::count(alarm_events, value.text) > 0;
+      if (value.kind == json::Kind::string && !raises) kind = alarm_in_title(value.text);
+    }
+    if (kind && !has_rule_for(rules, key, name) && !has_working(key_below(key, kind->field), *kind))
+      suspect(seen, std::string(name), value, *kind);
+  }
+}
+
+// A nested flag may as well be a setting or a capability, so it raises nothing. A mapping leaves a channel's field in
+// `extra`, although it has sent it under a key of its own.
 void Sensing::read_nested(const Sighting& seen, const RuleMatches& rules, const json::Field& outer,
                           const std::string& path) {
   constexpr std::size_t path_bytes_max = 60;
@@ -41,12 +72,14 @@ void Sensing::read_nested(const Sighting& seen, const RuleMatches& rules, const 
   if (path.size() > path_bytes_max || !may_name_an_alarm(outer.value.raw) || !reader_.read(outer.value.raw, fields))
     return;
   for (const json::Field& field : fields) {
-    const AlarmKind* const kind = path == "extra" ? find_alarm_kind(field.name) : alarm_name_of(field.name).kind;
+    const AlarmKind* const kind = alarm_name_of(field.name).kind;
     const std::string name = path + '.' + std::string(field.name);
     if (field.value.raw.starts_with('{')) {
       if (path != "extra" && path.find('.') == std::string::npos) read_nested(seen, rules, field, name);
     } else if (kind && !has_rule_for(rules, seen.event.key(), name)) {
-      if (path != "extra" || !kind->metered || !is_number(field.value)) suspect(seen, name, field.value, *kind);
+      const bool is_amount = path == "extra" && kind->metered && is_number(field.value);
+      if (!is_amount && !has_working(key_below(seen.event.key(), field.name), *kind))
+        suspect(seen, name, field.value, *kind);
     }
   }
 }
@@ -67,26 +100,46 @@ void Sensing::read_flag(const Sighting& seen, const json::Field& field, const Al
     detector.state = State::none;
     return note_change(key, detector);
   }
-  const bool on = meaning == Meaning::on, pulse = on && kind.field == "tamper" && is_pulse(fields_);
+  const bool on = meaning == Meaning::on, pulse = on && is_pulse(fields_, kind);
   seen.emit(seen.event, seen.origin,
             signal_of(key, detector,
                       pulse ? Signal::Says::happened
                       : on  ? Signal::Says::on
                             : Signal::Says::off));
   if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) return;
+  if (detector.state == State::none && !seen.origin.stranger) withdraw_suspicion_of_channel(key);
   if (on && detector.state != State::on) detector.went_off_ms = detector.last_ms;
   change_state(seen, key, detector, on ? State::on : State::quiet);
   if (pulse) change_state(seen, key, detector, State::quiet);
+}
+
+// The event of a channel and that of its whole device may be read in either order.
+void Sensing::withdraw_suspicion_of_channel(std::string_view key) {
+  const std::size_t slash = key.rfind('/');
+  const auto device = table_.by_key.find(key.substr(0, slash));
+  if (slash == std::string_view::npos || device == table_.by_key.end()) return;
+  for (Detector& detector : device->second)
+    if (detector.rule == 0 && detector.field == std::string("extra.").append(key.substr(slash + 1)) &&
+        std::exchange(detector.unusable, false))
+      note_change(device->first);
+}
+
+// Most detectors have a `tamper` too, so that does not explain a field that is only called `alarm`.
+bool Sensing::has_working(std::string_view key, const AlarmKind& kind) const {
+  const auto known = table_.by_key.find(key);
+  return known != table_.by_key.end() && std::ranges::any_of(known->second, [&](const Detector& one) {
+           if (one.state == Detector::State::none) return false;
+           return &kind == &unnamed_alarm ? one.rule == 0 && one.title != find_alarm_kind("tamper")->title
+                                          : one.title == kind.title;
+         });
 }
 
 void Sensing::suspect(const Sighting& seen, const std::string& field, const json::Value& value, const AlarmKind& kind) {
   const Meaning meaning = meaning_of(value);
   if (meaning == Meaning::nothing) return;
   const std::string_view key = detector_key(seen.event.key());
-  const auto works = [&](const Detector& one) { return one.title == kind.title && one.state != Detector::State::none; };
-  const auto known = table_.by_key.find(key);
-  const bool covered = known != table_.by_key.end() && std::ranges::any_of(known->second, works);
-  if (covered && !unusable_.contains(known->first)) return;
+  const bool covered = has_working(key, kind);
+  if (covered && !unusable_.contains(std::string(key))) return;
   Detector& detector = detector_of(seen, key, {field, std::string(kind.title)});
   const bool reading = detector.reading || (kind.metered && meaning == Meaning::amount);
   const bool unusable = !covered && !reading;

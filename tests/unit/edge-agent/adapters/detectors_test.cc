@@ -32,7 +32,8 @@ TEST(DeviceClass, ABinarySensorGainsItsAlarmUntilItIsRemoved) {
 TEST(DeviceClass, ASensorThatHomeAssistantTurnsOffByItselfIsMomentary) {
   Bench b("esphome-2");
   const std::string state = "n/binary_sensor/radio/state";
-  b.deliver("homeassistant/binary_sensor/n/radio/config", R"({"dev_cla":"smoke","off_dly":9,"stat_t":")" + state + "\"}");
+  b.deliver("homeassistant/binary_sensor/n/radio/config",
+            R"({"dev_cla":"smoke","off_dly":9,"stat_t":")" + state + "\"}");
   EXPECT_EQ(value_of_last(b, state, "ON"), R"({"state":"ON","smoke":true,"momentary":true})");
 }
 
@@ -82,7 +83,8 @@ TEST(DeviceModels, TheBridgesListSaysWhatAnUnnamedAlarmDetects) {
   EXPECT_TRUE(b.intake->wants(list));
   b.deliver(list, R"([{"friendly_name":"Coordinator","definition":null},
     {"friendly_name":"cellar/sink","definition":{"model":"ZB-WS01","exposes":[{"name":"alarm_1"}]}},
-    {"friendly_name":"door","definition":{"model":"other"}}])", true);
+    {"friendly_name":"door","definition":{"model":"other"}}])",
+            true);
   EXPECT_EQ(value_of_last(b, "zigbee2mqtt/door", state), plain);
   b.settle();
   Config config;
@@ -91,7 +93,8 @@ TEST(DeviceModels, TheBridgesListSaysWhatAnUnnamedAlarmDetects) {
   EXPECT_EQ(value_of_last(b, "zigbee2mqtt/cellar/sink", state), leak);
 
   b.deliver(list, R"([{"friendly_name":"bath","definition":{"model":"ZB-WS01"}},{"friendly_name":"cut off)");
-  for (const char* topic : {"zigbee2mqtt/bath", "zigbee2mqtt/cellar/sink"}) EXPECT_EQ(value_of_last(b, topic, state), leak);
+  for (const char* topic : {"zigbee2mqtt/bath", "zigbee2mqtt/cellar/sink"})
+    EXPECT_EQ(value_of_last(b, topic, state), leak);
   b.deliver(list, "[]");
   EXPECT_EQ(value_of_last(b, "zigbee2mqtt/bath", state), plain);
 }

@@ -102,12 +102,14 @@ TEST_F(SensingTest, AnUnusableFieldGetsOneWarningWithItsDeviceUntilARuleExplains
 TEST_F(SensingTest, SimilarNamesAreReportedAndReadingsAreNot) {
   for (const char* harmless :
        {R"({"smoke_density":3,"co2_alarm":true,"timestamp":1,"gas_value":1})", R"({"decoded":{"gas":412.5}})",
-        R"({"smoke_state":"ok","smoke":false})", R"({"extra":{"smoke_alarm_1":true,"gas":0}})"})
+        R"({"smoke_state":"ok","smoke":false})", R"({"extra":{"gas":0,"alarm":30,"alarm_volume":"low"}})"})
     say("ams/harmless", harmless);
   EXPECT_EQ(unusable(), 0);
   std::int64_t count = 0;
   for (const char* similar : {R"({"decoded":{"leakage_status":"normal"}})", R"({"leak":false})", R"({"smoke":[1]})",
-                              R"({"fireAlarm":0})", R"({"extra":{"smoke":"mild"}})", R"({"water_leak":255})"}) {
+                              R"({"fireAlarm":0})", R"({"extra":{"smoke":"mild"}})", R"({"water_leak":255})",
+                              R"({"tamper":false,"extra":{"alarm_1":false}})", R"({"extra":{"leak_state":"dry"}})",
+                              R"({"sos":false})", R"({"event":"FireWarning"})", R"({"type":"smoke","value":0})"}) {
     say(fmt::format("ams/{}", ++count), similar);
     EXPECT_EQ(unusable(), count) << similar;
   }
@@ -116,6 +118,30 @@ TEST_F(SensingTest, SimilarNamesAreReportedAndReadingsAreNot) {
   turn();
   EXPECT_EQ(unusable(), count - 2);
   EXPECT_EQ(open_alarms(), 0U);
+}
+
+TEST_F(SensingTest, AFieldThatAMappingHasUsedGetsNoWarningInEitherOrder) {
+  say("ams/a", R"({"water_leak":false,"extra":{"alarm_1":false}})");
+  say("ams/b/smoke_alarm_1", R"({"smoke":false})");
+  say("ams/b", R"({"extra":{"smoke_alarm_1":false}})");
+  say("ams/c", R"({"extra":{"smoke_alarm_1":false}})");
+  say("ams/c/smoke_alarm_1", R"({"smoke":false})");
+  say("ams/d/flood:0/water_leak", R"({"water_leak":false})");
+  say("ams/d/flood:0/action", R"({"action":"flood.alarm"})");
+  EXPECT_EQ(unusable(), 0);
+}
+
+TEST_F(SensingTest, AFlagWhoseKeyNamesAnAlarmIsReportedUntilItsClassIsKnown) {
+  for (const char* harmless : {"ams/gas", "ams/electric fire", "ams/automation.mail_on_smoke", "ams/smoke/mute"})
+    say(harmless, R"({"state":"on"})");
+  say("ams/hall smoke", R"({"state":"21.5","value":21.5})");
+  EXPECT_EQ(unusable(), 0);
+  for (const char* key :
+       {"ams/binary_sensor.smoke_sensor_158d0001", "ams/binary_sensor.hall_smoke_2", "ams/n/Gas Alarm"})
+    say(key, R"({"state":"off"})");
+  EXPECT_EQ(unusable(), 3);
+  say("ams/n/Gas Alarm", R"({"state":"off","gas":false})");
+  EXPECT_EQ(unusable(), 2);
 }
 
 TEST_F(SensingTest, OneChannelsAllClearEndsNoOtherChannel) {
@@ -136,14 +162,14 @@ TEST_F(SensingTest, AKeypadsActionRaisesNoSecondAlarm) {
 }
 
 TEST_F(SensingTest, EachPulseAndEachDuressIsTold) {
-  for (const char* value :
-       {R"({"tamper":true,"state":"Pulse"})", R"({"tamper":true,"event":"tamper"})",
-        R"({"tamper":true,"state":"Start"})", R"({"event":"duress","person":"7"})", R"({"event":"duress"})"}) {
+  for (const char* value : {R"({"tamper":true,"state":"Pulse"})", R"({"tamper":true,"event":"tamper"})",
+                            R"({"tamper":true,"state":"Start"})", R"({"event":"duress","person":"7"})",
+                            R"({"duress":true,"momentary":true})", R"({"duress":true,"momentary":true})"}) {
     say("ams/door", value);
     pass(3 * wait_ms);
   }
   EXPECT_THAT(titles(), ElementsAre("Tampering at ams/door", "Tampering at ams/door", "Tampering at ams/door",
-                                    "Duress at ams/door", "Duress at ams/door"));
+                                    "Duress at ams/door", "Duress at ams/door", "Duress at ams/door"));
 }
 
 TEST_F(SensingTest, AMutedTamperLeavesItsSmokeAndOtherDevicesAlone) {
@@ -154,6 +180,16 @@ TEST_F(SensingTest, AMutedTamperLeavesItsSmokeAndOtherDevicesAlone) {
   EXPECT_FALSE(mutes.mutes("ams", Level::warning, now_ms));
   pass(minute_ms);
   EXPECT_EQ(last().title, "Tampering at ams/hall");
+}
+
+TEST_F(SensingTest, AnAlarmWithTheLongestTitleCanBeMuted) {
+  const DeviceRule rule{.devices = "ams/hall", .field = std::string(128, 'f'), .words = {std::string(128, 'w')}};
+  set(rule);
+  mute({"ams", "stuck", "me", now_ms + minute_ms, false, rule.title(), {alarm_key_hash("ams/hall")}});
+  say("ams/hall", fmt::format(R"({{"{}":"{}"}})", rule.field, rule.words[0]));
+  EXPECT_THAT(titles(), IsEmpty());
+  pass(minute_ms);
+  EXPECT_EQ(titles().size(), 1U);
 }
 
 TEST_F(SensingTest, ACaretakersMuteDoesNotReplaceAnOperators) {
