@@ -19,7 +19,7 @@ constexpr Duration bundle_linger_max = seconds(3600);
 constexpr std::array own_input_keys{
     "user",       "password",       "password_file",    "token",    "token_file",  "tls",
     "ca_file",    "client_ca_file", "certificate_file", "key_file", "path",        "files",
-    "accept_get", "body_bytes_max", "session_expiry",   "query",    "check_access"};
+    "accept_get", "body_bytes_max", "session_expiry",   "query",    "check_access", "users_file"};
 
 bool is_word(std::string_view text, std::string_view signs) {
   return !text.empty() && text.size() <= 64 && std::ranges::all_of(text, [&](char c) {

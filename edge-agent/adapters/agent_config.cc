@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "common/io/files.h"
 #include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
@@ -37,6 +38,8 @@ port = 1883
 # filters = ["events/#"]     # default: what the mapping's patterns need
 # listen = "0.0.0.0:1883"    # mqtt-proxy: where devices connect instead of to the site's MQTT server
 # server = "127.0.0.1:1884"  # mqtt-proxy: that server, to which every packet passes; instead of host and port
+# users_file = "mqtt.users"  # with server = "none", the agent answers devices itself, and these users may log in;
+                             # `edgelog-agent listen` or mosquitto_passwd writes the file
 # check_access = true        # mqtt-proxy: store only what the server accepts; events then pass with QoS 1 at least
 # ca_file = "site-ca.pem"    # TLS to the site's MQTT server; tls = true trusts the system's CAs instead
 # certificate_file = "agent.pem"     # with key_file. mqtt: for that server; mqtt-proxy: devices connect with TLS
@@ -66,7 +69,7 @@ when_full = "block"          # block: senders wait, and nothing is lost here; or
 config::Endpoint read_endpoint(const Table& table, std::string_view key) {
   auto endpoint = config::parse_endpoint(table.required_text(key));
   if (endpoint && (endpoint->port != 0 || key == "listen")) return std::move(*endpoint);
-  table.refuse(key, "HOST:PORT");
+  table.refuse(key, key == "server" ? "HOST:PORT, or \"none\"" : "HOST:PORT");
   return {};
 }
 
@@ -88,6 +91,23 @@ void read_mqtt_tls(const Table& table, InputConfig& input) {
   if (!trouble.empty()) table.refuse(trouble.substr(0, trouble.find(' ')), fmt::format("a usable file: {}", trouble));
 }
 
+// There is no way to open it without logins.
+void read_own_server(const Table& table, InputConfig& input) {
+  input.answers_itself = true;
+  input.host = "none";
+  input.port = 0;
+  for (const char* key : {"user", "password", "password_file", "ca_file", "tls", "check_access"})
+    if (table.has(key))
+      table.refuse(key, "no such key with server = \"none\": it is for the connection to a server; users_file has the "
+                        "devices' logins");
+  input.users_file = table.file("users_file");
+  if (input.users_file.empty())
+    table.refuse("users_file", "the file of the devices' logins, which server = \"none\" needs");
+  else if (const auto users = io::read_file(input.users_file); !users)
+    table.refuse("users_file", fmt::format("a file that the agent's user can read, as `edgelog-agent listen` writes "
+                                           "it: {}", users.error().what));
+}
+
 // Devices connect to the agent, and the agent to the site's server for each of them.
 void read_proxy(const Table& table, InputConfig& input) {
   for (const char* key : {"host", "port"})
@@ -96,6 +116,8 @@ void read_proxy(const Table& table, InputConfig& input) {
     table.refuse("filters", "no filters for kind \"mqtt-proxy\": the mapping says what is an event");
   input.check_access = table.boolean("check_access", true);
   input.listen = read_endpoint(table, "listen");
+  if (table.scalar("server") == config::Scalar(std::string("none"))) return read_own_server(table, input);
+  if (table.has("users_file")) table.refuse("users_file", "server = \"none\" with it: a server checks logins itself");
   const config::Endpoint server = read_endpoint(table, "server");
   input.host = server.host;
   input.port = server.port;

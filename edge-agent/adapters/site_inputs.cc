@@ -36,7 +36,11 @@ void SiteInputs::open(std::vector<InputConfig> inputs, const InputRows& rows) {
   std::vector<SessionNotes::Place> places;
   std::ranges::transform(inputs, std::back_inserter(places), place_of);
   const std::vector<std::string> identities = notes_.identify(places);
-  for (std::size_t i = 0; i < inputs.size(); ++i) open(std::move(inputs[i]), identities[i]).intake.restore(rows);
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    Input& input = open(std::move(inputs[i]), identities[i]);
+    input.intake.restore(rows);
+    if (input.proxy) input.proxy->restore(rows);
+  }
 }
 
 SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& identity) {
@@ -84,12 +88,15 @@ void SiteInputs::open_subscriber(Input& input, const InputConfig& config) {
 }
 
 void SiteInputs::open_proxy(Input& input, const InputConfig& config) {
-  constexpr std::uint64_t other_files = 200, files_per_device = 2;
+  constexpr std::uint64_t other_files = 200;
+  const std::uint64_t files_per_device = config.answers_itself ? 1 : 2;
   MqttProxyOptions options;
   options.host = config.listen.host;
   options.port = config.listen.port;
   options.tls = config.listen_tls;
   options.check_access = config.check_access;
+  options.users_file = config.users_file;
+  options.store.has_subscribers = !config.answers_itself;
   options.store.bridged_path = config_.data + "/bridged-" + input.intake.options().identity + ".txt";
   options.server = server_of(input, config);
   const std::uint64_t files = io::raise_open_files_limit();
@@ -141,6 +148,12 @@ const StdinInput* SiteInputs::stdin_input() const {
 const Intake* SiteInputs::intake(std::string_view name) const {
   for (const Input& input : inputs_)
     if (input.intake.options().input == name && input.fate != Fate::closing) return &input.intake;
+  return nullptr;
+}
+
+MqttProxy* SiteInputs::proxy(std::string_view name) {
+  for (Input& input : inputs_)
+    if (input.intake.options().input == name) return input.proxy.get();
   return nullptr;
 }
 

@@ -171,7 +171,11 @@ void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
   metrics.add("edgelog_agent_proxy_denied_total", "Events that the site's MQTT server refused.", counts.denied, labels);
   metrics.add("edgelog_agent_proxy_faults_total", "Connections closed for what the device sent.", counts.faults,
               labels);
+  if (const Counter* wrong = proxy.wrong_logins())
+    metrics.add("edgelog_agent_proxy_wrong_logins_total", "Connections refused for a missing or wrong login.", *wrong,
+                labels);
   show(intake, &proxy.problem(), std::move(metrics));
+  inputs_.back().proxy = &proxy;
 }
 
 Status StatusBoard::start(const std::string& host, std::uint16_t port) {
@@ -218,6 +222,7 @@ void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
   for (auto& input : inputs_) {
     const std::string trouble = input.intake->trouble(), name = input.intake->options().input;
     if (input.trouble != nullptr) ready_.report("input " + name, *input.trouble);
+    if (input.proxy != nullptr) ready_.note("input " + name, input.proxy->notes());
     if (input.mapping_trouble.empty() && !trouble.empty()) LOG(warning, "input {}: {}", name, trouble);
     ready_.report("mapping of input " + name, input.mapping_trouble = trouble);
     ready_.note("mapping of input " + name, mapping_notes(*input.intake));
@@ -254,7 +259,11 @@ std::string StatusBoard::page(const std::vector<StreamStatus>& streams) const {
                    input.trouble == nullptr || input.trouble->empty() ? "open" : http::escape_html(*input.trouble));
   }
   out += "</table>";
-  for (const auto& input : inputs_) out += mapping_html(*input.intake);
+  for (const auto& input : inputs_) {
+    for (const std::string& note : input.proxy != nullptr ? input.proxy->notes() : std::vector<std::string>{})
+      out += fmt::format("<p>Input {}: {}.</p>", http::escape_html(input.intake->options().input), http::escape_html(note));
+    out += mapping_html(*input.intake);
+  }
   return out + "</body></html>\n";
 }
 

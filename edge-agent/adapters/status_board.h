@@ -47,6 +47,7 @@ class StatusBoard {
     const Intake* intake;
     const std::string* trouble;   // null: never any
     std::string mapping_trouble;  // as it was logged
+    const MqttProxy* proxy = nullptr;
   };
   void counter(const char* name, const char* help, std::uint64_t (*read)(const StatusBoard&));
   void gauge(const char* name, const char* help, std::uint64_t (*read)(const StatusBoard&));

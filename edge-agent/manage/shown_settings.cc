@@ -30,7 +30,7 @@ std::string shown_input(const InputConfig& input, const std::string& ordered_map
   if (input.kind == "mqtt") out += fmt::format("host = {}\nport = {}\n", write_text(input.host), input.port);
   if (input.kind == "mqtt-proxy")
     out += fmt::format("listen = {}\nserver = {}\n", address_of(input.listen.host, input.listen.port),
-                       address_of(input.host, input.port));
+input.answers_itself ? write_text("none") : address_of(input.host, input.port));
   if (input.kind == "http") out += fmt::format("listen = {}\n", address_of(input.http.host, input.http.port));
   if (!input.filters.empty()) out += fmt::format("filters = {}\n", config::write_texts(input.filters));
   if (!input.time_zone.empty()) out += fmt::format("time_zone = {}\n", write_text(input.time_zone));
@@ -39,6 +39,7 @@ std::string shown_input(const InputConfig& input, const std::string& ordered_map
   if (!options.charset.empty()) out += fmt::format("# charset = {}\n", write_text(options.charset));
   if (options.hide_secrets) out += "# hide_secrets = true\n";
   if (!input.path.empty()) out += fmt::format("# path = {}\n", write_text(input.path));
+  if (input.answers_itself) out += fmt::format("# users_file = {}\n", write_text(input.users_file));
   if (!input.user.empty()) out += fmt::format("# user = {}\n", write_text(input.user));
   if (!input.password.empty()) out += fmt::format("# password = \"{}\"\n", mask);
   if (!input.http.login.token.empty()) out += fmt::format("# token = \"{}\"\n", mask);

@@ -31,6 +31,7 @@ class PacketQueue {
 
   bool in_packet() const { return missing_ > 0; }
   bool empty() const { return ready_.empty(); }
+  std::size_t size() const { return ready_.size(); }
   Buffer take() { return std::exchange(ready_, {}); }
 
  private:

@@ -47,6 +47,13 @@ void ProxySession::fail(std::string why) {
   say_goodbye(mqtt::reason::protocol_error);
 }
 
+void ProxySession::dismiss(std::uint8_t reason, std::string why) {
+  if (phase_ > Phase::connected) return;
+  fault_ = std::move(why);
+  if (phase_ == Phase::opened) return enter(Phase::closed);
+  phase_ == Phase::connected ? say_goodbye(reason) : refuse(reason);
+}
+
 void ProxySession::say_goodbye(std::uint8_t reason) {
   mqtt::Disconnect packet;
   packet.reason = reason;

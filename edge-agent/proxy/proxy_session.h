@@ -43,6 +43,8 @@ class ProxySession {
   void connect(bool ask);
   void device_closed() { device_gone_ = true; }
   void server_closed();
+  // Ends the connection with this reason of MQTT 5, as a refusal if it has no CONNACK yet. `why` is for take_fault().
+  void dismiss(std::uint8_t reason, std::string why);
   // The same client connects again. Its new connection waits until drained().
   void replace(bool clean_start) { successor_ = clean_start ? Successor::starts_clean : Successor::resumes; }
   // While set, events with QoS 1 and 2 pass but are neither kept nor acknowledged. If there were any, the connection

@@ -7,6 +7,7 @@
 
 #include "common/mqtt/io/mqtt_trouble.h"
 #include "common/net/byte_link.h"
+#include "edge-agent/adapters/inputs/own_server.h"
 #include "edge-agent/proxy/proxy_session.h"
 
 namespace edgelog::agent {
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::size_t proxy_unsent_max = 256 << 10;  // to one side of a connection: then the other is not read
 constexpr std::size_t proxy_stalled_max = 4 << 10;   // of packets that wait for the server: likewise
+constexpr std::size_t proxy_strangers_max = 1024;  // connections that have not logged in at an OwnServer
 constexpr Duration proxy_tend_period = seconds(2);
 
 // Everything by which a server may recognise a client. Only the same login may replace a connection unchecked.
@@ -21,6 +23,12 @@ std::string login_of(const mqtt::Connect& hello) {
   const std::string_view user = hello.user.value_or(""), password = as_text(hello.password.value_or(Bytes{}));
   return fmt::format("{} {} {} {}{}{}{}", hello.client_id.size(), user.size(), password.size(), hello.client_id, user,
                      password, as_text(hello.properties.others));
+}
+
+void write_now(io::ByteLink& link, Bytes bytes) {
+  if (bytes.empty()) return;
+  link.send(bytes);
+  link.flush();
 }
 
 }  // namespace
@@ -75,8 +83,9 @@ struct MqttProxy::Connection {
   }
 
   bool waits_for_server() const {
-    return (session.waits_for_server() && session.input_bytes() > proxy_stalled_max) ||
-           server.unsent() > proxy_unsent_max;
+    // Without a server, what has to be bounded is the answers that the device does not read.
+    const std::size_t unsent = proxy.own_ ? proxy.own_->held_bytes(number) + device.unsent() : server.unsent();
+    return (session.waits_for_server() && session.input_bytes() > proxy_stalled_max) || unsent > proxy_unsent_max;
   }
   std::string title() const {
     const std::string_view id = session.hello().client_id;
@@ -122,6 +131,10 @@ MqttProxy::MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, D
       tender_(loop, [this] { tend(); }),
       probe_(loop) {
   driver_.add_input(intake.options().identity, *this);
+  if (options_.users_file.empty()) return;
+  const OwnServerOptions own{options_.users_file, std::min(proxy_strangers_max, options_.connections_max / 2)};
+  own_ = std::make_unique<OwnServer>(
+      own, OwnServer::Ports{loop, intake, driver, store_, [this](std::uint64_t connection) { mark(connection); }});
 }
 
 MqttProxy::~MqttProxy() {
@@ -132,8 +145,19 @@ MqttProxy::~MqttProxy() {
   }
 }
 
+void MqttProxy::restore(const InputRows& rows) {
+  if (own_) own_->restore(rows);
+}
+
 Status MqttProxy::start() {
+  if (own_) TRY(own_->start());
   TRY(listener_.start(options_.host, options_.port));
+  if (own_) {
+    LOG(info, "input {}: devices connect to port {}{}, with a login from {}", name_, port(), tls_ ? " with TLS" : "",
+        options_.users_file);
+    tend();
+    return Ok{};
+  }
   if (intake_.mapping().source.kind == SourceKind::ring) {
     io::MqttHandlers handlers;
     handlers.disconnected = [this](const std::string& reason) { say(reason); };
@@ -168,6 +192,7 @@ void MqttProxy::accept(std::unique_ptr<io::Stream> stream, const std::string& pe
     return complain(peer, fmt::format("was refused: there are {} connections already", connections_.size()));
   }
   auto made = std::make_unique<Connection>(*this, peer);
+  if (own_) own_->opened(made->number, peer, made->session);
   made->device.adopt(std::move(stream));
   mark(last_connection_);
   connections_.emplace(last_connection_, std::move(made));
@@ -186,7 +211,7 @@ void MqttProxy::connect_in_turn(Connection& c) {
       mark(previous.number);
     }
   }
-  if (c.predecessor == 0) dial(c, options_.check_access);
+  if (c.predecessor == 0) own_ ? own_->connect(c.number) : dial(c, options_.check_access);
 }
 
 void MqttProxy::dial(Connection& c, bool ask) {
@@ -204,6 +229,7 @@ std::shared_ptr<InFlight> MqttProxy::admit(Connection& c, std::string_view id) {
   c.client->connection = c.number;
   c.client->overdue = false;
   c.client->host = c.peer;
+  if (own_) return {c.client, &c.client->in_flight};
   say({});
   if (c.session.server_version() == mqtt::Version::v5)
     server_spoke_5_ = true;
@@ -264,15 +290,14 @@ void MqttProxy::serve(Connection& c) {
   const Instant now = io::boottime_now();
   if (c.waits_for_log) c.session.from_device(now, {});  // its silence is our doing
   c.session.advance(now);
-  if (c.session.phase() == Phase::introduced) connect_in_turn(c);
+  if (c.session.phase() == Phase::introduced && (!own_ || own_->has_logged_in(c.number))) connect_in_turn(c);
   if (c.session.phase() == Phase::connecting && c.session.version_refused()) dial(c, false);
+  if (own_)
+    own_->exchange(c.number, now, c.device.unsent() > proxy_unsent_max);
+  else
+    write_now(c.server, c.session.take_for_server());
   if (const std::string why = c.session.take_fault(); !why.empty()) fault(c, why);
-  for (const auto& [link, bytes] :
-       {std::pair(&c.server, c.session.take_for_server()), std::pair(&c.device, c.session.take_for_device())}) {
-    if (bytes.empty()) continue;
-    link->send(bytes);
-    link->flush();
-  }
+  write_now(c.device, c.session.take_for_device());
   if (c.session.phase() == Phase::closed) return end(c);
   if (c.session.phase() == Phase::closing) c.server.close();
   if (c.session.device_gone()) c.device.close();
@@ -320,6 +345,7 @@ void MqttProxy::end(Connection& c) {
   c.device.flush();
   release_successor(c);
   if (c.client) store_.disconnected(c.client);
+  if (own_) own_->closed(number);
   if (const auto newest = newest_.find(c.login); newest != newest_.end() && newest->second == number)
     newest_.erase(newest);
   input_bytes_ -= c.counted_bytes;
@@ -342,17 +368,31 @@ void MqttProxy::durable(std::uint64_t round) {
     connections_.at(number)->session.acknowledge(acks);
     mark(number);
   });
+  if (own_) own_->durable(round);
 }
 
 // A confirmation that finds no way is given again when the device repeats itself.
 void MqttProxy::confirm(std::string_view device, std::string_view incarnation, std::int64_t through) {
   const std::string topic(intake_.confirm_topic(device));
+  if (!topic.empty() && own_) return own_->publish(topic, as_bytes(confirmation(incarnation, through)));
   if (topic.empty() || !confirmer_ || !confirmer_->connected()) return;
   const auto published = confirmer_->publish(topic, as_bytes(confirmation(incarnation, through)));
   if (!published) LOG(debug, "input {}: no confirmation to {}: {}", name_, device, published.error().what);
 }
 
+// ---- commands
+
+bool MqttProxy::can_give(const DeviceCommand& command) const { return own_ && !stopping_ && own_->can_give(command); }
+
+bool MqttProxy::give(const DeviceCommand& command, std::function<void(CommandFate)> done) {
+  return own_ && !stopping_ && own_->give(command, std::move(done));
+}
+
 // ---- health
+
+std::vector<std::string> MqttProxy::notes() const { return own_ ? own_->notes() : std::vector<std::string>{}; }
+
+const Counter* MqttProxy::wrong_logins() const { return own_ ? &own_->wrong_logins() : nullptr; }
 
 void MqttProxy::complain(const std::string& who, std::string_view what) {
   std::uint64_t suppressed = 0;
@@ -368,7 +408,8 @@ void MqttProxy::tend() {
   const Instant now = io::boottime_now();
   if (unreachable_) probe_server();
   if (tls_) tls_problem_ = tls_->reload();
-  say(server_problem_);
+  if (own_) own_->tend(now), work_soon();
+  say(own_ ? own_->problem() : server_problem_);
   for (const std::uint64_t number : held_) mark(number);  // a slow log may have become a full one
   store_.save_at_times(now);
   tender_.wake_at(now + proxy_tend_period);
@@ -389,8 +430,8 @@ void MqttProxy::say(const std::string& server_problem) {
   server_problem_ = server_problem;
   const std::string& now = server_problem_.empty() ? tls_problem_ : server_problem_;
   if (now != problem_ && !now.empty())
-    LOG(warning, "input {}: {}; {}", name_, now,
-        server_problem_.empty() ? "the previous files stay in use" : "devices wait");
+    LOG(warning, "input {}: {}{}", name_, now,
+        server_problem_.empty() ? "; the previous files stay in use" : own_ ? "" : "; devices wait");
   problem_ = now;
 }
 

@@ -1,22 +1,27 @@
 #pragma once
 // An input that devices connect to: an MQTT port in front of the site's MQTT server. Subscriptions, retained messages
 // and access lists stay the server's; the acknowledgement of an event waits until the event is durable in the agent's
-// log. docs/inputs.md says what that guarantees. Loop thread.
+// log. Without such a server, an OwnServer answers the devices. docs/inputs.md says what that guarantees. Loop thread.
 //
 // Handlers only tell a session what happened, and mark it. work() then writes, stores and closes, once per turn.
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "common/base/metrics.h"
 #include "common/mqtt/io/mqtt_client.h"
 #include "common/net/connect_probe.h"
 #include "common/net/listener.h"
+#include "edge-agent/adapters/inputs/device_command.h"
 #include "edge-agent/adapters/inputs/proxy_store.h"
 
 namespace edgelog::agent {
+
+class OwnServer;
 
 struct MqttProxyOptions {
   std::string host = "127.0.0.1";  // where it listens
@@ -24,6 +29,7 @@ struct MqttProxyOptions {
   io::TlsOptions tls;              // of that port
   io::MqttOptions server;          // the site's; user and password are for the confirmations of devices with a ring
   bool check_access = true;        // false: protocol version and QoS pass unchanged
+  std::string users_file;  // not empty: there is no server, and these users may log in
   std::size_t connections_max = 10'000;
   ProxyStoreOptions store;
 };
@@ -39,6 +45,7 @@ class MqttProxy : public Inlet {
  public:
   MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, Driver& driver);
   ~MqttProxy() override;
+  void restore(const InputRows& rows);
   Status start();
   std::uint16_t port() const { return listener_.port(); }
   void stop();        // the port is closed, and nothing more is taken
@@ -48,6 +55,15 @@ class MqttProxy : public Inlet {
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
   void resume() override;
 
+  bool answers_itself() const { return own_ != nullptr; }
+  // Whether a client with one of the command's logins is connected, subscribes to its topic and has room for it.
+  bool can_give(const DeviceCommand& command) const;
+  // Sends it once to each such client. `done` is called once, in a later turn, unless this object is gone by then.
+  // False: there is no such client, and `done` is never called.
+  bool give(const DeviceCommand& command, std::function<void(CommandFate)> done);
+
+  std::vector<std::string> notes() const;  // what is off, but works
+  const Counter* wrong_logins() const;  // null with a server
   const std::string& problem() const { return problem_; }
   const MqttProxyCounts& counts() const { return counts_; }
 
@@ -84,6 +100,7 @@ class MqttProxy : public Inlet {
   io::ConnectProbe probe_;
   std::unique_ptr<io::MqttClient> confirmer_;  // where devices have a ring
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+  std::unique_ptr<OwnServer> own_;  // null with a server
   std::map<std::string, std::uint64_t> newest_;  // connection, by login
   std::set<std::uint64_t> marked_, held_;        // `held_`: paused or deferring until the log takes more
   std::shared_ptr<bool> work_posted_;            // null: it is not

@@ -98,8 +98,13 @@ Outcome ProxyStore::deliver(const InFlight::Event& event) {
   return outcome;
 }
 
+std::uint64_t ProxyStore::commit_soon() {
+  unsettled_ = hurried_ = true;
+  return round_ + 1;
+}
+
 void ProxyStore::store() {
-  bool awaited = false;
+  bool awaited = std::exchange(hurried_, false);
   for (const ClientRef& client : std::exchange(ready_, {})) awaited = store(client) || awaited;
   if (!std::exchange(unsettled_, false)) return;
   // Events that arrive during this commit share the next one.
@@ -110,7 +115,7 @@ void ProxyStore::store() {
 // For an event whose acknowledgement the client expects. A script that connects anew for each event has no lasting
 // client id, so its host counts as a sender too.
 bool ProxyStore::needs_commit_now(const ProxyClient& client) {
-  if (!driver_.on_flash() || client.in_flight.delays_subscribers()) return true;
+  if (!driver_.on_flash() || (options_.has_subscribers && client.in_flight.delays_subscribers())) return true;
   const std::string& input = intake_.options().identity;
   driver_.awaited_by(input, client.host);
   driver_.awaited_by(input, client.host + ' ' + client.name.second);

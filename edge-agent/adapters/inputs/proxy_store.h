@@ -32,6 +32,7 @@ struct ProxyStoreOptions {
   std::size_t client_bytes_max = 1 << 20;    // of one, while the log is only slow: then it is not read
   std::size_t stranded_bytes_max = 4 << 20;  // of one, while the log is full: then events are dropped or deferred
   std::string bridged_path = {};             // see BridgedState
+  bool has_subscribers = true;  // a server passes events on
 };
 
 class ProxyStore {
@@ -49,6 +50,8 @@ class ProxyStore {
 
   void store();   // offers the events of all changed clients to the log
   void resume();  // the next store() includes the blocked ones
+  // Makes the next store() commit at once what the driver has got. Returns the round that will be durable then.
+  std::uint64_t commit_soon();
   void durable(std::uint64_t round, const std::function<void(std::uint64_t connection, Bytes acks)>& acknowledge);
   void save_at_times(Instant now);
 
@@ -78,6 +81,7 @@ class ProxyStore {
   std::size_t bytes_ = 0;
   Instant save_at_{};
   bool unsettled_ = false;  // the driver got something since the last store()
+  bool hurried_ = false;
   log::RateLimit complaints_{1, seconds(60)};
 };
 
