@@ -13,6 +13,7 @@
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/drain.h"
 #include "edge-agent/adapters/enrolment/enrol_command.h"
+#include "edge-agent/adapters/enrolment/listen_command.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/renewal.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
@@ -191,14 +192,15 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "try") return agent::run_try_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "enrol") return agent::run_enrol_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "manage") return agent::run_manage_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "listen") return agent::run_listen_command(argc - 1, argv + 1);
   agent::keep_memory_small();
   agent::AgentConfig config;
   config::Settings settings(
       {"edgelog-agent",
        "Takes events from devices, keeps them in a durable log, and carries them to the cloud's log "
        "exactly once.",
-       {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent manage on", "edgelog-agent --config agent.toml",
-        "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
+       {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent listen", "sudo edgelog-agent manage on",
+        "edgelog-agent --config agent.toml", "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;

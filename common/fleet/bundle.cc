@@ -17,8 +17,8 @@ using config::Table;
 constexpr std::size_t bundle_inputs_max = 32, bundle_streams_max = 64, bundle_filters_max = 256;
 constexpr Duration bundle_linger_max = seconds(3600);
 constexpr std::array own_input_keys{
-    "user",       "password",       "password_file",    "token",    "token_file",  "tls",
-    "ca_file",    "client_ca_file", "certificate_file", "key_file", "path",        "files",
+    "user",       "password",       "password_file",    "token",    "token_file",   "tls",
+    "ca_file",    "client_ca_file", "certificate_file", "key_file", "path",         "files",
     "accept_get", "body_bytes_max", "session_expiry",   "query",    "check_access", "users_file"};
 
 bool is_word(std::string_view text, std::string_view signs) {

@@ -98,14 +98,16 @@ void read_own_server(const Table& table, InputConfig& input) {
   input.port = 0;
   for (const char* key : {"user", "password", "password_file", "ca_file", "tls", "check_access"})
     if (table.has(key))
-      table.refuse(key, "no such key with server = \"none\": it is for the connection to a server; users_file has the "
-                        "devices' logins");
+      table.refuse(key,
+                   "no such key with server = \"none\": it is for the connection to a server; users_file has the "
+                   "devices' logins");
   input.users_file = table.file("users_file");
   if (input.users_file.empty())
     table.refuse("users_file", "the file of the devices' logins, which server = \"none\" needs");
   else if (const auto users = io::read_file(input.users_file); !users)
     table.refuse("users_file", fmt::format("a file that the agent's user can read, as `edgelog-agent listen` writes "
-                                           "it: {}", users.error().what));
+                                           "it: {}",
+                                           users.error().what));
 }
 
 // Devices connect to the agent, and the agent to the site's server for each of them.

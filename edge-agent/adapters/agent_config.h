@@ -31,8 +31,8 @@ struct InputConfig {
   io::TlsOptions server_tls = {}, listen_tls = {};
   bool check_access = true;      // of a proxy
   config::Endpoint listen = {};  // of a proxy
-  bool answers_itself = false;  // a proxy with server = "none"; `host` is then "none", and `port` 0
-  std::string users_file = {};  // of that one
+  bool answers_itself = false;   // a proxy with server = "none"; `host` is then "none", and `port` 0
+  std::string users_file = {};   // of that one
   std::vector<std::string> filters;
   std::string path;                           // of a socket
   Duration session_expiry = seconds(86'400);  // of a subscription

@@ -261,7 +261,8 @@ std::string StatusBoard::page(const std::vector<StreamStatus>& streams) const {
   out += "</table>";
   for (const auto& input : inputs_) {
     for (const std::string& note : input.proxy != nullptr ? input.proxy->notes() : std::vector<std::string>{})
-      out += fmt::format("<p>Input {}: {}.</p>", http::escape_html(input.intake->options().input), http::escape_html(note));
+      out += fmt::format("<p>Input {}: {}.</p>", http::escape_html(input.intake->options().input),
+                         http::escape_html(note));
     out += mapping_html(*input.intake);
   }
   return out + "</body></html>\n";

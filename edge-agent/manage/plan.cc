@@ -33,16 +33,18 @@ bool is_at(const std::string& address, const std::string& host, std::uint16_t po
 }
 
 bool share_a_server(const InputConfig& a, const InputConfig& b) {
-  return a.kind.starts_with("mqtt") && b.kind.starts_with("mqtt") && !a.answers_itself && a.host == b.host && a.port == b.port;
+  return a.kind.starts_with("mqtt") && b.kind.starts_with("mqtt") && !a.answers_itself && a.host == b.host &&
+         a.port == b.port;
 }
 
 Status check_place(const fleet::BundleInput& wish, const InputConfig& input) {
   if (wish.kind.value_or(input.kind) != input.kind) return refusal("its kind is \"{}\", and stays so", input.kind);
   const bool http = input.kind == "http";
-  const bool stays = wish.host.value_or(input.host) == input.host && wish.port.value_or(input.port) == input.port &&
-                     (!wish.server || (input.answers_itself ? *wish.server == "none" : is_at(*wish.server, input.host, input.port))) &&
-                     (!wish.listen || is_at(*wish.listen, http ? input.http.host : input.listen.host,
-                                            http ? input.http.port : input.listen.port));
+  const bool stays =
+      wish.host.value_or(input.host) == input.host && wish.port.value_or(input.port) == input.port &&
+      (!wish.server || (input.answers_itself ? *wish.server == "none" : is_at(*wish.server, input.host, input.port))) &&
+      (!wish.listen ||
+       is_at(*wish.listen, http ? input.http.host : input.listen.host, http ? input.http.port : input.listen.port));
   if (stays) return Ok{};
   return refusal("the site has it at another address, where messages may wait; `edgelog agent settings` shows it");
 }

@@ -30,7 +30,7 @@ std::string shown_input(const InputConfig& input, const std::string& ordered_map
   if (input.kind == "mqtt") out += fmt::format("host = {}\nport = {}\n", write_text(input.host), input.port);
   if (input.kind == "mqtt-proxy")
     out += fmt::format("listen = {}\nserver = {}\n", address_of(input.listen.host, input.listen.port),
-input.answers_itself ? write_text("none") : address_of(input.host, input.port));
+                       input.answers_itself ? write_text("none") : address_of(input.host, input.port));
   if (input.kind == "http") out += fmt::format("listen = {}\n", address_of(input.http.host, input.http.port));
   if (!input.filters.empty()) out += fmt::format("filters = {}\n", config::write_texts(input.filters));
   if (!input.time_zone.empty()) out += fmt::format("time_zone = {}\n", write_text(input.time_zone));

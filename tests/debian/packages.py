@@ -52,13 +52,13 @@ def enrol(server, site):
 class Events:
     """Numbered events from each site."""
 
-    def __init__(self, port=1883):
-        self.sent, self.port = {}, port
+    def __init__(self, port=1883, login=''):
+        self.sent, self.port, self.login = {}, port, login
 
     def send(self, site, count=20):
         first = self.sent.get(site.name, 0)
         lines = ''.join(f'{{"count":{n}}}\n' for n in range(first, first + count))
-        site.type(f'mosquitto_pub -p {self.port} -q 1 -l -t events/doors/counter', lines)
+        site.type(f'mosquitto_pub -p {self.port} {self.login} -q 1 -l -t events/doors/counter', lines)
         self.sent[site.name] = first + count
 
     def check(self, server, read='sudo edgelog consume doors --from start --json'):
@@ -72,20 +72,22 @@ class Events:
 
 
 def type_quick_start(server, site):
-    printed = ''
+    """Returns the password of the site's devices."""
+    printed = password = ''
     for text, commands in blocks('install.md', 'Quick start')[1:]:  # The first block builds the packages.
         place = re.findall(r'[Oo]n the (server|site)\b', text)
         assert place, f'the page does not say on which machine to run {commands}'
         system = server if place[-1] == 'server' else site
         for command in commands:
             if 'EL1-...' in command:
-                system.type(re.search(re.escape(command.partition('EL1-')[0]) + r'EL1-\S+', printed)[0])
+                told = system.type(command.replace('EL1-...', re.search(r'EL1-\S+', printed)[0]))
+                password = re.search(r'password +(\w+)', told)[1]
                 await_ready(site, 9590)  # a person takes longer than this to type the next line
             elif ' consume ' in command:
                 until('the first event', lambda command=command: 'site-1/front' in server.attempt(command).stdout, site.journal)
-                return
+                return password
             else:
-                printed += system.type(command)
+                printed += system.type(command.replace('PASSWORD', password))
     raise AssertionError('the quick start reads no event')
 
 
@@ -163,12 +165,12 @@ def quick_start(base, packages):
             system.refusal('command -v cc gcc g++ git')
             system.receive(packages)
         began = time.monotonic()
-        type_quick_start(server, site)
+        password = type_quick_start(server, site)
         print(f'from packages to the first event: {time.monotonic() - began:.0f} s', flush=True)
         check_secured(server, site)
         check_copyright(server)
 
-        events = Events()
+        events = Events(login=f'-u devices -P {password}')
         site.link('down')
         events.send(site)
         await_ready(site, 9590, 503)
@@ -205,7 +207,7 @@ def quick_start(base, packages):
         server.type('sudo apt purge "edgelog*"; test ! -e /etc/edgelog/broker.toml')
         assert not re.search(':(9093|8883|8443) ', server.type('ss -Hltn'))
         site.type('sudo apt purge edgelog-agent; test ! -e /etc/edgelog; sudo apt install ./edgelog-agent_*.deb')
-        site.type('sudo systemctl enable --now edgelog-agent')
+        site.type('sudo edgelog-agent listen')  # The data folder still has the users.
         server.type(f'{INSTALL_SERVER}; sudo edgelog setup {SERVER}')
         events.send(site)
         events.check(server)

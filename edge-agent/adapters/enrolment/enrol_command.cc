@@ -5,6 +5,7 @@
 
 #include <cstdio>
 #include <map>
+#include <optional>
 
 #include "common/config/flags.h"
 #include "common/config/quantity.h"
@@ -15,6 +16,7 @@
 #include "common/mqtt/io/mqtt_client.h"
 #include "common/net/segment_size.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/listen_command.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
@@ -33,6 +35,7 @@ Usage: edgelog-agent enrol CODE|@FILE [FLAGS]
 
 Examples:
   sudo edgelog-agent enrol EL1-...
+  sudo edgelog-agent enrol EL1-... --listen
   edgelog-agent enrol @code.txt --data ./site-1
   sudo edgelog-agent enrol EL1-... --proxy http://proxy.example.com:3128 --port 443
 
@@ -41,6 +44,7 @@ Flags:
   --data DIR     DATA itself
   --proxy URL    the site's HTTP proxy, which the agent then uses too; default: uplink.proxy, else $https_proxy
   --port N       reach the servers on this port only, now and later; docs/links.md has the servers' part
+  --listen       also let MQTT devices connect, and print their login, as `edgelog-agent listen` does
   --managed      also take orders from the servers, as after `edgelog-agent manage on`
   --no-start     do not enable and restart the service edgelog-agent
 
@@ -56,6 +60,7 @@ struct EnrolPlan {
   bool proxy_is_configured = false;  // in the agent's file
   std::uint16_t only_port = 0;
   bool managed = false;
+  std::optional<ListenPlan> listening = {};
 };
 
 Status choose_route(EnrolPlan& plan, const enrol::Form& given, const std::string& configured_proxy) {
@@ -99,6 +104,14 @@ Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<
       path == installed_config && given.text("data").empty() && given.text("no_start").empty() && can_control_service();
   plan.managed = given.text("managed") == "true";
   TRY(choose_route(plan, given, configured_proxy));
+  if (given.text("listen") != "true") return plan;
+  if (path.empty()) return Error{Code::invalid, "--listen: expected --config FILE too, to which it adds an input"};
+  auto listening = plan_listening({path, plan.data});
+  if (!listening)
+    return Error{Code::invalid,
+                 fmt::format("--listen: {}. Nothing has changed, and the code still works without --listen",
+                             listening.error().what)};
+  plan.listening = std::move(*listening);
   return plan;
 }
 
@@ -231,19 +244,19 @@ int run_enrol_command(int argc, const char* const* argv) {
                                           {"proxy", "--proxy"},
                                           {"port", "--port"},
                                           {"managed", "--managed", true},
+                                          {"listen", "--listen", true},
                                           {"no_start", "--no-start", true}},
                                          argc, argv, &words);
   if (!flags) return exit_code_of(flags.error());
   if (flags->help) return std::fputs(enrol_help, stdout) < 0 ? 1 : 0;
   const auto plan = read_enrol_plan(*flags, words);
   if (!plan) return exit_code_of(plan.error());
-  if (!plan->starts_service) {
-    const int code = exit_code_of(enrol_site(*plan));
-    if (code == 0) fmt::print("Start or restart the agent to use it.\n");
-    return code;
-  }
-  // The child gives up root; this process needs it for systemctl.
-  if (const int code = in_child_process([&] { return exit_code_of(enrol_site(*plan)); }); code != 0) return code;
+  // Enrolling gives up root, which this process may need for the agent's file and for systemctl.
+  const auto enrol = [&] { return exit_code_of(enrol_site(*plan)); };
+  int code = plan->starts_service || plan->listening ? in_child_process(enrol) : enrol();
+  if (code == 0 && plan->listening) code = start_listening(*plan->listening);
+  if (code != 0) return code;
+  if (!plan->starts_service) return fmt::print("Start or restart the agent to use it.\n"), 0;
   if (!start_service())
     return exit_code_of(Error{Code::io, "the service does not start: see `journalctl -u edgelog-agent`"});
   fmt::print("Started the service edgelog-agent.\n");

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t proxy_unsent_max = 256 << 10;  // to one side of a connection: then the other is not read
 constexpr std::size_t proxy_stalled_max = 4 << 10;   // of packets that wait for the server: likewise
-constexpr std::size_t proxy_strangers_max = 1024;  // connections that have not logged in at an OwnServer
+constexpr std::size_t proxy_strangers_max = 1024;    // connections that have not logged in at an OwnServer
 constexpr Duration proxy_tend_period = seconds(2);
 
 // Everything by which a server may recognise a client. Only the same login may replace a connection unchecked.
@@ -431,7 +431,9 @@ void MqttProxy::say(const std::string& server_problem) {
   const std::string& now = server_problem_.empty() ? tls_problem_ : server_problem_;
   if (now != problem_ && !now.empty())
     LOG(warning, "input {}: {}{}", name_, now,
-        server_problem_.empty() ? "; the previous files stay in use" : own_ ? "" : "; devices wait");
+        server_problem_.empty() ? "; the previous files stay in use"
+        : own_                  ? ""
+                                : "; devices wait");
   problem_ = now;
 }
 

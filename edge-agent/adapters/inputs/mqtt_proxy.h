@@ -29,7 +29,7 @@ struct MqttProxyOptions {
   io::TlsOptions tls;              // of that port
   io::MqttOptions server;          // the site's; user and password are for the confirmations of devices with a ring
   bool check_access = true;        // false: protocol version and QoS pass unchanged
-  std::string users_file;  // not empty: there is no server, and these users may log in
+  std::string users_file;          // not empty: there is no server, and these users may log in
   std::size_t connections_max = 10'000;
   ProxyStoreOptions store;
 };
@@ -63,7 +63,7 @@ class MqttProxy : public Inlet {
   bool give(const DeviceCommand& command, std::function<void(CommandFate)> done);
 
   std::vector<std::string> notes() const;  // what is off, but works
-  const Counter* wrong_logins() const;  // null with a server
+  const Counter* wrong_logins() const;     // null with a server
   const std::string& problem() const { return problem_; }
   const MqttProxyCounts& counts() const { return counts_; }
 
@@ -100,7 +100,7 @@ class MqttProxy : public Inlet {
   io::ConnectProbe probe_;
   std::unique_ptr<io::MqttClient> confirmer_;  // where devices have a ring
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
-  std::unique_ptr<OwnServer> own_;  // null with a server
+  std::unique_ptr<OwnServer> own_;               // null with a server
   std::map<std::string, std::uint64_t> newest_;  // connection, by login
   std::set<std::uint64_t> marked_, held_;        // `held_`: paused or deferring until the log takes more
   std::shared_ptr<bool> work_posted_;            // null: it is not

@@ -119,8 +119,8 @@ void OwnServer::turn_away(std::uint64_t connection, std::uint8_t reason, const s
   wrong_logins_.add();
   wrong_login_at_ = io::boottime_now();
   if (wrong_login_note_.empty())
-    wrong_login_note_ =
-        fmt::format("logins were refused within the last hour; for example, {} {}", clients_.at(connection).address, what);
+    wrong_login_note_ = fmt::format("logins were refused within the last hour; for example, {} {}",
+                                    clients_.at(connection).address, what);
   dismiss(connection, reason, what);
 }
 

@@ -32,7 +32,7 @@ struct ProxyStoreOptions {
   std::size_t client_bytes_max = 1 << 20;    // of one, while the log is only slow: then it is not read
   std::size_t stranded_bytes_max = 4 << 20;  // of one, while the log is full: then events are dropped or deferred
   std::string bridged_path = {};             // see BridgedState
-  bool has_subscribers = true;  // a server passes events on
+  bool has_subscribers = true;               // a server passes events on
 };
 
 class ProxyStore {
