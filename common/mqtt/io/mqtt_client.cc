@@ -416,8 +416,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
 
   // A handshake on a slow link may take long, as long as the server's bytes keep arriving.
   Instant handshake_deadline() const {
-    return std::min(std::max(attempted_at, relay.heard_at()) + timeouts->silence(),
-                    attempted_at + HandshakeTimeouts::total);
+    const Instant silent_at = std::max(attempted_at, relay.heard_at()) + timeouts->silence();
+    return std::min(std::max(silent_at, retry.patient_until(attempted_at)), attempted_at + HandshakeTimeouts::total);
   }
 
   // Paho's own timeout. It cannot see whether bytes arrive, so behind the relay ours comes first.

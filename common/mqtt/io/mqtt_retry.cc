@@ -42,13 +42,18 @@ std::string MqttRetry::failed(const std::string& found) {
       options_, again ? "the server does not answer as an MQTT server: check the port" : "the connection failed");
 }
 
+bool MqttRetry::has_large_crowd() const { return options_.reconnect_spread && options_.reconnect_spread() > large_crowd; }
+
 // If the server's own network was down, all clients come without a turn. Those that leave early spare it the costly
 // half of a handshake that would end too late anyway.
 Instant MqttRetry::give_up_at(Instant now) const {
-  const bool skipped_spread = (failures_ > 0 || options_.skipped_spread) && !server_failed_;
-  return skipped_spread && options_.reconnect_spread && options_.reconnect_spread() > large_crowd
-             ? now + timeout_out_of_turn
-             : never;
+  return skipped_spread() && has_large_crowd() ? now + timeout_out_of_turn : never;
+}
+
+// While clients come faster than Mosquitto can serve them, it begins each handshake and finishes none. Those that left
+// would waste that work, and come again as fast.
+Instant MqttRetry::patient_until(Instant now) const {
+  return !skipped_spread() && has_large_crowd() ? now + Duration{2 * options_.reconnect_spread().value()} : Instant{};
 }
 
 Instant MqttRetry::over(Instant now, Culprit culprit) {

@@ -31,10 +31,14 @@ class MqttRetry {
   Instant over(Instant now, Culprit culprit = Culprit::server);
   // When to give up an attempt that reached the server at `now`; never: the usual timeout holds.
   Instant give_up_at(Instant now) const;
+  // Until when such an attempt outlasts the usual timeout, since it has waited for its turn in a large crowd.
+  Instant patient_until(Instant now) const;
   bool server_failed() const { return server_failed_; }  // since the last session began
 
  private:
   bool was_short(Instant now) const;
+  bool skipped_spread() const { return (failures_ > 0 || options_.skipped_spread) && !server_failed_; }
+  bool has_large_crowd() const;
 
   const MqttOptions& options_;
   Prng chance_;

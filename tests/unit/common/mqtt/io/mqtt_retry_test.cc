@@ -43,6 +43,20 @@ TEST(MqttRetry, TenThousandSitesReturnEvenlyWithinAMinuteHoweverLongTheServerWas
   }
 }
 
+TEST(MqttRetry, OnlyAClientThatHasWaitedForItsTurnInALargeCrowdOutlastsABusyServer) {
+  Duration spread = seconds(45);
+  const MqttOptions options{.reconnect_spread = [&spread] { return spread; }};
+  MqttRetry retry(options);
+  const Instant began{0}, lost = began + seconds(100);
+  retry.ready(began);
+  retry.over(lost, Culprit::path);
+  EXPECT_LT(retry.patient_until(lost), lost);
+  retry.over(lost, Culprit::server);
+  EXPECT_EQ(retry.patient_until(lost), lost + seconds(90));
+  spread = seconds(4);
+  EXPECT_LT(retry.patient_until(lost), lost);
+}
+
 TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
   const MqttOptions options{.reconnect_spread = [] { return seconds(60); }};
   MqttRetry retry(options);
