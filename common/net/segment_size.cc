@@ -40,8 +40,8 @@ bool SegmentSize::ended(Instant now, const PathSigns& signs) {
   const bool stalled = lacks_answer(signs) || (signs.repeats > 0 && signs.largest_delivered < signs.segment_bytes);
   stuck_before_ = stuck_segment(signs);
   if (std::exchange(stalled_before_, stalled) && stalled && stuck_before_ == 0 &&
-      signs.segment_bytes > small_segment_bytes)
-    return shrink(now, signs.segment_bytes, false);
+      signs.segment_bytes > smallest_segment_bytes)
+    return shrink(now, signs.segment_bytes, proved_);
   if (now < retry_full_at_) return false;
   *this = {};
   return true;

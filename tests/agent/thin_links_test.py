@@ -94,8 +94,8 @@ class SmallMtu(ThinCase):
     def described(self):
         return self.at_server(self.bin / 'edgelog', 'agent', 'describe', 'a1', '--brokers', f'127.0.0.1:{self.kafka}')
 
-    def cross(self, mtu, segment_bytes):
-        self.link.shape = dataclasses.replace(BROADBAND, mtu=mtu)
+    def cross(self, segment_bytes, **limit):
+        self.link.shape = dataclasses.replace(BROADBAND, **limit)
         self.enrol()
         self.start_agent()
         self.post('cams', 100_000)
@@ -105,10 +105,13 @@ class SmallMtu(ThinCase):
         self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])
 
     def test_a_backlog_crosses_a_path_that_drops_packets_above_1400_bytes(self):
-        self.cross(1400, 1200)
+        self.cross(1200, mtu=1400)
 
     def test_a_site_enrols_and_delivers_where_even_the_handshake_is_too_large(self):
-        self.cross(600, 536)
+        self.cross(536, mtu=600)
+
+    def test_a_site_gets_through_where_only_the_way_back_is_narrow(self):
+        self.cross(536, mtu_to_site=1000)
 
 
 class GatewayRestart(ThinCase):

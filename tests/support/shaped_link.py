@@ -27,6 +27,7 @@ class Shape:
     life: float = 0  # each connection is reset this long after its SYN; 0: never
     buffer: int = 64_000
     mtu: int = 1500  # larger packets vanish without an ICMP message
+    mtu_to_site: int = 1500  # a further limit in that direction only
 
 
 BROADBAND = Shape(10e6, 0.02, buffer=1_000_000)
@@ -135,7 +136,8 @@ class ShapedLink:
             if segment.flags & (ACK | RST) == ACK:
                 os.write(direction.source, segment.refusal())
             return
-        if (direction.busy_until - now) * shape.rate > shape.buffer or len(packet) > shape.mtu:
+        mtu = shape.mtu if direction is self.directions[0] else min(shape.mtu, shape.mtu_to_site)
+        if (direction.busy_until - now) * shape.rate > shape.buffer or len(packet) > mtu:
             return
         self.bytes += len(packet)
         direction.busy_until = max(direction.busy_until, now) + len(packet) / shape.rate

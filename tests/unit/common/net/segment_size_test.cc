@@ -53,10 +53,14 @@ TEST(SegmentSize, ASilentServerGetsSmallerSegmentsWithoutBlameForThePath) {
   SegmentSize size;
   EXPECT_FALSE(size.ended(now, silent));
   EXPECT_TRUE(size.ended(now, silent));
+  EXPECT_EQ(size.bytes(), 1200u);
   PathSigns signs = silent;
   signs.segment_bytes = 1188;
+  EXPECT_FALSE(size.ended(now, signs));
+  EXPECT_TRUE(size.ended(now, signs)) << "an answer of one segment may be too large for the way back";
+  signs.segment_bytes = 524;
   for (int attempt = 0; attempt < 5; ++attempt) EXPECT_FALSE(size.ended(now, signs));
-  EXPECT_EQ(size.bytes(), 1200u);
+  EXPECT_EQ(size.bytes(), 536u);
   EXPECT_FALSE(size.drops_large_packets());
 }
 
