@@ -107,8 +107,14 @@ class Readings(unittest.TestCase):
         self.assertEqual(model.likely_field('Orangery Temp', 'degrees-fahrenheit'), 'temperature_c')
 
     def test_a_delta_t_under_a_temperature_is_converted_as_a_difference(self):
-        for name, celsius in (('CHW dT', 10), ('Delta-T', 10), ('Delta Tower Temp', -7.778), ('SupplyAirHumidTemp', -7.778)):
+        for name, celsius in (('CHW dT', 10), ('Delta-T', 10), ('Delta Tower Temp', -7.778), ('SupplyAirHumidTemp', -7.778),
+                              ('HW_dTemp', 10), ('MixedT', -7.778), ('ColdTEMP', -7.778), ('AHU-1 DT', -7.778)):
             self.assertEqual(self.reading(18, 'degrees-fahrenheit', name, field='temperature_c'), {'temperature_c': celsius})
+
+    def test_the_unit_of_a_difference_counts_whatever_the_name_and_the_file_say(self):
+        self.assertEqual(self.reading(18, 'delta-degrees-fahrenheit', field='temperature_c'), {'temperature_c': 10})
+        point = Point('Coil', INPUT, 'temperature_c', unit='degrees-fahrenheit')
+        self.assertEqual(reading_of(point, Sample(10, None, 'delta-degrees-kelvin'))['temperature_c'], 10)
 
     def test_pulses_are_multiplied_by_scale_and_factor(self):
         def meter(scale, **point):
@@ -165,6 +171,7 @@ class Controller:
 
 
 def messages(box):
+    box.seal()
     requests = [box.remove(0) for _ in range(len(box.waiting))]
     return [json.loads(line) for request in requests for line in gzip.decompress(request.body).splitlines()]
 
@@ -285,6 +292,18 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         waiting.cancel()
         self.assertEqual(most, {'1': 1, '2': 1, 'all': 2})
 
+    async def test_devices_on_ip_that_are_lost_together_are_searched_one_after_the_other(self):
+        controller, shared = Controller(), trunks.Trunks()
+        controller.search = mock.AsyncMock(return_value=set())
+        lost = [Poller(Device(f'd{i}', i, '', []), reader.Reader(controller, i, '', shared), None, True) for i in range(5)]
+        with mock.patch.object(trunks, 'SEARCHES_APART_SECONDS', 3600):
+            searches = [asyncio.create_task(poller.search()) for poller in lost]
+            done, _ = await asyncio.wait(searches, return_when=asyncio.FIRST_COMPLETED)
+        lost[0].reader.address, lost[0].next_search = '10.0.0.5:47808', 0
+        with mock.patch('edgelog_bacnet.poller.SEARCH_QUEUE_SECONDS', 0):
+            await lost[0].search()  # it gives up its place, to be asked at its address
+        self.assertEqual((len(done), controller.search.await_count), (1, 1))
+
     async def test_a_trunk_that_is_too_slow_is_named_once(self):
         shared = trunks.Trunks()
         with mock.patch('edgelog_bacnet.poller.log') as log:
@@ -381,13 +400,27 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         controller.id = 2
         self.assertEqual(await self.poll(self.poller(controller)), ['other-device-at-its-address'])
 
-    async def test_a_full_outbox_drops_the_oldest_and_counts_them(self):
-        box, posted = outbox.Outbox('http://127.0.0.1', '', bytes_max=1100), []
-        for i in range(10):
-            box.add([{'i': i}])
-        box.post = lambda request: (posted.append(json.loads(gzip.decompress(request.body))), (200, '{"stored":1}'))[1]
-        sending = asyncio.create_task(box.send_forever())
-        while box.waiting:
-            await asyncio.sleep(0.01)
+    async def posted_by(self, box):
+        """Returns the messages of each request."""
+        bodies = []
+        box.post = lambda request: (bodies.append(gzip.decompress(request.body)), (200, '{"stored":1}'))[1]
+        with mock.patch.object(outbox, 'GATHER_SECONDS', 0):
+            sending = asyncio.create_task(box.send_forever())
+            while box.unsent():
+                await asyncio.sleep(0.01)
         sending.cancel()
-        self.assertEqual([one.get('i', {'dropped': one.get('count')}) for one in posted], [0, 8, 9, {'dropped': 7}])
+        return [[json.loads(line) for line in body.splitlines()] for body in bodies]
+
+    async def test_the_readings_of_many_devices_share_a_request(self):
+        box = outbox.Outbox('http://127.0.0.1', '')
+        for i in range(0, 1200, 3):
+            box.add([{'i': i}, {'i': i + 1}, {'i': i + 2}])
+        self.assertEqual([[one['i'] for one in request] for request in await self.posted_by(box)],
+                         [list(range(1000)), list(range(1000, 1200))])
+
+    async def test_a_full_outbox_drops_the_oldest_and_counts_them(self):
+        box = outbox.Outbox('http://127.0.0.1', '', bytes_max=1100)
+        with mock.patch.object(outbox, 'MESSAGES_PER_REQUEST', 1):
+            box.add([{'i': i} for i in range(10)])
+        self.assertEqual([one.get('i', {'dropped': one.get('count')}) for one, in await self.posted_by(box)],
+                         [0, 8, 9, {'dropped': 7}])

@@ -139,9 +139,9 @@ async def run(args: argparse.Namespace, devices: list[Device], token: str) -> in
         if not task.cancelled():
             task.result()  # only an exception ends them, and it ends the program too
     deadline = time.monotonic() + LAST_DELIVERY_SECONDS
-    if outbox.waiting:
+    if outbox.unsent():
         log.info('stopping; waiting up to %d s for the agent to take %d readings', LAST_DELIVERY_SECONDS, outbox.unsent())
-    while outbox.waiting and time.monotonic() < deadline:
+    while outbox.unsent() and time.monotonic() < deadline:
         await asyncio.sleep(0.05)
     if lost := outbox.unsent() + outbox.lost:
         log.error('stopped; %d readings have not reached the agent', lost)

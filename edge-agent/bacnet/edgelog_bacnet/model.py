@@ -6,7 +6,8 @@ CUBIC_FOOT_M3 = 0.028316846592
 US_GALLON_M3 = 0.003785411784
 
 # For each field, the units that it can be made of, by their names in ASHRAE 135, and the factor to the field's own.
-TEMPERATURES = {'degrees-celsius': 1.0, 'degrees-fahrenheit': 5 / 9, 'degrees-kelvin': 1.0}
+TEMPERATURE_DIFFERENCES = {'delta-degrees-fahrenheit': 5 / 9, 'delta-degrees-kelvin': 1.0}
+TEMPERATURES = {'degrees-celsius': 1.0, 'degrees-fahrenheit': 5 / 9, 'degrees-kelvin': 1.0, **TEMPERATURE_DIFFERENCES}
 ENERGIES = {'watt-hours': 1.0, 'kilowatt-hours': 1e3, 'megawatt-hours': 1e6, 'joules': 1 / 3600, 'kilojoules': 1 / 3.6,
             'megajoules': 1e3 / 3.6, 'btus': BTU_WH, 'kilo-btus': 1e3 * BTU_WH, 'mega-btus': 1e6 * BTU_WH,
             'therms': 1e5 * BTU_WH, 'ton-hours': 12e3 * BTU_WH}
@@ -61,7 +62,8 @@ OTHER_TOPIC = 'bacnet'
 DIFFERENCE_WORDS = (r'offset|band|diff|delta|hyst|\badj|shift|calib|superheat|subcool|deviat|correct|korrekt|abweich|spreiz|'
                     r'[eé]cart|\b(db|dt|err|error|rise|drop|span|range|gain|bias|step|approach|setback)\b')
 
-DELTA_T = r'dT(?![a-z])|(?i:[Δ∆]\s?T|delta[\W_]?t(emp\w*)?(?![a-z])|(?<![a-z])dt(?![a-z]))'  # surely a difference
+# Surely a difference. "DT" may be a discharge temperature, and "MixedT" is that of mixed air.
+DELTA_T = r'(?<![a-z])dT(emp)?(?![a-z])|(?i:[Δ∆]\s?T|delta[\W_]?t(emp\w*)?(?![a-z]))'
 
 # What people type instead of BACnet's names, in lower case.
 SHORT_UNITS = {'c': 'degrees-celsius', 'celsius': 'degrees-celsius', 'f': 'degrees-fahrenheit',
@@ -110,7 +112,7 @@ def likely_field(name: str, unit: str) -> str:
     is_setting = says(r'set ?p|stpt|\bspt?\b|\bset\b|soll|consigne|limit|\bmin\b|\bmax\b')
     if unit in TEMPERATURES:
         # Many devices give a difference the unit of a temperature, and 2 °F more are not -16.7 °C.
-        if says(DIFFERENCE_WORDS) or is_delta_t(name) or unit == 'degrees-kelvin':
+        if says(DIFFERENCE_WORDS) or is_delta_t(name) or unit in ('degrees-kelvin', *TEMPERATURE_DIFFERENCES):
             return PLAIN
         return 'setpoint_c' if is_setting else 'dew_point_c' if says('dew') else 'temperature_c'
     if is_setting or unit == 'no-units':

@@ -17,6 +17,9 @@ from .readings import Fields
 
 log = logging.getLogger(__name__)
 MESSAGES_PER_REQUEST = 1000
+# An agent on flash gives a commit to each request of a sender that posts again right after its answer. With this pause,
+# the readings of many devices share one.
+GATHER_SECONDS = 0.5
 WAITING_BYTES_MAX = 8 << 20
 REQUEST_OVERHEAD_BYTES = 300  # what Python needs beside the body
 TIMEOUT_SECONDS = 60
@@ -41,6 +44,7 @@ class Outbox:
         self.url = urlsplit(agent_url)
         self.token = token
         self.bytes_max = bytes_max
+        self.gathered: list[Fields] = []  # for the next request
         self.waiting: deque[Request] = deque()  # the first may be under way
         self.waiting_bytes = 0
         self.filled = asyncio.Event()
@@ -48,12 +52,17 @@ class Outbox:
         self.lost_reported = 0
 
     def add(self, messages: Sequence[Fields]) -> None:
-        for first in range(0, len(messages), MESSAGES_PER_REQUEST):
-            part = messages[first:first + MESSAGES_PER_REQUEST]
-            body = gzip.compress('\n'.join(json.dumps(one, separators=(',', ':')) for one in part).encode())
-            self.waiting.append(Request(uuid.uuid4().hex, body, len(part)))
-            self.waiting_bytes += len(body) + REQUEST_OVERHEAD_BYTES
+        for message in messages:
+            self.gathered.append(message)
             self.filled.set()
+            if len(self.gathered) == MESSAGES_PER_REQUEST:
+                self.seal()
+
+    def seal(self) -> None:
+        part, self.gathered = self.gathered, []
+        body = gzip.compress('\n'.join(json.dumps(one, separators=(',', ':')) for one in part).encode())
+        self.waiting.append(Request(uuid.uuid4().hex, body, len(part)))
+        self.waiting_bytes += len(body) + REQUEST_OVERHEAD_BYTES
         while self.waiting_bytes > self.bytes_max and len(self.waiting) > 2:
             if self.lost == self.lost_reported:
                 log.error('%d MiB of readings wait for the agent; dropping the oldest', self.bytes_max >> 20)
@@ -66,7 +75,7 @@ class Outbox:
         return request
 
     def unsent(self) -> int:
-        return sum(request.messages for request in self.waiting)
+        return len(self.gathered) + sum(request.messages for request in self.waiting)
 
     def post(self, request: Request) -> tuple[int, str]:
         """Returns the status and the answer; the status is 0 if none came. It blocks, so it runs in a thread."""
@@ -106,6 +115,10 @@ class Outbox:
     async def send_forever(self) -> None:
         while True:
             await self.filled.wait()
+            if not self.waiting:
+                await asyncio.sleep(GATHER_SECONDS)
+            if not self.waiting:
+                self.seal()
             await self.deliver(self.waiting[0])
             self.remove(0)
             if self.lost > self.lost_reported:
@@ -113,5 +126,5 @@ class Outbox:
                 log.error('%d readings were dropped while the agent was away', dropped)
                 self.add([{'stream': OTHER_TOPIC, 'device': 'edgelog-bacnet', 'point': 'dropped', 'time': now_ms(),
                            'count': dropped}])
-            if not self.waiting:
+            if not self.waiting and not self.gathered:
                 self.filled.clear()

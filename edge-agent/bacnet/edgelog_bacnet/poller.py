@@ -16,7 +16,7 @@ from .readings import Fields, Sample, reading_of, unit_in_force
 from .trunks import Trunks
 
 log = logging.getLogger(__name__)
-SEARCH_SECONDS, SEARCH_AGAIN_SECONDS = 4, 300
+SEARCH_SECONDS, SEARCH_AGAIN_SECONDS, SEARCH_QUEUE_SECONDS = 4, 300, 10
 POINTS_PER_STEP = 100  # they share one time, and go to the agent together
 FIRST_POLLS_APART_SECONDS = 0.5
 WARN_AGAIN_SECONDS = 3600
@@ -66,9 +66,13 @@ class Poller:
     async def search(self) -> None:
         if not self.may_move or time.monotonic() < self.next_search:
             return
+        try:  # it is more likely to return at its address, so a long queue of searches must not keep it from being asked
+            async with asyncio.timeout(SEARCH_QUEUE_SECONDS if self.reader.address else None):
+                await self.reader.trunks.turn_to_search()
+        except TimeoutError:
+            return
         self.next_search = time.monotonic() + SEARCH_AGAIN_SECONDS
-        async with self.reader.trunk().turn(silent=True, pause=0):  # routers pass a search on to their trunks
-            found = await self.reader.network.search(SEARCH_SECONDS, device_id=self.device.id)
+        found = await self.reader.network.search(SEARCH_SECONDS, device_id=self.device.id)
         addresses = {address for _, address in found}
         if len(addresses) == 1 and self.reader.address not in addresses:
             self.reader.address = addresses.pop()

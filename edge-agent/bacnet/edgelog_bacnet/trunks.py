@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager
 from .network import TIMEOUT_SECONDS
 
 POLLS_AT_ONCE = 3  # they fill each other's rests; more would only make each poll take longer
+SEARCHES_APART_SECONDS = 1
 
 
 class Trunk:
@@ -45,6 +46,12 @@ class Trunk:
 class Trunks:
     def __init__(self) -> None:
         self.by_name: dict[str, Trunk] = {}
+        self.searching = asyncio.Lock()
+
+    async def turn_to_search(self) -> None:
+        """Routers pass each search on to all of their trunks, even one for a device on IP."""
+        await self.searching.acquire()
+        asyncio.get_running_loop().call_later(SEARCHES_APART_SECONDS, self.searching.release)
 
     def behind_router(self, address: str) -> Trunk | None:
         found = re.fullmatch(r'(\d+):\w+@(.*)', address)
