@@ -109,13 +109,15 @@ class AgentProcess {
     Plan plan = liaison_.first_plan();
     Config core = config_.core;
     core.streams = std::move(plan.streams);
-    core.flash = config_.flash == "auto" ? is_on_flash(config_.data) : config_.flash == "true";
+    const Medium medium = medium_of(config_.data);
+    core.flash = config_.flash == "auto" ? medium == Medium::flash : config_.flash == "true";
     if (core.flash)
       LOG(info, "{} is on flash: committing about once a second, and doors and alarms at once", config_.data);
     driver_ =
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
+    if (medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
     open_inputs(std::move(plan.inputs), input_rows);
     const config::Endpoint& admin = config_.admin_endpoint;
     if (auto status = board_->start(admin.host, admin.port); !status) return status;

@@ -203,6 +203,15 @@ void StatusBoard::show_renewal(const std::string& trouble, const std::string& ex
   ready_.note("certificate", trouble.empty() || blocks ? std::vector<std::string>{} : std::vector{trouble});
 }
 
+void StatusBoard::show_data_in_memory(const std::string& folder) {
+  const std::string note = fmt::format(
+      "{} lies on an overlay that keeps its changes in memory, so a power cut loses the events that wait there; mount "
+      "a writable partition at that folder",
+      folder);
+  LOG(warning, "{}", note);
+  ready_.note("disk", {note});
+}
+
 void StatusBoard::show_orders(const std::string& trouble, const std::string& ignored) {
   ready_.report("order", trouble);
   ready_.note("order", ignored.empty() ? std::vector<std::string>{} : std::vector{ignored});

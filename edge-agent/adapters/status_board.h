@@ -34,6 +34,7 @@ class StatusBoard {
   // Why the certificate is not renewed. That makes the agent unready only while it has no uplink, or once
   // there is a sentence about the `expiry`.
   void show_renewal(const std::string& trouble, const std::string& expiry);
+  void show_data_in_memory(const std::string& folder);
   // Why the site does not run what was ordered, and why it has ignored an order.
   void show_orders(const std::string& trouble, const std::string& ignored);
 

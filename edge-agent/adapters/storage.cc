@@ -4,12 +4,15 @@
 #include <fstream>
 #include <sstream>
 #include <string>
+#include <vector>
 
 namespace edgelog::agent {
 namespace {
 
+using StoragePath = std::filesystem::path;
+
 struct Mount {
-  std::string numbers, source;  // "179:2", "/dev/mmcblk0p2"
+  std::string numbers, type, source, options;  // "179:2", "ext4", "/dev/mmcblk0p2", "rw"
 };
 
 // The kernel writes a space in a path as \040.
@@ -18,8 +21,10 @@ std::string unescape_mount_path(std::string path) {
   return path;
 }
 
-// proc_pid_mountinfo(5). Of several mounts at one place, the last hides the others.
-Mount mount_of(const std::filesystem::path& folder, const std::filesystem::path& root) {
+// proc_pid_mountinfo(5). Of several mounts at one place, the last hides the others. Empty: there is no such folder.
+Mount mount_of(const StoragePath& given, const StoragePath& root) {
+  std::error_code error;
+  const StoragePath folder = std::filesystem::canonical(given, error);
   Mount best;
   std::size_t longest = 0;
   std::ifstream table(root / "proc/self/mountinfo");
@@ -30,8 +35,8 @@ Mount mount_of(const std::filesystem::path& folder, const std::filesystem::path&
     fields >> skipped >> skipped >> mount.numbers >> skipped >> place;
     while (fields >> skipped && skipped != "-") {
     }
-    fields >> skipped >> mount.source;
-    const std::filesystem::path at = unescape_mount_path(place);
+    fields >> mount.type >> mount.source >> mount.options;
+    const StoragePath at = unescape_mount_path(place);
     const bool holds = std::mismatch(at.begin(), at.end(), folder.begin(), folder.end()).first == at.end();
     if (!holds || place.size() < longest) continue;
     longest = place.size();
@@ -40,25 +45,69 @@ Mount mount_of(const std::filesystem::path& folder, const std::filesystem::path&
   return best;
 }
 
-// `link`: to a block device in sysfs. A device that is made of others lists them as its slaves.
-bool is_flash_device(const std::filesystem::path& link, int depth = 0) {
+// Where an overlay writes. A container cannot see that folder.
+StoragePath upper_folder(const Mount& overlay) {
+  constexpr std::string_view key = "upperdir=";
+  std::istringstream options(overlay.options);
+  for (std::string option; std::getline(options, option, ',');)
+    if (option.starts_with(key)) return unescape_mount_path(option.substr(key.size()));
+  return {};
+}
+
+std::vector<StoragePath> sysfs_entries(const StoragePath& folder) {
+  std::vector<StoragePath> entries;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end; at.increment(error))
+    entries.push_back(at->path());
+  return entries;
+}
+
+bool is_card(const StoragePath& device) { return device.filename().string().starts_with("mmcblk"); }
+
+// `link`: to a block device in sysfs. A device that is made of others lists them as its slaves. Nothing: there is no
+// such device, or a file stands in for it.
+std::optional<bool> leads_to_card(const StoragePath& link, int depth = 0) {
   constexpr int depth_max = 8;
   std::error_code error;
-  const std::filesystem::path device = std::filesystem::canonical(link, error);
-  if (error || depth > depth_max) return false;
-  if (device.filename().string().starts_with("mmcblk")) return true;
-  for (std::filesystem::directory_iterator at(device / "slaves", error), end; !error && at != end; at.increment(error))
-    if (is_flash_device(at->path(), depth + 1)) return true;
+  const StoragePath device = std::filesystem::canonical(link, error);
+  if (error || depth > depth_max || device.filename().string().starts_with("loop")) return std::nullopt;
+  if (is_card(device)) return true;
+  for (const StoragePath& slave : sysfs_entries(device / "slaves"))
+    if (const auto found = leads_to_card(slave, depth + 1); found.value_or(true)) return found;
   return false;
+}
+
+// Only hardware has the link `device`. An empty drive has no size, and a boot ROM holds no data.
+bool has_only_cards(const StoragePath& root) {
+  bool has_card = false;
+  for (const StoragePath& disk : sysfs_entries(root / "sys/block")) {
+    std::error_code error;
+    std::int64_t sectors = 0;
+    std::ifstream(disk / "size") >> sectors;
+    if (sectors == 0 || !std::filesystem::exists(disk / "device", error)) continue;
+    if (!is_card(disk) && !disk.filename().string().starts_with("mtdblock")) return false;
+    has_card = has_card || is_card(disk);
+  }
+  return has_card;
+}
+
+// The numbers also find the card behind "/dev/root". Btrfs, ZFS and a container's overlay have numbers of their own, so
+// for them the machine's disks decide.
+bool is_flash_mount(const Mount& mount, const StoragePath& root) {
+  if (mount.source.starts_with("/dev/mmcblk") || mount.type == "ubifs" || mount.type == "jffs2") return true;
+  const auto found = mount.numbers.empty() ? std::nullopt : leads_to_card(root / "sys/dev/block" / mount.numbers);
+  return found ? *found : has_only_cards(root);
 }
 
 }  // namespace
 
-// The numbers also find the card behind "/dev/root". Btrfs has numbers of its own, so only its source tells.
-bool is_on_flash(const std::filesystem::path& folder, const std::filesystem::path& root) {
-  std::error_code error;
-  const Mount mount = mount_of(std::filesystem::canonical(folder, error), root);
-  return mount.source.starts_with("/dev/mmcblk") || is_flash_device(root / "sys/dev/block" / mount.numbers);
+Medium medium_of(const std::filesystem::path& folder, const std::filesystem::path& root) {
+  Mount mount = mount_of(folder, root);
+  if (mount.type == "overlay") {
+    mount = mount_of(upper_folder(mount), root);
+    if (mount.type == "tmpfs") return Medium::memory_overlay;
+  }
+  return is_flash_mount(mount, root) ? Medium::flash : Medium::disk;
 }
 
 std::optional<std::int64_t> bytes_written_by_process() {

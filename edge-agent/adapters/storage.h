@@ -6,9 +6,15 @@
 
 namespace edgelog::agent {
 
-// Whether an existing folder lies on an SD card or eMMC, also through LUKS, LVM or RAID. A card in a USB reader looks
-// like any other disk. Tests give another `root` for /proc and /sys.
-bool is_on_flash(const std::filesystem::path& folder, const std::filesystem::path& root = "/");
+enum class Medium : std::uint8_t {
+  disk,
+  flash,           // an SD card, eMMC or raw flash; a card in a USB reader looks like any other disk
+  memory_overlay,  // a read-only file system whose changes are kept in memory
+};
+
+// What an existing folder lies on, also through LUKS, LVM, RAID and overlays. Tests give another `root` for /proc and
+// /sys.
+Medium medium_of(const std::filesystem::path& folder, const std::filesystem::path& root = "/");
 
 // What this process has made the kernel write to storage, without the file system's own journal. Nothing: the kernel
 // does not count it.

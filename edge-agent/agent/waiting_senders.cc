@@ -10,6 +10,8 @@ constexpr std::size_t senders_max = 20'000;
 // Among hundreds of devices, some send just after every commit by chance. A response within an Nth of the
 // silence before it multiplies the odds against that by N, so a quick sender needs three in a row, and a slow one more.
 constexpr std::int64_t stall_ratio_min = 3, stall_ratio_max = 32, odds_needed = 6000;
+// A mistake about a sender with so many outstanding costs few commits, so one very quick response is enough.
+constexpr std::uint32_t large_window = 10;
 constexpr Duration stall_silence_min = milliseconds(100), stall_response_max = milliseconds(300);
 // A sender that gets its commits at once shows nothing any more, so it must wait for one now and then.
 constexpr Duration trust_lasts = seconds(20);
@@ -47,7 +49,8 @@ void WaitingSenders::judge_response(Instant now, Sender& sender) {
   }
   sender.window = sender.released_with;
   if (trusted) return;
-  sender.odds = std::min(sender.odds * ratio, odds_needed);
+  const bool plain = ratio == stall_ratio_max && sender.window >= large_window;
+  sender.odds = plain ? odds_needed : std::min(sender.odds * ratio, odds_needed);
   if (sender.odds < odds_needed) return;
   sender.trusted_until = now + trust_lasts;
 }

@@ -6,6 +6,16 @@
 #include "edge-agent/core/taking.h"
 
 namespace edgelog::agent {
+namespace {
+
+Duration period_after(Pace& pace, Duration took) {
+  const Duration shortest{flash_commit_period.value() / 2};
+  pace.slow_commit = std::max(std::min(took, flash_commit_period), Duration{pace.slow_commit.value() / 8 * 7});
+  return std::clamp(Duration{flash_acknowledgement_within.value() - pace.slow_commit.value()}, shortest,
+                    flash_commit_period);
+}
+
+}  // namespace
 
 void expedite(State& state, Stream& stream) {
   if (!state.config.flash) return;
@@ -13,25 +23,30 @@ void expedite(State& state, Stream& stream) {
   state.urgent = true;
 }
 
+bool is_expedited(const Stream& stream, const Lane& lane) {
+  return lane.unsealed.front().index < stream.expedited_before;
+}
+
 void pace_commit_began(State& state, Instant now) {
   Pace& pace = state.pace;
   pace.began = now;
   pace.sender_awaits_this = std::exchange(pace.sender_awaits_next, false);
-  if (state.config.flash) pace.next_commit = now + flash_commit_period;
 }
 
 // A sender that waited for this commit will send its next event now. If a seal started a commit first, that event would
 // wait for two syncs.
 void pace_committed(State& state, Instant now) {
   Pace& pace = state.pace;
+  const Duration took = now - pace.began;
+  if (state.config.flash) pace.next_commit = pace.began + period_after(pace, took);
   if (!std::exchange(pace.sender_awaits_this, false)) return;
-  pace.expects_event_until = now + std::min(Duration{2 * (now - pace.began).value()}, state.config.round_linger);
+  pace.expects_event_until = now + std::min(Duration{2 * took.value()}, state.config.round_linger);
 }
 
 Instant earliest_seal(const State& state, const Stream& stream, const Lane& lane) {
   const Pace& pace = state.pace;
-  const bool paced = state.config.flash && lane.unsealed.front().index >= stream.expedited_before;
-  if (state.journal.under_way()) return paced || pace.sender_awaits_this ? never : Instant{};
+  if (state.journal.under_way()) return state.config.flash || pace.sender_awaits_this ? never : Instant{};
+  const bool paced = state.config.flash && !is_expedited(stream, lane);
   return std::min(round_due(state), std::max(pace.expects_event_until, paced ? pace.next_commit : Instant{}));
 }
 

@@ -5,12 +5,15 @@
 
 namespace edgelog::agent {
 
-// Between the starts of two commits on flash. With the sync, an acknowledgement then comes within the second after
-// which some MQTT libraries give up. It is no round figure, so that devices with a timer do not keep in step with it.
+// Between the starts of two commits on flash. It is no round figure, so that devices with a timer do not keep in step
+// with it.
 inline constexpr Duration flash_commit_period = milliseconds(850);
+// Some MQTT libraries give up after a second. So a slow card gets a shorter period, down to half of the usual one.
+inline constexpr Duration flash_acknowledgement_within = milliseconds(950);
 
 // On flash, what the stream has taken so far is committed and sealed without waiting for the period.
 void expedite(State&, Stream&);
+bool is_expedited(const Stream&, const Lane&);  // its oldest unsealed event
 void pace_commit_began(State&, Instant now);
 void pace_committed(State&, Instant now);
 

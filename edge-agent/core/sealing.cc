@@ -21,7 +21,8 @@ WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventI
 
 Instant gathering_end(const State& state, const Stream& stream, const Lane& lane) {
   if (stream.settings.linger != until_answered) return lane.linger_from + stream.settings.linger;
-  if (stream.window.empty()) return Instant{};
+  // An expedited event has a commit anyway. Sealed after the answer, it would need a second one.
+  if (stream.window.empty() || is_expedited(stream, lane)) return Instant{};
   return state.urgent_linger && stream.rank() > Rank{} ? lane.linger_from + *state.urgent_linger : never;
 }
 

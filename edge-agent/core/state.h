@@ -23,6 +23,7 @@ struct Pace {
   Instant next_commit{};                                        // on flash, none starts before, unless it is urgent
   bool sender_awaits_this = false, sender_awaits_next = false;  // the commit under way, and the one being gathered
   Instant expects_event_until{};
+  Duration slow_commit{0};  // the longest of the recent ones
 };
 
 struct State {

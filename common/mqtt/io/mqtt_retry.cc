@@ -42,7 +42,9 @@ std::string MqttRetry::failed(const std::string& found) {
       options_, again ? "the server does not answer as an MQTT server: check the port" : "the connection failed");
 }
 
-bool MqttRetry::has_large_crowd() const { return options_.reconnect_spread && options_.reconnect_spread() > large_crowd; }
+bool MqttRetry::has_large_crowd() const {
+  return options_.reconnect_spread && options_.reconnect_spread() > large_crowd;
+}
 
 // If the server's own network was down, all clients come without a turn. Those that leave early spare it the costly
 // half of a handshake that would end too late anyway.

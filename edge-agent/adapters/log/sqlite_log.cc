@@ -144,7 +144,6 @@ void SqliteLog::State::commit(CommitWork& job, std::function<void(CommitDone)>& 
   result.status = apply(job, result);
   if (result.status) {
     if (auto named = loss_is_named(job.transaction); !named) return fail(named.error());
-    if (auto tended = store->tend(); !tended) return fail(tended.error());
   } else if (result.status.error().code != Code::full) {
     // A write or sync that failed leaves pages of unknown state: only what is read back from disk counts.
     return fail(result.status.error());
@@ -152,9 +151,13 @@ void SqliteLog::State::commit(CommitWork& job, std::function<void(CommitDone)>& 
     return fail(made_room.error());  // else the WAL may begin again in the room that it has
   }
   measure();
+  const bool durable = static_cast<bool>(result.status);
   result.work = std::move(job);
   post(
       [done = std::move(done), result = std::make_shared<CommitDone>(std::move(result))] { done(std::move(*result)); });
+  // A checkpoint takes two more syncs, and nobody who waits for this commit needs them.
+  if (!durable) return;
+  if (auto tended = store->tend(); !tended) fail(tended.error());
 }
 
 Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {

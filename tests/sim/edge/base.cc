@@ -63,7 +63,8 @@ const std::vector<std::string>& fault_names() {
                                               "thin link reset",
                                               "piece sent",
                                               "piece damaged",
-                                              "piece did not fit"};
+                                              "piece did not fit",
+                                              "seed on flash"};
   return names;
 }
 

@@ -77,6 +77,7 @@ enum class Fault : std::uint8_t {
   piece_sent,
   piece_damaged,
   piece_refused,
+  on_flash,
   count
 };
 enum class Check : std::uint8_t {

@@ -40,6 +40,7 @@ class World {
 
   SeedResult run() {
     describe();
+    if (plan_.flash) base_.injected(Fault::on_flash);
     for (auto& gateway : gateways_) gateway->start();
     share_out();
     tell_topics();
@@ -59,6 +60,7 @@ class World {
               plan_.devices, plan_.partitions, to_millis(plan_.safety) / 1000,
               plan_.rules.kafka ? "Kafka's" : "cloud-broker's", to_millis(plan_.rules.memory) / 1000,
               to_millis(plan_.rules.retention) / 1000, plan_.small_bound, plan_.small_age);
+    if (plan_.flash) base_.say("the agents' data lies on flash");
     if (const LinkPlan& link = plan_.link; link.is_thin())
       base_.say(
           "link: {} B/s, round trip {} ms, reset after {} ms, {} events wait, picture of {} bytes, pieces {}, calm {}",

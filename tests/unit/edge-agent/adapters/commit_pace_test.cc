@@ -37,14 +37,14 @@ class CommitPaceTest : public ::testing::TestWithParam<bool> {
     if (!bench.driver->on_flash()) bench.driver->hurry();
     bench.driver->when_durable(bench.inlet, ++tickets);
   }
-  // A commit takes 30 ms, and the log answers within 10.
+  // A commit takes sync_ms, and the log answers within 10 ms.
   void pass(Duration time) {
     for (const Instant end = bench.moment.now + time; bench.moment.now < end;) {
       if (bench.wake_at <= bench.moment.now) bench.driver->wake();
       bench.advance(milliseconds(10));
-      bench.answer_all();
+      if (log_answers) bench.answer_all();
       syncing_ms = bench.log->jobs.empty() ? 0 : syncing_ms + 10;
-      if (syncing_ms < 30) continue;
+      if (syncing_ms < sync_ms) continue;
       syncing_ms = 0;
       bench.log->run_one();
     }
@@ -64,7 +64,8 @@ class CommitPaceTest : public ::testing::TestWithParam<bool> {
   PowerCutVfs disk{"commit-pace", {}, 1, Writes::in_sectors};
   Bench bench{"json", paced_config()};
   std::uint64_t tickets = 0, commits_before = 0;
-  int syncing_ms = 0;
+  int sync_ms = 30, syncing_ms = 0;
+  bool log_answers = true;
 };
 class FlashTest : public CommitPaceTest {};
 
@@ -131,6 +132,40 @@ TEST_P(FlashTest, ADoorTakesOneCommitAtOnce) {
   pass(milliseconds(50));
   EXPECT_TRUE(bench.driver->core().all_acknowledged());
   EXPECT_EQ(commits(), 1u);
+}
+
+TEST_P(FlashTest, ADoorDoesNotWaitForTheAnswerToTheOneBefore) {
+  log_answers = false;
+  const std::uint64_t published = bench.driver->core().counts().batches_published;
+  for (int n = 0; n < 2; ++n) {
+    send("doors", R"({"open":true})");
+    pass(milliseconds(40));
+  }
+  EXPECT_EQ(bench.driver->core().counts().batches_published, published + 2);
+  log_answers = true;
+  pass(milliseconds(100));
+  EXPECT_TRUE(bench.driver->core().all_acknowledged());
+  EXPECT_EQ(commits(), 2u);
+}
+
+TEST_P(FlashTest, DoorsThatComeDuringACommitShareOneBatch) {
+  const std::uint64_t sealed = bench.driver->core().counts().batches_sealed;
+  for (int n = 0; n < 10; ++n) send("doors", R"({"open":true})");
+  pass(milliseconds(100));
+  EXPECT_TRUE(bench.driver->core().all_acknowledged());
+  EXPECT_EQ(bench.driver->core().counts().batches_sealed, sealed + 2);
+}
+
+TEST_P(FlashTest, ASlowCardStillAcknowledgesWithinASecond) {
+  sync_ms = 300;
+  send("doors", R"({"open":true})");
+  pass(milliseconds(300));
+  for (int n = 0; n < 650; ++n) {
+    send("climate", fmt::format(R"({{"n":{}}})", n));
+    pass(milliseconds(10));
+    ASSERT_LT(tickets - bench.inlet.durable_through, 100u);
+  }
+  EXPECT_LE(commits(), 12u);
 }
 
 TEST_P(FlashTest, AnAlarmFieldGoesAtOnceOnlyWhenItChanges) {

@@ -30,11 +30,18 @@ class StorageTest : public ::testing::Test {
     fs::create_directories(root / "sys/devices" / path);
     fs::create_directory_symlink(root / "sys/devices" / path, root / "sys/dev/block" / numbers);
   }
-  void mount(const char* numbers, const std::string& place, const char* source) {
+  void mount(const char* numbers, const std::string& place, const char* source, const char* type = "ext4",
+             const std::string& options = "rw") {
     std::ofstream(root / "proc/self/mountinfo", std::ios::app)
-        << "21 1 " << numbers << " / " << place << " rw,noatime shared:1 - ext4 " << source << " rw\n";
+        << "21 1 " << numbers << " / " << place << " rw,noatime shared:1 - " << type << ' ' << source << ' ' << options
+        << '\n';
   }
-  bool on_flash() const { return is_on_flash(root / "my data/agent", root); }
+  void add_disk(const char* name, int sectors, bool hardware = true) {
+    fs::create_directories(root / "sys/block" / name / (hardware ? "device" : "queue"));
+    std::ofstream(root / "sys/block" / name / "size") << sectors << '\n';
+  }
+  Medium medium() const { return medium_of(root / "my data/agent", root); }
+  bool on_flash() const { return medium() == Medium::flash; }
 
   fs::path root;
 };
@@ -57,8 +64,42 @@ TEST_F(StorageTest, ACardIsFoundBelowAnEncryptedDevice) {
 }
 
 TEST_F(StorageTest, ACardIsFoundBelowBtrfs) {
-  mount("0:31", "/", "/dev/mmcblk0p2");
+  mount("0:31", "/", "/dev/mmcblk0p2", "btrfs");
   EXPECT_TRUE(on_flash());
+}
+
+TEST_F(StorageTest, RawFlashIsFlash) {
+  mount("0:17", "/", "ubi0:data", "ubifs");
+  EXPECT_TRUE(on_flash());
+}
+
+TEST_F(StorageTest, AnOverlayLiesWhereItWrites) {
+  const std::string upper = (root / "upper").string();
+  fs::create_directory(upper);
+  mount("0:20", "/", "overlay", "overlay", "rw,lowerdir=/rom,upperdir=" + upper + ",workdir=/work");
+  mount("179:2", upper, "/dev/root");
+  EXPECT_EQ(medium(), Medium::flash);
+  mount("8:1", upper, "/dev/sda1");
+  EXPECT_EQ(medium(), Medium::disk);
+  mount("0:21", upper, "tmpfs-root", "tmpfs");
+  EXPECT_EQ(medium(), Medium::memory_overlay);
+}
+
+TEST_F(StorageTest, WhereAMountNamesNoDeviceTheDisksOfTheMachineDecide) {
+  add_device("7:0", "loop0");
+  add_disk("mmcblk0", 60'000'000);
+  add_disk("zram0", 1'000'000, false);
+  add_disk("sr0", 0);
+  mount("0:20", "/", "overlay", "overlay", "rw,upperdir=" + (root / "the-host's").string());
+  EXPECT_TRUE(on_flash()) << "a container";
+  mount("7:0", "/", "/dev/loop0", "f2fs");
+  EXPECT_TRUE(on_flash()) << "an image in a file";
+  mount("8:1", "/", "/dev/sda1");
+  EXPECT_FALSE(on_flash());
+  mount("0:31", "/", "/dev/mapper/root", "btrfs");
+  EXPECT_TRUE(on_flash()) << "Btrfs on LUKS";
+  add_disk("nvme0n1", 500'000'000);
+  EXPECT_FALSE(on_flash());
 }
 
 TEST(WriteMeter, FollowsTheLastDayAndSeldomChangesTheReport) {

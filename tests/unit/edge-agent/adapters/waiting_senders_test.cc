@@ -65,6 +65,13 @@ TEST(WaitingSenders, ABacklogGoesNearlyAsFastAsTheCardAndTheSenderAllow) {
     }
 }
 
+// What such a client holds back does not reach the site's own subscribers either.
+TEST(WaitingSenders, AClientWithTwentyInFlightWaitsForOnePeriodOnly) {
+  SendersAtACard site;
+  site.run(100, [] {});
+  EXPECT_GT(site.drain(1500, 20, 2), 200);
+}
+
 TEST(WaitingSenders, ASenderThatHasCaughtUpLosesItsCommits) {
   SendersAtACard site;
   site.drain(5000, 1, 2);
@@ -80,7 +87,7 @@ TEST(WaitingSenders, ASenderThatHasCaughtUpLosesItsCommits) {
 TEST(WaitingSenders, DevicesThatDoNotWaitCauseHardlyAnyCommit) {
   constexpr std::size_t devices = 200;
   for (const bool timers : {true, false})
-    for (const std::int64_t period_ms : {500, 1000, 2000, 20'000}) {
+    for (const std::int64_t period_ms : {500, 1000, 2000, 10'000, 20'000}) {
       SendersAtACard site;
       Prng random(7);
       std::multimap<std::int64_t, std::string> due;
