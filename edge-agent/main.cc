@@ -17,6 +17,7 @@
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/renewal.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
+#include "edge-agent/adapters/log/acknowledgement_file.h"
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/status_board.h"
@@ -113,9 +114,12 @@ class AgentProcess {
     core.flash = config_.flash == "auto" ? medium == Medium::flash : config_.flash == "true";
     if (core.flash)
       LOG(info, "{} is on flash: committing about once a second, and doors and alarms at once", config_.data);
+    acknowledgements_ = std::make_unique<AcknowledgementFile>(config_.data);
+    opened->persisted.acknowledgements = acknowledgements_->read();
+    const DriverPorts ports{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); },
+                            [this](const std::vector<Acknowledgement>& all) { acknowledgements_->write(all); }};
     driver_ =
-        std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
-                                 DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
+        std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version, ports);
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
     if (medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
     open_inputs(std::move(plan.inputs), input_rows);
@@ -144,6 +148,7 @@ class AgentProcess {
     if (!stopping_) liaison_.tend(uplink_->connected());
     const Instant now = io::boottime_now();
     if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
+    if (stopping_ && is_quiet()) acknowledgements_->remove();
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
     ticker_.wake_at(now + (stopping_ ? milliseconds(20) : refresh_period));
   }
@@ -173,6 +178,7 @@ class AgentProcess {
   io::Loop loop_;
   std::unique_ptr<DataFolder> folder_;
   std::unique_ptr<SqliteLog> log_;
+  std::unique_ptr<AcknowledgementFile> acknowledgements_;
   std::unique_ptr<MqttUplink> uplink_;
   std::unique_ptr<Renewal> renewal_;
   std::unique_ptr<io::Alarm> wake_;

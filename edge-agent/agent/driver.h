@@ -31,6 +31,8 @@ struct DriverPorts {
   Uplink& uplink;
   std::function<Moment()> clock;
   std::function<void(Instant)> wake_at;  // calls Driver::wake() then; the latest wins
+  // Keeps them for the next start, without a write to the disk.
+  std::function<void(const std::vector<Acknowledgement>&)> acknowledged = {};
 };
 
 // An event's payload, for Driver::take.

@@ -205,6 +205,7 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
     return false;
   } else if (uplink::Answers answers; uplink::decode(payload, answers)) {
     core_.step(ports_.clock(), answers, effects_);
+    if (ports_.acknowledged && !answers.batches.empty()) ports_.acknowledged(core_.acknowledgements());
     settle();
   } else if (uplink::SiteList own; uplink::decode(payload, own)) {
     if (question_answered(own)) listed(uplink::as_topic_list(own));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/uplink/names.h"
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/large_batches.h"
@@ -190,6 +191,17 @@ bool Agent::is_busy() const {
 }
 
 void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
+
+std::vector<Acknowledgement> Agent::acknowledgements() const {
+  std::vector<Acknowledgement> all;
+  for (const auto& [id, stream] : parts_->state.streams) {
+    const Acknowledged& last = stream->row.acknowledged;
+    if (last.any() && last.producer_epoch == uplink::event_epoch)
+      all.push_back(
+          {id, stream->row.leader_epoch, last.producer, last.first_sequence, last.last_sequence, last.offset});
+  }
+  return all;
+}
 
 void Agent::set_urgent_linger(std::optional<Duration> linger) { parts_->state.urgent_linger = linger; }
 

@@ -106,6 +106,8 @@ class Agent {
 
   const Counts& counts() const;
   std::vector<StreamStatus> status() const;
+  // For Persisted::acknowledgements.
+  std::vector<Acknowledgement> acknowledgements() const;
   // The last list of topics left a question open, so another is needed although the log may not have changed.
   bool needs_list() const;
   // Something that was taken, dropped or said is part of no transaction that was handed out.

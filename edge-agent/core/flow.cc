@@ -300,6 +300,25 @@ void on_batch_answer(State& state, Moment moment, const uplink::BatchAnswer& ans
   ++state.counts.answers_ignored;
 }
 
+void take_acknowledgement(State& state, Instant now, Stream& stream, const Acknowledgement& last) {
+  retire_lanes(state, stream);
+  if (stream.lanes.empty() || last.offset.value() < 0 || last.leader_epoch.value() < 0) return;
+  std::deque<Batch>& batches = stream.lanes.front().batches;
+  const auto named = std::ranges::find_if(batches, [&last](const Batch& batch) {
+    const BatchRow& row = batch.row;
+    return row.published && row.producer == last.producer && Sequence{0} + row.sequence == last.first_sequence &&
+           Sequence{0} + (row.sequence + row.count() - 1) == last.last_sequence;
+  });
+  if (named == batches.end()) return;
+  for (auto batch = batches.begin(); batch <= named; ++batch) {
+    batch->offset = last.offset;  // For the earlier ones, an upper bound is all that is needed.
+    batch->leader_epoch = last.leader_epoch;
+  }
+  const std::uint64_t before = stream.window.begin();
+  stream.window.answered_through(before + static_cast<std::uint64_t>(named - batches.begin()));
+  acknowledge_prefix(state, now, stream, before);
+}
+
 void on_listed(State& state, Stream& stream) {
   if (stream.row.partition.value() < 0) {  // rule 2: once, and for ever
     if (!can_place(state, stream)) return;
@@ -348,7 +367,7 @@ void pump(State& state, Moment moment, Stream& stream, Effects& out) {
   const bool taken_by_restore = restore_took_topic(state, stream, listed);
   stream.lacks_topic = !listed && (taken_by_restore || oldest_index(stream) < stream.row.next);
   if (stream.lacks_topic) stream.waits_for = why_not_listed(state, stream);
-  // A restart would send an acknowledged batch that still lingers to the next topic of this name, even after a purge.
+  // After a power cut, an acknowledged batch that still lingers would go to the next topic of this name.
   if (!listed && stream.row.acknowledged.any() && state.journal.lingering().ops > 0 && stream.dirty)
     state.urgent = true;
   if (!listed) return;

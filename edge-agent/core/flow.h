@@ -14,6 +14,8 @@ Instant pump_due(const State&, const Stream&);
 // The batch is in flight and unanswered, and neither a recovery nor rule 8 forbids a copy of it.
 bool awaits_answer(const State&, Instant now, const Stream&, const BatchRow&);
 void on_batch_answer(State&, Moment, const uplink::BatchAnswer&);
+// At the opening: the batch that it names goes with all before it, if the stream still has it in flight.
+void take_acknowledgement(State&, Instant now, Stream&, const Acknowledgement&);
 // The stream's entry in the list that came: its partition, whether it is led under another epoch.
 void on_listed(State&, Stream&);
 

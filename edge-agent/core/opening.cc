@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/core/flow.h"
 #include "edge-agent/core/gaps.h"
 
 namespace edgelog::agent {
@@ -87,6 +88,8 @@ void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
   open_streams(state, persisted);
   open_queues(state, persisted);
   gaps_stream(state);
+  for (const Acknowledgement& last : persisted.acknowledgements)
+    if (state.streams.contains(last.stream)) take_acknowledgement(state, moment.now, state.stream(last.stream), last);
   for (auto& [id, stream] : state.streams) {
     distrust_renumbered(state, *stream);
     retire_lanes(state, *stream);

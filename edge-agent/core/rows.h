@@ -34,6 +34,16 @@ struct Acknowledged {
   bool any() const { return offset.value() >= 0; }
 };
 
+// A stream's last acknowledgement, which may be newer than its stored row (rule 5).
+struct Acknowledgement {
+  StreamId stream;
+  LeaderEpoch leader_epoch;
+  ProducerId producer{no_producer};
+  Sequence first_sequence, last_sequence;
+  Offset offset;
+  bool operator==(const Acknowledgement&) const = default;
+};
+
 // Events that the log has acknowledged, from `first` to `last`. See delivered.h.
 struct DeliveredSpan {
   ProducerId origin{no_producer};  // no_producer: of several
@@ -220,6 +230,8 @@ struct Persisted {
   std::map<std::string, ReceiptRows> identities;  // by input
   InputRows of_inputs;
   std::vector<Gap> lost;  // of a damaged log: what is known not to be in these rows
+  // What an earlier run has left in memory. It need not be of this database.
+  std::vector<Acknowledgement> acknowledgements;
 };
 
 inline constexpr std::int32_t gap_bytes = 320;  // what an unsealed gap counts for

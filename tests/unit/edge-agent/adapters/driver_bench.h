@@ -110,9 +110,11 @@ struct Bench {
     auto rows = log->store->read_all();
     EXPECT_TRUE(rows);
     const InputRows input_rows = rows->of_inputs;
+    if (keeps_memory) rows->acknowledgements = acknowledgements;
     driver = std::make_unique<Driver>(
         config, std::move(*rows), seed, false, "test",
-        DriverPorts{*log, uplink, [this] { return moment; }, [this](Instant at) { wake_at = at; }});
+        DriverPorts{*log, uplink, [this] { return moment; }, [this](Instant at) { wake_at = at; },
+                    [this](const std::vector<Acknowledgement>& all) { acknowledgements = all; }});
     driver->add_input("site", inlet);
     const bool is_text = mapping.find('\n') != std::string::npos;
     if (is_text) std::ofstream(folder + "/mapping.toml") << "mapping = 1\nname = 'test'\n" << mapping;
@@ -153,12 +155,12 @@ struct Bench {
     return events;
   }
   void advance(Duration by) { moment = {moment.now + by, moment.wall + by}; }
-  void list_topics(std::vector<std::string> topics, std::int32_t message_bytes_max = 1 << 20) {
+  void list_topics(std::vector<std::string> topics, std::int32_t message_bytes_max = 1 << 20, Offset end = Offset{0}) {
     uplink::TopicList list;
     list.gateway_time = moment.wall;
     list.producer_memory_ms = 86'400'000;
     for (auto& topic : topics)
-      list.topics.push_back({topic, message_bytes_max, {{Offset{0}, LeaderEpoch{1}}, {Offset{0}, LeaderEpoch{1}}}});
+      list.topics.push_back({topic, message_bytes_max, {{end, LeaderEpoch{1}}, {end, LeaderEpoch{1}}}});
     EXPECT_TRUE(driver->uplink_message(std::string(uplink::topics_topic), uplink::encode(list), false));
   }
   // The gateway's part: every batch that was sent is durable, one after another in its partition.
@@ -196,6 +198,8 @@ struct Bench {
   std::unique_ptr<DirectLog> log;
   std::unique_ptr<Driver> driver;
   std::unique_ptr<Intake> intake;
+  std::vector<Acknowledgement> acknowledgements;
+  bool keeps_memory = false;  // The next open() follows a kill, not a power cut.
   std::uint64_t handed = 0;
   std::int64_t next_offset = 0, records = 0;
 };
