@@ -21,6 +21,7 @@ namespace {
 constexpr std::int8_t topic_resource = 2, broker_resource = 4;
 constexpr std::int32_t own_partitions = 3;
 constexpr std::int32_t message_bytes_default = 1'048'588;  // Kafka's
+constexpr std::size_t used_topics_max = 10'000;
 constexpr Duration failure_pause = seconds(1);
 constexpr Duration step_timeout = seconds(15);
 constexpr Duration missing_kept = seconds(60);
@@ -170,8 +171,10 @@ void Topics::create_missing() {
     topic.replication_factor = broker_chooses ? std::int16_t{-1} : wanted.replication;
     for (auto& [key, value] : settings_to_create(compacted, wanted)) topic.configs.push_back({key, value});
   };
-  for (const auto& [name, partitions] : missing_topics())
-    if (const auto former = events_.former_partitions(name)) add(name, std::max(partitions, *former), false);
+  for (const auto& [name, partitions] : missing_topics()) {
+    const std::int32_t used = used_partitions_.contains(name) ? used_partitions_.at(name) : 0;
+    if (const auto former = events_.former_partitions(name)) add(name, std::max({partitions, *former, used}), false);
+  }
   if (!there.contains(uplink::fleet_topic)) add(std::string(uplink::fleet_topic), 1, true);
   wanted.retention = questions_retention;
   wanted.tiered = false;
@@ -340,6 +343,8 @@ void Topics::publish(const client::Client::Offsets& ends) {
     const auto most = number_of(topic_settings_[name], "max.message.bytes").value_or(message_bytes_default);
     auto& topic = known.topics.emplace_back();
     topic.name = name;
+    if (is_used(name) && (used_partitions_.size() < used_topics_max || used_partitions_.contains(name)))
+      used_partitions_[name] = static_cast<std::int32_t>(epochs.size());
     topic.message_bytes_max = static_cast<std::int32_t>(std::min<std::int64_t>(most, config_.batch_bytes_max));
     for (std::size_t i = 0; i < epochs.size(); ++i) {
       const auto& end = ends.at({name, PartitionIndex{static_cast<std::int32_t>(i)}});

@@ -126,6 +126,8 @@ class Topics {
     Instant since;
   };
   std::map<std::string, Missing> seen_;  // what was told last; `since` when metadata ceased to name it, or never
+  // The partitions of topics that sites have used. They keep theirs, so a topic that is made again needs as many.
+  std::map<std::string, std::int32_t> used_partitions_;
   Instant last_known_ = never;
 };
 

@@ -161,6 +161,16 @@ class TopicsTest : public ::testing::Test {
   bool hold_ends = false;
 };
 
+TEST_F(TopicsTest, MakesADeletedTopicAgainWithThePartitionsThatSitesKeep) {
+  log.add_topic("doors", 8);
+  start(replication_of_cluster);
+  run(seconds(3));
+  std::erase_if(log.cluster.topics, [](const auto& topic) { return topic.name == "doors"; });
+  run(seconds(15));
+  ASSERT_TRUE(made.contains("doors"));
+  EXPECT_EQ(log.cluster.topics.back().partitions.size(), 8u);
+}
+
 TEST_F(TopicsTest, LeavesTheReplicasToTheClusterByDefault) {
   start(replication_of_cluster);
   run(seconds(3));
