@@ -65,6 +65,7 @@ Status add_query_format(const Call& call, QueryArguments& arguments) {
 // Connecting first gives the usual advice if the brokers are unreachable or refuse the login.
 Status add_connection_arguments(Call& call, QueryArguments& arguments) {
   TRY(call.connect());
+  arguments.push_back(fmt::format("--timeout-ms={}", call.cluster().timeout_ms().value()));
   const ClusterSettings settings{.brokers = call.text("brokers"),
                                  .timeout = seconds(10),
                                  .kafka_config = call.text("kafka-config"),

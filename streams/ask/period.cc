@@ -46,6 +46,7 @@ Status Period::read(KafkaReader& reader, const Progress& progress, const std::fu
       shortened_topic_ = place.topic;
   auto scan = Scan::between(reader, *from, *ends);
   if (!scan) return scan.error();
+  scan->set_timeout(milliseconds(question_.kafka.request_ms));
   const std::int64_t total = distance_between(*from, *ends);
   for (std::uint64_t asked_at = 0; !scan->done();) {
     TRY(scan->step([&](const Record& record) { return take(reader, record); }, milliseconds(100)));
@@ -110,6 +111,7 @@ Status Period::survey_silent_topics(KafkaReader& reader, const Positions& first,
   if (from.empty()) return Ok{};
   auto scan = Scan::between(reader, from, until);
   if (!scan) return scan.error();
+  scan->set_timeout(milliseconds(question_.kafka.request_ms));
   const auto learn = [&](const Record& record) -> Status {
     const Event event = event_of(outline_, reader, record);
     if (!event.revision.retracted) static_cast<void>(surveys_[event.source].take(event.value.value_or(""), reduced_));

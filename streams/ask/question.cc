@@ -41,6 +41,7 @@ Status take_flag(const std::string& name, const std::string& value, Question& qu
   if (name == "brokers") question.kafka.brokers = text::split(value, ',');
   if (name == "from-ms") question.from = text::number_in<Millis>(value);
   if (name == "to-ms") question.to = text::number_in<Millis>(value);
+  if (name == "timeout-ms") question.kafka.request_ms = text::number_in(value, question.kafka.request_ms);
   if (name == "sql") question.sql = value;
   if (name == "period") question.period = value;
   if (name == "window") question.window = value;
@@ -70,7 +71,7 @@ Status check_save(const std::filesystem::path& path) {
 Result<Question> read_question(int argc, const char* const* argv) {
   std::vector<config::FlagSpec> specs;
   for (const std::string name : {"sql", "brokers", "kafka-config", "from-ms", "to-ms", "period", "window", "zone",
-                                 "memory", "scratch", "table", "format", "save", "time"})
+                                 "memory", "scratch", "table", "format", "save", "time", "timeout-ms"})
     specs.push_back({name, "--" + name, false, name == "table"});
   const auto flags = config::parse_flags(specs, argc, argv);
   if (!flags) return flags.error();

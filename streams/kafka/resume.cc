@@ -105,14 +105,9 @@ class Resumption {
     if (newest_result_ == no_time || newest_result_ < query_.start)
       return start_at(query_.start_latest ? end_of_time : query_.start);
     const Millis next = query_.windows ? query_.windows.next(newest_result_) : newest_result_ + 1;
-    if (!query_.windows || select_.uses_previous())
-      return Error{Code::invalid,
-                   fmt::format("{}: topic {} has results of this query, but its offsets have expired or were deleted, "
-                               "so it could repeat or skip records; set start = \"{}\" to continue after the newest "
-                               "result, or set the offsets of the group {}",
-                               query_.path, query_.to, text::format_iso8601(WallMillis{next}), offsets_group(query_))};
     const auto replaced = edits_.has_replaced_inputs();
     if (!replaced) return replaced.error();
+    if (!query_.windows || select_.uses_previous()) return start_in_new_topics(next, *replaced);
     if (*replaced) return start_with_other_inputs(next);
     LOG(warning, "{}: no committed offsets; checking the results in topic {}, and continuing after them", task_.name(),
         query_.to);
@@ -124,6 +119,23 @@ class Resumption {
       checkpoint.dirty.add({oldest_result_, next});  // late records may have arrived meanwhile
     }
     return Ok{};
+  }
+
+  // The offsets of a deleted topic go with it. A successor that begins after the newest result can be read from its
+  // first record, which neither repeats nor skips one.
+  Status start_in_new_topics(Millis next, bool reads_other_topics) {
+    const auto offsets = offsets_from(reader_, task_.inputs, next);
+    if (!offsets) return offsets.error();
+    if (!reads_other_topics && std::ranges::all_of(*offsets, [](const auto& each) { return each.second == 0; })) {
+      LOG(warning, "{}: no committed offsets, and the input is newer than all results; reading it from its start",
+          task_.name());
+      return start_at(no_time);
+    }
+    return Error{Code::invalid,
+                 fmt::format("{}: topic {} has results of this query, but its offsets have expired or were deleted, "
+                             "so it could repeat or skip records; set start = \"{}\" to continue after the newest "
+                             "result, or set the offsets of the group {}",
+                             query_.path, query_.to, text::format_iso8601(WallMillis{next}), offsets_group(query_))};
   }
 
   // The windows before `next` cannot be computed again from the new topics, so their results stay.

@@ -1,12 +1,14 @@
 #include "streams/kafka/scan.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
 #include <optional>
 #include <utility>
 
+#include "common/config/quantity.h"
 #include "common/io/loop.h"
 #include "streams/query/reach.h"
 
@@ -126,19 +128,37 @@ Status Scan::step(const Take& take, Duration wait) {
   const Instant now = io::boottime_now();
   std::optional<std::uint32_t> place;  // records come in runs of one partition
   std::int64_t end = 0;
+  bool has_advanced = false;
   for (const Record& record : records) {
     if (std::exchange(place, record.place) != record.place) end = until_.at(reader_->place(record.place));
     if (record.offset >= end) continue;
-    progress_ = now;
+    has_advanced = true;
     TRY(take(record));
   }
+  if (has_advanced) progress_ = io::boottime_now();  // The time that `take` needs does not count.
   const std::string& topic = until_.begin()->first.topic;
   if (reader_->generation() != generation_)
     return Error{Code::io, fmt::format("read topic {}: records were deleted meanwhile", topic)};
-  if (done() || now - progress_ < stall_max) return Ok{};
+  if (done() || now - progress_ < timeout_) return Ok{};
+  return stalled();
+}
+
+Error Scan::stalled() const {
+  constexpr std::size_t named_max = 3;
+  std::vector<std::string> ranges;
+  for (const auto& [place, end] : until_)
+    if (const std::int64_t next = reader_->positions().at(place); next < end)
+      ranges.push_back(
+          fmt::format("topic {}, partition {}, offsets {} to {}", place.topic, place.partition, next, end - 1));
+  if (ranges.size() > named_max) {
+    const std::size_t more = ranges.size() - named_max;
+    ranges.resize(named_max);
+    ranges.push_back(fmt::format("and {} more", more));
+  }
   const std::string problem = reader_->problem();
-  const char* const guess = "no progress; a transaction may be open, or a quota may be too small";
-  return Error{Code::timeout, fmt::format("read topic {}: {}", topic, problem.empty() ? guess : problem)};
+  const char* const guess = "the bucket may be slow, a transaction open, or a quota too small";
+  return {Code::timeout, fmt::format("{}: not delivered within {} ({}); see `edgelog status`", fmt::join(ranges, "; "),
+                                     config::write_duration(timeout_), problem.empty() ? guess : problem)};
 }
 
 Status Scan::finish(const Take& take, const std::atomic<bool>& stop) {

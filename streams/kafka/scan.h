@@ -43,6 +43,8 @@ class Scan {
   // Until today's high watermarks, so it waits for open transactions and for the records behind them.
   static Result<Scan> since(KafkaReader& reader, const std::vector<Place>& places, Millis time);
 
+  // The scan fails if no record comes for so long.
+  void set_timeout(Duration timeout) { timeout_ = timeout; }
   Status step(const Take& take, Duration wait);
   bool done() const;
   Status finish(const Take& take, const std::atomic<bool>& stop);
@@ -50,11 +52,13 @@ class Scan {
 
  private:
   Scan(KafkaReader& reader, Positions until);
+  Error stalled() const;
 
   KafkaReader* reader_;
   Positions until_;
   std::uint64_t generation_;
   Instant progress_;
+  Duration timeout_ = stall_max;
 };
 
 }  // namespace edgelog::streams

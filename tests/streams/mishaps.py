@@ -237,8 +237,6 @@ def replaced_topics_are_read_from_their_start(stage):
     delete('again')
     complaint(instance, 'task renewed')
     fill('again', range(2, 1000))
-    stage.query('renewed', *lines, complaint(instance, r'start = "\S+"')[0])
-    instance.reload()
     eventually(lambda: found.values('n')[-2:], [20, 30])
 
 
