@@ -174,11 +174,12 @@ Status topic_undelete(Call& call) {
   const DeletedHistory& history = histories->front();
   if (find_named(call.cluster().topics(), name) != nullptr)
     return Error{Code::exists, fmt::format("topic {} exists; give the deleted one another name with --as", name)};
-  const std::string advice = fmt::format(
-      "No right or group offset comes back: whoever may read a topic named {} can read them, and sinks that follow "
-      "that name copy them again. Queries of that topic without windows or with previous(), alarm queries too, STOP "
-      "until you give them the `start` that `edgelog status` names",
-      name);
+  const std::string advice =
+      fmt::format("{}. No right comes back: whoever may read a topic named {} can read them",
+                  name == history.topic && history.cause == "deleted"
+                      ? "Its groups, queries and sinks continue where they were, unless the name was used meanwhile"
+                      : "Groups, queries and sinks that follow that name take them for new events",
+                  name);
   if (call.has("dry-run"))
     return call.done(fmt::format("This would bring back {}. {}. Nothing was changed.", history_text(history), advice));
   TRY(repeat_erasures_as(call.cluster(), history, name));
@@ -189,7 +190,9 @@ Status topic_undelete(Call& call) {
     if (topic != nullptr && counted_topic(call.cluster(), name).sum(&Partition::offline) == 0) return Ok{};
     return Error{Code::timeout, fmt::format("topic {} is back, but has no leader yet; see `edgelog status`", name)};
   };
-  TRY(call.cluster().retrying(has_leaders));
+  const Status is_led = call.cluster().retrying(has_leaders);
+  TRY(note_copy(call.cluster(), history.topic, name));
+  TRY(is_led);
   return call.done(
       fmt::format("Brought back {} as topic {}. {}.", events_text(history.events, history.since_ms), name, advice),
       {{"events", history.events}});

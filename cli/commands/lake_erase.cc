@@ -32,8 +32,9 @@ class LakeErasure {
   Status read_flags();
   Status read_period();
   std::string period_phrase() const;
+  Result<std::vector<std::string>> lakes_to_await(const Lakes& lakes, const std::string& table) const;
   Status make_requests(Lakes& lakes);
-  std::vector<std::string> notes_on_results(const Lakes& lakes) const;
+  std::vector<std::string> notes_on_other_topics(const Lakes& lakes) const;
   Result<std::shared_ptr<bucket::Bucket>> open_files(Lakes& lakes, const std::string& name) const;
   const lake::Request& request_of(const Lakes::Awaited& table) const;
   Result<Matches> show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) const;
@@ -44,7 +45,8 @@ class LakeErasure {
 
   Call& call_;
   std::vector<std::pair<std::string, std::string>> conditions_;  // Each field and its value.
-  std::vector<std::string> tables_;
+  std::vector<std::string> tables_;                              // Those that were named, and then their copies.
+  CopiesOfTopics copies_;
   std::optional<WallMillis> from_, to_;
   Duration timeout_{};
   std::vector<lake::Request> requests_;
@@ -94,8 +96,15 @@ std::string LakeErasure::period_phrase() const {
   return (from_ ? " from " + text::format_iso8601(*from_) : "") + (to_ ? " before " + text::format_iso8601(*to_) : "");
 }
 
-std::vector<std::string> LakeErasure::notes_on_results(const Lakes& lakes) const {
+std::vector<std::string> LakeErasure::notes_on_other_topics(const Lakes& lakes) const {
   std::vector<std::string> sentences;
+  for (const std::string& name : copies_.names)
+    sentences.push_back(fmt::format("The request also covers {}, which is a copy of {}.", name,
+                                    lakes.topic().copies().at(name).original));
+  for (const std::string& name : copies_.replaced)
+    sentences.push_back(
+        fmt::format("An earlier topic {0} was a copy of {1}. If a table of {0} still has its rows, erase there too.",
+                    name, lakes.topic().copies().at(name).original));
   for (const lake::Request& request : requests_) {
     if (!request.results) continue;
     sentences.push_back(
@@ -115,7 +124,28 @@ std::vector<std::string> LakeErasure::notes_on_results(const Lakes& lakes) const
   return sentences;
 }
 
+// A copy needs no table of its own, since a lake that takes it up later obeys the request too.
+Result<std::vector<std::string>> LakeErasure::lakes_to_await(const Lakes& lakes, const std::string& table) const {
+  const std::vector<std::string> chosen = text::split(call_.text("lake"), ',');
+  std::vector<std::string> names = lakes.with_table(table);
+  if (std::ranges::count(copies_.names, table) > 0) {
+    if (call_.has("lake"))
+      std::erase_if(names, [&](const auto& name) { return std::ranges::count(chosen, name) == 0; });
+    return names;
+  }
+  if (call_.has("lake")) names = chosen;
+  const auto is_kept = [&lakes](const std::string& copy) { return !lakes.with_table(copy).empty(); };
+  if (!names.empty() ||
+      (!call_.has("csv") && std::ranges::any_of(copies_of(call_.cluster(), lakes.topic(), {table}).names, is_kept)))
+    return names;
+  return Error{Code::not_found, fmt::format("no lake keeps the topic {}, by what the lakes and their consumer groups "
+                                            "say. If one has been stopped for long, name it with --lake",
+                                            table)};
+}
+
 Status LakeErasure::make_requests(Lakes& lakes) {
+  if (!call_.has("csv")) copies_ = copies_of(call_.cluster(), lakes.topic(), tables_);
+  tables_.insert(tables_.end(), copies_.names.begin(), copies_.names.end());
   for (const std::string& table : tables_) {
     lake::Request request{
         text::hex(sasl::random_bytes(8)), table, text::hex(sasl::random_bytes(16)), {}, call_.has("anywhere")};
@@ -127,14 +157,9 @@ Status LakeErasure::make_requests(Lakes& lakes) {
       if (earlier.topic == table) request.salt = earlier.salt;
     for (const auto& [field, value] : conditions_)
       request.conditions.push_back({field, lake::digests_of(request.salt, value)});
-    const std::vector<std::string> names =
-        call_.has("lake") ? text::split(call_.text("lake"), ',') : lakes.with_table(table);
-    if (names.empty())
-      return Error{Code::not_found,
-                   fmt::format("no lake keeps the topic {}, by what the lakes and their consumer groups "
-                               "say. If one has been stopped for long, name it with --lake",
-                               table)};
-    for (const std::string& name : names) awaited_.push_back({request.id, table, name});
+    const auto names = lakes_to_await(lakes, table);
+    if (!names) return names.error();
+    for (const std::string& name : *names) awaited_.push_back({request.id, table, name});
     requests_.push_back(std::move(request));
   }
   return Ok{};
@@ -200,7 +225,7 @@ std::vector<std::string> LakeErasure::preview(Lakes& lakes) {
     if (call_.has("dry-run")) call_.exit_code = 1;
   }
   lines.emplace_back("Events that still wait in the log are not counted, and would be left out too.");
-  std::ranges::move(notes_on_results(lakes), std::back_inserter(lines));
+  std::ranges::move(notes_on_other_topics(lakes), std::back_inserter(lines));
   return lines;
 }
 
@@ -264,7 +289,7 @@ Status LakeErasure::report(Lakes& lakes) const {
     copies.insert(reply.copies.begin(), reply.copies.end());
   }
   if (from_ || to_) sentences.push_back(fmt::format("The request covers only what happened{}.", period_phrase()));
-  std::ranges::move(notes_on_results(lakes), std::back_inserter(sentences));
+  std::ranges::move(notes_on_other_topics(lakes), std::back_inserter(sentences));
   std::ranges::move(other_tables(lakes), std::back_inserter(sentences));
   for (const std::string& url : copies)
     sentences.push_back(fmt::format("The copy in {} has the rows until `edgelog lake copy` runs again.", url));

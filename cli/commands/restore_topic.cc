@@ -71,7 +71,7 @@ Consequences consequences_of_copy(const std::string& topic, const std::string& n
                        saved.retention_ms < 0 ? "unlimited" : duration_text(saved.retention_ms)));
   all.tell(
       fmt::format("Logins, sinks and lakes whose patterns match {0} will read it. Lakes erase from it what was "
-                  "erased from {1} so far; name both in later requests.",
+                  "or will be erased from {1}.",
                   name, topic));
   return all;
 }
@@ -109,7 +109,8 @@ Status restore_topic_command(Call& call) {
   TRY(create_topic(cluster, saved.new_topic(name)));
   Writer writer(cluster, name);
   writer.use_epoch(copy_epoch);
-  Status copied = saved.copy_to(writer);
+  Status copied = note_copy(cluster, topic, name);
+  if (copied) copied = saved.copy_to(writer);
   if (copied) copied = verify_copy(cluster, name, saved.summary().events);
   if (!copied)
     return Error{Code::io, fmt::format("topic {0} is INCOMPLETE: {1}. Run `edgelog topic delete {0}`, and then this "

@@ -17,6 +17,7 @@ class Lakes {
   // Reads the consumer groups and the topic of requests, and gives running lakes a moment to describe themselves.
   Status find(Duration timeout);
   ErasureTopic& topic() { return topic_; }
+  const ErasureTopic& topic() const { return topic_; }
   // The lakes that have a table, and all tables that they have.
   std::vector<std::string> with_table(const std::string& table) const;
   std::set<std::string> tables() const;

@@ -9,9 +9,15 @@
 #include "cli/kafka/topics.h"
 #include "cli/kafka/writer.h"
 #include "cli/lake/lakes.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
+
+// Lakes take such a key for a reply, and ignore it.
+constexpr std::string_view copy_key_prefix = "copy/";
+
+std::string id_in_hex(const Topic& topic) { return text::hex(as_text(topic.id)); }
 
 // Unlike the last stable offsets, these lie above the events that wait behind another producer's open transaction.
 Status record_high_watermarks(Cluster& cluster, lake::Request& request) {
@@ -89,6 +95,10 @@ Status ErasureTopic::catch_up() {
       const std::string name = key.substr(lake::description_prefix.size());
       lakes_.erase(name);
       if (const auto description = lake::decode_description(event.value())) lakes_[name] = *description;
+    } else if (key.starts_with(copy_key_prefix)) {
+      const std::string name = key.substr(copy_key_prefix.size());
+      copies_.erase(name);
+      if (const auto words = text::split(event.value(), ' '); words.size() >= 2) copies_[name] = {words[0], words[1]};
     } else if (lake::is_reply_key(key)) {
       if (const auto answer = lake::decode_reply(event.value())) replies_[key] = *answer;
     } else {
@@ -150,6 +160,38 @@ Status repeat_erasures_as(Cluster& cluster, const DeletedHistory& history, const
     again.first_records = again.last_records = {};
   }
   return lakes.topic().send(repeated);
+}
+
+// A lake may be set up later, so the note is stored even if there is none yet.
+Status note_copy(Cluster& cluster, const std::string& original, const std::string& name) {
+  ErasureTopic erasures(cluster);
+  std::string of = original;
+  if (original == name) {  // An undeleted topic has a new id, and may be a copy itself.
+    if (!cluster.topic(lake::erasures_topic)) return Ok{};
+    TRY(erasures.catch_up());
+    if (!erasures.copies().contains(name)) return Ok{};
+    of = erasures.copies().at(name).original;
+  }
+  TRY(erasures.create());
+  const auto copy = cluster.topic(name);
+  if (!copy) return copy.error();
+  const std::string key = std::string(copy_key_prefix) + name, value = of + ' ' + id_in_hex(*copy);
+  Writer writer(cluster, lake::erasures_topic);
+  TRY(writer.add(PartitionIndex{0}, as_bytes(key), as_bytes(value)));
+  return writer.flush();
+}
+
+CopiesOfTopics copies_of(Cluster& cluster, const ErasureTopic& erasures, std::vector<std::string> topics) {
+  CopiesOfTopics found;
+  for (std::size_t next = 0; next < topics.size(); ++next) {
+    for (const auto& [name, copy] : erasures.copies()) {
+      if (copy.original != topics[next] || std::ranges::count(topics, name) > 0) continue;
+      const auto present = cluster.topic(name);
+      (present && id_in_hex(*present) != copy.id ? found.replaced : found.names).push_back(name);
+      topics.push_back(name);
+    }
+  }
+  return found;
 }
 
 }  // namespace edgelog::cli

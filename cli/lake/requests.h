@@ -10,6 +10,12 @@
 
 namespace edgelog::cli {
 
+// A topic that `restore --topic` or `topic undelete --as` has filled with the events of another.
+struct TopicCopy {
+  std::string original;
+  std::string id;  // of the copy, in hexadecimal, since a later topic may take its name
+};
+
 class ErasureTopic {
  public:
   explicit ErasureTopic(Cluster& cluster) : cluster_(cluster) {}
@@ -23,6 +29,7 @@ class ErasureTopic {
 
   const std::map<std::string, lake::Request>& requests() const { return requests_; }
   const std::map<std::string, lake::Description>& lakes() const { return lakes_; }
+  const std::map<std::string, TopicCopy>& copies() const { return copies_; }  // By the name of the copy.
   const lake::Reply* reply(const std::string& id, const std::string& lake) const;
 
  private:
@@ -31,6 +38,7 @@ class ErasureTopic {
   std::map<std::string, lake::Request> requests_;
   std::map<std::string, lake::Reply> replies_;  // By their keys.
   std::map<std::string, lake::Description> lakes_;
+  std::map<std::string, TopicCopy> copies_;
 };
 
 // Notes in the request where its topic ends now, and records by which a lake can tell that topic from a later one. A
@@ -39,5 +47,14 @@ Status mark_events(Cluster& cluster, lake::Request& request);
 
 // Before deleted events return as the topic `name`, this makes the requests to erase of their old name apply to them.
 Status repeat_erasures_as(Cluster& cluster, const DeletedHistory& history, const std::string& name);
+// Once the topic `name` exists, this makes later requests for `original` apply to it too.
+Status note_copy(Cluster& cluster, const std::string& original, const std::string& name);
+
+struct CopiesOfTopics {
+  std::vector<std::string> names;     // Their tables hold the copied events.
+  std::vector<std::string> replaced;  // Another topic has taken the name since.
+};
+// Also the copies of those copies, and none that is among `topics`.
+CopiesOfTopics copies_of(Cluster& cluster, const ErasureTopic& erasures, std::vector<std::string> topics);
 
 }  // namespace edgelog::cli

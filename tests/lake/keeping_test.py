@@ -150,6 +150,22 @@ class Keeping(LakeTest):
         worker.start()
         self.await_rows('doors', 5)
 
+    def test_later_requests_follow_the_events_into_a_copy_but_not_into_its_successor(self):
+        self.world.create('doors')
+        self.send('doors', numbered([1, 7, 8]))
+        self.assertEqual(self.edgelog('backup', self.folder / 'backup', '--root', self.folder).returncode, 0)
+        for name in ('earlier', 'reused'):
+            copied = self.edgelog('restore', self.folder / 'backup', '--root', self.folder, '--topic', 'doors', '--as', name)
+            self.assertEqual(copied.returncode, 0, copied.stderr)
+        self.create_again('reused', numbered([7]))
+        worker = self.worker('doors', 'earlier', 'reused')
+        for topic, rows in (('doors', 3), ('earlier', 3), ('reused', 1)):
+            self.await_rows(topic, rows)
+        self.assertIn('would erase 1 row of earlier', self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--dry-run'))
+        said = self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--yes')
+        self.assertRegex(said, r'(?s)also covers earlier, which is a copy of doors.*An earlier topic reused was a copy')
+        self.assertEqual([self.values(topic) for topic in ('doors', 'earlier', 'reused')], [[1, 8], [1, 8], [7]])
+
     def create_again(self, topic, records):
         self.assertEqual(self.edgelog('topic', 'delete', topic, '--yes').returncode, 0)
         self.world.create(topic)
