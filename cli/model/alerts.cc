@@ -34,7 +34,7 @@ constexpr Rule critical_rules[] = {
     {"held_name", "Events wait for a deleted topic", "", "topics",
      "They may be alarms. Sites keep them until you undelete the topic, or create it afresh."},
     {"hole", "A recovery has left a hole in what a group wrote", "", "groups",
-     "Stop its consumers, and move it back to before the hole with `edgelog group seek`. This alert ends after a week."},
+     "If it writes there, stop its consumers, and move it back to before the hole with `edgelog group seek`. This alert ends after a week."},
     {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
      "Start the brokers that hold them. Sites keep their events meanwhile."},
     {"node_offline", "{} offline", "broker", "",

@@ -172,7 +172,7 @@ Result<bool> agree_to_losses(const Recovery& how, const cluster::Survivor& survi
 }
 
 Status recover_together(StoppedBroker& stopped, const cluster::Survivor& survivor) {
-  if (!survivor.partitions.empty()) TRY(mark_as_restored(*stopped.disk));
+  if (!survivor.partitions.empty()) TRY(mark_as_restored(*stopped.disk, WallMillis{0}, restore::rewind_of(survivor)));
   TRY(cluster::consent_to_loss(*stopped.disk));
   fmt::print("{}", recovered_together);
   return Ok{};
@@ -195,7 +195,7 @@ Status recover_alone(StoppedBroker& stopped, const cluster::Survivor& survivor) 
   while (!closed && !store.failed()) loop.run_one();
   if (!closed) return Error{Code::io, "the disk failed; repair it and repeat the command"};
   TRY(*closed);
-  TRY(mark_as_restored(disk));
+  TRY(mark_as_restored(disk, WallMillis{0}, restore::rewind_of(survivor)));
   fmt::print("{}", recovered_alone);
   return Ok{};
 }

@@ -37,6 +37,24 @@ struct StoredAside {
   }
 };
 
+std::string id_text(const Uuid& id) {
+  std::string digits;
+  for (const std::byte each : id) digits += fmt::format("{:02x}", std::to_integer<unsigned>(each));
+  return digits;
+}
+
+// After another cause, readers may have read other events at these offsets.
+std::string ends_text(const Aside& aside) {
+  constexpr std::size_t text_bytes_max = 24'000;  // A setting is stored with a length of 15 bits.
+  if (aside.cause != Aside::Cause::deleted) return {};
+  std::map<std::int32_t, Offset> ends;
+  for (const Aside::Part& part : aside.parts) ends[part.index.value()] = part.tier.end;
+  std::string listed;
+  for (std::int32_t index = 0; index < aside.partitions; ++index)
+    listed += fmt::format(":{}", ends.contains(index) ? ends.at(index).value() : 0);
+  return listed.size() <= text_bytes_max ? listed : std::string();
+}
+
 }  // namespace
 
 std::int64_t Aside::events() const {
@@ -106,11 +124,22 @@ std::vector<Uuid> previous_ids(const TopicConfig& config) {
   return ids;
 }
 
+std::optional<Offset> undeleted_end(const TopicConfig& config, const Uuid& id, PartitionIndex partition) {
+  const std::vector<Uuid> ids = previous_ids(config);
+  if (ids.empty() || ids.back() != id) return std::nullopt;
+  std::string_view rest = config.at(previous_ids_config);
+  rest.remove_prefix(rest.rfind(',') + 1);
+  for (std::int32_t skipped = 0; skipped <= partition.value() && !rest.empty(); ++skipped) text::take_until(rest, ':');
+  std::int64_t end = 0;
+  if (std::from_chars(rest.data(), rest.data() + rest.size(), end).ec != std::errc{}) return std::nullopt;
+  return Offset{end};
+}
+
 TopicConfig undeleted_config(const Aside& aside) {
   TopicConfig config = aside.config;
-  std::string& ids = config[previous_ids_config];
-  if (!ids.empty()) ids += ',';
-  for (const std::byte each : aside.topic) ids += fmt::format("{:02x}", std::to_integer<unsigned>(each));
+  std::string ids;
+  for (const Uuid& id : previous_ids(aside.config)) ids += id_text(id) + ',';
+  config[previous_ids_config] = ids + id_text(aside.topic) + ends_text(aside);
   config.erase("remote.log.delete.on.disable");
   if (aside.parts.empty() || aside.parts.front().tier.whole) return config;
   config["remote.storage.enable"] = "true";

@@ -61,9 +61,13 @@ bool is_aside_key(Bytes key);
 std::optional<AsideRecord> decode_aside(Bytes key, std::optional<Bytes> value);
 
 // A topic that was undeleted has this setting, which clients cannot change. It lists the ids of the topics that it
-// continues, oldest first, since its older objects lie in their folders.
+// continues, oldest first, since its older objects lie in their folders. The last id may be followed by the ends of
+// its partitions.
 inline constexpr const char* previous_ids_config = "edgelog.previous.ids";
 std::vector<Uuid> previous_ids(const TopicConfig& config);
+// Where a partition of the deleted topic `id` ended when it came back as the topic with this `config`. Nothing: that
+// topic is not its direct successor.
+std::optional<Offset> undeleted_end(const TopicConfig& config, const Uuid& id, PartitionIndex partition);
 // The settings of the topic that brings `aside` back.
 TopicConfig undeleted_config(const Aside& aside);
 

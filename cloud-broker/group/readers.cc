@@ -27,6 +27,10 @@ bool GroupReader::checks_results() const {
   return std::ranges::any_of(positions, [](const auto& each) { return each.second.checks_results; });
 }
 
+bool GroupReader::is_plain(const std::string& name) const {
+  return committed_at > transacted_at && !name.starts_with("edgelog-") && !name.starts_with("connect-");
+}
+
 void GroupReaders::add(const OffsetRecord& record, ProducerId producer) {
   if (producer.value() < 0) return apply(record, false);
   open_[producer].push_back(record);

@@ -23,6 +23,8 @@ struct GroupReader {
   bool reads(const std::string& topic) const;
   // It is a query that finds out by itself whether a recovery has lost its results (streams/core/marks.h).
   bool checks_results() const;
+  // It is somebody else's, and its latest commit was not in a transaction. Nothing tells whether it writes at all.
+  bool is_plain(const std::string& name) const;
 };
 
 class GroupReaders {

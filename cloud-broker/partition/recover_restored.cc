@@ -38,6 +38,7 @@ std::optional<StartRecord> StoreState::notice_restore() {
   const Duration idle = milliseconds(std::clamp<std::int64_t>(idle_ms, 0, idle_ms_max));
 
   identity.restored = has_data && (last ? last->birthmark != birth.mark : birth.looks_copied);
+  if (last && (!identity.restored || last->is_marked_as_restored())) identity.rewind = last->rewind;
   if (identity.restored) {
     const LeaderEpoch epoch = epoch_after_restore(identity.epoch, idle);
     identity.last_restore = Restore{birth.now, epoch};
@@ -51,7 +52,7 @@ std::optional<StartRecord> StoreState::notice_restore() {
   } else if (has_data && !context.config.replicated) {
     identity.epoch = epoch_after_pause(identity.epoch, idle);  // a disk's snapshot looks like a pause
   }
-  return StartRecord{std::max(birth.now, WallMillis{0}), birth.mark, identity.last_restore};
+  return StartRecord{std::max(birth.now, WallMillis{0}), birth.mark, identity.last_restore, identity.rewind};
 }
 
 }  // namespace edgelog::broker

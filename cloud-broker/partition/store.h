@@ -68,6 +68,15 @@ struct StoreConfig {
   const ClockJumps* clock_jumps = nullptr;  // outlives the store
 };
 
+// A recovery has continued the groups' offsets from a bucket, while topics may have gone back further.
+struct Rewind {
+  WallMillis moment;  // to which the topics that are not uploaded went back; 0: they began empty
+  // Otherwise an uploaded topic may lack a part of a transaction too.
+  bool aborted_torn_transactions = false;
+  std::set<std::string> kept_as_in_file = {};  // uploaded topics that went back to that moment too
+  bool operator==(const Rewind&) const = default;
+};
+
 struct StoreIdentity {
   std::string cluster_id;
   NodeId node;
@@ -76,6 +85,7 @@ struct StoreIdentity {
   std::set<std::string, std::less<>> features = {};  // whose data it may hold (common/wire/features.h)
   bool restored = false;                             // this is the first start of a copy of the directory
   std::optional<Restore> last_restore = {};
+  std::optional<Rewind> rewind = {};  // of that restore
 };
 
 struct StoreEvents {

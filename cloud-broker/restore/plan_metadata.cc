@@ -84,14 +84,20 @@ bool continues_topic(Sources sources, const Topic& saved, const Topic& newer) {
   });
 }
 
-// The topic was deleted and made again since the file was written.
+const char* why_topics_differ(const Topic& saved, const Topic& newer) {
+  return std::ranges::count(broker::previous_ids(newer.config), saved.id) > 0
+             ? "it was undeleted after the file was written, and the bucket lacks some of its events or cannot read "
+               "them"
+             : "it was deleted and made again after the file was written";
+}
+
+// The bucket has another topic of this name than the file.
 void choose_topic(Plan& plan, Sources sources, Keep keep, const Topic& saved, const Topic& newer) {
   const Events in_file = events_of_topic(saved, *sources.file),
                in_bucket = events_of_topic(newer, sources.bucket->newest);
   if (plan.metadata.controller.is_internal(newer.name) || (keep == Keep::undecided && saved.name.starts_with("__")))
     keep = Keep::bucket;
-  if (keep == Keep::undecided)
-    plan.conflicts.push_back({"it was deleted and made again after the file was written", in_file, in_bucket});
+  if (keep == Keep::undecided) plan.conflicts.push_back({why_topics_differ(saved, newer), in_file, in_bucket});
   if (keep != Keep::bucket) return;
   set_record(plan, TopicRecord{newer.name, newer});
   if (in_file.count > 0 && !saved.name.starts_with("__")) plan.left_in_file.push_back(in_file);

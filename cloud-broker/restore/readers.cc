@@ -22,11 +22,13 @@ std::string short_list(Names names) {
   return fmt::format("{}{}", fmt::join(names, ", "), more > 0 ? fmt::format(" and {} more", more) : "");
 }
 
-Names topics_going_back(const GoingBack& back) {
+// Each partition is uploaded at its own pace, and only transactions are brought to one moment.
+Names topics_going_back(const GoingBack& back, bool for_transactions) {
   Names names;
   for (const auto& [name, topic] : back.metadata.topics())
     if (!name.starts_with("__") && !name.starts_with("edgelog.") &&
-        (!broker::is_uploaded(topic.config) || !back.aborts_torn_transactions || back.kept_as_in_file.contains(name)))
+        (!broker::is_uploaded(topic.config) || !for_transactions || !back.aborts_torn_transactions ||
+         back.kept_as_in_file.contains(name)))
       names.push_back(name);
   return names;
 }
@@ -34,20 +36,20 @@ Names topics_going_back(const GoingBack& back) {
 }  // namespace
 
 std::vector<std::string> reader_notes(const broker::group::GroupReaders& readers, const GoingBack& back) {
-  const Names behind = topics_going_back(back);
+  const Names behind = topics_going_back(back, true), all = topics_going_back(back, false);
   Names queries, recomputed, repeating, writers, others;
   for (const auto& [name, reader] : readers.all()) {
     const auto may_write = [&reader = reader](const std::string& topic) {
       return reader.results.empty() ? !reader.reads(topic) : topic == reader.results;
     };
-    if (reader.committed_at <= back.moment || std::ranges::none_of(behind, may_write)) continue;
+    if (reader.committed_at <= back.moment || std::ranges::none_of(all, may_write)) continue;
+    if (reader.is_plain(name)) others.push_back(name);
+    if (reader.is_plain(name) || std::ranges::none_of(behind, may_write)) continue;
     if (reader.checks_results()) {
       queries.push_back(name.substr(name.find('.') + 1));
       recomputed.push_back(reader.results);
     } else if (reader.transacted_at > back.moment) {
       writers.push_back(name);
-    } else if (!name.starts_with("edgelog-") && !name.starts_with("connect-")) {
-      others.push_back(name);
     }
   }
   for (const auto& [name, reader] : readers.all())
@@ -68,8 +70,9 @@ std::vector<std::string> reader_notes(const broker::group::GroupReaders& readers
         "group seek`: {}.",
         since, short_list(behind), short_list(writers)));
   if (!others.empty())
-    notes.push_back(fmt::format("These groups keep their offsets too. Move back any that writes to {}: {}.",
-                                short_list(behind), short_list(others)));
+    notes.push_back(
+        fmt::format("These groups keep their offsets, and use no transactions. Move back any that writes to {}: {}.",
+                    short_list(all), short_list(others)));
   return notes;
 }
 

@@ -1,4 +1,5 @@
-// What the group service does with records that are older than a restore. RestoredOffsets asks the partitions' leaders.
+// What the group service does with records that are older than a restore or an undelete. After a restore,
+// RestoredOffsets asks the partitions' leaders.
 #include <algorithm>
 
 #include "cloud-broker/server/group_service.h"
@@ -59,6 +60,27 @@ bool GroupService::lower(group::At at, Shard& shard, const group::OffsetKey& key
   if (shard.coordinator->committed(key.group, key.topic, key.partition)->offset == was) return false;  // no room
   LOG(warning, "group {:?}: lowered its offset in {}-{} from {} to {}, where the restored log ends",
       key.group.substr(0, 200), key.topic, key.partition.value(), was.value(), unchecked.limit->value());
+  return true;
+}
+
+// False: `topic` is not that one after an undelete. The deletion has lost what was not uploaded, and new events take
+// those offsets, so no group may be beyond the end that came back.
+bool GroupService::continue_undeleted(group::At at, Shard& shard, const std::string& topic, const Uuid& deleted_id) {
+  const Topic* const successor = controller_.find(topic);
+  if (successor == nullptr || !undeleted_end(successor->config, deleted_id, PartitionIndex{0})) return false;
+  group::Effects removals;
+  shard.coordinator->topic_removed(topic, deleted_id, removals);
+  for (const group::Record& removal : removals.records) {
+    const group::OffsetKey& key = std::get<group::OffsetRecord>(removal).key;
+    const auto* const before = shard.coordinator->committed(key.group, key.topic, key.partition);
+    if (before == nullptr || shard.coordinator->pending(key)) continue;  // until its transaction has ended
+    const Offset end = undeleted_end(successor->config, deleted_id, key.partition).value_or(Offset{0});
+    group::Effects effects;
+    effects.records.emplace_back(
+        group::OffsetRecord{key, group::CommittedOffset{std::min(before->offset, end), LeaderEpoch{-1},
+                                                        before->metadata, before->committed_at, before->expires_at}});
+    carry_out(at, shard, std::move(effects), [](wire::ErrorCode) {});
+  }
   return true;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/controller/deleted.h"
+#include "cloud-broker/group/hole_note.h"
 #include "cloud-broker/partition/leaps.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -94,6 +96,7 @@ Status GroupService::replay(std::size_t index, const ReplayedRecord& replayed) {
     shards_[index].loading->end_transaction(replayed.producer, replayed.marker->commit);
     return Ok{};
   }
+  if (group::is_hole_key(replayed.key)) return Ok{};
   const char* why = "";
   // Like Kafka, skip records that only a newer coordinator understands.
   auto record = group::decode(replayed.key, replayed.value, why);
@@ -129,8 +132,9 @@ void GroupService::remove_orphans(At at) {
     shard.check_at = never;
     for (const auto& [name, id] : shard.coordinator->topics()) {
       if (!orphaned(name, id)) continue;
-      if (id == Uuid{} || at.now >= shard.informed_at) remove_offsets(at, shard, name, id);
       shard.check_at = at.now + orphan_check_pause;  // an open transaction may keep some
+      if (may_be_undeleted(controller_, name, id) || continue_undeleted(at, shard, name, id)) continue;
+      if (id == Uuid{} || at.now >= shard.informed_at) remove_offsets(at, shard, name, id);
     }
   }
 }
@@ -301,7 +305,10 @@ std::vector<const Partition*> GroupService::partitions() const {
 void GroupService::topic_removed(At at, const Topic& topic) {
   for (Shard& shard : shards_) {
     if (!shard.coordinator) continue;
-    remove_offsets(at, shard, topic.name, topic.id);
+    if (may_be_undeleted(controller_, topic.name, topic.id))
+      shard.check_at = at.now;  // They stay for as long as the topic's events do.
+    else
+      remove_offsets(at, shard, topic.name, topic.id);
     remove_offsets(at, shard, topic.name, Uuid{});  // written by an earlier release
   }
 }

@@ -41,7 +41,8 @@ class GroupService {
   void leading_changed(group::At at);
   // Loads another piece of the groups that this broker took over; true: there is more.
   bool load_some(group::At at);
-  // Erases the offsets of topics whose deletion a coordinator has missed. The metadata must be current.
+  // Erases the offsets of deleted topics that cannot be undeleted, and passes those of undeleted ones on. The metadata
+  // must be current.
   void remove_orphans(group::At at);
   // Calls `done` with true once the coordinators run, which makes the topic if it is missing; false: it
   // cannot be made now.
@@ -135,6 +136,7 @@ class GroupService {
   void deliver(std::vector<group::Answer> answers, wire::ErrorCode error);
   bool lower(group::At at, Shard& shard, const group::OffsetKey& key, Unchecked& unchecked,
              const OffsetLimit& limit_of);
+  bool continue_undeleted(group::At at, Shard& shard, const std::string& topic, const Uuid& deleted_id);
   void write_tombstones(group::At at, Shard& shard);
   void remove_offsets(group::At at, Shard& shard, const std::string& topic, const Uuid& topic_id);
   bool orphaned(const std::string& topic, const Uuid& topic_id) const;

@@ -208,6 +208,18 @@ class Sequences(Single):
             self.assertNotIn('neither in the file', self.restore_file(name, 'file', *flags))
             self.assertEqual(keys_in(self.launch(name).address, 'history'), {0: [*range(events)]})
 
+    def test_an_undeleted_topic_that_lacks_an_object_is_not_called_another_topic(self):
+        self.put(range(100, 120))
+        self.await_upload(120)
+        self.back_up('file')
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.edgelog('topic', 'undelete', 'history')
+        self.put(range(120, 150))
+        self.await_plan('history: 150 events')
+        min(self.objects()).unlink()
+        said = self.refused('restore', self.folder / 'file', '--url', self.bucket, '--root', self.folder / 'x', '--yes')
+        self.assertRegex(said, r'(?s)it was undeleted after the file was written, and the bucket lacks.*--keep file')
+
     def test_a_restore_names_what_is_set_aside_and_does_not_call_it_lost(self):
         self.edgelog('topic', 'set', 'history', 'remote.storage.enable=false', 'remote.log.delete.on.disable=true', '--yes')
         self.edgelog('topic', 'set', 'history', 'remote.storage.enable=true', '--yes')

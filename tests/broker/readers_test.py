@@ -1,13 +1,20 @@
-"""No reader comes back ahead of what it wrote, and a deleted topic keeps its name."""
+"""No reader comes back ahead of what it wrote, and a deleted topic keeps its name and its readers."""
+import contextlib
 import json
+import shutil
+import sqlite3
 import subprocess
 
+import pytest
+from brokers import Brokers
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from procs import write_text
 
-from tests.broker.history_test import TIMEOUT, Single
-from tests.broker.tiered_test import keys_in
+from tests.broker.history_test import TIMEOUT, Commands, Single
+from tests.broker.tiered_test import TIERED, keys_in
 from tests.support import buckets
+from tests.support.alerting import Webhook
 from tests.support.harness import wait_until
 
 INPUT = 'from.history = { n = "integer" }\nstart = "earliest"\n'
@@ -18,7 +25,7 @@ QUERIES = {
 }
 
 
-class Readers(Single):
+class Reading(Commands):
     def send(self, numbers):
         producer = Producer({'bootstrap.servers': self.bootstrap, 'log_level': 0})
         for number in numbers:
@@ -37,6 +44,8 @@ class Readers(Single):
             wait_until(lambda topic=topic: len(self.results(topic)) >= count, f'{topic} has its results', TIMEOUT)
 
     def run_queries(self, name):
+        for query, text in QUERIES.items():
+            write_text(self.folder / f'queries/{query}.toml', f'to = "{query}"\n{text}')
         return self.start(name, self.bin / 'edgelog-streams', '--queries', self.folder / 'queries', '--data', self.folder / name,
                           '--brokers', self.bootstrap, '--admin', f'127.0.0.1:{buckets.distinct_ports(1)[0]}')
 
@@ -55,10 +64,106 @@ class Readers(Single):
     def status(self):
         return self.call('edgelog', 'status', '--brokers', self.bootstrap).stdout
 
+    def run_sinks(self, name, **sinks):
+        tables = ''.join(f'[sink.{sink}]\n{text}\n' for sink, text in sinks.items())
+        config = write_text(self.folder / f'{name}.toml', f'admin = "127.0.0.1:{buckets.distinct_ports(1)[0]}"\n'
+                            f'brokers = {json.dumps(self.bootstrap.split(","))}\n{tables}')
+        return self.start(name, self.bin / 'edgelog-connect', '--config', config)
+
+    def commit(self, group, offset):
+        """As a consumer without transactions does."""
+        with contextlib.closing(Consumer({'bootstrap.servers': self.bootstrap, 'group.id': group, 'log_level': 0})) as consumer:
+            consumer.committed([TopicPartition('history', 0)], TIMEOUT)  # waits for the coordinator
+            consumer.commit(offsets=[TopicPartition('history', 0, offset)], asynchronous=False)
+
+    def committed(self, group):
+        with contextlib.closing(Consumer({'bootstrap.servers': self.bootstrap, 'group.id': group, 'log_level': 0})) as consumer:
+            return consumer.committed([TopicPartition('history', 0)], TIMEOUT)[0].offset
+
+    def await_status(self, words):
+        wait_until(lambda: words in self.status(), f'status says {words}', TIMEOUT)
+
+    def readers_go_on_after_an_undelete(self):
+        """The deletion loses the events 10 to 14, which all readers have read. New events take their offsets."""
+        def rows():
+            with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(self.folder / 'sink.db')) as database:
+                return sorted(n for n, in database.execute('SELECT n FROM history'))
+
+        def await_readers(numbers):
+            for what, found in (('alarms', lambda: [n for n, _ in self.results('alarms')]), ('the table', rows),
+                                ('totals', lambda: [n for n, _ in self.results('totals')]),
+                                ('the webhook', lambda: sorted({post['n'] for post in hook.posts}))):
+                wait_until(lambda found=found: len(found() or []) >= len(numbers), f'{what} has them', TIMEOUT)
+                self.assertEqual(found(), numbers, what)
+
+        hook = self.enterContext(Webhook())
+        self.run_queries('streams')
+        self.run_sinks('connect', hook=f'topics = ["history"]\nurl = "{hook.url}"',
+                       table=f'topics = ["history"]\ndatabase = "sqlite:{self.folder}/sink.db"')
+        self.send(range(10))
+        wait_until(lambda: 'The 10 events in the bucket' in self.edgelog('topic', 'delete', 'history', '--dry-run'),
+                   'they are uploaded', TIMEOUT)
+        self.edgelog('topic', 'set', 'history', 'remote.log.copy.disable=true', '--yes')
+        self.send(range(10, 15))
+        await_readers([*range(15)])
+        self.commit('ahead', 15)
+        self.commit('behind', 4)
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.edgelog('topic', 'undelete', 'history')
+        self.send(range(15, 30))
+        self.assertEqual([self.committed('ahead'), self.committed('behind')], [10, 4])
+        await_readers([*range(30)])
+        self.assertTrue(all('edgelog.alarm' in headers for _, headers in self.results('alarms')))
+        keys = {headers['Idempotency-Key']: post['n'] for headers, post in hook.requests}
+        self.assertEqual(set(keys.values()), {*range(30)}, 'a receiver would take new events for repeats')
+
+
+class Readers(Reading, Single):
+    def restore_when(self, words, *flags):
+        """Restores the file as soon as its plan has these words, and starts the result."""
+        wait_until(lambda: words in self.restore_file('restored', 'file', '--dry-run', *flags), f'the plan says {words}', TIMEOUT)
+        self.original.stop()
+        self.restore_file('restored', 'file', *flags)
+        restored = self.launch('restored')
+        self.bootstrap = restored.address
+        return restored
+
+    def test_a_group_without_transactions_is_named_until_it_is_moved_back(self):
+        self.create('copy', 1, *TIERED)
+        self.send(range(20))
+        self.commit('idle', 5)
+        self.back_up('file')
+        self.commit('plain', 20)
+        restored = self.restore_when('writes to copy, history: plain.')
+        self.await_status('group "plain" continues from')
+        self.assertRegex(self.status(), r'anything that it wrote since \S+ may be missing in copy\.')
+        self.assertNotIn('"idle"', self.status())
+
+        # A copy of the directory has lost what the restore left there, as compaction would the commit.
+        self.commit('plain', 20)
+        restored.stop()
+        shutil.copytree(self.folder / 'restored', self.folder / 'moved')
+        self.bootstrap = self.launch('moved').address
+        self.await_status('group "plain" continues from')
+        self.edgelog('group', 'seek', 'plain', '--to', 'start', '--yes')
+        wait_until(lambda: 'After the recovery' not in self.status(), 'the alert ends', TIMEOUT)
+
+    def test_a_tiered_topic_that_stays_as_in_the_file_has_a_hole(self):
+        self.create('copy', 1, *TIERED)
+        self.create('quiet', 1, *TIERED)
+        self.send(range(20))
+        self.copy(range(10))
+        self.back_up('file')
+        self.edgelog('topic', 'delete', 'copy', '--yes')
+        self.create('copy', 1, *TIERED)
+        self.copy(range(10, 20))
+        self.restore_when('group seek`: copier.', '--keep', 'file')
+        self.await_status('may be missing in copy.')
+
+    def test_readers_go_on_after_an_undelete(self):
+        self.readers_go_on_after_an_undelete()
+
     def test_queries_compute_lost_results_again_and_other_holes_are_named(self):
-        (self.folder / 'queries').mkdir()
-        for name, text in QUERIES.items():
-            (self.folder / f'queries/{name}.toml').write_text(f'to = "{name}"\n{text}')
         self.create('alarms', 3, 'retention.ms=-1')
         self.create('copy', 1, 'retention.ms=-1')
         streams = self.run_queries('before')
@@ -94,16 +199,19 @@ class Readers(Single):
         wait_until(lambda: 'After the recovery' not in self.status(), 'the alert ends', TIMEOUT)
 
     def test_only_a_person_takes_the_name_of_a_deleted_topic(self):
+        self.edgelog('topic', 'set', 'history', '--partitions', 7, '--yes')
         self.put(range(10))
+        self.commit('billing', 10)
         self.await_upload(10)
         self.edgelog('topic', 'delete', 'history', '--yes')
         service = AdminClient({'bootstrap.servers': self.bootstrap, 'client.id': 'edgelog-gateway', 'log_level': 0})
         refusal = service.create_topics([NewTopic('history', 1)])['history'].exception(TIMEOUT)
         self.assertIn('topic undelete history', str(refusal))
         wait_until(lambda: 'Events wait for a deleted topic' in self.status(), 'status says so', TIMEOUT)
-        advice = 'topic create history --partitions 1 remote.storage.enable=true retention.ms=-1'
+        advice = 'topic create history remote.storage.enable=true retention.ms=-1'
         self.assertIn(advice, self.status())
-        self.edgelog(*advice.split())
+        self.assertIn('7 partitions', self.edgelog(*advice.split()))
+        self.assertLess(self.committed('billing'), 0)
         wait_until(lambda: 'Events wait' not in self.status(), 'the alert ends', TIMEOUT)
         self.assertEqual(self.deleted(), [('history', 'deleted', 10)])
 
@@ -113,3 +221,78 @@ class Readers(Single):
             self.edgelog('topic', 'create', 'results', brokers=brokers)
             described = self.edgelog('topic', 'describe', 'results', brokers=brokers)
             self.assertRegex(described, rf'remote\.storage\.enable\W+{tiered}')
+
+
+@pytest.mark.full
+class ThreeBrokers(Reading):
+    def setUp(self):
+        super().setUp()
+        self.bucket = self.folder / 'bucket'
+        self.cluster = Brokers(self.bin, self.folder, self.folder / 'logs', 28_392,
+                               arguments=(f'--remote-url={self.bucket}', '--remote-upload-interval=1s'))
+        self.addCleanup(self.cluster.stop)
+        self.bootstrap = self.cluster.start().bootstrap
+        self.create('history', 1, *TIERED)
+        self.create('copy', 1, *TIERED)
+
+    def recover(self, index, *words):
+        done = self.call('edgelog-broker', 'recover', *words, *self.cluster.processes[index].command[1:])
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def lose_the_two_that_went_on(self, *words):
+        """Once the first broker's plan has these words."""
+        for each in words:
+            wait_until(lambda each=each: each in self.recover(0, 'together', '--dry-run'), 'the offsets are uploaded', TIMEOUT)
+        self.cluster.stop()
+        for index in (1, 2):
+            shutil.rmtree(self.cluster.directory(index))
+            self.cluster.directory(index).mkdir()
+
+    def test_readers_go_on_after_an_undelete(self):
+        self.readers_go_on_after_an_undelete()
+
+    def test_a_survivor_that_is_behind_the_bucket_recovers_together_and_queries_compute_again(self):
+        streams = self.run_queries('before')
+        self.send(range(20))
+        self.copy(range(20))
+        self.await_results(20)
+        self.await_upload(40)
+        self.cluster.processes[0].stop()
+        self.send(range(20, 40))
+        self.await_results(40)
+        streams.stop()
+        self.copy(range(20, 40))
+        self.await_upload(100)
+        self.lose_the_two_that_went_on('group seek`: copier.')
+        for index in range(3):
+            self.recover(index, 'together', '--yes')
+        self.cluster.start(TIMEOUT)
+
+        hook = self.enterContext(Webhook())
+        self.run_queries('after')
+        self.run_sinks('connect', hook=f'topics = ["alarms"]\nurl = "{hook.url}"')
+        self.send(range(40, 50))
+        self.await_results(50)
+        for topic in QUERIES:
+            self.assertEqual([n for n, _ in self.results(topic)], [*range(50)], topic)
+        wait_until(lambda: len({post['n'] for post in hook.posts}) == 50, 'the webhook has all results', TIMEOUT)
+        self.assertEqual({post['n'] for headers, post in hook.requests if headers['X-Edgelog-Again'] == '1'}, {*range(20, 40)})
+        self.await_status('group "copier" continues from')
+        for process in self.cluster.processes:
+            process.must_run()
+
+    def test_after_recover_alone_a_tiered_topic_may_have_a_hole(self):
+        self.send(range(20))
+        self.copy(range(10))
+        self.commit('plain', 10)
+        self.await_upload(30)
+        self.create('notes', 1, *TIERED)
+        self.cluster.processes[0].stop()
+        self.copy(range(10, 20))
+        self.commit('plain', 20)
+        self.lose_the_two_that_went_on('group seek`: copier.', 'notes: plain.')
+        self.recover(0, 'alone', '--yes')
+        self.cluster.start(TIMEOUT)
+        self.await_status('group "copier" continues from')
+        self.await_status('group "plain" continues from')

@@ -97,7 +97,7 @@ class Webhook:
     def __init__(self):
         self.reason, self.arrivals, self.delay = b'', [], 0
         self.status, self.posts, self.refused, self.pings, self.authorization = 200, [], [], 0, None
-        self.headers, self.bytes_max = {}, math.inf
+        self.headers, self.bytes_max, self.requests = {}, math.inf, []  # `requests` has the headers and body of each post
         hook = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -107,6 +107,7 @@ class Webhook:
                     status = 413
                 body = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
                 hook.arrivals.append(time.time())
+                hook.requests.append((self.headers, body))
                 (hook.posts if status == 200 else hook.refused).append(body)
                 time.sleep(hook.delay)
                 self.answer(status)

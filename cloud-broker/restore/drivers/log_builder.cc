@@ -153,7 +153,7 @@ Result<Inventory> LogBuilder::finish(const std::optional<Inventory>& replaced) {
   }));
   TRY(std::move(closed));
   TRY(broker::cluster::ClockFile(machine_.disk).store_now(clock_at(heading_)));
-  TRY(broker::mark_as_restored(machine_.disk, heading_.at));
+  TRY(broker::mark_as_restored(machine_.disk, heading_.at, rewind_));
   return inventory;
 }
 

@@ -33,6 +33,8 @@ class LogBuilder {
   Status add_metadata(broker::EncodedMetadata record);
   // finish() appends this record after all that the backup has.
   void add_last(broker::EncodedMetadata record) { last_records_.push_back(std::move(record)); }
+  // The broker names the groups that are ahead of what they wrote.
+  void set_rewind(std::optional<broker::Rewind> rewind) { rewind_ = std::move(rewind); }
   // Makes the directory durable. Its epochs and producer ids continue above those of `replaced`, if that is known.
   Result<Inventory> finish(const std::optional<Inventory>& replaced);
 
@@ -55,6 +57,7 @@ class LogBuilder {
   Offset segment_{-1};  // of the latest frame of the partition under way
   bool begun_ = false;  // that partition
   std::vector<broker::EncodedMetadata> last_records_;
+  std::optional<broker::Rewind> rewind_;
   std::size_t unflushed_ = 0;
 };
 

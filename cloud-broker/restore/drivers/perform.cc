@@ -1,5 +1,6 @@
 #include "cloud-broker/restore/drivers/perform.h"
 
+#include "cloud-broker/restore/drivers/reader_notes.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "cloud-broker/tier/edits.h"
 #include "common/record/check.h"
@@ -17,6 +18,7 @@ class Performer {
 
   Result<Rollbacks> run() {
     ASSERT(plan_.conflicts.empty());  // R3
+    builder_.set_rewind(rewind_of(plan_, with_.sources));
     auto rollbacks = abort_torn_transactions();
     if (!rollbacks) return rollbacks;
     if (file_ != nullptr) TRY(with_.read_file([this](const Frame& frame, std::int64_t) { return take(frame); }));

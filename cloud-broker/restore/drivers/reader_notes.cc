@@ -5,6 +5,7 @@
 #include "cloud-broker/restore/drivers/histories.h"
 #include "cloud-broker/restore/readers.h"
 #include "cloud-broker/server/internal_log.h"
+#include "common/wire/reserved_topics.h"
 
 namespace edgelog::restore {
 namespace {
@@ -28,23 +29,44 @@ Status add_readers(bucket::Bucket& bucket, const History& history, broker::group
 
 }  // namespace
 
-Status name_readers_ahead(bucket::Bucket& bucket, Sources sources, Plan& plan) {
+std::optional<broker::Rewind> rewind_of(const Plan& plan, Sources sources) {
   const broker::Topic* const offsets = plan.metadata.controller.find(broker::offsets_topic);
-  if (offsets == nullptr || sources.bucket == nullptr) return Ok{};
+  if (offsets == nullptr || sources.bucket == nullptr) return std::nullopt;
   const auto passes_file = [offsets](const auto& each) {
     return each.first.first == offsets->id && each.second.passes_file();
   };
-  if (std::ranges::none_of(plan.partitions, passes_file)) return Ok{};
-  broker::group::GroupReaders readers;
-  for (const auto& [partition, history] : sources.bucket->newest)
-    if (partition.first == offsets->id) TRY(add_readers(bucket, history, readers));
-  GoingBack back{plan.metadata.controller, sources.file != nullptr ? sources.file->heading.at : WallMillis{0}};
+  if (std::ranges::none_of(plan.partitions, passes_file)) return std::nullopt;
+  broker::Rewind rewind{sources.file != nullptr ? sources.file->heading.at : WallMillis{0}, true};
   for (const auto& [key, partition] : plan.partitions) {
     const auto newest = sources.bucket->newest.find(key);
-    if (!partition.passes_file() && newest != sources.bucket->newest.end() && newest->second.tier.end > partition.end)
-      back.kept_as_in_file.insert(plan.metadata.controller.find(key.first)->name);
+    if (key.first == wire::transaction_topic_id || newest == sources.bucket->newest.end()) continue;
+    if (!partition.passes_file() && newest->second.tier.end > partition.end)
+      rewind.kept_as_in_file.insert(plan.metadata.controller.find(key.first)->name);
   }
-  for (std::string& note : reader_notes(readers, back)) plan.notes.push_back(std::move(note));
+  // The file's topic has taken the place of a later one of its name.
+  for (const auto& [name, topic] : plan.metadata.controller.topics())
+    if (const auto* const later = sources.bucket->metadata.controller.find(name); later && later->id != topic.id)
+      rewind.kept_as_in_file.insert(name);
+  return rewind;
+}
+
+broker::Rewind rewind_of(const broker::cluster::Survivor& survivor) {
+  broker::Rewind rewind{WallMillis{0}};
+  for (const broker::cluster::SurvivingPartition& partition : survivor.partitions)
+    rewind.moment = std::max(rewind.moment, WallMillis{partition.last_append_ms});
+  return rewind;
+}
+
+Status name_readers_ahead(bucket::Bucket& bucket, Sources sources, Plan& plan) {
+  const auto rewind = rewind_of(plan, sources);
+  if (!rewind) return Ok{};
+  const Uuid offsets = plan.metadata.controller.find(broker::offsets_topic)->id;
+  broker::group::GroupReaders readers;
+  for (const auto& [partition, history] : sources.bucket->newest)
+    if (partition.first == offsets) TRY(add_readers(bucket, history, readers));
+  for (std::string& note :
+       reader_notes(readers, {plan.metadata.controller, rewind->moment, true, rewind->kept_as_in_file}))
+    plan.notes.push_back(std::move(note));
   return Ok{};
 }
 
@@ -52,14 +74,12 @@ Result<std::vector<std::string>> readers_ahead_of(bucket::Bucket& bucket, const 
                                                   const broker::cluster::Survivor& survivor) {
   const broker::Topic* const offsets = metadata.find(broker::offsets_topic);
   broker::group::GroupReaders readers;
-  WallMillis moment{0};
   for (std::size_t index = 0; offsets != nullptr && index < survivor.histories.size(); ++index) {
     const broker::cluster::SurvivingPartition& partition = survivor.partitions[index];
-    moment = std::max(moment, WallMillis{partition.last_append_ms});
     if (partition.id.topic == offsets->id && survivor.histories[index])
       TRY(add_readers(bucket, {*partition.tier, *survivor.histories[index]}, readers));
   }
-  return reader_notes(readers, {metadata, moment, false});
+  return reader_notes(readers, {metadata, rewind_of(survivor).moment, false});
 }
 
 }  // namespace edgelog::restore

@@ -6,6 +6,11 @@
 
 namespace edgelog::restore {
 
+// Nothing: the groups' offsets are those of the file, and so of the same moment as its topics.
+std::optional<broker::Rewind> rewind_of(const Plan& plan, Sources sources);
+// Of `edgelog-broker recover`, as far as this broker knows.
+broker::Rewind rewind_of(const broker::cluster::Survivor& survivor);
+
 // Adds them to the plan's notes.
 Status name_readers_ahead(bucket::Bucket& bucket, Sources sources, Plan& plan);
 // For a recovery that continues from this broker and the bucket.

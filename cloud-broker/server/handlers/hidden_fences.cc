@@ -143,6 +143,10 @@ ConsumerRead read_without_fences(Partition& partition, tier::ColdFetch fetch, wi
     remainder = remove_fences(found.batches);
     if (!found.batches.empty() || found.next >= fetch.limit) break;
   }
+  // The bucket's history of a topic that was once compacted may end in offsets without a batch. An empty answer would
+  // mean that the bucket has not delivered yet, so the client is carried past them as past a fence.
+  if (!remainder.final_fence && found.batches.empty() && found.next > fetch.from)
+    remainder.final_fence = deleted_fence(found.next + -1);
   if (!remainder.final_fence) return result;
 
   const std::size_t before = found.batches.size();

@@ -7,6 +7,7 @@
 // request's version does not have), and 42, once, for one that is named twice.
 #include "common/wire/list_offsets.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string_view>
@@ -97,10 +98,21 @@ bool asks_about_restores(std::int64_t timestamp) {
   return timestamp >= wire::present_leader_epoch && timestamp < wire::went_back_since_epoch + epochs_end;
 }
 
+// An undelete brings back only what was uploaded, and begins an epoch at that end.
+std::optional<Offset> undeleted_since(const World& world, const Partition& partition, LeaderEpoch known) {
+  const Topic* const topic = world.controller.find(partition.id().topic);
+  const std::vector<Uuid> ids = topic != nullptr ? previous_ids(topic->config) : std::vector<Uuid>();
+  const auto end = ids.empty() ? std::nullopt : undeleted_end(topic->config, ids.back(), partition.id().index);
+  const auto is_later = [&](const disklog::EpochStart& each) { return each.start == *end && each.epoch > known; };
+  return end && std::ranges::any_of(partition.epochs(), is_later) ? end : std::nullopt;
+}
+
 Offset restore_fact(const World& world, const Partition& partition, std::int64_t timestamp) {
   if (timestamp == wire::present_leader_epoch) return Offset{partition.position().epoch.value()};
   const LeaderEpoch known{static_cast<std::int32_t>(timestamp - wire::went_back_since_epoch)};
-  return went_back_to(partition.epochs(), known, world.settings.controller.nodes.empty()).value_or(Offset{-1});
+  const auto restored = went_back_to(partition.epochs(), known, world.settings.controller.nodes.empty());
+  const auto undeleted = undeleted_since(world, partition, known);
+  return undeleted ? std::min(*undeleted, restored.value_or(*undeleted)) : restored.value_or(Offset{-1});
 }
 
 Answer answer_one(World& world, const Context& context, const std::string& topic,

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
+#include "cloud-broker/controller/deleted.h"
 #include "common/wire/operator_configs.h"
 
 namespace edgelog::broker {
@@ -11,16 +10,11 @@ namespace {
 
 constexpr Duration refusal_memory = seconds(90);  // Sites ask at least once a minute.
 
-// Sites keep their partitions, so a successor with fewer would leave them blocked.
+// The successor inherits only the partitions.
 std::string flags_of_successor(const Controller& controller, const std::string& name) {
-  const Aside* latest = nullptr;
-  for (const auto& [id, aside] : controller.asides())
-    if (aside.name == name && aside.cause == Aside::Cause::deleted && (latest == nullptr || aside.at > latest->at))
-      latest = &aside;
-  if (latest == nullptr) return "--partitions N";  // It is set aside in the next turn.
-  if (!wants_tiering(latest->config)) return fmt::format("--partitions {} --compact", latest->partitions);
-  return fmt::format("--partitions {} remote.storage.enable=true retention.ms={}", latest->partitions,
-                     config_number(latest->config, "retention.ms"));
+  const TopicConfig& config = *last_deleted(controller, name)->config;
+  if (!wants_tiering(config)) return "--compact";
+  return fmt::format("remote.storage.enable=true retention.ms={}", config_number(config, "retention.ms"));
 }
 
 std::string held_name_text(const Controller& controller, const std::string& name) {
@@ -34,18 +28,7 @@ std::string held_name_text(const Controller& controller, const std::string& name
 
 // Sites cannot report without edgelog's own topics, so those never wait.
 bool HeldNames::is_held(const std::string& name) const {
-  if (name.starts_with("edgelog.") || controller_.find(name) != nullptr) return false;
-  const auto is_set_aside = [&name](const auto& each) {
-    const Aside& aside = each.second;
-    return aside.name == name && aside.cause == Aside::Cause::deleted && !aside.purged && aside.events() > 0;
-  };
-  // The controller sets a history aside only in the turn after the deletion.
-  const auto will_be_set_aside = [&](const auto& each) {
-    const Topic* const topic = controller_.find_even_deleted(each.first.first);
-    return topic != nullptr && topic->name == name && !each.second.empty();
-  };
-  return std::ranges::any_of(controller_.asides(), is_set_aside) ||
-         std::ranges::any_of(controller_.tiers(), will_be_set_aside);
+  return !name.starts_with("edgelog.") && controller_.find(name) == nullptr && last_deleted(controller_, name);
 }
 
 std::optional<std::string> HeldNames::refuse(const std::string& name, Instant now) {

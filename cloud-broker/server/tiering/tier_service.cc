@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cloud-broker/controller/deleted.h"
 #include "cloud-broker/partition/partition_log.h"
 #include "cloud-broker/server/tiering/tier_state.h"
 #include "common/base/log.h"
@@ -242,6 +243,9 @@ MetadataDecision TierService::create_topic(NewTopic wanted, bool on_demand, Inst
   World& world = state_->world;
   if (auto why = on_demand ? state_->held_names.refuse(wanted.name, now) : std::nullopt)
     return {wire::ErrorCode::policy_violation, std::move(*why), std::nullopt};
+  // Sites keep their partitions, so a successor with fewer would leave them blocked.
+  if (const auto deleted = wanted.partitions == -1 ? last_deleted(world.controller, wanted.name) : std::nullopt)
+    wanted.partitions = deleted->partitions;
   if (state_->bucket.configured() && world.settings.tier.tier_new_topics)
     wanted.config = tiered_by_default(wanted.name, std::move(wanted.config));
   return world.controller.create(wanted, world.metadata.fresh_id());

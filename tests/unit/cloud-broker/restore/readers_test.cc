@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cloud-broker/group/hole_note.h"
+
 namespace edgelog::restore {
 namespace {
 
@@ -57,6 +59,48 @@ TEST_F(ReaderNotes, ARestoreOfUploadedTopicsHasOneMoment) {
   EXPECT_TRUE(named().empty());
   EXPECT_EQ(named(false), std::vector<std::string>{"copier."});
   EXPECT_EQ(reader_notes(readers, {metadata, file_at, true, {"copy"}}).size(), 1u) << "--keep file";
+}
+
+TEST_F(ReaderNotes, WithoutTransactionsAnUploadedTopicMayBeBehindToo) {
+  add_topic("doors", tiered);
+  commit("copier", "doors", 2'000, std::nullopt);
+  EXPECT_TRUE(named().empty()) << "there is nothing that it could have written";
+  add_topic("copy", tiered);
+  EXPECT_EQ(named(), std::vector<std::string>{"copier."});
+}
+
+TEST(HoleNote, IsReadBackAndIsNoRecordOfKafka) {
+  namespace group = broker::group;
+  const group::Hole hole{WallMillis{3}, WallMillis{1}, WallMillis{2},
+                         true,          "copy",        {{"doors", PartitionIndex{1}, Offset{9}}}};
+  for (const group::HoleNote& note : {group::HoleNote{"copier", hole}, group::HoleNote{"copier", std::nullopt}}) {
+    const group::EncodedRecord stored = group::encode_hole(note);
+    const auto value = stored.value ? std::optional<Bytes>(*stored.value) : std::nullopt;
+    const char* why = "";
+    ASSERT_TRUE(group::is_hole_key(stored.key));
+    EXPECT_EQ(group::decode_hole(stored.key, value), note);
+    EXPECT_FALSE(group::decode(stored.key, value, why));
+  }
+}
+
+TEST(UndeletedEnd, IsKnownOnlyOfTheLastDeletedTopic) {
+  const Uuid first{std::byte{1}}, second{std::byte{2}};
+  broker::Aside aside{first, "doors", 3, {}, broker::Aside::Cause::deleted, WallMillis{1}};
+  aside.parts.push_back({PartitionIndex{1}, {}});
+  aside.parts[0].tier.end = Offset{70};
+  const auto end = [](const broker::TopicConfig& config, const Uuid& id, int partition) {
+    return broker::undeleted_end(config, id, PartitionIndex{partition}).value_or(Offset{-1}).value();
+  };
+  const broker::TopicConfig once = broker::undeleted_config(aside);
+  EXPECT_EQ((std::vector{end(once, first, 0), end(once, first, 1), end(once, first, 2), end(once, first, 3)}),
+            (std::vector<std::int64_t>{0, 70, 0, -1}));
+  aside.topic = second;
+  aside.config = once;
+  const broker::TopicConfig twice = broker::undeleted_config(aside);
+  EXPECT_EQ(broker::previous_ids(twice), (std::vector{first, second}));
+  EXPECT_EQ((std::vector{end(twice, first, 1), end(twice, second, 1)}), (std::vector<std::int64_t>{-1, 70}));
+  aside.cause = broker::Aside::Cause::recovery;
+  EXPECT_EQ(end(broker::undeleted_config(aside), second, 1), -1);
 }
 
 TEST(TieredByDefault, LeavesCompactedAndOwnTopicsAndAChoiceAlone) {

@@ -1,6 +1,7 @@
 // What Fetch shows of agents' fences.
 #include "tests/unit/cloud-broker/server/handlers/shard_world.h"
 
+#include "cloud-broker/server/handlers/hidden_fences.h"
 #include "common/record/batch.h"
 #include "common/uplink/names.h"
 
@@ -55,6 +56,21 @@ class Fences : public ShardWorld {
  private:
   std::uint32_t ids_ = 0;
 };
+
+// The bucket reads so where a topic that was once compacted has no batch from offset 5 to its end at 9.
+TEST_F(Fences, AHoleAtTheEndOfTheBucketIsPassedLikeOne) {
+  record::Compressor compressor;
+  const auto answer = [&](Offset next) {
+    const auto read = [next](const tier::ColdFetch&) { return tier::ColdRead{{0, {}, next}, {}}; };
+    return read_without_fences(*shard->store().all().front(), {Offset{5}, Offset{9}, 1000, true}, 12, read, compressor)
+        .records.found.batches;
+  };
+  const auto header = record::parse_header(answer(Offset{9}));
+  ASSERT_TRUE(header);
+  EXPECT_TRUE(header->control());
+  EXPECT_EQ(header->next_offset(), Offset{9});
+  EXPECT_TRUE(answer(Offset{5}).empty()) << "the bucket has not delivered";
+}
 
 TEST_F(Fences, AreLeftOutBeforeAnotherBatchAndAControlBatchAtTheEnd) {
   fence(), event(), fence(), fence(), event(), fence(), fence();
