@@ -1,9 +1,13 @@
 """What cannot be read is never shown as nothing.
 
 Each command and each route of the console that reads events meets a cold, a slow and a dead bucket, and a partition
-without a leader. It gives the whole answer, or says what is missing and fails."""
+without a leader. It gives the whole answer, or says what is missing and fails. `Coverage` fails for a command or route
+that none of the lists below has."""
 import concurrent.futures
+import fnmatch
 import json
+import re
+import shlex
 import subprocess
 import time
 import urllib.parse
@@ -11,6 +15,7 @@ import urllib.parse
 import pytest
 from brokers import Brokers
 from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
 from console import Console
 from procs import get, ready
 
@@ -18,6 +23,7 @@ from tests.cli.building import event
 from tests.cli.world import now_ms, report, until
 from tests.support import harness
 from tests.support.alerting import Webhook, start_watch
+from tests.support.installation import Installation, free_base_port
 from tests.support.quirky_s3 import QuirkyS3, refusal
 
 EVENTS, SECONDS = 300, 90
@@ -43,6 +49,8 @@ COMMANDS = [
     ('consume doors --values --from 2h', lambda out: len(out.splitlines()), EVENTS + 1),
     ('consume doors --values --key ams/front', lambda out: len(out.splitlines()), EVENTS),
     ('consume doors --csv', lambda out: len(out.splitlines()), EVENTS + 2),
+    ('query "SELECT count(*) AS n FROM doors" --json', lambda out: rows(out)[0]['n'], EVENTS + 1),
+    ('query "SELECT key FROM doors" --from 2h --json', lambda out: len(rows(out)), EVENTS + 1),
     ('losses --json', lambda out: sum(row['events'] for row in rows(out)), 120),
     ('agent list --json', lambda out: [row['lost'] for row in rows(out)], [120]),
     ('agent describe ams --json', lambda out: rows(out)[0]['lost'], 120),
@@ -53,6 +61,32 @@ COMMANDS = [
     ('group seek billing --to 2h --dry-run --json', lambda out: rows(out)[0]['skipped'], 0),
 ]
 AUDIT = 'audit --action create-topic --topic doors --json', lambda out: len(rows(out)), 1
+# It notes the topic's first and last event in its request. No lake runs, so it fails in any case.
+ERASE = 'lake erase doors --where n=7 --lake absent --wait 1s --yes'
+# These count what they would delete. Only the time of the oldest event comes from the bucket.
+COUNTS = ['topic delete doors --dry-run', 'topic set doors --retention 1m --dry-run']
+# These read the bucket themselves.
+RESTORES = [
+    ('bucket verify {url} --json', lambda out: rows(out)[-1]['events'] > EVENTS, True),
+    ('restore {file} --url {url} --root {root} --topic doors --as old --json', lambda out: rows(out)[-1]['events'], EVENTS + 1),
+]
+# These read the compacted topics that hold edgelog's own state. No bucket is needed for those, but a leader is.
+OWN_TOPICS = ['fleet', 'watch', 'devices', 'alerts', 'sites', 'questions', 'connect.erasures']
+READERS_OF_STATE = [
+    'status', 'site list', 'site describe ams', 'agent list', 'agent move ams --site rot --dry-run', 'agent forget ams --yes',
+    'alert list', 'alert ack ams/hall --force', 'alert mute ams --for 1h --why test', 'alert unmute ams', 'device list',
+    'device list --show detectors', 'device set ams/hall --exempt', 'device forget ams/hall --yes', 'lake erasures --wait 1s',
+    'backup {file} --root {root}',
+]
+OTHER_COMMANDS = {
+    'read no record': [
+        'topic list', 'topic describe', 'topic create', 'topic purge', 'topic expire', 'group delete', 'produce', 'broker *',
+        'user *', 'quota *', 'completion', 'version', 'help'],
+    'ask a site, and fail without its answer': ['agent logs', 'agent settings', 'agent try', 'fleet *'],
+    "read a lake's files": ['lake copy', 'lake repair'],
+    'are other programs': ['setup', 'agent invite', 'agent revoke', 'agent enrolled', 'alert test'],
+    'have tests of their own below': ['console', 'watch', 'topic undelete'],
+}
 # The path, what to take from the answers to its steps, and the whole answer.
 ROUTES = [
     ('topics/doors/messages?limit=200', lambda steps: sum(len(step['messages']) for step in steps), EVENTS + 1),
@@ -65,11 +99,20 @@ ROUTES = [
     ('devices?values=1', lambda steps: values_of_devices(steps[0]['devices']), [True, True]),
     ('devices/csv?site=ams', lambda steps: steps[0]['csv'].count(MARK), 2),
 ]
+AUDIT_ROUTE = 'audit?action=create-topic&topic=doors', lambda steps: len(steps[0]['entries']), 1
 # These answer from the console's snapshot.
 FIGURES = [
     ('losses?show=all', lambda steps: sum(row['events'] for row in steps[0]['losses']), 120),
     ('agents?show=all', lambda steps: [row['lost'] for row in steps[0]['agents']], [120]),
+    ('agents/ams?', lambda steps: steps[0]['lost'], 120),
 ]
+ROUTES_OF_STATE = ['overview', 'sites', 'sites/ams', 'agents', 'alarms', 'alerts', 'devices']
+OTHER_ROUTES = {
+    'read no record': ['routes', 'topics', 'topics/*', 'topics/*/settings', 'connectors', 'queries', 'queries/*', 'lake'],
+    'show the lag in time once it is known': ['groups', 'groups/*'],
+    'write, as the commands do': ['acts/*'],
+    'have a test of their own below': ['/metrics'],
+}
 
 
 class MoodyS3(QuirkyS3):
@@ -86,10 +129,11 @@ class MoodyS3(QuirkyS3):
 
 
 class Probes(harness.TestCase):
-    address = ''
+    address = bucket_flags = ''
 
     def edgelog(self, words, timeout='60s'):
-        return self.call('edgelog', *words.split(), '--brokers', self.address, '--timeout', timeout)
+        words = words.format(file=self.folder / 'backup', root=self.folder / 'root', url=self.bucket_flags)
+        return self.call('edgelog', *shlex.split(words), '--brokers', self.address, '--timeout', timeout)
 
     def must(self, words):
         done = self.edgelog(words)
@@ -104,7 +148,8 @@ class Probes(harness.TestCase):
 
     def furnish(self, options, partitions):
         """Two devices of the site ams, an alarm, 120 lost events, and a group that has read nothing."""
-        self.must('topic create edgelog.fleet --compact')
+        self.must('topic create edgelog.fleet --compact --if-absent')
+        (self.folder / 'root').mkdir()
         self.produce('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
         for topic in ('doors', 'edgelog.gaps'):
             self.must(f'topic create {topic} --partitions {partitions} {options}')
@@ -158,13 +203,24 @@ class Probes(harness.TestCase):
             status, answer = self.ask(f'{path}&cursor={urllib.parse.quote(cursor)}')
             if status != 200:
                 self.assertEqual((status, answer.get('waiting')), (503, True), (path, answer))
-                self.assertIn('doors', answer['error'])
+                self.assertRegex(answer['error'], r'doors|edgelog\.audit')
                 return False
             steps.append(answer)
             cursor = answer['next'] if isinstance(answer.get('next'), str) else ''
         if steps[0].get('values_error') or (probe in FIGURES and steps[0]['unreadable']):
             return False
         self.assertEqual(take(steps), whole, path)
+        return True
+
+    def erasure_is_stored(self, timeout):
+        done = self.edgelog(ERASE, timeout)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        if 'The request is stored' not in done.stderr:
+            self.assertIn('doors', done.stderr)
+            self.assertEqual(self.edgelog('lake erasures --wait 1s --json', timeout).stdout, '')
+            return False
+        request = rows(self.must('lake erasures --wait 1s --json'))[-1]['request']
+        self.assertTrue(request['first_records'] and request['last_records'], request)
         return True
 
     def commands_that_are_whole(self, probes, timeout):
@@ -179,6 +235,8 @@ class Bucket(Probes):
         self.store = self.enterContext(MoodyS3(self.folder))
         self.address, self.admin = (f'127.0.0.1:{harness.free_port()}' for _ in range(2))
         remote = [f'--remote-{key.replace("_", "-")}={value}' for key, value in self.store.settings('log').items()]
+        flags = {key.replace('_', '-'): value for key, value in self.store.settings('log').items()}
+        self.bucket_flags = flags.pop('url') + ''.join(f' --{key} {value}' for key, value in flags.items())
         self.broker = self.start('broker', self.bin / 'edgelog-broker', '--data', self.folder / 'log', '--listen', self.address,
                                  '--admin', self.admin, *remote, '--remote-upload-interval=1s')
         until(lambda: ready(f'http://{self.admin}'), 'the broker is ready')
@@ -200,6 +258,7 @@ class Bucket(Probes):
         self.must('topic create edgelog.audit --partitions 1')
         self.furnish('', 1)
         self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.audit')
+        self.must('backup {file} --root {root}')
 
     def test_a_cold_bucket_is_awaited(self):
         self.furnish_the_bucket()
@@ -207,14 +266,22 @@ class Bucket(Probes):
             self.empty_the_cache()
             self.assertTrue(self.command_is_whole(probe, '60s'), probe[0])
         self.empty_the_cache()
+        self.assertTrue(self.erasure_is_stored('60s'))
+        self.empty_the_cache()
+        self.assertRegex(self.must(COUNTS[0]), f'{EVENTS + 1} events since')
+        self.empty_the_cache()
         self.start_console('20s')
         self.await_devices()
         for probe in FIGURES:
             self.route_is_whole(probe)
-        for probe in ROUTES:
+        for probe in (*ROUTES, AUDIT_ROUTE):
             self.empty_the_cache()
             # Lists wait for two seconds, and the page then asks again.
             until(lambda probe=probe: self.route_is_whole(probe), probe[0])
+        self.assertEqual(len(self.commands_that_are_whole(RESTORES, '60s')), len(RESTORES))
+        self.must('topic delete doors --yes')
+        self.must('topic undelete doors')
+        self.assertTrue(self.command_is_whole(COMMANDS[0], '60s'))
 
     @pytest.mark.full
     def test_a_slow_bucket_is_awaited(self):
@@ -227,14 +294,32 @@ class Bucket(Probes):
         self.empty_the_cache()
         self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
         self.assertIn('partition 0, offsets 0 to 300: the bucket has not', self.edgelog('consume doors', '2s').stderr)
+        self.assertIn('partition 0, offsets 0 to 300: not delivered within 2s',
+                      self.edgelog('query "SELECT n FROM doors"', '2s').stderr)
+        self.assertFalse(self.erasure_is_stored('2s'))
+        for words in COUNTS:
+            self.assertRegex(self.edgelog(words, '2s').stdout, f'{EVENTS + 1} events|unknown number', words)
         self.assertRegex(self.edgelog('alert list', '2s').stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
         self.assertIn('edgelog.gaps', self.edgelog('status', '2s').stderr)
         self.assertIn('doors', self.must('topic list'))
         self.start_console('2s')
         self.await_devices()
-        self.assertEqual([probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)], [])
+        self.assertEqual([probe[0] for probe in (*ROUTES, AUDIT_ROUTE, *FIGURES) if self.route_is_whole(probe)], [])
+        self.assertRegex(get(f'{self.console.url}/metrics', SECONDS)[1], r'(?m)^edgelog_unreadable_parts [1-9]')
         self.assertEqual([(one['title'], one['event_unreadable']) for one in self.ask('alarms?values=1')[1]['alarms']],
                          [('Smoke', True)])
+
+    @pytest.mark.full
+    def test_what_reads_a_dead_bucket_itself_fails(self):
+        self.furnish_the_bucket()
+        self.must('topic delete doors --yes')
+        self.store.dead = True
+        self.empty_the_cache()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            commands = [*(probe[0] for probe in RESTORES), 'topic undelete doors']
+            for done in pool.map(lambda words: self.edgelog(words, '2s'), commands):
+                self.assertRegex(f'{done.returncode} {done.stderr}', r'(?s)^[12] .*(503|SlowDown)', done.args)
+        self.assertNotRegex(self.must('topic list'), 'doors|old')
 
     def test_a_dead_bucket_delays_no_alarm_and_its_own_alarms_follow(self):
         def told(side):
@@ -262,17 +347,65 @@ class Bucket(Probes):
 
 
 class Leaderless(Probes):
+    def setUp(self):
+        super().setUp()
+        self.cluster = Brokers(self.bin, self.folder, self.folder / 'logs', 28_992)
+        self.addCleanup(self.cluster.stop)
+        self.address = self.cluster.start().bootstrap
+
+    def test_own_topics_without_a_leader_are_named(self):
+        admin = AdminClient({'bootstrap.servers': self.address, 'log_level': 0})
+        topics = [NewTopic(f'edgelog.{name}', 1, replica_assignment=[[3]], config={'cleanup.policy': 'compact'})
+                  for name in OWN_TOPICS] + [NewTopic('edgelog.audit', 1, replica_assignment=[[3]])]
+        for created in admin.create_topics(topics).values():
+            created.result(SECONDS)
+        self.furnish('', 1)
+        self.cluster.processes[2].stop()
+        until(lambda: self.edgelog('consume doors --max 1').returncode == 0, 'the others go on')
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            for done in pool.map(lambda words: self.edgelog(words, '2s'), [*READERS_OF_STATE, AUDIT[0]]):
+                self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', r'(?s)^1 .*edgelog\.\w+', done.args)
+        self.start_console('2s')
+        until(lambda: self.ask('overview')[0] == 200, 'the console has a snapshot')
+        for path in (*ROUTES_OF_STATE, AUDIT_ROUTE[0]):
+            status, answer = self.ask(path)
+            self.assertTrue(status >= 500 or answer.get('unreadable'), (path, status, answer))
+
     def test_a_partition_without_a_leader_is_named(self):
-        cluster = Brokers(self.bin, self.folder, self.folder / 'logs', 28_992)
-        self.addCleanup(cluster.stop)
-        self.address = cluster.start().bootstrap
+        cluster = self.cluster
         self.furnish('--replicas 1', 3)
         self.assertEqual(len(self.commands_that_are_whole(COMMANDS, '60s')), len(COMMANDS))
         cluster.processes[cluster.leader('doors') - 1].stop()
         until(lambda: self.edgelog('consume edgelog.alerts --max 1').returncode == 0, 'the others go on')
         whole = self.commands_that_are_whole(COMMANDS, '2s')  # The latest events may be in the other partitions.
         self.assertEqual([words for words in whole if not words.startswith(('alert', 'device'))], [])
+        self.assertFalse(self.erasure_is_stored('2s'))
+        for words in COUNTS:
+            self.assertIn('unknown number', self.edgelog(words, '2s').stdout, words)
         self.start_console('2s')
         self.await_devices()
         whole = [probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)]
         self.assertEqual([path for path in whole if not path.startswith(('al', 'devices'))], [])
+
+
+def is_excused(name, others):
+    return any(fnmatch.fnmatchcase(name, pattern) and name.count('/') == pattern.count('/')
+               for patterns in others.values() for pattern in patterns)
+
+
+class Coverage(harness.TestCase):
+    def test_each_command_is_probed_or_excused(self):
+        names = re.findall(r'(?m)^  ([a-z][a-z -]*?) *[A-Z]', self.call('edgelog', '--help').stdout.partition('Examples:')[0])
+        self.assertLessEqual({'consume', 'lake erase', 'topic undelete'}, set(names))
+        probed = [*(probe[0] for probe in (*COMMANDS, AUDIT, *RESTORES)), ERASE, *COUNTS, *READERS_OF_STATE]
+        self.assertEqual([name for name in names if not is_excused(name, OTHER_COMMANDS)
+                          and not any(f'{words} '.startswith(f'{name} ') for words in probed)], [])
+
+    def test_each_route_is_probed_or_excused(self):
+        installation = self.enterContext(Installation(self.bin, base=free_base_port()))
+        installation.start_console()
+        routes = [route.removeprefix('/api/v1/') for route in installation.api('routes')['routes']]
+        self.assertIn('topics/*/messages', routes)
+        probed = [probe[0].partition('?')[0] for probe in (*ROUTES, AUDIT_ROUTE, *FIGURES)] + ROUTES_OF_STATE
+        self.assertEqual([route for route in routes
+                          if not is_excused(route, OTHER_ROUTES) and not fnmatch.filter(probed, route)], [])
