@@ -8,7 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include "common/config/quantity.h"
 #include "common/io/loop.h"
 #include "streams/query/reach.h"
 
@@ -157,8 +156,9 @@ Error Scan::stalled() const {
   }
   const std::string problem = reader_->problem();
   const char* const guess = "the bucket may be slow, a transaction open, or a quota too small";
-  return {Code::timeout, fmt::format("{}: not delivered within {} ({}); see `edgelog status`", fmt::join(ranges, "; "),
-                                     config::write_duration(timeout_), problem.empty() ? guess : problem)};
+  return {Code::timeout,
+          fmt::format("{}: not delivered within {:g} s ({}); see `edgelog status`", fmt::join(ranges, "; "),
+                      static_cast<double>(to_millis(timeout_)) / 1000, problem.empty() ? guess : problem)};
 }
 
 Status Scan::finish(const Take& take, const std::atomic<bool>& stop) {

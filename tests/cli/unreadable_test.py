@@ -294,7 +294,7 @@ class Bucket(Probes):
         self.empty_the_cache()
         self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
         self.assertIn('partition 0, offsets 0 to 300: the bucket has not', self.edgelog('consume doors', '2s').stderr)
-        self.assertIn('partition 0, offsets 0 to 300: not delivered within 2s',
+        self.assertIn('partition 0, offsets 0 to 300: not delivered within 2 s',
                       self.edgelog('query "SELECT n FROM doors"', '2s').stderr)
         self.assertFalse(self.erasure_is_stored('2s'))
         for words in COUNTS:
