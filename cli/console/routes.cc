@@ -149,9 +149,20 @@ Result<http::Answer> answer_metrics(Visit& visit) {
   return http::Answer{200, http::prometheus_content_type, metrics_text(visit.snapshot)};
 }
 
+// The one site that an answer is about: the one in the audit entry or in a filter by key, or a viewer's only one.
+const Building* only_site_of(const Visit& visit) {
+  const std::vector<Building>& sites = visit.snapshot.buildings;
+  if (visit.is_viewer() && sites.size() == 1) return &sites.front();
+  if (const Building* site = find_named(sites, visit.entry.site)) return site;
+  const std::string_view key = visit.request.parameter("key");
+  for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
+    if (const Building* site = find_named(sites, key.substr(0, end))) return site;
+  return nullptr;
+}
+
 // An answer about one site says in which zone its times should be shown.
 void put_zone(Document& out, const Visit& visit) {
-  const Building* site = find_named(visit.snapshot.buildings, visit.entry.site);
+  const Building* site = only_site_of(visit);
   const std::string zone = site && site->labels ? zone_of(*site->labels) : "";
   if (times_in_zone(zone, "")) out.put("zone", zone);
 }

@@ -5,6 +5,8 @@ import math
 import os
 import re
 import unittest
+from datetime import datetime
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -78,7 +80,8 @@ class Phone(unittest.TestCase):
         body = self.mail_with('Alarm: Door forced at Front door, Lobby')
         self.browser.driver.get(re.search(r'http://\S+', body)[0])
         self.browser.tab_to('input[name=user]', 'north-office', Keys.TAB, password_of('north-office'), Keys.ENTER)
-        self.browser.shows(r'2 open alarms[^]*Door forced at Front door, Lobby[^]*Problems[^]*Rooms[^]*Compare[^]*Connection')
+        self.browser.shows(r'Dam 1, Amsterdam[^]*2 open alarms[^]*Door forced at Front door, Lobby[^]*Problems[^]*Rooms[^]*'
+                           r'Compare[^]*Connection[^]*Times are in Europe/Amsterdam')
         self.examine('alarms')
         self.tap('Acknowledge')
         self.browser.driver.find_element('name', 'note').send_keys(MARKUP)
@@ -102,7 +105,7 @@ class Phone(unittest.TestCase):
         self.browser.driver.find_element('name', 'limit').send_keys('28')
         self.examine('limit')
         self.tap('Save')
-        self.browser.shows('Alarm if temperature_c above 28, set by north-office')
+        self.browser.shows('Limit: Temperature above 28 °C, set by north-office')
         self.examine('device')
 
     def compare_three_rooms(self):
@@ -121,6 +124,22 @@ class Phone(unittest.TestCase):
             self.browser.run('document.querySelector(arguments[0]).scrollIntoView()', f'.{part}')
             self.examine(part)
 
+    def download_a_day(self):
+        """The browser is in Auckland, where the building's day begins and ends at other times."""
+        self.browser.driver.execute_cdp_cmd('Emulation.setTimezoneOverride', {'timezoneId': 'Pacific/Auckland'})
+        zone, key = ZoneInfo('Europe/Amsterdam'), 'north/0x00158d01'
+        sent = estate.api('topics/climate/messages', 'admin', key=key, limit=200)['messages']
+        times = sorted(datetime.fromtimestamp(one['time_ms'] // 1000, zone).strftime('%F %T') for one in sent)
+        day = times[len(times) // 2][:10]
+        self.browser.driver.get(f'{estate.console.url}/#/topics/climate?tab=table&key={key}&period=dates&since={day}&until={day}')
+        self.browser.driver.refresh()
+        self.browser.shows(r'^(?![^]*Partitions)[^]*\d events, newest first')
+        self.examine('table')
+        self.tap('Download CSV')
+        file = estate.folder / 'profile/climate-north-0x00158d01.csv'
+        until(file.exists, 'the file is saved')
+        self.assertEqual([line[:19] for line in file.read_text().splitlines()[1:]], [at for at in times if at.startswith(day)])
+
     def test_from_a_mail_to_a_named_and_compared_building(self):
         self.acknowledge_from_a_mail()
         self.name_a_device()
@@ -133,4 +152,5 @@ class Phone(unittest.TestCase):
         self.browser.driver.find_element('name', 'why').send_keys('Fire drill', Keys.ENTER)
         self.browser.shows('All alarms are muted until .* by north-office: Fire drill')
         self.examine('muted')
+        self.download_a_day()
         self.assertEqual(self.browser.errors(), [])

@@ -1,7 +1,7 @@
 // What a caretaker can change. Each act is a button that opens a small form; the console checks the right again.
 import { post } from './api.js';
 import { h, time } from './ui.js';
-import { plainTitle } from './values.js';
+import { plainCondition, plainTitle } from './values.js';
 
 const minute = 60_000;
 const muteTimes = [[15, '15 minutes'], [60, '1 hour'], [240, '4 hours'], [1440, '24 hours']].map(([n, text]) => [n * minute, text]);
@@ -48,7 +48,7 @@ function announce(text) {
 const button = (text, form, context, kind = '') => h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
 
 export const acknowledge = (alarm, context) => button('Acknowledge', () => ({
-  title: `Acknowledge “${alarm.title}”`, text: 'This ends the alarm. Everybody who gets its messages sees your name and your note.',
+  title: `Acknowledge “${plainCondition(alarm.title)}”`, text: 'This ends the alarm. Everybody who gets its messages sees your name and your note.',
   fields: [input('Note (optional)', { name: 'note', maxlength: 200 })], confirm: 'Acknowledge',
   act: ({ note }) => ['acknowledge', { id: alarm.id, note }] }), context, 'primary');
 
@@ -57,7 +57,7 @@ const muteForm = (title, text, subject, more = []) => () => ({ title, text: `${t
   act: ({ for_ms, ...rest }) => ['mute', { ...subject, ...rest, for_ms: Number(for_ms) }] });
 
 export const muteAlarm = (alarm, context) =>
-  button('Mute', muteForm(`Mute “${alarm.title}”`, 'This alarm of this device reaches nobody meanwhile.', { id: alarm.id }), context);
+  button('Mute', muteForm(`Mute “${plainCondition(alarm.title)}”`, 'This alarm of this device reaches nobody meanwhile.', { id: alarm.id }), context);
 
 export const muteSite = (site, context) =>
   button('Mute for a test', muteForm(`Mute ${site}`, 'No alarm of this building reaches anybody meanwhile, not even smoke.', { site }), context);
@@ -65,7 +65,7 @@ export const muteSite = (site, context) =>
 export function muteDevice(device, context) {
   const titles = [...new Set([...device.detectors.map((one) => one.kind), ...device.alarms.map((one) => one.title)])].filter(Boolean);
   return titles.length > 0 && button('Mute an alarm', muteForm('Mute an alarm', 'This alarm of this device reaches nobody meanwhile.',
-    { key: device.key }, select('Alarm', 'alarm', titles.map((title) => [title, title]))), context);
+    { key: device.key }, select('Alarm', 'alarm', titles.map((title) => [title, plainCondition(title)]))), context);
 }
 
 export const unmute = (mute, context) => button('End', () => ({ title: 'End this mute', text: `It would last until ${time.date(mute.until_ms)}.`,
@@ -87,5 +87,5 @@ export function limit(device, context) {
     act: ({ for_ms, ...rest }) => ['limit', { key: device.key, ...rest, for_ms: Number(for_ms) }] }), context);
 }
 
-export const removeLimit = (device, rule, context) => button('Remove', () => ({ title: 'Remove this limit', text: rule.condition, confirm: 'Remove',
+export const removeLimit = (device, rule, context) => button('Remove', () => ({ title: 'Remove this limit', text: plainCondition(rule.condition), confirm: 'Remove',
   act: () => ['unlimit', { key: device.key, id: rule.id }] }), context);

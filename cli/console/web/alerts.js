@@ -2,7 +2,7 @@
 import * as acts from './acts.js';
 import { listBody } from './list.js';
 import { commands, count, duration, h, label, link, plural, status, time, word } from './ui.js';
-import { deviceTitle, fieldOf, fieldsOf, shown } from './values.js';
+import { deviceTitle, fieldOf, fieldsOf, plainCondition, shown } from './values.js';
 
 const valuesMax = 5;
 
@@ -12,8 +12,8 @@ const withValues = (api, path, query) =>
 
 export const loadAlarms = (api, query) => withValues(api, 'alarms', query);
 
-export const labelText = (labels) => Object.entries(labels).filter(([name, value]) => value && !['bundle', 'zone'].includes(name))
-  .toSorted(([a], [b]) => (b === 'address') - (a === 'address')).map(([name, value]) => (name === 'address' ? value : `${label(name)} ${value}`)).join(' · ');
+export const labelText = (labels) => Object.entries(labels).filter(([name, value]) => value && !['bundle', 'zone', 'time_zone'].includes(name))
+  .toSorted(([a], [b]) => (b === 'address') - (a === 'address')).map(([name, value]) => (['address', 'name'].includes(name) ? value : `${label(name)} ${value}`)).join(' · ');
 
 const siteLink = (site) => link('sites', site);
 
@@ -39,7 +39,7 @@ function alarm(n, data, context, devices) {
   const where = device ? link('devices', device.key, [deviceTitle(device), device.room].filter(Boolean).join(', ')) : (n.event || !devices) && place(n);
   return h('li', { 'data-key': n.id },
     status('critical', 'Alarm'),
-    h('p', {}, h('b', {}, n.title), where && ' at ', where,
+    h('p', {}, h('b', {}, plainCondition(n.title)), where && ' at ', where,
       h('span', { class: 'remedy' }, sentences(devices ? `Since ${time.date(n.since_ms)}` : labelText(n.labels), !device && values(n), repeats(n))),
       acting ? n.still_on && h('span', { class: 'remedy' }, `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`)
         : !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`)),
@@ -63,7 +63,7 @@ const detail = (n) => (n.kind === 'alarm'
 
 const filters = { all: 'All', open: 'Open', alarms: 'Alarms', faults: 'Faults' };
 const columns = (now) => [
-  { name: 'What', narrow: 'main', cell: (n) => n.title.replace(/^1 (\w)/, (_, first) => first.toUpperCase()) },
+  { name: 'What', narrow: 'main', cell: (n) => plainCondition(n.title).replace(/^1 (\w)/, (_, first) => first.toUpperCase()) },
   { name: 'State', narrow: 'side', cell: state },
   { name: 'Site', narrow: 'wide', cell: (n) => n.site && [siteLink(n.site), ' ', h('span', { class: 'muted' }, n.labels.address)] },
   { name: 'Detail', narrow: 'wide', cell: detail },

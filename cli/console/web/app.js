@@ -1,7 +1,7 @@
 // Routing, refresh and theme. The address holds the complete state of a view, so links and bookmarks keep all filters.
 import { get, proof } from './api.js';
 import { signIn, signOut } from './signin.js';
-import { duration, h, morph, time, useZone } from './ui.js';
+import { duration, h, morph, time, useZone, zoneName } from './ui.js';
 import * as agents from './agents.js';
 import * as alerts from './alerts.js';
 import * as audit from './audit.js';
@@ -59,6 +59,7 @@ function draw() {
   page.dataset.key = route.path;
   if (main.childNodes.length === 1) morph(main.firstChild, page);
   else main.replaceChildren(page);
+  element('zone').textContent = data.zone ? `Times are in ${zoneName()}.` : '';
   element('cluster').textContent = data.console;
   const open = route.view === '' && data.alerts.length + data.alarm_count;
   document.title = `${open ? `(${open}) ` : ''}${route.name || name} · edgelog`;
@@ -88,6 +89,7 @@ function report(failure = '') {
 
 function showError(error, moved) {
   if (moved || error.status < 500) current = null;
+  if (!current) element('zone').textContent = '';
   if (error.status === 401) showUser({});
   if (error.answer?.only_audits) location.replace('#/audit');
   else if (error.status === 401) signIn(main, error.answer, show);

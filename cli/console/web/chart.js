@@ -1,5 +1,5 @@
 // Lines over time. The pointer or the arrow keys show the value of a point.
-import { h, short, time, zoneOffset as offset } from './ui.js';
+import { fromLocal, h, short, time, zoneOffset as offset } from './ui.js';
 
 const width = 1000, height = 150, timeLabelsMax = 6;
 const selections = new Map();  // by label, the time of the selected point: it outlives a refresh
@@ -20,7 +20,7 @@ const timeSteps = [...[1, 2, 5, 10, 15, 30].flatMap((n) => [n * second, n * minu
 function timeTicks(begin, span) {
   const step = timeSteps.find((one) => span / one < timeLabelsMax) ?? Math.ceil(span / timeLabelsMax / day) * day;
   const moments = [];
-  for (let local = Math.ceil((begin - offset(begin)) / step) * step; local + offset(local) <= begin + span; local += step) moments.push(local + offset(local + offset(local)));
+  for (let local = Math.ceil((begin - offset(begin)) / step) * step; local + offset(local) <= begin + span; local += step) moments.push(fromLocal(local));
   const isMidnight = (ms) => (ms - offset(ms)) % day === 0;
   return moments.map((ms) => [ms, step < minute ? time.second(ms) : step >= day || isMidnight(ms) ? time.day(ms) : time.minute(ms)]);
 }

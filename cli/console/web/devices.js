@@ -6,8 +6,8 @@ import * as entries from './entries.js';
 import { listBody } from './list.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
-import { ago, commands, duration, facts, h, link, status, word } from './ui.js';
-import { chartable, deviceTitle, fieldOf, isMinor, shown } from './values.js';
+import { ago, commands, duration, facts, h, link, status, useZone, word } from './ui.js';
+import { chartable, deviceTitle, fieldOf, isMinor, plainCondition, shown } from './values.js';
 
 const valuesMax = 6, alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
 const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'], offline: ['warning', 'Offline'] };
@@ -17,7 +17,7 @@ const meanings = {
   site_silent: 'All devices of its site fell silent together. Check their hub.',
   offline: 'Its hub, or its own last will, says that it is not connected.',
   silent: 'It has been quiet for longer than its rhythm allows, while its site was delivering.' };
-const state = (d) => (d.alarms.length ? status('critical', [...new Set(d.alarms.map((a) => a.title))].join(', ')) : status(...states[d.state]));
+const state = (d) => (d.alarms.length ? status('critical', [...new Set(d.alarms.map((a) => plainCondition(a.title)))].join(', ')) : status(...states[d.state]));
 export { state as deviceState };
 const limit = (d) => (d.exempt ? 'Exempt' : d.silent_after_ms && duration(d.silent_after_ms));
 function battery(d) {
@@ -78,6 +78,7 @@ export async function load(route, api) {
   if (!route.name) return loadList(route.query, route.query.site, api);
   const data = await api('devices', { key: route.name, values: 1 }), [device] = data.devices;
   if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
+  useZone(data.zone);
   const numbers = ordered(device).filter((v) => chartable(v.value));
   const isDoor = device.values.some((v) => v.field === 'event') || numbers.every(isMinor);
   const tab = tabs.has(route.query.tab) ? route.query.tab : isDoor ? 'table' : 'chart';
@@ -104,7 +105,7 @@ function details(data, context) {
     h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
     h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), acts.limit(d, context), acts.muteDevice(d, context)]),
     h('ul', { class: 'mutes', 'aria-label': 'Limits' }, data.limits.map((rule) => h('li', { 'data-key': rule.id },
-      h('span', {}, `Alarm if ${rule.condition}, set by ${rule.by}`), data.acts && acts.removeLimit(d, rule, context)))),
+      h('span', {}, `Limit: ${plainCondition(rule.condition)}, set by ${rule.by}`), data.acts && acts.removeLimit(d, rule, context)))),
     h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].filter(([id]) => id !== 'commands' || data.has_commands).map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
     commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device set ${word(d.key)} --interval 10m`, `edgelog device forget ${word(d.key)}`));

@@ -1,6 +1,6 @@
 // A button that saves a CSV file. The token travels in a header, so the page fetches the text and then offers it.
 import { get } from './api.js';
-import { h, status } from './ui.js';
+import { h, status, zoneName } from './ui.js';
 
 let job = null;  // the download that runs, or the last one that failed
 addEventListener('hashchange', () => {
@@ -9,7 +9,7 @@ addEventListener('hashchange', () => {
 });
 
 // Spreadsheets expect semicolons wherever the decimal mark is a comma.
-const format = { zone: Intl.DateTimeFormat().resolvedOptions().timeZone, separator: (1.5).toLocaleString().includes(',') ? ';' : ',' };
+const separator = (1.5).toLocaleString().includes(',') ? ';' : ',';
 
 function save(name, parts) {
   const href = URL.createObjectURL(new Blob(parts, { type: 'text/csv;charset=utf-8' }));
@@ -22,6 +22,7 @@ export function download(name, fetchParts, redraw) {
   const onclick = async () => {
     if (job?.running) return job.stop.abort();
     const mine = (job = { running: true, stop: new AbortController(), text: 'Preparing the file' });
+    const format = { zone: zoneName(), separator };
     const tell = (text) => ((mine.text = text), redraw());
     const api = (path, query) => get(path, { ...query, ...format }, mine.stop.signal).catch(async (error) => {
       if (error.answer?.waiting) tell(error.message);

@@ -1,6 +1,6 @@
 // Events as a table with a column for each field, such as who came through which door, for a period, with a download.
 import { download } from './download.js';
-import { count, field, h, link, menu, plural, progress, status, table, time } from './ui.js';
+import { count, field, fromLocal, h, link, menu, plural, progress, status, table, time } from './ui.js';
 import { fieldOf, fieldsOf, shown } from './values.js';
 
 const page = 100, columnsMax = 16, downloadBytesMax = 200e6, dayMs = 864e5;
@@ -10,12 +10,12 @@ const alarming = new Set(['denied', 'forced', 'held_open']);
 let search = null;  // what the steps have found for the present address
 addEventListener('hashchange', () => (search = null));
 
-// Both days are included, and are those of the reader's time zone.
+// Both days are included, and are those of the page's time zone.
 function period({ period: days = '7', since, until }) {
   if (days !== 'dates') return { from_ms: Number(days) > 0 ? Math.max(0, Date.now() - days * dayMs) : '' };
   const midnight = (day, later) => {
-    const at = new Date(`${day}T00:00`);
-    return Number.isNaN(at.valueOf()) ? '' : Math.max(0, at.setDate(at.getDate() + later));
+    const local = Date.parse(`${day}T00:00Z`) + later * dayMs;
+    return Number.isNaN(local) ? '' : Math.max(0, fromLocal(local));
   };
   return { from_ms: midnight(since, 0), to_ms: midnight(until, 1) };
 }

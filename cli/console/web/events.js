@@ -1,22 +1,23 @@
 // A topic's events: search and live tail. The console scans for a moment and returns a cursor; each load takes one such
 // step, until the page is full or the topic ends.
-import { count, facts, field, h, link, plural, progress, size, status, time } from './ui.js';
+import { count, facts, field, fromLocal, h, link, plural, progress, size, status, time, zoneOffset } from './ui.js';
 
 const page = 50, followedMax = 300;
 let search = null;  // what the steps have found for the present address
 let expanded = '';  // partition:offset of the event that shows its details
 addEventListener('hashchange', () => (search = null));
 
-// "From" is an age (15m, 2h, 3d), a local time (09:30, 2026-12-17, 2026-12-17 09:30) or an offset.
+// "From" is an age (15m, 2h, 3d), a time in the page's zone (09:30, 2026-12-17, 2026-12-17 09:30) or an offset.
 export function start(from = '') {
   const text = from.trim(), units = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
   if (/^\d*$/.test(text)) return { from_offset: text };
   const [, age, unit] = /^(\d+)\s*([smhd])$/.exec(text) ?? [];
   if (age) return { from_ms: Math.max(0, Date.now() - age * units[unit]) };
   const [, hour, minute] = /^(\d{1,2}):(\d{2})$/.exec(text) ?? [];
-  if (hour) return { from_ms: new Date().setHours(hour, minute, 0, 0) };
-  const from_ms = /^\d{4}-\d\d-\d\d/.test(text) && Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'));
-  if (from_ms) return { from_ms };
+  if (hour) return { from_ms: fromLocal(new Date(Date.now() - zoneOffset(Date.now())).setUTCHours(hour, minute, 0, 0)) };
+  const iso = text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'), hasOffset = /(Z|[+-]\d\d:?\d\d)$/.test(iso);
+  const ms = /^\d{4}-\d\d-\d\d/.test(text) && Date.parse(hasOffset ? iso : `${iso}Z`);
+  if (ms) return { from_ms: hasOffset ? ms : fromLocal(ms) };
   throw new Error('From: expected an age (2h), a time (09:30, 2026-12-17 09:30) or an offset.');
 }
 

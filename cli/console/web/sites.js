@@ -88,9 +88,11 @@ function doubt(s) {
 
 function building(s, context) {
   const { devices, trouble, values_error } = s.listed, problems = devices.filter(isProblem);
+  // People know a building by its name or its address, and not by what its keys begin with.
+  const titleLabel = ['name', 'address'].find((name) => s.labels[name]);
   return h('div', { class: 'building' },
-    heading('sites', 'Sites', s.name),
-    h('p', { class: 'lead' }, labelText(s.labels)),
+    heading('sites', 'Sites', s.labels[titleLabel] ?? s.name),
+    h('p', { class: 'lead' }, [labelText({ ...s.labels, [titleLabel]: '' }), titleLabel && `Site ${s.name}`].filter(Boolean).join(' · ')),
     h('ul', { class: 'troubles' }, [doubt(s), trouble, values_error && `Some values are missing: ${values_error}`,
       ...s.claimed_by.map((name) => `The agent ${name} reports this site without serving it.`)].map((line) => line && h('li', {}, line))),
     section(s.open.matching ? plural(s.open.matching, 'open alarm') : 'No open alarms',
@@ -99,7 +101,7 @@ function building(s, context) {
     h('div', {}, problems.length > 0 && section('Problems', h('div', { class: 'room' }, h('ul', {}, problems.map((d) => device(d, s.now_ms, true)))))),
     section('Rooms', rooms(s.listed, s.name, s.now_ms)),
     section('Compare', compare.render(devices, context)),
-    section('Connection', agents(s), h('p', { class: 'pages' }, s.zone && `Times are in ${s.zone}.`)),
+    section('Connection', agents(s)),
     commands(`edgelog site describe ${word(s.name)}`, `edgelog audit --site ${word(s.name)} --from 7d`));
 }
 

@@ -3,7 +3,7 @@ import * as entries from './entries.js';
 import * as events from './events.js';
 import { list, loader } from './list.js';
 import * as series from './series.js';
-import { commands, count, duration, facts, h, heading, link, links, rate, size, status, table } from './ui.js';
+import { commands, count, duration, facts, h, heading, link, links, rate, size, status, table, useZone } from './ui.js';
 
 const retention = (t) => (t.cleanup === 'compact' ? 'Compacted' : t.cleanup && t.retention_ms === null ? 'Unlimited' : duration(t.retention_ms));
 const consumers = (t) => (t.groups.length ? links('groups', t.groups) : h('span', { class: 'muted' }, 'None'));
@@ -71,17 +71,20 @@ function tabOf({ name, query }) {
 
 // A tab that fails, such as for a token that may not read events, leaves the rest of the page standing.
 export async function load(route, api) {
-  const data = await loader('name')(route, api);
-  if (!route.name) return data;
+  if (!route.name) return loader('name')(route, api);
+  const data = await api(`topics/${encodeURIComponent(route.name)}`, { key: route.query.key });
+  useZone(data.zone);
   const part = (name, query) => api(`topics/${encodeURIComponent(route.name)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
   return { ...data, ...await tabs.get(tabOf(route))[1].load(route, part).catch(failed) };
 }
 
+const isViewer = ({ role }) => ['viewer', 'caretaker'].includes(role);
+
 function details(t, context) {
   const selected = tabOf(context.route), path = `#/topics/${encodeURIComponent(t.name)}`;
   const tab = ([id, [name]]) => h('a', { href: `${path}?tab=${id}`, 'aria-current': id === selected && 'page' }, name);
-  const viewer = t.role === 'viewer';  // Sizes and partitions concern all sites.
+  const viewer = isViewer(t);  // Sizes and partitions concern all sites.
   return h('div', {},
     heading('topics', 'Topics', t.name),
     facts(viewer ? [['Retention', retention(t)]] : [['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ...bucket(t),
@@ -92,6 +95,6 @@ function details(t, context) {
 }
 
 export const render = (data, context) => (context.route.name ? details(data, context)
-  : data.role === 'viewer' ? list(data, context, { title: 'Topics', filters: { events: 'Topics' }, none: 'You may read no topic.',
+  : isViewer(data) ? list(data, context, { title: 'Topics', filters: { events: 'Topics' }, none: 'You may read no topic.',
     columns: columns.filter((c) => ['name', 'retention'].includes(c.id)) })
   : list(data, context, { title: 'Topics', filters, columns, none: ['No topics yet: ', h('code', {}, 'edgelog topic create NAME')] }));

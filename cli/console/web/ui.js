@@ -96,6 +96,8 @@ export function useZone(name) {
   }
 }
 
+export const zoneName = () => timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 const formatter = (options) => {
   const formats = new Map();
   return (ms) => {
@@ -110,6 +112,9 @@ export function zoneOffset(ms) {
   const [, sign, hours = 0, minutes = 0] = /GMT([+−-])(\d\d):(\d\d)/.exec(withOffset(ms)) ?? [];
   return (sign === '+' ? -60_000 : 60_000) * (60 * hours + Number(minutes));
 }
+
+// The moment at which the page's zone has this date and time, which are given as if they were UTC.
+export const fromLocal = (ms) => ms + zoneOffset(ms + zoneOffset(ms));
 
 // With the year, unless it is this one.
 const dated = (options) => {

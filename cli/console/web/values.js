@@ -21,6 +21,10 @@ export function shown(name, value, text) {
 // Of a device's latest value, without the path that the mapping has put before it.
 export const plainTitle = (v) => label(`${v.name.slice(0, -v.field.length).replaceAll('/', ' ')}${fieldOf(v.field.replace(/^(decoded|extra)\./, '')).title}`);
 
+// The condition of a limit, which is also the title of its alarm: "temperature_c above 28" is "Temperature above 28 °C".
+export const plainCondition = (text) => text.replace(/^(?:decoded\.)?(\w+) (above|below) (-?[\d.]+)/, (_, name, test, limit) =>
+  `${fieldOf(name).title} ${test} ${limit} ${fieldOf(name).unit}`.trim());
+
 // What a device measures comes before what its maker adds.
 export const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$|online$|name$|stream$|device$|uptime|f_?cnt$|f_?port$)/.test(v.field);
 
