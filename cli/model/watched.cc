@@ -24,20 +24,29 @@ std::string_view known_site_of(const Presences& sites, std::string_view key) {
   return {};
 }
 
-// The names of two sites may begin alike, as "campus" and "campus/b" do. The sender's own site comes first.
 Attribution attribution_of(const Presences& sites, const EventView& event) {
-  const std::string_view key = event.key();
-  if (!is_agent_producer_id(event.producer)) return {known_site_of(sites, key)};
+  if (!is_agent_producer_id(event.producer)) return {known_site_of(sites, event.key())};
+  return attribution_of(sites, event.key(), sender_of(event.producer));
+}
+
+// The names of two sites may begin alike, as "campus" and "campus/b" do. The sender's own site comes first.
+Attribution attribution_of(const Presences& sites, std::string_view key, std::int64_t sender) {
   Attribution claimed;
   for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1)) {
     const auto site = sites.find(key.substr(0, end));
     if (site == sites.end()) continue;
     const std::vector<Presence::Sender>& senders = site->second.senders;
-    if (senders.empty() || std::ranges::count(senders, sender_of(event.producer), &Presence::Sender::id) > 0)
-      return {key.substr(0, end)};
+    if (senders.empty() || std::ranges::count(senders, sender, &Presence::Sender::id) > 0) return {key.substr(0, end)};
     if (!claimed.stranger) claimed = {key.substr(0, end), true};
   }
   return claimed;
+}
+
+std::string_view site_served_by(const Presences& sites, std::int64_t sender) {
+  const auto serves = [sender](const Presence::Sender& one) { return one.id == sender && one.connected; };
+  for (const auto& [name, site] : sites)
+    if (std::ranges::any_of(site.senders, serves)) return name;
+  return {};
 }
 
 const fleet::Labels& labels_of(const Presences& sites, std::string_view site) {

@@ -62,6 +62,9 @@ struct Attribution {
   bool stranger = false;
 };
 Attribution attribution_of(const Presences& sites, const EventView& event);
+Attribution attribution_of(const Presences& sites, std::string_view key, std::int64_t sender);
+// The site that a connected agent serves; empty: none. It searches all sites.
+std::string_view site_served_by(const Presences& sites, std::int64_t sender);
 // Empty for a site that is not known.
 const fleet::Labels& labels_of(const Presences& sites, std::string_view site);
 

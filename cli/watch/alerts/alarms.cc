@@ -10,6 +10,7 @@ namespace {
 
 // An alarm that is older than the first came in a backlog, and waits for the second in case its end follows.
 constexpr std::int64_t backlog_age_ms = 5000, backlog_wait_ms = 3000;
+constexpr std::int64_t survey_wait_ms = 12'000;       // Two surveys, since the first may have begun too early.
 constexpr std::int64_t query_memory_ms = 86'400'000;  // corrections of a query's windows may come this much later
 constexpr std::size_t event_bytes_kept = 4096;
 
@@ -55,6 +56,21 @@ std::string_view site_of_alarm(const EventView& event, const Presences& sites) {
   const std::string_view known = attribution_of(sites, event).site;
   return known.empty() && event.from_agent ? event.key().substr(0, std::min<std::size_t>(event.key().find('/'), 256))
                                            : known;
+}
+
+// An agent's alarm may overtake the survey that tells of its new site, and so of the labels that route it.
+Attribution attribution_now(const Notice& alarm, const Presences& sites) {
+  if (alarm.alarm.sender <= 0) return {alarm.site};
+  return attribution_of(sites, alarm.event && alarm.event->key ? *alarm.event->key : alarm.site, alarm.alarm.sender);
+}
+
+// An alarm whose site stays unknown goes to those who look after its agent.
+void place_alarm(Notice& alarm, const Presences& sites) {
+  const Attribution found = attribution_now(alarm, sites);
+  if (!found.site.empty()) alarm.site = std::string(found.site);
+  alarm.alarm.stranger = alarm.alarm.stranger || found.stranger;
+  const bool is_unknown = found.site.empty() && alarm.alarm.sender > 0;
+  alarm.labels = labels_of(sites, is_unknown ? site_served_by(sites, alarm.alarm.sender) : alarm.site);
 }
 
 }  // namespace
@@ -325,6 +341,7 @@ void Alarms::acknowledge(std::string_view id, const Acknowledgement& acknowledge
 void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
   Notice& notice = *journal_.find(key);
   const bool was_old = std::exchange(notice.alarm.old, false);
+  place_alarm(notice, facts.sites);
   if (!notice.alarm.stranger && facts.mutes.mutes(notice, now.wall_ms)) {
     if (notice.open && was_old) journal_.store(key);
     if (notice.open) return;
@@ -334,10 +351,19 @@ void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
     journal_.archive(notice);
     return journal_.erase(key);
   }
-  notice.labels = labels_of(facts.sites, notice.site);
   notice.id = notice.opened_id = journal_.next_id(now.wall_ms);
   if (!notice.open) journal_.archive(notice);
   journal_.store(key);
+}
+
+void Alarms::hold_for_survey(std::vector<std::string>& due, const Presences& sites, Now now) {
+  const auto before = std::exchange(unplaced_since_ms_, {});
+  std::erase_if(due, [&](const std::string& key) {
+    const Notice& alarm = *journal_.find(key);
+    if (alarm.alarm.sender <= 0 || !attribution_now(alarm, sites).site.empty()) return false;
+    const std::int64_t since_ms = unplaced_since_ms_[key] = before.contains(key) ? before.at(key) : now.steady_ms;
+    return now.steady_ms - since_ms < survey_wait_ms;
+  });
 }
 
 void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) {
@@ -354,6 +380,7 @@ void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) 
                           std::abs(now.wall_ms - alarm.raised_ms) < backlog_wait_ms;
     if (notice.id == 0 && (alarm.old ? caught_up(notice.topic) : !settling)) due.push_back(key);
   }
+  hold_for_survey(due, facts.sites, now);
   for (const std::string& key : due) release(key, facts, now);
   for (auto at = sources_.begin(); at != sources_.end();) {
     Source& source = at->second;

@@ -3,8 +3,8 @@
 //
 //   raised --> held back --> told --> ended by its source, `edgelog alert ack`, the next happening, or a changed rule
 //
-// An alarm is held back only while it is muted, while the end of an old one may be next in a backlog, and
-// while the events from before the first start are read. Silence never ends an alarm.
+// An alarm is held back only while it is muted, while the end of an old one may be next in a backlog, while the events
+// from before the first start are read, and for a moment if its site is new. Silence never ends an alarm.
 //
 // An agent that is not recorded for the site in its keys has sources of its own. So it neither ends nor hides an alarm
 // of that site.
@@ -73,6 +73,8 @@ class Alarms {
   void raise(Source& source, const Step& step);
   void end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now);
   void store(const Source& source);
+  // Takes the alarms out of `due` whose site may be known after the next survey.
+  void hold_for_survey(std::vector<std::string>& due, const Presences& sites, Now now);
   void release(const std::string& key, const SiteFacts& facts, Now now);
   bool is_recent(const Source& source, Now now) const;
   Notice* open_alarm(const Source& source);
@@ -82,6 +84,8 @@ class Alarms {
   std::map<SourceName, Source> sources_;
   std::map<std::string, std::int64_t> site_alarms_;  // how many notices each site has
   std::optional<std::string> overfull_;              // a site that has had too many
+  // By key: since when each unsent alarm of an unknown site has been due.
+  std::map<std::string, std::int64_t> unplaced_since_ms_;
   SignalReader signals_;
   Sensing sensing_;
   DeviceNames names_;
