@@ -13,11 +13,15 @@ import subprocess
 import urllib.request
 
 from console import Console
-from procs import DIRECT, ready, write_text
+from procs import DIRECT, Stack, ready, write_text
 
+from tests.compat.raw import Connection
+from tests.compat.rights import acls
 from tests.support import harness
+from tests.support.agent import Agent
 from tests.support.alerting import Webhook, start_watch
 from tests.support.harness import until
+from tests.support.installation import free_base_port
 
 
 class Sample(harness.TestCase):
@@ -42,10 +46,82 @@ class Sample(harness.TestCase):
 
 
 class Cloud(Sample):
-    def test_the_alarm_the_device_the_viewer_and_the_trail_are_kept(self):
-        logins = f'127.0.0.1:{harness.free_port()}'
+    def setUp(self):
+        super().setUp()
+        self.logins = f'127.0.0.1:{harness.free_port()}'
+        self.secrets = self.folder / 'cloud/security'
+        self.password = (self.folder / 'caretaker.password').read_text().strip()
         self.serve('broker', '--data', self.folder / 'cloud/broker', '--listen', self.address, '--listeners',
-                   f'apps=sasl_plaintext://{logins}', '--superuser-password-file', self.folder / 'cloud/security/admin.password')
+                   f'apps=sasl_plaintext://{self.logins}', '--superuser-password-file', self.secrets / 'admin.password')
+
+    def login(self, user):
+        settings = {'security.protocol': 'sasl_plaintext', 'sasl.mechanism': 'SCRAM-SHA-512', 'sasl.username': user,
+                    'sasl.password_file': str(self.secrets / f'{user}.password')}
+        text = '[kafka]\n' + ''.join(f'"{name}" = "{value}"\n' for name, value in settings.items())
+        return ['--kafka-config', write_text(self.folder / f'{user}.toml', text)]
+
+    def start_console(self):
+        self.console = Console(self.bin, self.logins, harness.free_port(), self.folder,
+                               flags=[*self.login('console'), '--logins'])
+        self.addCleanup(self.console.stop)
+        self.console.start()
+
+    def seen(self, path, user='caretaker'):
+        secret = base64.b64encode(f'{user}:{self.password}'.encode()).decode()
+        request = urllib.request.Request(f'{self.console.url}/api/v1/{path}', headers={'Authorization': f'Basic {secret}'})
+        with DIRECT.open(request, timeout=60) as answer:
+            return json.load(answer)
+
+    def add_released_viewer(self, user, word):
+        """Stores its scope as 0.5 did, and gives it the password of the sample's viewer."""
+        with Connection(int(self.logins.rpartition(':')[2])) as admin:
+            admin.call('SaslHandshake', 1, mechanism='PLAIN')
+            admin.call('SaslAuthenticate', 2, bytes=f'\0admin\0{(self.secrets / "admin.password").read_text().strip()}')
+            right, = acls(user, 'transaction=:Describe')
+            scope = [{**right, 'name': f'edgelog.view.{name}'} for name in (f'sites:{word}', 'topics:doors')]
+            self.assertEqual([one['error'] for one in admin.call('CreateAcls', 3, acls=scope)['results']], [0, 0])
+        done = self.call('edgelog', 'user', 'password', user, '--password-file', self.folder / 'caretaker.password',
+                         '--brokers', self.logins, *self.login('admin'))
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def send_from_more_agents(self, sites):
+        stack = self.enterContext(Stack(self.bin, self.folder / 'stack', free_base_port(), sites, brokers=self.address))
+        stack.start(120)
+        for name, site in sites.items():
+            agent = Agent(self.bin, name, self.folder / f'{name}.log', '--id', name, '--site', site, '--data', self.folder / name,
+                          '--uplink-port', stack.ports.mqtt, '--uplink-password-file', stack.passwords[name], lines='json')
+            self.addCleanup(agent.start().close)
+            agent.await_ready()
+            agent.deliver({'stream': 'doors', 'device': f'of-{name}', 'event': 'forced'})
+            until(lambda name=name: f'report/{name}' in self.edgelog('consume', 'edgelog.sites'), f'{name} has reported')
+
+    def test_the_upgrade_shows_each_viewer_the_agents_that_it_saw_before(self):
+        self.send_from_more_agents({'a2': 'north', 'b1': 'south'})
+        for agent, region in (('a1', 'west'), ('b1', 'east')):
+            self.edgelog('produce', 'edgelog.sites', '--key', f'labels/{agent}',
+                         stdin=json.dumps({'v': 1, 'labels': {'region': region}}) + '\n')
+        # In 0.5 a word chose agents by their names or labels, and never a site.
+        before = {'north': set(), 'n*': set(), 'region=west': {'a1'}, 'region=east': {'b1'}, 'a*': {'a1', 'a2'}}
+        viewers = {f'viewer-{number}': word for number, word in enumerate(before)}
+        for user, word in viewers.items():
+            self.add_released_viewer(user, word)
+        self.start_console()
+
+        def check_views():
+            for user, agents in {'caretaker': {'a1'}, **{user: before[word] for user, word in viewers.items()}}.items():
+                keys = [one['key'] for one in self.seen('topics/doors/messages', user)['messages']]
+                self.assertEqual({key.partition('/of-')[2] or 'a1' for key in keys}, agents, user)
+                self.assertEqual({one['name'] for one in self.seen('agents', user)['agents']}, agents, user)
+                others = json.dumps([self.seen(f'{path}?values=1', user) for path in ('devices', 'alarms', 'alerts', 'sites')])
+                self.assertEqual([name for name in {'a2', 'b1'} - agents if f'of-{name}' in others], [], user)
+
+        check_views()  # before anything is stored
+        self.addCleanup(start_watch(self.bin, self.folder, self.address).stop)
+        until(lambda: len(self.seen('devices?text=of-', 'viewer-4')['devices']) == 1, 'the device of a2 is listed')
+        self.assertIn('"origin":"upgrade"', self.edgelog('consume', 'edgelog.watch', '--key', 'serves/a2/north', '--values'))
+        check_views()
+
+    def test_the_alarm_the_device_the_viewer_and_the_trail_are_kept(self):
         hook = self.enterContext(Webhook())
         self.addCleanup(start_watch(self.bin, self.folder, self.address, hook.notify_table()).stop)
         alarm, = self.rows('alert', 'list', '--show', 'alarms')
@@ -55,21 +131,9 @@ class Cloud(Sample):
         self.assertEqual([row['key'] for row in self.rows('consume', 'doors', '--key', 'north/front')], ['north/front'])
         self.assertRegex(self.edgelog('audit'), 'change-user.*caretaker')
 
-        settings = {'security.protocol': 'sasl_plaintext', 'sasl.mechanism': 'SCRAM-SHA-512', 'sasl.username': 'console',
-                    'sasl.password_file': str(self.folder / 'cloud/security/console.password')}
-        login = write_text(self.folder / 'console.toml', '[kafka]\n' + ''.join(f'"{k}" = "{v}"\n' for k, v in settings.items()))
-        console = Console(self.bin, logins, harness.free_port(), self.folder, flags=['--kafka-config', login, '--logins'])
-        self.addCleanup(console.stop)
-        console.start()
-        secret = base64.b64encode(b'caretaker:' + (self.folder / 'caretaker.password').read_bytes().strip()).decode()
-
-        def seen(path):
-            request = urllib.request.Request(f'{console.url}/api/v1/{path}', headers={'Authorization': f'Basic {secret}'})
-            with DIRECT.open(request, timeout=60) as answer:
-                return json.load(answer)
-
-        self.assertEqual([topic['name'] for topic in seen('topics')['topics']], ['doors'])
-        self.assertIn('north/front', [message['key'] for message in seen('topics/doors/messages')['messages']])
+        self.start_console()
+        self.assertEqual([topic['name'] for topic in self.seen('topics')['topics']], ['doors'])
+        self.assertIn('north/front', [message['key'] for message in self.seen('topics/doors/messages')['messages']])
 
 
 class Workers(Sample):
