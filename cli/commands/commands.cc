@@ -63,6 +63,8 @@ std::vector<Command> fleet_commands() {
      site_list_flags(),
      {"", "--label region=north"}},
     {"site describe", "SITE", "Show a building's agents, labels and viewers", site_describe, {}, {"amsterdam-west"}},
+    {"site rebuild", "", "Record the sites that agents report, after that record was lost", site_rebuild,
+     {dry_run_flag, yes_flag}, {"--dry-run", ""}},
     {"agent list", "", "List the agents with their backlog, problems first", agent_list,
      agent_list_flags(), {"--show backlog --sort=-backlog", "--show offline --names", "--label region=north"}},
     {"agent describe", "AGENT", "Show an agent's streams and losses", agent_describe, {}, {"ams-0042"}},

@@ -47,6 +47,9 @@ Status agent_move(Call& call);
 Status agent_forget(Call& call);
 Status site_list(Call& call);
 Status site_describe(Call& call);
+Status site_rebuild(Call& call);
+// What `edgelog topic delete` does with edgelog.watch.
+Status clear_watch_topic(Call& call);
 Status loss_list(Call& call);
 Status topic_list(Call& call);
 Status topic_describe(Call& call);

@@ -9,7 +9,6 @@
 #include "cli/kafka/deleted.h"
 #include "cli/kafka/topics.h"
 #include "cli/lake/requests.h"
-#include "cli/model/watched.h"
 #include "common/io/process.h"
 #include "common/uplink/names.h"
 
@@ -77,10 +76,6 @@ void add_deletion(Consequences& consequences, Cluster& cluster, const std::strin
   const std::int64_t events = topic.sum(&Partition::offline) == 0 ? topic.sum(&Partition::events) : unknown;
   consequences.warn(fmt::format("This deletes topic {} and its {}.", name,
                                 events_text(events, events > 0 ? oldest_event_ms(cluster, topic) : -1)));
-  if (name == watch_topic)
-    consequences.warn(
-        "It records which agent serves which site. Without it, each agent is confirmed for the site that it reports, "
-        "so viewers may see another building's events, and they lose those of former agents.");
   const std::int64_t keep_ms = events != 0 ? keep_ms_of(cluster, name) : 0;
   if (keep_ms <= 0) return;
   const std::int64_t uploaded = events > 0 ? events_below(cluster, topic, at_last_tiered) : unknown;

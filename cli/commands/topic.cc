@@ -235,6 +235,7 @@ Status topic_set(Call& call) {
 Status topic_delete(Call& call) {
   const std::string& name = call.words[0];
   TRY(call.connect(name));
+  if (name == watch_topic) return clear_watch_topic(call);
   Consequences consequences;
   if (!call.has("yes") || call.has("dry-run")) add_deletion(consequences, call.cluster(), name);
   const auto agreed = consequences.agreed(call, name);

@@ -194,16 +194,31 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
 
 // A misspelt site or topic is no error, since it may come later. Without `edgelog watch`, nobody may have recorded the
 // agents' sites yet, and a viewer must not depend on what they report later.
-void check_scope(Cluster& cluster, const Scope& scope) {
+Status record_sites_for(Cluster& cluster, const Scope& scope) {
   const auto all =
       Survey(cluster, {.fleet = true, .losses = false}, [](const std::string&, std::int64_t) { return true; }).take();
-  if (!all) return;
-  if (const Status stored = all->site_register ? store_sites(cluster, *all->site_register) : Ok{}; !stored)
-    tell(printable("edgelog: warning: the agents' sites are not recorded: " + stored.error().what));
-  if (view_of(*all, scope).snapshot.buildings.empty()) tell("edgelog: warning: no agent matches these sites yet");
+  TRY(all);
+  if (!all->site_register) return Error{Code::io, joined(all->unreadable)};
+  TRY(store_sites(cluster, *all->site_register));
+  if (all->site_register->is_lost())
+    tell("edgelog: warning: the record of the agents' sites is lost; see `edgelog site rebuild --dry-run`");
+  else if (view_of(*all, scope).snapshot.buildings.empty())
+    tell("edgelog: warning: no agent matches these sites yet");
   for (const std::string& pattern : scope.topics)
     if (std::ranges::none_of(all->topics, [&](const Topic& topic) { return matches_pattern(pattern, topic.name); }))
       tell(printable("edgelog: warning: no topic matches " + pattern + " yet"));
+  return Ok{};
+}
+
+// The first viewer of sites would pass for the trace of a lost register if it came before the register.
+Status prepare_scope(Cluster& cluster, const Scope& scope) {
+  const Status recorded = record_sites_for(cluster, scope);
+  if (recorded) return Ok{};
+  const std::string problem = "the agents' sites cannot be recorded: " + recorded.error().what;
+  if (const auto has_viewer = has_viewer_of_sites(cluster); !has_viewer || !*has_viewer)
+    return Error{recorded.error().code, problem + "; the first viewer needs that record"};
+  tell(printable("edgelog: warning: " + problem));
+  return Ok{};
 }
 
 // Empty unless the user is a viewer.
@@ -280,6 +295,7 @@ Status user_add(Call& call) {
   if (!prepared) return prepared.error();
   UserChange& change = *prepared;
   const std::string scope = scope_text(rights_after(change));
+  if (const auto added = scope_of(*wanted)) TRY(prepare_scope(call.cluster(), *added));
 
   const bool sets_password =
       call.has("password-file") || (change.before.mechanisms.empty() && !call.has("no-password"));
@@ -288,7 +304,6 @@ Status user_add(Call& call) {
   change.password = *password;
   TRY(change_user(call.cluster(), name, change));
   if (sets_password) warn_of_scram(name);
-  if (const auto added = scope_of(*wanted)) check_scope(call.cluster(), *added);
   TRY(print_outcome(call,
                     fmt::format("{} user {}: {} added, {} removed{}", change.before == User{} ? "Created" : "Updated",
                                 name, plural(std::ssize(change.added), "right"), change.removed.size(),

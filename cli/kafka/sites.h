@@ -7,10 +7,12 @@ namespace edgelog::cli {
 
 // Returns what is stored, as far as it can be read. A survey also adds labels and first reports.
 SiteRegister read_sites(Cluster& cluster);
-// Writes the register's changes().
+// Writes the register's changes(), and then the copy of its mark if edgelog.alerts exists.
 Status store_sites(Cluster& cluster, const SiteRegister& sites);
 
 // A log that is used without a login has none.
 Result<Viewers> read_viewers(Cluster& cluster);
+// Whether any scope names sites, which those of 0.5 do not. False for a login that may not read rights.
+Result<bool> has_viewer_of_sites(Cluster& cluster);
 
 }  // namespace edgelog::cli

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/kafka/brokers.h"
+#include "cli/kafka/sites.h"
 #include "cli/kafka/topics.h"
 #include "common/fleet/declaration.h"
 #include "common/http/client.h"
@@ -63,7 +64,7 @@ Result<Snapshot> Survey::take() {
 
 void Survey::read_fleet(Snapshot& snapshot) {
   forget_replaced(snapshot.topics);
-  bool complete = true, knows_sites = true;
+  bool complete = true, knows_sites = true, has_read_alerts = true;
   // A move removes the agent's labels before it names the new site. Reading edgelog.watch before edgelog.sites never
   // pairs the new site with the old labels.
   for (auto next = snapshot.topics.rbegin(); next != snapshot.topics.rend(); ++next) {
@@ -75,6 +76,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
     const Status read = read_on(topic, [&](const EventView& record) {
       if (watch) site_register_.add(json_, record);
       if (sites) note_declaration(record);
+      if (alerts && record.key() == SiteRegister::mark_key) has_copied_mark_ = record.record.value.has_value();
       if (fleet)
         fleet_.add(record);
       else if (sites)
@@ -91,13 +93,12 @@ void Survey::read_fleet(Snapshot& snapshot) {
     if (!read && losses) ++snapshot.unreadable_losses;
     complete = complete && read;
     knows_sites = knows_sites && (read || !(fleet || sites || watch));
+    has_read_alerts = has_read_alerts && (read || !alerts);
   }
   caught_up_ = caught_up_ || complete;
   snapshot.agents = fleet_.agents(snapshot.at_ms);
   healths_.attach(snapshot.agents);
-  SiteRegister labelled = site_register_;
-  healths_.attach(labelled);
-  attribute_buildings(snapshot, std::move(labelled), knows_sites);
+  attribute_register(snapshot, knows_sites, has_read_alerts);
   snapshot.losses = losses_.all();
   snapshot.command_topics = command_topics_;
   attribute_losses(snapshot);
@@ -118,6 +119,21 @@ void Survey::note_declaration(const EventView& record) {
     command_topics_.insert(*topic);
 }
 
+// A missing register begins only if it is certain that there has never been one.
+void Survey::attribute_register(Snapshot& snapshot, bool complete, bool has_read_alerts) {
+  SiteRegister sites = site_register_;
+  healths_.attach(sites);
+  if (has_copied_mark_) {
+    sites.set_trace(SiteRegister::Trace::copied_mark);
+  } else if (complete && !sites.has_begun()) {
+    const auto has_viewer = has_viewer_of_sites(cluster_);
+    if (!has_viewer) snapshot.unreadable.push_back(has_viewer.error().what);
+    if (has_viewer && *has_viewer) sites.set_trace(SiteRegister::Trace::viewer);
+    complete = has_viewer && has_read_alerts;
+  }
+  attribute_buildings(snapshot, std::move(sites), complete);
+}
+
 // A topic that was deleted, created again or restored from a backup is read from its start.
 void Survey::forget_replaced(const std::vector<Topic>& topics) {
   std::erase_if(followed_, [&](const auto& entry) {
@@ -130,6 +146,7 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     if (entry.first == watch_topic) watched_.clear();
     if (entry.first == watch_topic) site_register_ = {};
     if (entry.first == alerts_topic) alerts_.clear();
+    if (entry.first == alerts_topic) has_copied_mark_ = false;
     if (entry.first == fleet::sites_topic) healths_.clear();
     if (entry.first == fleet::sites_topic) command_topics_.clear();
     losses_.forget(entry.first);

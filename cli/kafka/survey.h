@@ -34,6 +34,7 @@ class Survey {
   };
   void read_fleet(Snapshot& snapshot);
   void note_declaration(const EventView& record);
+  void attribute_register(Snapshot& snapshot, bool complete, bool has_read_alerts);
   void forget_replaced(const std::vector<Topic>& topics);
   Status read_on(const Topic& topic, const Reader::Visit& visit);
 
@@ -46,6 +47,7 @@ class Survey {
   Fleet fleet_;
   Healths healths_;
   SiteRegister site_register_;
+  bool has_copied_mark_ = false;  // of the register, in edgelog.alerts
   json::Reader json_;
   Losses losses_;
   std::set<std::string> command_topics_;

@@ -53,6 +53,8 @@ constexpr Rule critical_rules[] = {
      "An enrolled image was cloned. Stop the copy, empty its data folder and enrol it under a name of its own."},
     {"misplaced", "Wrong site on {}", "agent", "agents?show=attention",
      "If it has moved or replaces another, confirm that with the command above. Otherwise correct its setting `site`."},
+    {"register_lost", "Viewers see nothing", "", "sites",
+     "Alarms are still sent, by the sites that the agents report. Run `edgelog site rebuild --dry-run`."},
     {"muted", "A caretaker has muted alarms at {}", "site", "",
      "They are sent when the mute ends, if they are still on. `edgelog alert unmute` ends it early."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
@@ -195,6 +197,8 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
 void examine_fleet(const Snapshot& snapshot, Findings& findings) {
   if (!snapshot.agents.empty() && gateways_of(snapshot) == Gateways::gone)
     findings.push_back({"no_gateway", "", "the group of the gateways has no member"});
+  if (snapshot.site_register && snapshot.site_register->is_lost())
+    findings.push_back({"register_lost", "", "edgelog.watch has lost the record of which agent serves which site"});
   for (const Agent& agent : snapshot.agents) {
     const std::size_t first = findings.size();
     examine_agent(agent, snapshot.at_ms, findings);

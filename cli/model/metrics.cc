@@ -184,6 +184,9 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
     out.add("edgelog_devices_silent", totals.silent_devices, "Devices that are quiet for longer than usual.");
     out.add("edgelog_devices_low_battery", totals.low_batteries, "Devices whose battery is low.");
   }
+  if (snapshot.site_register)
+    out.add("edgelog_site_register_lost", snapshot.site_register->is_lost(),
+            "1 if the record of which agent serves which site is lost.");
   out.add("edgelog_unreadable_parts", std::ssize(snapshot.unreadable),
           "Parts of the log that the console cannot read.");
   out.add("edgelog_unreachable_workers", std::ssize(snapshot.silent_workers), "Workers that give no status.");

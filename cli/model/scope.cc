@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/model/alerts.h"
+#include "common/uplink/names.h"
 
 namespace edgelog::cli {
 namespace {
@@ -168,6 +169,8 @@ View view_of(const Snapshot& all, const Scope& scope) {
   own.at_ms = all.at_ms;
   if (!all.log_error.empty()) own.log_error = "an administrator can see why";
   if (!all.unreadable.empty()) own.unreadable = {"an administrator can see why"};
+  if (all.site_register && all.site_register->is_lost())
+    own.unreadable.emplace_back("the server has lost its record of the sites; tell your operator");
   own.watch.written_ms = all.watch.written_ms;
   own.watch.destinations = all.watch.destinations;
 

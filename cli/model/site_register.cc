@@ -15,7 +15,7 @@ namespace {
 
 using Origin = Assignment::Origin;
 
-constexpr std::string_view taken_over_key = "serves", assignment_prefix = "serves/";
+constexpr std::string_view assignment_prefix = "serves/";
 constexpr std::array<std::string_view, 4> origin_names{"assumed", "report", "upgrade", "command"};
 
 std::string encode_assignment(const Assignment& assignment) {
@@ -68,8 +68,10 @@ Building building_of(std::string_view site, std::vector<Assignment> assignments,
 
 }  // namespace
 
+bool SiteRegister::has_key(std::string_view key) { return key == mark_key || key.starts_with(assignment_prefix); }
+
 void SiteRegister::add(json::Reader& reader, const EventView& record) {
-  if (record.key() == taken_over_key) taken_over_ = true;
+  if (record.key() == mark_key) taken_over_ = record.record.value.has_value();
   if (!record.key().starts_with(assignment_prefix)) return;
   std::string_view site = record.key().substr(assignment_prefix.size());
   const std::string_view agent = text::take_until(site, '/');
@@ -135,6 +137,7 @@ bool SiteRegister::may_take_report(const Agent& agent) const {
 }
 
 void SiteRegister::take_reports(const std::vector<Agent>& agents, std::int64_t now_ms) {
+  if (is_lost()) return;
   std::vector<const Agent*> waiting;
   for (const Agent& agent : agents)
     if (may_take_report(agent)) waiting.push_back(&agent);
@@ -156,7 +159,12 @@ void SiteRegister::take_reports(const std::vector<Agent>& agents, std::int64_t n
     const Origin origin = !agent->health ? Origin::assumed : taken_over_ ? Origin::report : Origin::upgrade;
     change({agent->name, agent->reported_site(), origin, now_ms, false, shared});
   }
-  if (!std::exchange(taken_over_, true)) changes_.emplace_back(taken_over_key, R"({"v":1})");
+  if (!std::exchange(taken_over_, true)) changes_.emplace_back(mark_key, mark_value);
+}
+
+void SiteRegister::rebuild(const std::vector<Agent>& agents, std::int64_t now_ms) {
+  trace_ = Trace::none;
+  take_reports(agents, now_ms);
 }
 
 void SiteRegister::end_assignments(const std::string& agent, std::optional<std::int64_t> report_ms,

@@ -170,6 +170,15 @@ groups:
           cause: "It has moved or replaces another, or its setting `site` is wrong. Viewers do not see its events."
           remedy: "`edgelog agent describe` shows the command that confirms the move."
 
+      - alert: EdgelogSiteRegisterLost
+        expr: edgelog_site_register_lost == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Viewers see nothing"
+          cause: "The topic edgelog.watch has lost the record of which agent serves which site."
+          remedy: "Run `edgelog site rebuild --dry-run`."
+
       - alert: EdgelogSiteSettingsFailed
         expr: edgelog_fleet_agent_problem{problem="order"}
         for: 5m

@@ -77,8 +77,9 @@ class Estate:
         self.stack = Stack(self.bin, self.folder, BASE, ['north', 'south'], ['doors:1', 'climate:1'], self.log.brokers,
                            gateway_args=['--kafka-config', self.log.config('gateway')])
         self.started.enter_context(self.stack).start(SECONDS)
-        self.start('watch', self.bin / 'edgelog', 'watch', '--brokers', self.log.brokers, '--admin', f'127.0.0.1:{BASE + 801}',
-                   '--kafka-config', self.log.config('watch'), '--alert-after', '1s', *watch_flags)
+        self.watch = self.start('watch', self.bin / 'edgelog', 'watch', '--brokers', self.log.brokers,
+                                '--admin', f'127.0.0.1:{BASE + 801}',
+                                '--kafka-config', self.log.config('watch'), '--alert-after', '1s', *watch_flags)
         # A door that was forced before `watch` first read its topic raises no alarm.
         until(lambda: 'read/doors' in self.run('consume', 'edgelog.alerts').stdout, 'watch reads the doors')
         self.agents = {}

@@ -142,6 +142,7 @@ class Sites(unittest.TestCase):
         self.assertEqual((mill['state'], mill['former_agents'], mill['viewers']), ('closed', ['box'], ['miller']))
         self.assertEqual(estate.edgelog('site', 'list', '--names', '--label', 'region=north').split(), ['north'])
         estate.await_entry(action='change-site', site='farm', user='admin', detail='now seen by fitter')
+        self.assertEqual(json.loads(estate.edgelog('site', 'describe', 'box', '--json'))['name'], 'farm')
         estate.edgelog('site', 'describe', 'nowhere', code=1)
         estate.edgelog('agent', 'move', 'box', code=2)
 
@@ -288,7 +289,7 @@ class Trail(unittest.TestCase):
 
 
 class Caretaker(unittest.TestCase):
-    """It comes last, because it ends alarms."""
+    """It comes late, because it ends alarms."""
 
     @classmethod
     def setUpClass(cls):
@@ -388,3 +389,47 @@ class Caretaker(unittest.TestCase):
         self.assertEqual(until(in_alarm, 'the alarm')[0]['alarms'][0]['title'], 'temperature_c above 30')
         self.act('unlimit', key='north/lobby', id=estate.api('devices', 'of-north', key='north/lobby')['limits'][0]['id'])
         until(lambda: not self.alarm('north', 'temperature_c above 30'), 'the alarm ends with its limit')
+
+
+class LostRegister(unittest.TestCase):
+    """It comes last, because it deletes topics."""
+
+    def delete(self, topic):
+        with estate.log.connect('admin') as client:
+            self.assertEqual(client.call('DeleteTopics', 4, names=[topic], timeout_ms=60_000)['topics'][0]['error'], 0)
+
+    def alerts(self):
+        return [alert['kind'] for alert in json.loads(estate.status())['alerts']]
+
+    def sites_seen(self):
+        return {event['key'].partition('/')[0] for event in events_of('everywhere')}
+
+    def test_no_loss_widens_a_view(self):
+        estate.add_user('everywhere', 'viewer', '--sites', '*', '--topics', 'climate')
+        estate.agents['south'].stop()
+        estate.start_agent('south', site='north')
+        estate.send('south', {'stream': 'climate', 'device': 'intruder', 'n': 1})
+        until(lambda: 'misplaced' in self.alerts() and events_of('admin', key='north/intruder'), 'the claim and its event')
+
+        self.assertIn('stop it first', estate.edgelog('topic', 'delete', 'edgelog.watch', '--yes', code=1))
+        estate.watch.stop()
+        until(lambda: 'The topic stays' in estate.run('topic', 'delete', 'edgelog.watch', '--yes').stdout, 'it is cleared')
+        until(lambda: not estate.api('devices', 'admin')['watched'], 'the console knows of no watcher')
+        self.assertEqual((self.sites_seen(), events_of('everywhere', key='north/intruder')), ({'north', 'south'}, []))
+        self.assertIn('is not lost', estate.edgelog('site', 'rebuild', '--yes', code=1))
+
+        for topic in ('edgelog.watch', 'edgelog.alerts'):  # Without the second, only the viewers' rights show the loss.
+            self.delete(topic)
+            until(lambda: 'register_lost' in self.alerts(), 'the loss is reported')
+            until(lambda: not self.sites_seen(), 'viewers see nothing')
+        estate.watch.start()
+        until(lambda: 'register_lost' in json.dumps(estate.api('alerts', 'admin')), 'a fault')
+        self.assertIn('edgelog_site_register_lost 1', estate.request('/metrics', basic('admin'))[1])
+        self.assertIn('north: north, south', estate.edgelog('site', 'rebuild', '--dry-run'))
+        self.assertFalse(self.sites_seen())
+
+        estate.edgelog('agent', 'move', 'south', '--site', 'south')
+        self.assertRegex(estate.run('site', 'rebuild', '--yes').stderr, 'Site north: now seen by .*everywhere')
+        until(lambda: self.sites_seen() == {'north', 'south'}, 'viewers see their sites')
+        self.assertEqual(events_of('everywhere', key='north/intruder'), [])
+        estate.await_entry(action='change-site', site='north', detail='edgelog site rebuild')

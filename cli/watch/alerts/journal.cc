@@ -42,7 +42,7 @@ bool Audience::covers(const std::string& site, const fleet::Labels& its_labels) 
 
 bool Audience::wants(const Notice& notice) const {
   if (notice.level() < level) return false;
-  if (notice.kind == "misplaced") return labels.empty() || is_last_resort;
+  if (notice.kind == "misplaced" || notice.kind == "register_lost") return labels.empty() || is_last_resort;
   if (!notice.alarm.stranger) return covers(notice.site, notice.labels);
   // If nobody serves the claimed site, the label `site` names the agent's recorded one. Either name may match.
   return labels.empty() || (is_last_resort && (covers(notice.site, notice.labels) || covers(notice.site, {})));

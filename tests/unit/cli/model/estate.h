@@ -31,6 +31,7 @@ class Estate {
     for (const auto& [key, value] : sites_) healths.add({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
     for (const auto& [key, value] : watched)
       if (complete) sites.add(reader, {.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+    sites.set_trace(trace_);
     healths.attach(snapshot.agents);
     healths.attach(sites);
     attribute_buildings(snapshot, std::move(sites), complete);
@@ -42,6 +43,12 @@ class Estate {
   void move(const std::string& agent, const std::string& site) {
     SiteRegister sites = *survey().site_register;
     sites.assign(agent, site, now_ms += 1000);
+    store(sites);
+  }
+  void rebuild() {
+    const Snapshot before = survey();
+    SiteRegister sites = *before.site_register;
+    sites.rebuild(before.agents, now_ms += 1000);
     store(sites);
   }
   // Without `removed`, surveys still see the agent's last report.
@@ -70,6 +77,7 @@ class Estate {
  private:
   void store(const SiteRegister& sites) {
     for (const auto& [key, value] : sites.changes()) watched[key] = value;
+    if (sites.needs_copied_mark()) trace_ = SiteRegister::Trace::copied_mark;
     std::erase_if(sites_, [&](const auto& record) {
       return record.first.starts_with("labels/") && !sites.labels().contains(record.first.substr(7));
     });
@@ -77,6 +85,7 @@ class Estate {
 
   std::map<std::string, std::shared_ptr<const Report>> reports_;
   std::set<std::string> offline_;
+  SiteRegister::Trace trace_ = SiteRegister::Trace::none;
   std::map<std::string, std::string> sites_;  // edgelog.sites
 };
 

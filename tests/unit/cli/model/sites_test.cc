@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/model/alerts.h"
+#include "cli/model/site_summary.h"
 #include "tests/unit/cli/model/estate.h"
 
 namespace edgelog::cli {
@@ -93,6 +94,39 @@ TEST_F(Sites, AnUnreadRegisterIsNoUpgrade) {
   connect("a2", "clinic");
   EXPECT_FALSE(view_of(survey(false), scope("clinic")).has_event("clinic/ward", producer("a2")));
   EXPECT_FALSE(survey(false).site_register);
+}
+
+TEST_F(Sites, ALostRegisterShowsNothingUntilItIsRebuilt) {
+  connect("a2", "clinic");
+  watched.clear();
+  connect("a3", "school");
+  watch();
+  EXPECT_TRUE(watched.empty());
+  for (const Scope& viewer : {scope("*"), released_scope("*"), released_scope("region=north")}) {
+    const View view = view_of(survey(), viewer);
+    EXPECT_TRUE(view.senders.empty());
+    EXPECT_EQ(view.snapshot.unreadable.size(), 1U);
+  }
+  ASSERT_EQ(findings_of(survey()).size(), 1U);
+  EXPECT_EQ(findings_of(survey())[0].kind, "register_lost");
+
+  move("a2", "mill");
+  rebuild();
+  EXPECT_TRUE(sees(scope("region=north"), "a1", "clinic/ward"));
+  EXPECT_FALSE(sees(scope("*"), "a2", "clinic/ward"));
+  connect("a4", "farm");
+  EXPECT_TRUE(sees(scope("farm"), "a4", "farm/gate"));
+}
+
+TEST_F(Sites, ASiteIsFoundByItsNameAndThenByItsPresentAgents) {
+  move("clinic", "school");
+  move("a1", "mill");
+  const Snapshot all = survey();
+  EXPECT_EQ(summarize_site(all, "a1")->name, "mill");
+  EXPECT_EQ(summarize_site(all, "clinic")->name, "clinic");
+  EXPECT_FALSE(summarize_site(view_of(all, scope("clinic")).snapshot, "a1"));
+  forget("a1");
+  EXPECT_FALSE(summarize_site(survey(), "a1"));
 }
 
 TEST_F(Sites, AnOldAgentServesItsNameUntilItReports) {

@@ -109,12 +109,69 @@ TEST_F(Moves, AnAlarmFromBeforeTheAgentsReportStillEnds) {
   tower.sites = presence_of(estate.survey());
   tower.producer = Estate::producer("a1");
   tower.publish("new/hall", R"({"smoke":true})");
-  tower.turn();
+  tower.pass(20'000);
   estate.connect("a1", "new");
   tower.sites = presence_of(estate.survey());
   tower.publish("new/hall", R"({"smoke":false})");
   tower.turn();
   EXPECT_EQ(tower.titles(0), (Titles{"Smoke at new/hall", "Resolved: Smoke at new/hall"}));
+}
+
+// The event of an alarm is read before the report of its agent.
+class Unsurveyed : public Moves {
+ protected:
+  void SetUp() override {
+    Moves::SetUp();
+    tower.listeners.push_back({{"north", {{"region", {"north"}}}}});
+    tower.restart();
+    tower.sites = presence_of(estate.survey());
+  }
+  void raise_then_report(const std::string& agent, const std::string& site) {
+    tower.producer = Estate::producer(agent);
+    for (const char* on : {"true", "false", "true"})
+      tower.publish(site + "/hall", fmt::format(R"({{"smoke":{}}})", on));
+    tower.turn();
+    estate.connect(agent, site);
+    tower.sites = presence_of(estate.survey());
+    tower.turn();
+  }
+};
+
+TEST_F(Unsurveyed, ANewAgentsAlarmGetsTheLabelsOfItsSite) {
+  estate.label("a2", "north");
+  raise_then_report("a2", "campus/b");
+  ASSERT_EQ(tower.titles(2).size(), 1U);
+  EXPECT_EQ(tower.last().news.opened.at(0).site, "campus/b");
+  tower.restart();
+  tower.publish("campus/b/hall", R"({"smoke":false})");
+  tower.turn();
+  EXPECT_TRUE(tower.alarm_journal->open_for({"any"}).empty());
+}
+
+TEST_F(Unsurveyed, AChangedSiteMakesAStrangerAsItDoesAfterTheSurvey) {
+  tower.listeners[1].audience.is_last_resort = true;
+  raise_then_report("a1", "new");
+  EXPECT_EQ(tower.titles(0).size(), 1U);
+  EXPECT_EQ(tower.titles(1).size(), 1U);
+  EXPECT_TRUE(tower.titles(2).empty());
+  tower.publish("new/hall", R"({"smoke":false})");
+  tower.turn();
+  EXPECT_TRUE(tower.alarm_journal->open_for({"any"}).empty());
+}
+
+TEST_F(Unsurveyed, ASiteThatIsNeverReportedTakesTheLabelsOfItsAgentHoweverItRattles) {
+  tower.producer = Estate::producer("a1");
+  for (int second = 0; second < 15; ++second) {
+    tower.publish("new/door", R"({"event":"forced"})");
+    tower.turn();
+  }
+  EXPECT_FALSE(tower.titles(2).empty());
+}
+
+TEST_F(Unsurveyed, ALostRegisterLosesNoAlarm) {
+  estate.watched.clear();
+  smoke("a1", true);
+  for (std::size_t listener = 0; listener < 3; ++listener) EXPECT_EQ(tower.titles(listener), (Titles{raised}));
 }
 
 TEST_F(Moves, AStrangersRuleRaisesWithoutItsWait) {
@@ -144,7 +201,9 @@ TEST_F(Moves, ASiteWithALongerNameHidesNoAlarmOfAnother) {
 // Keeps its own account of who has served what, without the register.
 class RandomEstate {
  public:
-  explicit RandomEstate(unsigned seed) : random_(seed) {
+  using Counts = std::map<std::string, int>;  // how often each situation has come up
+
+  RandomEstate(unsigned seed, Counts& counts) : random_(seed), counts_(counts) {
     for (const char* site : {"b0", "b1", "b2", "b3"}) {
       tower_.listeners.push_back({{site, {{"site", {site}}}}});
       sites_.emplace_back(site);
@@ -154,9 +213,9 @@ class RandomEstate {
   }
 
   void step() {
-    const std::string agent = fmt::format("a{}", random_() % 6), site = sites_[random_() % sites_.size()];
-    switch (random_() % 8) {
-      case 0: connect(agent, site); break;  // a new box, a clone, or a move that nobody has announced
+    const std::string agent = names_[random_() % names_.size()], site = sites_[random_() % sites_.size()];
+    switch (random_() % 12) {
+      case 0: connect(agent, site); break;  // a new box, or a move that nobody has announced
       case 1: confirm(agent, site); break;
       case 2:
         confirm(agent, site);
@@ -164,6 +223,9 @@ class RandomEstate {
         break;
       case 3: forget(agent); break;
       case 4: label(site, random_() % 2 == 0 ? "north" : "south"); break;
+      case 5: replace(agent); break;
+      case 6: clone(agent); break;
+      case 7: rename(agent); break;
       default: send(agent);
     }
   }
@@ -189,7 +251,14 @@ class RandomEstate {
       EXPECT_TRUE(tower_.listeners[0].audience.wants(*alarm));
     }
   }
-  std::size_t strangers = 0, shown = 0;
+
+  // The register is deleted. Nobody may see anything then, whatever the agents have claimed.
+  void check_loss() {
+    estate_.watched.clear();
+    estate_.watch();
+    served_.clear();
+    check_view(estate_.survey(), Estate::scope("*"), [](const Pair&) { return true; });
+  }
 
  private:
   using Pair = std::pair<std::string, std::string>;  // an agent, and a site
@@ -204,6 +273,7 @@ class RandomEstate {
       served_.emplace(agent, serves_[agent] = site);
   }
   void confirm(const std::string& agent, const std::string& site) {
+    if (!serves_[agent].empty() && serves_[agent] != site) count("move", serves_[agent]);
     estate_.move(agent, site);
     served_.emplace(agent, serves_[agent] = site);
     label(site, regions_[site]);
@@ -212,6 +282,42 @@ class RandomEstate {
     if (connected_.erase(agent) == 0) return;
     estate_.forget(agent);
     serves_[agent].clear();
+  }
+  // The old name is forgotten, and may come back later.
+  void replace(const std::string& agent) {
+    const std::string site = serves_[agent];
+    if (site.empty() || !connected_.contains(agent)) return;
+    count("replacement", site);
+    const std::string successor = new_name();
+    confirm(successor, site);
+    connect(successor, site);
+    forget(agent);
+  }
+  // Unlike a replacement, it sends before anybody has confirmed it.
+  void rename(const std::string& agent) {
+    const std::string site = serves_[agent];
+    if (site.empty() || !connected_.contains(agent)) return;
+    count("rename", site);
+    const std::string renamed = new_name();
+    forget(agent);
+    connect(renamed, site);
+    send(renamed);
+    if (random_() % 2 == 0) confirm(renamed, site);
+  }
+  // A copied image keeps the setting `site`, or it keeps the name and is set up for another building.
+  void clone(const std::string& agent) {
+    const std::string site = serves_[agent];
+    if (site.empty() || !connected_.contains(agent)) return;
+    count("clone", site);
+    const bool keeps_name = random_() % 2 == 0;
+    const std::string copy = keeps_name ? agent : new_name();
+    connect(copy, keeps_name ? sites_[random_() % sites_.size()] : site);
+    send(copy);
+  }
+  std::string new_name() { return names_.emplace_back(fmt::format("a{}", names_.size())); }
+  void count(const std::string& change, const std::string& site) {
+    const auto is_open_there = [&](const auto& entry) { return entry.second.open && entry.second.site == site; };
+    if (std::ranges::any_of(tower_.alarm_journal->notices(), is_open_there)) ++counts_[change + " during an alarm"];
   }
   // The operator gives each row of the site the same label. A site without an agent has no row.
   void label(const std::string& site, const std::string& region) {
@@ -223,6 +329,7 @@ class RandomEstate {
     if (!connected_.contains(agent)) return;
     const std::string site = keys_[agent][random_() % keys_[agent].size()];
     sent_.emplace(agent, site);
+    if (site != serves_[agent] && served_.contains({agent, site})) ++counts_["backlog from a former site"];
     tower_.sites = presence_of(estate_.survey());
     tower_.producer = Estate::producer(agent);
     tower_.publish(fmt::format("{}/hall-{}", site, random_() % 2),
@@ -234,8 +341,7 @@ class RandomEstate {
     const View view = view_of(all, scope);
     for (const Pair& sent : sent_) {
       const bool own = served_.contains(sent) && is_in_scope(sent);
-      strangers += served_.contains(sent) ? 0U : 1U;
-      shown += own ? 1U : 0U;
+      ++counts_[own ? "own event" : served_.contains(sent) ? "event of another site" : "event of a stranger"];
       EXPECT_EQ(view.has_event(sent.second + "/hall-0", Estate::producer(sent.first)), own)
           << sent.first << " at " << sent.second << " for " << *scope.agents.begin();
       for (const auto& alarm : all.alarms) {
@@ -246,9 +352,10 @@ class RandomEstate {
   }
 
   std::mt19937 random_;
+  Counts& counts_;
   Estate estate_;
   Watchtower tower_;
-  std::vector<std::string> sites_;
+  std::vector<std::string> sites_, names_{"a0", "a1", "a2", "a3"};
   std::set<std::string> connected_;
   std::map<std::string, std::vector<std::string>> keys_;  // by agent: the sites that it has reported
   std::map<std::string, std::string> serves_, regions_;   // by agent, and by site
@@ -256,19 +363,20 @@ class RandomEstate {
 };
 
 TEST(RandomMoves, EachViewerSeesAllOfItsOwnAndNothingElse) {
-  std::size_t strangers = 0, shown = 0;
+  RandomEstate::Counts counts;
   for (unsigned seed = 1; seed <= 12; ++seed) {
-    RandomEstate estate(seed);
+    RandomEstate estate(seed, counts);
     for (int step = 0; step < 80; ++step) {
       estate.step();
       estate.check();
       ASSERT_FALSE(HasFailure()) << "seed " << seed << ", step " << step;
     }
-    strangers += estate.strangers;
-    shown += estate.shown;
+    estate.check_loss();
   }
-  EXPECT_GT(strangers, 0U);
-  EXPECT_GT(shown, 0U);
+  for (const char* change : {"move", "replacement", "clone", "rename"})
+    EXPECT_GT(counts[fmt::format("{} during an alarm", change)], 0) << change;
+  for (const char* event : {"backlog from a former site", "own event", "event of another site", "event of a stranger"})
+    EXPECT_GT(counts[event], 0) << event;
 }
 
 TEST_F(Moves, AMessageHasTheNameTheRoomTheNoteAndTheLocalTime) {
