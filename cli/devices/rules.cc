@@ -40,6 +40,19 @@ std::uint64_t pairs_in(std::string_view text) {
   return pairs;
 }
 
+constexpr std::size_t bucket_bits = 12, bucket_of_short_patterns = std::size_t{1} << bucket_bits;
+
+// A bucket for each four neighbouring bytes without a star.
+void each_bucket_of(std::string_view text, auto use) {
+  std::uint32_t window = 0;
+  std::size_t run = 0;
+  for (const char c : text) {
+    window = window << 8 | static_cast<unsigned char>(c);
+    run = c == '*' ? 0 : run + 1;
+    if (run >= sizeof window) use(std::size_t{window * 2654435761U >> (32 - bucket_bits)});
+  }
+}
+
 auto specificity(const DeviceRule& rule) {
   return std::tuple(!is_pattern(rule), std::ssize(rule.devices) - std::ranges::count(rule.devices, '*'),
                     std::string_view(rule.devices));
@@ -178,15 +191,42 @@ std::string encode(const DeviceRule& rule) {
 
 bool Rules::has_room_for(const DeviceRule& rule) const {
   if (by_key_.contains(rule_key(rule))) return true;
-  if (!rule.of_caretaker()) return by_key_.size() < rules_max && (!is_pattern(rule) || patterns_.size() < patterns_max);
+  if (!rule.of_caretaker()) return by_key_.size() < rules_max && (!is_pattern(rule) || pattern_count_ < patterns_max);
   const auto found = site_rules_.find(rule.site);
   return by_key_.size() < rules_max / 2 && (found == site_rules_.end() || found->second < site_rules_max);
+}
+
+// The emptiest bucket spreads patterns that differ in only a few bytes.
+void Rules::add_pattern(const Entry& entry) {
+  buckets_.resize(bucket_of_short_patterns + 1);
+  std::size_t chosen = bucket_of_short_patterns;
+  each_bucket_of(entry.rule.devices, [&](std::size_t bucket) {
+    if (chosen == bucket_of_short_patterns || buckets_[bucket].size() < buckets_[chosen].size()) chosen = bucket;
+  });
+  buckets_[chosen].push_back({pairs_in(entry.rule.devices), &entry});
+  ++pattern_count_;
+}
+
+void Rules::add_patterns_for(std::string_view key, std::vector<const Entry*>& found) const {
+  if (pattern_count_ == 0) return;
+  const std::uint64_t missing = ~pairs_in(key);
+  const auto search = [&](std::size_t bucket) {
+    for (const auto& [pairs, entry] : buckets_[bucket])
+      if ((pairs & missing) == 0 && entry->rule.covers(key) && std::ranges::count(found, entry) == 0)
+        found.push_back(entry);
+  };
+  search(bucket_of_short_patterns);
+  each_bucket_of(key, search);
 }
 
 void Rules::erase(ByKey::iterator at) {
   const Entry* const entry = &at->second;
   if (is_pattern(entry->rule)) {
-    std::erase_if(patterns_, [&](const Pattern& pattern) { return pattern.entry == entry; });
+    const auto erase_in = [&](std::size_t bucket) {
+      pattern_count_ -= std::erase_if(buckets_[bucket], [&](const Pattern& one) { return one.entry == entry; });
+    };
+    erase_in(bucket_of_short_patterns);
+    each_bucket_of(entry->rule.devices, erase_in);
   } else {
     auto named = by_device_.lower_bound(entry->rule.devices);
     while (named->second != entry) ++named;
@@ -208,7 +248,7 @@ std::string Rules::read(json::Reader& reader, const EventView& record) {
   const Entry& entry = by_key_[rule_key(rule)] = {rule, rule_id(rule)};
   ++site_rules_[rule.site];
   if (is_pattern(rule))
-    patterns_.push_back({pairs_in(rule.devices), &entry});
+    add_pattern(entry);
   else
     by_device_.emplace(entry.rule.devices, &entry);
   return rule.devices;
@@ -222,11 +262,9 @@ std::vector<const Rules::Entry*> Rules::matching(std::string_view key, std::stri
            std::ranges::any_of(rule.topics, [&](const std::string& one) { return matches_pattern(one, topic); });
   };
   for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
-    for (auto [at, last] = by_device_.equal_range(key.substr(0, end)); at != last; ++at)
-      if (takes_topic(at->second->rule)) all.push_back(at->second);
-  const std::uint64_t missing = ~pairs_in(key);
-  for (const auto& [pairs, entry] : patterns_)
-    if ((pairs & missing) == 0 && entry->rule.covers(key) && takes_topic(entry->rule)) all.push_back(entry);
+    for (auto [at, last] = by_device_.equal_range(key.substr(0, end)); at != last; ++at) all.push_back(at->second);
+  add_patterns_for(key, all);
+  std::erase_if(all, [&](const Entry* entry) { return !takes_topic(entry->rule); });
   if (all.size() < 2) return all;
   std::vector<const Entry*> applying;
   for (const Entry* entry : all)

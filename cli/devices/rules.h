@@ -56,7 +56,7 @@ void describe(Document& out, const DeviceRule& rule);
 
 class Rules {
  public:
-  // Each event is compared with every pattern, so there may be fewer of them.
+  // An event may have to be compared with many patterns, so there may be fewer of them.
   static constexpr std::size_t rules_max = 100'000, patterns_max = 5000, site_rules_max = 200;
 
   struct Entry {
@@ -84,11 +84,15 @@ class Rules {
     std::uint64_t pairs;  // see pairs_in()
     const Entry* entry;
   };
+  void add_pattern(const Entry& entry);
+  void add_patterns_for(std::string_view key, std::vector<const Entry*>& found) const;
   void erase(ByKey::iterator at);
 
   ByKey by_key_;
   std::multimap<std::string_view, const Entry*> by_device_;
-  std::vector<Pattern> patterns_;
+  // Each pattern is filed under four of its bytes, which a key must have too: see each_bucket_of().
+  std::vector<std::vector<Pattern>> buckets_;
+  std::size_t pattern_count_ = 0;
   std::map<std::string, std::size_t> site_rules_;
 };
 

@@ -10,7 +10,8 @@
 namespace edgelog::cli {
 namespace {
 
-// A storm is grouped by making its messages wait. Programs get one a second; people get ten, then two a minute.
+// A storm is grouped by making its messages wait. Programs get four a second; people get ten, then two a minute.
+constexpr Duration program_pause = milliseconds(250);
 constexpr Duration message_pause = seconds(1), people_pause = seconds(30), people_allowance = seconds(9 * 30);
 constexpr Duration repost_period = seconds(60);
 
@@ -44,7 +45,7 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
   line.title = message.title;
   line.taken = std::move(taken);
   board_.has_unmarked_messages = true;
-  line.free_at = io::boottime_now() + message_pause;
+  line.free_at = io::boottime_now() + (reaches_people(destination) ? message_pause : program_pause);
   std::packaged_task<Delivery()> task([destination, sent = std::move(message)] { return deliver(destination, sent); });
   line.sending = task.get_future();
   std::thread(std::move(task)).detach();

@@ -126,15 +126,13 @@ void Alarms::apply_changed_rules(Now now) {
 void Alarms::pass_time(const Presences& sites, Now now) { sensing_.pass(sites, now, taker(sites, now)); }
 
 void Alarms::add(const EventView& event, const Origin& read_from, const Presences& sites, Now now) {
-  std::optional<Origin> of_stranger;
-  if (attribution_of(sites, event).stranger) of_stranger.emplace(read_from).stranger = true;
-  const Origin& origin = of_stranger ? *of_stranger : read_from;
-  if (event.from_agent) sensing_.read(event, origin, sites, now, taker(sites, now));
+  if (event.from_agent) sensing_.read(event, read_from, sites, now, taker(sites, now));
   const bool may_raise = SignalReader::may_raise(event);
   if (!may_raise && (sources_.empty() || !event.from_agent)) return;
   const std::int64_t key_hash = alarm_key_hash(event.key());
   const auto known = sources_.lower_bound({key_hash, ""});
   if (!may_raise && (known == sources_.end() || known->first.first != key_hash)) return;
+  const Origin origin = origin_of(event, read_from, sites);
   for (const Signal& signal : signals_.read(event)) take({event, origin, signal, sites, now}, key_hash);
 }
 

@@ -78,8 +78,8 @@ void Sensing::apply_changed_rules(const Retired& retired) {
   }
 }
 
-void Sensing::read(const EventView& event, const Origin& origin, const Presences& sites, Now now, const Emit& emit) {
-  RuleMatches rules = table_.rules.matching(event.key(), origin.topic);
+void Sensing::read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit) {
+  RuleMatches rules = table_.rules.matching(event.key(), read_from.topic);
   const bool named = may_name_an_alarm(event.value()) || may_name_an_alarm(event.key());
   if (rules.empty() && !named) return;
   fields_.clear();
@@ -89,6 +89,7 @@ void Sensing::read(const EventView& event, const Origin& origin, const Presences
   std::erase_if(rules, [&](const Rules::Entry* entry) {
     return entry->rule.of_caretaker() && entry->rule.site != attribution_of(sites, event).site;
   });
+  const Origin origin = origin_of(event, read_from, sites);
   const Sighting seen{event, origin, now, emit};
   if (named) read_names(seen, rules);
   for (const Rules::Entry* entry : rules) apply(seen, *entry);

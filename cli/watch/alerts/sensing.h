@@ -27,7 +27,7 @@ class Sensing {
   // Drops the detectors whose rules have changed or gone. Nothing else would end their alarms.
   void apply_changed_rules(const Retired& retired);
 
-  void read(const EventView& event, const Origin& origin, const Presences& sites, Now now, const Emit& emit);
+  void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit);
   // Lets the rules' times elapse at the sites that deliver. Call it only when all events have been read.
   void pass(const Presences& sites, Now now, const Emit& emit);
 

@@ -13,6 +13,11 @@ constexpr std::string_view alarm_header = "edgelog.alarm", personal_header = "ed
 
 }  // namespace
 
+Origin origin_of(const EventView& event, Origin read_from, const Presences& sites) {
+  read_from.stranger = attribution_of(sites, event).stranger;
+  return read_from;
+}
+
 // Offsets tell which events of a partition are known, unless a restored log has given them to later events. Between
 // partitions, only times can tell. An undeleted topic is another place, whose events have their old offsets and times.
 bool was_seen(const EventView& event, const Origin& origin, const SeenEvent& newest) {

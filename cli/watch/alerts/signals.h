@@ -2,6 +2,7 @@
 // What one event says about alarms. SignalReader finds what happened at doors and the results of queries with `alarm`;
 // sensing.h finds the states of detectors.
 #include "cli/model/notice.h"
+#include "cli/model/watched.h"
 
 namespace edgelog::cli {
 
@@ -12,6 +13,9 @@ struct Origin {
   bool old = false;        // the event was in the log before the first start, so only what is still on counts
   bool stranger = false;   // its agent does not serve its site, so it changes no detector's state
 };
+
+// The origin with `stranger` set. That costs a search among the sites, so call it only for events that matter.
+Origin origin_of(const EventView& event, Origin read_from, const Presences& sites);
 
 struct SeenEvent {
   std::int64_t place, offset, time_ms;

@@ -341,6 +341,23 @@ TEST(DeviceRules, AFieldMayBeWrittenAsTheListShowsIt) {
   EXPECT_EQ((DeviceRule{"a/b", "85/decoded.x"}.field_in("a/b/185")), "85/decoded.x");
 }
 
+TEST_F(SensingTest, EachOfManyPatternsIsFoundOnceUntilItIsRemoved) {
+  std::vector<DeviceRule> rules;
+  for (const char* pattern : {"*", "a*", "*/room*", "ams/*", "*om-1*", "*room-room*", "*1*7", "ams/room-17*/x"})
+    rules.push_back({pattern, pattern, DeviceRule::Test::above, "1"});
+  for (int i = 0; i < 300; ++i) rules.push_back({fmt::format("*/room-{}", i), "t", DeviceRule::Test::above, "1"});
+  for (const DeviceRule& rule : rules) set(rule);
+  for (std::size_t removed = 0; removed < 9; ++removed) {
+    turn();
+    for (const char* key : {"ams/room-17", "ams/room-171/x", "b/room-room-room", "b/c", "b/*room-0", "b/room-0/a"}) {
+      const auto covering = std::ranges::count_if(std::span(rules).subspan(removed),
+                                                  [&](const DeviceRule& one) { return one.covers(key); });
+      EXPECT_EQ(std::ssize(alarms->sensing().table().rules.matching(key, "events")), covering) << key;
+    }
+    write_device_record(rule_key(rules[removed]), std::nullopt);
+  }
+}
+
 TEST(DeviceRules, MistakesAreRefused) {
   for (const char* limit : {"", "-15C", "2,5", "nan", "1e999"})
     EXPECT_FALSE(check({"a/b", "c", DeviceRule::Test::above, limit})) << limit;
