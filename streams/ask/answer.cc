@@ -99,6 +99,7 @@ Result<std::uint64_t> Answer::print() {
 
 std::vector<std::string> Answer::notes() const {
   std::vector<std::string> all = select_->differences().sentences();
+  if (!select_->doubt().empty()) all.push_back(select_->doubt());
   if (const std::size_t count = select_->non_numbers().count(); count > 0)
     all.push_back(fmt::format("texts that are no numbers count as NULL; the SELECT met {} of them", count));
   return all;

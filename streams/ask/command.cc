@@ -14,6 +14,7 @@
 #include "common/text/printable.h"
 #include "common/text/strings.h"
 #include "streams/ask/answer.h"
+#include "streams/sql/other_dialects.h"
 #include "streams/sql/syntax.h"
 
 namespace edgelog::streams {
@@ -65,6 +66,9 @@ Result<std::vector<TopicFields>> topics_read_by(const Question& question, KafkaR
     if (std::ranges::count(known, text::lower_case(name)) > 0) continue;
     known.push_back(text::lower_case(name));
     auto topic = topic_called(reader, name);
+    if (const std::string advice = advice_on_other_dialects(question.sql);
+        !topic && topic.error().code == Code::invalid && !advice.empty())
+      return Error{Code::invalid, topic.error().what + "; " + advice};
     if (!topic) return topic.error();
     topics.push_back({std::move(*topic)});
   }

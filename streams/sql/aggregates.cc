@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <limits>
 #include <span>
@@ -113,18 +114,57 @@ void report_percentile(sqlite3_context* context) {
   sqlite3_result_double(context, percentile_of(copy, sample->percent));
 }
 
-// Of a sample, so it divides by n - 1, and one number has none.
-void report_deviation(sqlite3_context* context) {
+// A function of two numbers keeps both, and leaves out a row that lacks one.
+template <int sign>
+void step_pair(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (!is_number(arguments[0]) || !is_number(arguments[1])) return;
+  for (const int i : {0, 1}) (sign > 0 ? add_to_sample : remove_from_sample)(context, 1, arguments + i);
+}
+
+// The means, and the sums of the products of the distances from them. With one argument, x is y.
+struct Moments {
+  double count = 0, x = 0, y = 0, xx = 0, yy = 0, xy = 0;
+};
+
+// As in PostgreSQL, y is the first argument. 0 / 0 is no number, which SQLite turns into NULL.
+struct Statistic {
+  std::string_view name;
+  int arguments;
+  double (*of)(const Moments&);
+};
+
+constexpr auto statistics = std::to_array<Statistic>({
+    {"stddev", 1, [](const Moments& m) { return std::sqrt(m.xx / (m.count - 1)); }},
+    {"stddev_samp", 1, [](const Moments& m) { return std::sqrt(m.xx / (m.count - 1)); }},
+    {"stddev_pop", 1, [](const Moments& m) { return std::sqrt(m.xx / m.count); }},
+    {"variance", 1, [](const Moments& m) { return m.xx / (m.count - 1); }},
+    {"var_samp", 1, [](const Moments& m) { return m.xx / (m.count - 1); }},
+    {"var_pop", 1, [](const Moments& m) { return m.xx / m.count; }},
+    {"covar_samp", 2, [](const Moments& m) { return m.xy / (m.count - 1); }},
+    {"covar_pop", 2, [](const Moments& m) { return m.xy / m.count; }},
+    {"corr", 2, [](const Moments& m) { return m.xy / std::sqrt(m.xx * m.yy); }},
+    {"regr_slope", 2, [](const Moments& m) { return m.xy / m.xx; }},
+    {"regr_intercept", 2, [](const Moments& m) { return m.y - m.x * m.xy / m.xx; }},
+    {"regr_r2", 2, [](const Moments& m) { return m.yy == 0 && m.xx > 0 ? 1 : m.xy * m.xy / (m.xx * m.yy); }},
+});
+
+void report_statistic(sqlite3_context* context) {
   const Sample* const sample = state_of<Sample>(context);
-  if (sample == nullptr || sample->all().size() < 2) return;
-  double count = 0, mean = 0, squares = 0;
-  for (const double number : sample->all()) {  // Welford's method
-    const double distance = number - mean;
-    mean += distance / ++count;
-    squares += distance * (number - mean);
+  if (sample == nullptr || sample->all().empty()) return;
+  const auto& statistic = *static_cast<const Statistic*>(sqlite3_user_data(context));
+  const std::span<const double> numbers = sample->all();
+  const auto step = static_cast<std::size_t>(statistic.arguments);
+  Moments m;
+  for (std::size_t i = 0; i + step <= numbers.size(); i += step) {  // Welford's method
+    const double y = numbers[i], x = numbers[i + step - 1], from_y = y - m.y, from_x = x - m.x;
+    m.x += from_x / ++m.count;
+    m.y += from_y / m.count;
+    m.xx += from_x * (x - m.x);
+    m.yy += from_y * (y - m.y);
+    m.xy += from_x * (y - m.y);
   }
-  sqlite3_result_double(
-      context, std::isnan(squares) ? std::numeric_limits<double>::infinity() : std::sqrt(squares / (count - 1)));
+  const bool overflows = m.count > 1 && !std::isfinite(m.xx + m.yy);
+  sqlite3_result_double(context, overflows ? std::numeric_limits<double>::infinity() : statistic.of(m));
 }
 
 template <void (*report)(sqlite3_context*)>
@@ -207,6 +247,8 @@ void step_without_time(sqlite3_context* context, int, sqlite3_value**) {
 
 }  // namespace
 
+bool is_statistic(std::string_view name) { return std::ranges::count(statistics, name, &Statistic::name) > 0; }
+
 void add_aggregates(sqlite::Database& database) {
   using Report = void (*)(sqlite3_context*);
   const auto add = [&](const char* name, int arguments, SqlFunction step, Report finish, Report report = nullptr,
@@ -219,7 +261,11 @@ void add_aggregates(sqlite::Database& database) {
   add("avg", 1, step_sum<1>, finish_average, finish_average, step_sum<-1>);
   add("median", 1, add_to_sample, finish_sample<report_percentile>, report_percentile, remove_from_sample);
   add("percentile", 2, add_to_sample, finish_sample<report_percentile>, report_percentile, remove_from_sample);
-  add("stddev", 1, add_to_sample, finish_sample<report_deviation>, report_deviation, remove_from_sample);
+  for (const Statistic& each : statistics)
+    sqlite3_create_window_function(database.handle(), each.name.data(), each.arguments, SQLITE_UTF8,
+                                   const_cast<Statistic*>(&each), each.arguments == 1 ? add_to_sample : step_pair<1>,
+                                   finish_sample<report_statistic>, report_statistic,
+                                   each.arguments == 1 ? remove_from_sample : step_pair<-1>, nullptr);
   add("latest", 1, step_without_time, finish_choice);
   add("earliest", 1, step_without_time, finish_choice);
   add("latest", 2, step_choice<true, true>, finish_choice);

@@ -47,12 +47,13 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
   if (message.ends_with("function local_time()") || message.ends_with("function local_hour()"))
     return "it takes time_ms and a zone such as 'Europe/Amsterdam', unless the query has a `zone`";
+  if (message.ends_with("function trunc()")) return "to cut off after one digit, write trunc(x * 10) / 10.0";
   if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
   if (message.starts_with("row value misused")) return "to count pairs, write count(DISTINCT json_array(a, b))";
   if (text::lower_case(message).starts_with("near \"offset\"")) return "OFFSET needs a LIMIT: write LIMIT -1 OFFSET 10";
   if (message.starts_with("no such function"))
-    return "a query has SQLite's functions, and latest, earliest, median, percentile, stddev, local_time, local_hour, "
-           "previous and split_part";
+    return "a query has SQLite's functions, and latest, earliest, median, percentile, stddev, variance, corr, "
+           "regr_slope, local_time, local_hour, previous and split_part";
   return "the dialect is SQLite's; a name with '-' or '.', or that is a keyword, needs \"double quotes\"";
 }
 
@@ -224,6 +225,8 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
     compiled.results[i].json |= draft.tree->columns[i].kind == Kind::json;
     compiled.results[i].boolean |= draft.tree->columns[i].kind == Kind::boolean;
     compiled.results[i].milliseconds = draft.tree->columns[i].unit == TimeUnit::milliseconds;
+    compiled.results[i].instant = draft.tree->columns[i].kind == Kind::instant;
+    compiled.results[i].carried = draft.tree->columns[i].is_carried;
   }
   return Ok{};
 }

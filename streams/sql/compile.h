@@ -13,6 +13,8 @@ struct ResultField {
   std::string name;
   bool json = false, boolean = false;
   bool milliseconds = false;  // since 1970
+  bool instant = false;       // a text like that of event_time
+  bool carried = false;       // see Column::is_carried
 };
 
 struct Compiled {

@@ -8,6 +8,7 @@
 #include "common/text/iso8601.h"
 #include "streams/sql/conversions.h"
 #include "streams/sql/exact_functions.h"
+#include "streams/sql/other_dialects.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -34,6 +35,10 @@ class Comparison {
   Status align() {
     TRY(check_date_literals(draft_, operands_, orders_));
     if (const Expression* instant = find(Kind::instant)) return with_instant(*instant);
+    if (needs_instants()) {
+      for (const Expression* operand : operands_) convert("instant_ms", *operand);
+      return Ok{};
+    }
     for (const Expression* operand : operands_)
       if (!orders_ && plain(*operand).form == Expression::Form::number && is_wide_integer(plain(*operand).name) &&
           find([](auto& each) { return may_spell_number(each.kind); }) != nullptr)
@@ -64,6 +69,14 @@ class Comparison {
   void convert(std::string_view function, const Expression& operand) {
     if (whole_.name != "in" || &operand != &whole_.operands[1]) return draft_.call(function, operand);
     draft_.wrap(operand, "(WITH edgelog_list(item) AS ", fmt::format(" SELECT {}(item) FROM edgelog_list)", function));
+  }
+
+  // Texts of one form are equal if their times are, and a join can look those up. PostgreSQL would drop the time of a
+  // literal beside date(), so with_time() has that case.
+  bool needs_instants() const {
+    const DateForm form = common_form(operands_);
+    const bool only_days = !find([](auto& each) { return !is_text_literal(each) && !calls(plain(each), {"date"}); });
+    return draft_.reads_instants && form != DateForm::none && !only_days && (orders_ || form == DateForm::mixed);
   }
 
   // Equal instants have equal texts, and a join can look those up.
@@ -292,8 +305,8 @@ Status compare_like_with_like(Draft& draft, const Expression& expression) {
   if (is_cast_to_missing_type(expression))
     return draft.refuse(expression,
                         "SQLite has no type {}, and would make a number of this; write "
-                        "date(x), time(x), datetime(x), json(x) or CAST(x AS TEXT)",
-                        expression.name);
+                        "date(x), time(x), datetime(x), json(x) or CAST(x AS TEXT); {}",
+                        expression.name, advice_on_distances);
   if (is_operation(expression, {"-"}) && expression.operands.size() == 2 && expression.operands[0].kind == Kind::time &&
       expression.operands[1].kind == Kind::time)
     return draft.refuse(expression,
@@ -356,8 +369,9 @@ void settle_order(Draft& draft, const Expression& term) {
   const bool empty_last = draft.query.nulls_last && !draft.tokens[end + 1].is("nulls");
   // A word in the place of a reading is no greater than the numbers. A text field may be a name, though.
   const bool has_readings = kind != Kind::text || calls(plain(term), {"min", "max", "latest", "earliest"});
-  if (kind == Kind::instant) draft.wrap(term, "(", ") COLLATE by_instant");
-  if (empty_last && descends && has_readings && (kind == Kind::text || kind == Kind::json))
+  if (kind == Kind::instant || (draft.reads_instants && date_form_of(term) == DateForm::second))
+    draft.wrap(term, "(", ") COLLATE by_instant");
+  else if (empty_last && descends && has_readings && (kind == Kind::text || kind == Kind::json))
     draft.wrap(term, "(", ") COLLATE numbers_last");
   else if (kind == Kind::text || kind == Kind::json || kind == Kind::from_json)
     draft.wrap(term, "(", ") COLLATE numbers_first");

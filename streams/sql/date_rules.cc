@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
@@ -57,7 +58,7 @@ Status check_modifier(const Draft& draft, sqlite::Database& database, const Expr
                       modifier.name, use_local_time);
 }
 
-Status check_time_value(const Draft& draft, sqlite::Database& database, std::span<const Expression> arguments) {
+Status check_time_value(Draft& draft, sqlite::Database& database, std::span<const Expression> arguments) {
   const Expression& value = arguments[0];
   if (is_milliseconds(value) || (is_seconds(value) && arguments.size() == 1))
     return draft.refuse(
@@ -66,9 +67,13 @@ Status check_time_value(const Draft& draft, sqlite::Database& database, std::spa
         "'unixepoch') for UTC, or local_time(time_ms, 'Europe/Amsterdam')");
   if (literal_text(value).starts_with('%'))
     return draft.refuse(value, "the format comes first: strftime({}, event_time)", draft.written(value));
-  if (value.form == Expression::Form::text && arguments.size() == 1 &&
-      yields_null(database, "julianday(" + value.name + ")"))
-    return draft.refuse(value, "{} is not a date; write it like '2026-03-01 08:30'", value.name);
+  if (value.form == Expression::Form::text && yields_null(database, "julianday(" + value.name + ")")) {
+    // SQLite knows no offset such as +01, which PostgreSQL writes.
+    if (const auto time = text::parse_iso8601(literal_text(value)); time && time->offset_minutes)
+      draft.replace(value.first, fmt::format("'{}'", text::format_iso8601(time->wall())));
+    else if (arguments.size() == 1)
+      return draft.refuse(value, "{} is not a date; write it like '2026-03-01 08:30'", value.name);
+  }
   for (const Expression& modifier : arguments.subspan(1)) TRY(check_modifier(draft, database, modifier));
   return Ok{};
 }
@@ -80,7 +85,7 @@ Status check_local_time(Draft& draft, const Expression& call) {
   if (gives_seconds(time))
     return draft.refuse(time, "{}() takes milliseconds; multiply these seconds by 1000", call.name);
   const Column* const column = plain(time).column;
-  if (time.kind == Kind::instant)
+  if (time.kind == Kind::instant || (draft.reads_instants && date_form_of(time) != DateForm::none))
     draft.call("instant_ms", time);
   else if (!is_window_start(plain(time)) && (column == nullptr || !column->is_of_topic("time_ms")))
     draft.call("checked_millis", time);

@@ -32,6 +32,25 @@ void call_noted_cast(sqlite3_context* context, int, sqlite3_value** arguments) {
   sqlite3_result_value(context, arguments[0]);
 }
 
+void call_noted_divisor(sqlite3_context* context, int, sqlite3_value** arguments) {
+  differences_of(context).divided_by_zero |= !any_null(1, arguments) && sqlite3_value_double(arguments[0]) == 0;
+  sqlite3_result_value(context, arguments[0]);
+}
+
+void call_noted_truth(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const double real = sqlite3_value_double(arguments[0]);
+  differences_of(context).kept_number |= real != 0 && real != 1;
+  sqlite3_result_value(context, arguments[0]);
+}
+
+void call_noted_text(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) == SQLITE_FLOAT) {
+    const double real = sqlite3_value_double(arguments[0]);
+    differences_of(context).wrote_fraction |= real == std::trunc(real);
+  }
+  sqlite3_result_value(context, arguments[0]);
+}
+
 // The pattern of GLOB that matches what a LIKE would if it respected case.
 std::string glob_for(std::string_view pattern) {
   std::string glob;
@@ -61,6 +80,9 @@ void call_noted_like(sqlite3_context* context, int, sqlite3_value** arguments) {
 void Differences::watch(sqlite::Database& database) {
   add_function(database, "noted_quotient", -1, call_noted_quotient, this);
   add_function(database, "noted_cast", 1, call_noted_cast, this);
+  add_function(database, "noted_divisor", 1, call_noted_divisor, this);
+  add_function(database, "noted_truth", 1, call_noted_truth, this);
+  add_function(database, "noted_text", 1, call_noted_text, this);
   add_function(database, "like", 2, call_noted_like, this);
 }
 
@@ -80,6 +102,11 @@ std::vector<std::string> Differences::sentences() const {
     all.emplace_back(
         "LIKE matched a text in another case, which PostgreSQL would not; x GLOB 'Hall*' respects case, and "
         "lower(x) LIKE 'hall%' ignores it");
+  if (divided_by_zero)
+    all.emplace_back("a division by zero gave NULL, where PostgreSQL would fail; a / nullif(b, 0) says so in both");
+  if (kept_number) all.emplace_back("CAST to BOOLEAN kept a number that is neither 0 nor 1; write x <> 0");
+  if (wrote_fraction)
+    all.emplace_back("a whole number became a text with a fraction, such as '3.0'; write CAST(x AS INTEGER) for '3'");
   return all;
 }
 

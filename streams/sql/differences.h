@@ -13,8 +13,11 @@ struct Differences {
   bool kept_fraction = false;     // in x / 10 * 10
   bool cut_in_cast = false;       // where the others round
   bool ignored_case = false;      // in LIKE
+  bool divided_by_zero = false;
+  bool kept_number = false;     // in a CAST to BOOLEAN
+  bool wrote_fraction = false;  // of a whole number, into a text
 
-  // Adds noted_quotient() and noted_cast(), and replaces LIKE. This object outlives the database.
+  // Adds the functions whose names begin with noted_, and replaces LIKE. This object outlives the database.
   void watch(sqlite::Database& database);
   std::vector<std::string> sentences() const;
 };

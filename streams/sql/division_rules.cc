@@ -20,9 +20,9 @@ bool rounds_to_multiple(const Draft& draft, const Expression& division) {
          draft.written({next + 1, next + size}) == divisor;
 }
 
-// See differences.h. Whoever divides a point in time means to lose the fraction.
+// See differences.h. Whoever makes seconds of milliseconds means to lose the fraction.
 void watch_division(Draft& draft, const Expression& division, std::string_view ending) {
-  if (!draft.query.is_question() || time_unit_of(division.operands[0]) != TimeUnit::none) return;
+  if (!draft.query.is_question() || time_unit_of(division) != TimeUnit::none) return;
   draft.replace(division.operands[0].last + 1, ",");
   draft.wrap(division, "noted_quotient(", ending);
 }
@@ -54,7 +54,7 @@ void keep_fraction(Draft& draft, const Expression& expression) {
   if (rounds_to_multiple(draft, expression)) {
     const bool says_how = draft.tokens[expression.first - 1].is("(") &&
                           draft.tokens[expression.first - 2].is_any({"floor", "ceil", "ceiling", "round", "trunc"});
-    if (!says_how) watch_division(draft, expression, ", 1)");
+    if (!says_how && time_unit_of(expression.operands[0]) == TimeUnit::none) watch_division(draft, expression, ", 1)");
     return;
   }
   // In `room / 100`, the author counts on losing the fraction too.

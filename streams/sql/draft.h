@@ -60,6 +60,7 @@ class Draft {
   // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().
   std::map<const Expression*, int> other_uses;
   std::size_t added_columns = 0;  // to subqueries, for joins
+  bool reads_instants = false;    // a topic has event_time or arrival_time, as in no SELECT before version 0.6
   bool reads_clock = false;       // a SELECT without windows compares 'now' with the time of its record
 
  private:

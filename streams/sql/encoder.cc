@@ -53,7 +53,8 @@ Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query
   auto& fields = encoder.fields_;
   if (query.windows) fields.emplace_back("window_start_ms");
   for (int column = 0; column < std::ssize(results); ++column) {
-    const auto& [name, is_json, is_boolean, is_milliseconds] = results[static_cast<std::size_t>(column)];
+    const ResultField& result = results[static_cast<std::size_t>(column)];
+    const std::string& name = result.name;
     const bool key = sqlite3_stricmp(name.c_str(), "key") == 0;
     if (query.windows && name == "window_start_ms") continue;
     if (name == "retracted" || (key ? encoder.has_key() : std::count(fields.begin(), fields.end(), name) > 0))
@@ -63,7 +64,7 @@ Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query
       encoder.key_ = column;
       continue;
     }
-    encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', is_json, is_boolean});
+    encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', result.json, result.boolean});
     fields.push_back(name);
   }
   if (!query.alarm.empty()) TRY(encoder.add_alarm_member(query));

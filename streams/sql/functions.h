@@ -32,6 +32,7 @@ class Previous {
 // Adds previous(), split_part() and all that follow. `query` and `previous` outlive the database.
 void add_functions(sqlite::Database& database, const Query& query, Previous& previous);
 void add_aggregates(sqlite::Database& database);
+bool is_statistic(std::string_view name);  // an aggregate such as stddev() or corr()
 void add_portable_functions(sqlite::Database& database);
 void add_time_functions(sqlite::Database& database, const Query& query);
 

@@ -19,6 +19,11 @@ std::string clock_text(Millis time) {
   return std::string(InstantText(time, time).view().substr(0, size_without_offset));
 }
 
+Millis instant_of(const text::IsoTime& time, const Query& query) {
+  const Millis written = time.wall().value();
+  return query.zone && !time.offset_minutes ? query.zone->from_local(written) : written;
+}
+
 // Messages appear on /readyz, so they quote no value.
 void call_instant_ms(sqlite3_context* context, int, sqlite3_value** arguments) {
   const std::string_view given = text_of(arguments[0]);
@@ -27,21 +32,20 @@ void call_instant_ms(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (!time)
     return sqlite3_result_error(context, "event_time was compared with a value that is no time like 2026-03-01 08:30",
                                 -1);
-  const auto& zone = static_cast<const Query*>(sqlite3_user_data(context))->zone;
-  const Millis written = time->wall().value();
-  sqlite3_result_int64(context, zone && !time->offset_minutes ? zone->from_local(written) : written);
+  sqlite3_result_int64(context, instant_of(*time, *static_cast<const Query*>(sqlite3_user_data(context))));
 }
 
 // Only in the hour that a change of the clocks repeats do the bytes sort differently.
-int collate_instants(void*, int one_size, const void* one_text, int other_size, const void* other_text) {
+int collate_instants(void* query, int one_size, const void* one_text, int other_size, const void* other_text) {
   const std::string_view one(static_cast<const char*>(one_text), static_cast<std::size_t>(one_size));
   const std::string_view other(static_cast<const char*>(other_text), static_cast<std::size_t>(other_size));
-  if (one.size() <= size_without_offset || other.size() != one.size() ||
-      other.ends_with(one.substr(size_without_offset)))
+  if (one.size() == other.size() && other.ends_with(one.substr(std::min(one.size(), size_without_offset))))
     return one.compare(other);
   const auto left = text::parse_iso8601(one), right = text::parse_iso8601(other);
   if (!left || !right) return one.compare(other);
-  return int{left->wall() > right->wall()} - int{left->wall() < right->wall()};
+  const Query& zoned = *static_cast<const Query*>(query);
+  const Millis distance = instant_of(*left, zoned) - instant_of(*right, zoned);
+  return int{distance > 0} - int{distance < 0};
 }
 
 ZonedDates& dates_of(sqlite3_context* context) { return *static_cast<ZonedDates*>(sqlite3_user_data(context)); }
@@ -119,7 +123,7 @@ InstantText::InstantText(Millis time, Millis local) {
 
 void add_instant_functions(sqlite::Database& database, const Query& query) {
   add_function(database, "instant_ms", 1, call_instant_ms, const_cast<Query*>(&query));
-  sqlite3_create_collation(database.handle(), "by_instant", SQLITE_UTF8, nullptr, collate_instants);
+  sqlite3_create_collation(database.handle(), "by_instant", SQLITE_UTF8, const_cast<Query*>(&query), collate_instants);
 }
 
 Status ZonedDates::replace_functions_of(sqlite::Database& database) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/text/iso8601.h"
+#include "streams/sql/functions.h"
 
 namespace edgelog::streams {
 namespace {
@@ -42,6 +43,10 @@ Kind kind_of_operation(const Expression& operation) {
   return operation.name == "collate" ? Kind::unknown : Kind::number;
 }
 
+bool calls_statistic(const Expression& expression) {
+  return expression.form == Expression::Form::call && is_statistic(expression.name);
+}
+
 // The '{}' in coalesce(position, '{}').
 bool looks_nested(const Expression& expression) {
   return expression.form == Expression::Form::text && literal_text(expression).find_first_of("{[") == 0;
@@ -62,12 +67,13 @@ bool is_aggregate(const Expression& expression) {
   if (calls(expression, {"min", "max"})) return expression.operands.size() == 1;
   return calls(expression,
                {"avg", "count", "sum", "total", "group_concat", "string_agg", "json_group_array", "json_group_object",
-                "jsonb_group_array", "jsonb_group_object", "latest", "earliest", "median", "percentile", "stddev"});
+                "jsonb_group_array", "jsonb_group_object", "latest", "earliest", "median", "percentile"}) ||
+         calls_statistic(expression);
 }
 
 bool takes_numbers(const Expression& expression) {
-  return is_operation(expression, {"+", "-", "*", "/", "%", "&", "|", "<<", ">>", "~"}) ||
-         calls(expression, {"avg",  "sum",  "total",   "median", "percentile", "stddev",  "abs",    "round",
+  return is_operation(expression, {"+", "-", "*", "/", "%", "&", "|", "<<", ">>", "~"}) || calls_statistic(expression) ||
+         calls(expression, {"avg",  "sum",  "total",   "median", "percentile", "abs",    "round",
                             "sign", "ceil", "ceiling", "floor",  "trunc",      "mod",     "pow",    "power",
                             "sqrt", "exp",  "ln",      "log",    "log2",       "log10",   "sin",    "cos",
                             "tan",  "asin", "acos",    "atan",   "atan2",      "radians", "degrees"});

@@ -45,6 +45,8 @@ std::vector<Column> stored_columns(sqlite::Database& database, const Query& quer
         columns.emplace_back(Column{std::string(list->text(0)), kind_of_declared(list->text(1), origin), origin});
     column.table = origin == Column::Origin::table ? table->name : name;
     column.stored_name = column.name;
+    column.is_carried = origin == Column::Origin::table;
+    if (column.kind == Kind::instant) column.date_form = DateForm::instant;
     column.hidden = list->integer(2) != 0;
     column.has_whole_numbers = list->text(1) == whole_column_type;
     column.has_dates = list->text(1) == date_column_type;
@@ -57,6 +59,18 @@ std::vector<Column> stored_columns(sqlite::Database& database, const Query& quer
     column.is_reading = origin == Column::Origin::topic && (column.kind == Kind::text || column.kind == Kind::json);
   }
   return columns;
+}
+
+// A condition or a count passes no value on.
+bool is_carried(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  if (inner.column != nullptr) return inner.column->is_carried;
+  if (inner.select) return !inner.select->columns.empty() && inner.select->columns[0].is_carried;
+  if (calls(inner, {"previous"})) return true;
+  if (is_truth_value(inner) || calls(inner, {"count"})) return false;
+  const std::vector<const Expression*> choices = alternatives(inner);
+  if (choices.empty()) return std::ranges::any_of(inner.operands, is_carried);
+  return std::ranges::any_of(choices, [](const Expression* each) { return is_carried(*each); });
 }
 
 // The names that an expression can see.
@@ -99,6 +113,7 @@ class Resolver {
       for (const ResultItem& result : core.results)
         if (!is_value && name_of(result) != "key") passes_extracted_json(draft_, result.expression);
     }
+    note_compound_order(draft_, tree);
     if (tree.cores.size() > 1) settle_compound(draft_, tree, columns);
     return Ok{};
   }
@@ -114,6 +129,7 @@ class Resolver {
 
   Status visit(SelectCore& core, std::vector<Expression>& order, Scope scope) {
     for (FromItem& item : core.from) TRY(visit(item, scope));
+    TRY(check_joined_dates(draft_, core));
     for (ResultItem& result : core.results) TRY(visit(result.expression, scope));
     scope.aliases = Scope::Aliases::after_columns;
     for (auto* clause : {&core.conditions, &core.group, &core.having, &core.windows})
@@ -157,8 +173,10 @@ class Resolver {
     } else {
       item.columns = stored_columns(database_, draft_.query, item.name);
       item.is_topic = !item.columns.empty() && item.columns[0].origin == Column::Origin::topic;
-      for (Column& column : item.columns)
+      for (Column& column : item.columns) {
         column.is_reading |= column.kind == Kind::from_json && std::ranges::any_of(item.arguments, is_reading);
+        column.is_carried |= std::ranges::any_of(item.arguments, is_carried);
+      }
     }
     return Ok{};
   }
@@ -191,6 +209,7 @@ class Resolver {
     TRY(check_times(draft_, expression));
     TRY(compare_like_with_like(draft_, expression));
     compute_with_numbers(draft_, expression, parent);
+    TRY(check_question(draft_, expression, parent));
     keep_fraction(draft_, expression);
     extract_exactly(draft_, expression);
     nest_json(draft_, expression);
@@ -274,6 +293,8 @@ class Resolver {
       column.has_whole_numbers = has_whole_numbers(result.expression);
       column.is_reading = is_reading(result.expression);
       column.unit = time_unit_of(result.expression);
+      column.date_form = date_form_of(result.expression);
+      column.is_carried = is_carried(result.expression);
       if (result.alias && tree.cores.size() == 1 && calls(result.expression, {"json_extract"}) && column.name != "key")
         column.extraction = &result.expression;
     }
@@ -281,6 +302,9 @@ class Resolver {
     for (std::size_t i = 0; i < std::min(columns.size(), tree.columns.size()); ++i) {
       // Readers of the column know only the first SELECT's.
       if (&core != tree.cores.data() && columns[i].extraction != nullptr) ++draft_.other_uses[columns[i].extraction];
+      if (columns[i].kind != Kind::null && &core != tree.cores.data())
+        tree.columns[i].date_form = common_form(tree.columns[i].date_form, columns[i].date_form);
+      tree.columns[i].is_carried |= columns[i].is_carried;
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
       tree.columns[i].is_reading |= columns[i].is_reading;
       if (tree.columns[i].unit != columns[i].unit) tree.columns[i].unit = TimeUnit::none;
@@ -323,6 +347,9 @@ Status rewrite(sqlite::Database& database, Draft& draft) {
   if (!draft.tree)
     return draft.query.sql_error(
         Code::invalid, "the SELECT has a syntax that cannot be checked for wrong values; write it in a plainer form");
+  for (const Source& source : draft.query.sources)
+    for (const Column& column : stored_columns(database, draft.query, text::lower_case(source.name)))
+      draft.reads_instants |= column.kind == Kind::instant;
   TRY(Resolver(draft, database).visit(*draft.tree, nullptr));
   for (const auto& [extraction, uses] : draft.other_uses)
     if (uses == 0) draft.call("keep_json", *extraction);

@@ -33,6 +33,16 @@ Status check_date_literals(const Draft& draft, const std::vector<const Expressio
 TimeUnit time_unit_of(const Expression& expression);
 Status check_times(Draft& draft, const Expression& expression);
 
+// date_forms.cc. Values have a common form only if all that are not NULL are dates.
+DateForm date_form_of(const Expression& expression);
+DateForm common_form(DateForm one, DateForm other);
+DateForm common_form(const std::vector<const Expression*>& values);
+Status check_joined_dates(const Draft& draft, const SelectCore& core);
+
+// question_rules.cc
+void note_compound_order(Draft& draft, const SelectTree& tree);
+Status check_question(Draft& draft, const Expression& expression, const Expression* parent);
+
 // division_rules.cc. The first two tell whether a value is computed from a column with the flag of the same name.
 bool is_reading(const Expression& expression);
 bool has_whole_numbers(const Expression& expression);

@@ -49,7 +49,7 @@ class Select {
   bool uses_previous() const { return compiled_.uses_previous; }
   NonNumbers& non_numbers() { return non_numbers_; }
   const Differences& differences() const { return differences_; }  // of a question
-  // A mistake in the SELECT with which a query file keeps running; empty if there is none.
+  // A mistake in the SELECT with which a query file keeps running, or a note on a question; empty if there is none.
   const std::string& doubt() const { return compiled_.doubt; }
   Previous& previous() { return previous_; }
 

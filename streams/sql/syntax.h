@@ -32,6 +32,9 @@ enum class Kind : unsigned char {
 // Of a number that is a point in time, such as time_ms.
 enum class TimeUnit : unsigned char { none, milliseconds, seconds, days };
 
+// How the texts of a date or a point in time are written. `mixed` is any other form, or several.
+enum class DateForm : unsigned char { none, day, minute, second, instant, mixed };
+
 struct Expression;
 struct FromItem;
 struct SelectTree;
@@ -50,6 +53,8 @@ struct Column {
   bool has_whole_numbers = false, has_dates = false;  // as Field::Guess says, for a column of a CSV table
   bool is_reading = false;                            // a device may write it as 27 now and as 27.5 next
   TimeUnit unit = TimeUnit::none;
+  DateForm date_form = DateForm::none;
+  bool is_carried = false;  // its values may come from a table or from previous(), and so from no record
 
   bool is_of_topic(std::string_view stored) const { return origin == Origin::topic && stored_name == stored; }
 };

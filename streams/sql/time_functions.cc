@@ -51,10 +51,13 @@ void call_local_hour(sqlite3_context* context, int count, sqlite3_value** argume
     sqlite3_result_int64(context, divide_down(*local, hour) - 24 * divide_down(*local, 24 * hour));
 }
 
-// Seconds since 1970, taken for milliseconds, fall into its first years.
+// Seconds since 1970, taken for milliseconds, fall into its first years. A text with a UTC offset is a time too.
 void call_checked_millis(sqlite3_context* context, int, sqlite3_value** arguments) {
   constexpr double march_1973 = 1e11;
   const bool is_text = sqlite3_value_type(arguments[0]) == SQLITE_TEXT;
+  if (const auto written = is_text ? text::parse_iso8601(text_of(arguments[0])) : std::nullopt;
+      written && written->offset_minutes)
+    return sqlite3_result_int64(context, written->wall().value());
   const double time = is_text ? spelled_number(text_of(arguments[0])).real : sqlite3_value_double(arguments[0]);
   if (any_null(1, arguments) || time >= march_1973 || time <= -march_1973)
     return sqlite3_result_value(context, arguments[0]);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "common/text/numbers.h"
+#include "streams/sql/other_dialects.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -69,27 +70,26 @@ Status check_arithmetic(Draft& draft, const Expression& expression) {
   if (!takes_numbers(expression) && !is_cast_to_number(expression)) return Ok{};
   for (const Expression& operand : expression.operands) {
     // CAST(time(x) AS INTEGER) is a known way to the hour.
-    const bool is_date = calls(plain(operand), {"date", "datetime", "local_time"}) ||
-                         is_clock_keyword(plain(operand)) ||
+    const bool is_date = is_clock_keyword(plain(operand)) || date_form_of(operand) != DateForm::none ||
                          (operand.kind == Kind::time && plain(operand).column != nullptr);
     if (operand.kind == Kind::instant || (is_date && draft.query.is_question() && is_operation(expression, {"+", "-"})))
       return draft.refuse(operand,
-                          "{0} is a time, not a number; write date({0}, '-7 days') or datetime({0}, '+5 minutes') to "
-                          "move it, unixepoch(b) - unixepoch(a) for the seconds between two times, and "
-                          "julianday(b) - julianday(a) for the days",
-                          draft.written(operand));
+                          "{0} is a time, not a number; write date({0}, '-7 days'), date({0}, (-n) || ' days') or "
+                          "datetime({0}, '+5 minutes') to move it; {1}",
+                          draft.written(operand), advice_on_distances);
   }
   return Ok{};
 }
 
 // SQLite would give each row a frame of its own.
 Status check_frame(const Draft& draft, const Expression& call) {
-  if (call.order.size() != 1 || call.order[0].kind != Kind::instant) return Ok{};
+  if (call.order.size() != 1 || !draft.reads_instants || date_form_of(call.order[0]) == DateForm::none) return Ok{};
   bool is_range = false;
   for (std::size_t i = call.order[0].last + 1; i < draft.tokens.size() && !draft.tokens[i].is(")"); ++i) {
     is_range |= draft.tokens[i].is("range");
     if (is_range && draft.tokens[i].is("0"))
-      return draft.refuse(call.order[0], "RANGE needs a number; for a frame in seconds write ORDER BY unixepoch({})",
+      return draft.refuse(call.order[0], "RANGE needs a number; for a frame in seconds write ORDER BY unixepoch({0}), and for one in "
+                          "days ORDER BY round(julianday(date({0})) - julianday('2000-01-01'))",
                           draft.written(call.order[0]));
   }
   return Ok{};

@@ -39,6 +39,12 @@ SAME = [
     'SELECT 100.0 * count(*) FILTER (WHERE lux > 500) / count(*), sum(lux) / count(*), median(lux), stddev(lux) FROM climate',
     'SELECT floor(lux / 250) * 250 AS bucket, count(*) FROM climate GROUP BY bucket ORDER BY bucket',
     "SELECT DISTINCT device FROM climate WHERE device LIKE '%a_' ORDER BY device",
+    'SELECT stddev_samp(lux), stddev_pop(lux), variance(lux), var_pop(lux), corr(temperature_c, lux), '
+    'covar_samp(temperature_c, lux), covar_pop(lux, temperature_c), regr_slope(temperature_c, lux), '
+    'regr_intercept(temperature_c, lux), regr_r2(temperature_c, lux) FROM climate',
+    'SELECT regr_slope(temperature_c, lux) OVER w, var_samp(temperature_c) OVER w FROM climate '
+    'WINDOW w AS (ORDER BY event_time ROWS 20 PRECEDING) ORDER BY event_time LIMIT 40 OFFSET 20',
+    "SELECT device || ':' || (1 + count(*)) FROM climate GROUP BY device ORDER BY device",
     'WITH d AS (SELECT site, date(event_time) AS day, count(*) AS n FROM climate GROUP BY 1, 2) '
     'SELECT site, max(n) FROM d GROUP BY site ORDER BY site',
 ]
@@ -49,7 +55,20 @@ NOTED = [
     ('SELECT lux / 250 * 250 FROM climate LIMIT 50', 'makes no buckets'),
     ("SELECT count(*) FROM climate WHERE device LIKE 'hall'", 'another case'),
     ('SELECT sum(CAST(temperature_c AS INTEGER)) FROM climate', 'would round'),
+    ('SELECT count(*) / count(temperature_c) FROM climate GROUP BY device', 'division by zero'),
+    ('SELECT lux % (lux - lux) FROM climate LIMIT 1', 'division by zero'),
+    ("SELECT (extra ->> '$.none' IS NULL) / 0 FROM climate LIMIT 1", 'division by zero'),
+    ('SELECT CAST(lux AS BOOLEAN) FROM climate LIMIT 5', 'write x <> 0'),
+    ("SELECT lux || ' lx' FROM climate LIMIT 1", "such as '3.0'"),
+    ("SELECT count(*) FROM climate WHERE CAST(lux AS TEXT) = '500'", "such as '3.0'"),
+    ('SELECT max(unixepoch(event_time) / 86400) FROM climate', 'dropped its fraction'),
+    ('SELECT lux FROM climate UNION SELECT 1 INTERSECT SELECT 1', 'would apply it first'),
 ]
+
+THE_HOUR = "datetime(event_time, strftime('-00:%M:%f', event_time))"
+HOURS = "WITH h AS (SELECT {} AS t, count(*) AS n FROM climate GROUP BY 1) "
+TRUNCATED, ADVISED_HOURS = HOURS.format("date_trunc('hour', event_time)"), HOURS.format(THE_HOUR)
+DAYS = 'WITH d AS (SELECT DISTINCT date(event_time) AS day FROM climate) '
 
 # The question, a part of the advice, and the question as that advice has it.
 ADVISED = [
@@ -89,6 +108,37 @@ ADVISED = [
      'FROM climate) WHERE n = 1 ORDER BY device'),
     ('SELECT count(DISTINCT extra.loc) FROM climate', "extra ->> '$.loc'",
      "SELECT count(DISTINCT extra ->> '$.loc') FROM climate"),
+    *[(TRUNCATED + rest, THE_HOUR, ADVISED_HOURS + rest) for rest in (
+        'SELECT n FROM h ORDER BY t',
+        "SELECT sum(n) FROM h WHERE t > '2024-10-27' AND t <= '2024-10-28'",
+        "SELECT n FROM h WHERE t IN ('2024-10-27', '2024-10-26 08:00') ORDER BY t",
+        'SELECT count(*) FROM h JOIN climate c ON date(c.event_time) = h.t')],
+    ("SELECT lux FROM climate ORDER BY date_trunc('minute', event_time)", "'-00:00:%f'",
+     "SELECT lux FROM climate ORDER BY datetime(event_time, strftime('-00:00:%f', event_time))"),
+    (TRUNCATED + "SELECT count(*) FROM generate_series(TIMESTAMPTZ '2024-10-26', '2024-10-28', INTERVAL '1 hour') AS g(t) "
+     'JOIN h ON h.t = g.t', 'WITH RECURSIVE',
+     ADVISED_HOURS + ", s(t) AS (SELECT '2024-10-26' UNION ALL SELECT datetime(t, '+1 hour') FROM s WHERE t < '2024-10-28') "
+     'SELECT count(*) FROM s JOIN h ON h.t = s.t'),
+    (DAYS + 'SELECT count(*) FROM d JOIN (SELECT event_time AS day FROM climate) e USING (day)', 'ON a.day = b.day',
+     DAYS + 'SELECT count(*) FROM d JOIN (SELECT event_time AS day FROM climate) e ON d.day = e.day'),
+    (DAYS + 'SELECT max(day) + 1 FROM d', "date(max(day), '-7 days')", DAYS + "SELECT date(max(day), '+1 day') FROM d"),
+    (DAYS + "SELECT count(*) OVER (ORDER BY day RANGE INTERVAL '1 day' PRECEDING) FROM d ORDER BY day", 'one of days',
+     DAYS + "SELECT count(*) OVER (ORDER BY round(julianday(day) - julianday('2000-01-01')) RANGE 1 PRECEDING) FROM d "
+     'ORDER BY day'),
+    ('SELECT max(event_time)::date - min(event_time)::date FROM climate', 'round(julianday(b) - julianday(a))',
+     'SELECT round(julianday(date(max(event_time))) - julianday(date(min(event_time)))) FROM climate'),
+    ('SELECT DISTINCT extract(week FROM event_time), extract(isodow FROM event_time), extract(quarter FROM event_time), '
+     "date_trunc('quarter', event_time)::date FROM climate ORDER BY 1, 2", 'ISO week',
+     "SELECT DISTINCT floor((strftime('%j', event_time, '-3 days', 'weekday 4') + 6) / 7.0), "
+     "(strftime('%w', event_time) + 6) % 7 + 1, ceil(strftime('%m', event_time) / 3.0), "
+     "date(event_time, 'start of month', -((strftime('%m', event_time) - 1) % 3) || ' months') FROM climate ORDER BY 1, 2"),
+    ("SELECT 'n' || count(*) + 1 FROM climate", "'hour ' || (h + 1)", "SELECT 'n' || (count(*) + 1) FROM climate"),
+    ('SELECT count(*) FROM climate WHERE random() < 1.0', 'random() / 1.8447e19 + 0.5',
+     'SELECT count(*) FROM climate WHERE (random() / 1.8447e19 + 0.5) < 1.0'),
+    ('(SELECT lux FROM climate ORDER BY lux LIMIT 1) UNION ALL (SELECT 7) ORDER BY 1', 'SELECT * FROM (SELECT ...)',
+     'SELECT * FROM (SELECT lux FROM climate ORDER BY lux LIMIT 1) UNION ALL SELECT * FROM (SELECT 7) ORDER BY 1'),
+    ("SELECT count(*) FROM climate JOIN (VALUES ('lab')) AS v(room) ON room = device", 'WITH t(a, b) AS (VALUES',
+     "WITH v(room) AS (VALUES ('lab')) SELECT count(*) FROM climate JOIN v ON room = device"),
 ]  # fmt: skip
 
 

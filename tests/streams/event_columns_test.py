@@ -134,6 +134,19 @@ class Times(Queries):
         self.expect([(recent, [0, 1, 2, 3])], records, 'n = "integer"', 'window = "1h"\n' + ZONE)
         self.expect([(recent.replace('55', '45'), [1])], records, 'n = "integer"', 'window = "1h"\n' + ZONE)
 
+    def test_each_spelling_of_a_time_is_that_time(self):
+        records = [sent(START, value={'at': '2026-01-01T01:00:00+01:00'})]
+        true = [
+            "strftime('%Y-%m-%d %H:00', event_time) = datetime('2026-01-01')",
+            "datetime(event_time) <= '2026-01-01'",
+            'date(event_time) >= datetime(event_time)',
+            "date(event_time) IN (SELECT datetime('2026-01-01'))",
+            "event_time = datetime('2026-01-01 03:00+02', '-1 hour')",
+            "local_hour(datetime(event_time, '+1 hour'), 'Asia/Tokyo') = 10",
+            "local_hour(at, 'Asia/Tokyo') = 9",
+        ]
+        self.expect([(f'SELECT 1 AS r FROM t WHERE {condition}', [1]) for condition in true], records, 'at = "text"')
+
     def test_a_select_without_event_time_keeps_its_dates_in_utc(self):
         sql = "SELECT time(time_ms / 1000, 'unixepoch') AS r, 1 AS event_time FROM t"
         self.expect([(sql, ['00:00:00'])], [record()], '', ZONE)

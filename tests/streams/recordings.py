@@ -53,20 +53,25 @@ def house(data):
     return events
 
 
-def flat(data):
-    """Room temperatures and setpoints."""
+def series_of_flat(data, kinds):
+    """The room, the kind, the time and the value of each reading. A kind is the end of a file's name."""
     archive = subprocess.run(['zstd', '-dc', data / 'opensmarthome/measurements.tar.zst'], capture_output=True, check=True)
-    series = {'Temperature.csv': ('climate', 'temperature_c'), 'SetpointHistory.csv': ('setpoints', 'setpoint_c')}
-    events = []
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
         for member in tar:
             room, _, kind = member.name.split('/')[-1].partition('_')
-            if kind in series:
-                topic, field = series[kind]
+            if kind in kinds:
                 for line in tar.extractfile(member).read().decode().splitlines():
                     time, value = line.split('\t')
-                    events.append(Event(topic, f'{site_of(room)}/{room}', int(time) * SECOND, {field: float(value)}))
-    return events
+                    yield room, kind, int(time) * SECOND, float(value)
+
+
+def flat(data):
+    """Room temperatures and setpoints."""
+    series = {'Temperature.csv': ('climate', 'temperature_c'), 'SetpointHistory.csv': ('setpoints', 'setpoint_c')}
+    return [
+        Event(series[kind][0], f'{site_of(room)}/{room}', time, {series[kind][1]: value})
+        for room, kind, time, value in series_of_flat(data, series)
+    ]
 
 
 def recorded(data, short):
