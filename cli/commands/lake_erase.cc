@@ -34,6 +34,7 @@ class LakeErasure {
   std::string period_phrase() const;
   Result<std::vector<std::string>> lakes_to_await(const Lakes& lakes, const std::string& table) const;
   Status make_requests(Lakes& lakes);
+  bool is_carried(const Lakes& lakes, const std::string& table) const;
   std::vector<std::string> notes_on_other_topics(const Lakes& lakes) const;
   Result<std::shared_ptr<bucket::Bucket>> open_files(Lakes& lakes, const std::string& name) const;
   const lake::Request& request_of(const Lakes::Awaited& table) const;
@@ -96,6 +97,14 @@ std::string LakeErasure::period_phrase() const {
   return (from_ ? " from " + text::format_iso8601(*from_) : "") + (to_ ? " before " + text::format_iso8601(*to_) : "");
 }
 
+// A site is no person, and must keep its later results even if a table gives its name.
+bool LakeErasure::is_carried(const Lakes& lakes, const std::string& table) const {
+  if (call_.has("anywhere")) return carries_field(lakes.queries(), table, std::nullopt);
+  return std::ranges::any_of(conditions_, [&](const auto& condition) {
+    return text::lower_case(condition.first) != "site" && carries_field(lakes.queries(), table, condition.first);
+  });
+}
+
 std::vector<std::string> LakeErasure::notes_on_other_topics(const Lakes& lakes) const {
   std::vector<std::string> sentences;
   for (const std::string& name : copies_.names)
@@ -107,11 +116,15 @@ std::vector<std::string> LakeErasure::notes_on_other_topics(const Lakes& lakes) 
                     name, lakes.topic().copies().at(name).original));
   for (const lake::Request& request : requests_) {
     if (!request.results) continue;
-    sentences.push_back(
-        fmt::format("The request also covers results of {} that a query computes later from earlier events, but not "
-                    "what it takes from previous() or a joined table.",
-                    request.topic));
-    if (const std::int64_t back_ms = request.results->back_ms; back_ms > 0)
+    sentences.push_back(fmt::format(
+        "The request also covers results of {} that a query computes later from earlier events.", request.topic));
+    if (is_carried(lakes, request.topic))
+      sentences.push_back(fmt::format(
+          "That query takes the value from a joined table or from previous(), so it can write it again at any time. {} "
+          "Remove the person from such a table too.",
+          to_ ? "Because of --to, results after the period stay."
+              : "So the request covers all its future results with this value; --to would spare them."));
+    if (const std::int64_t back_ms = request.results->back_ms; back_ms > 0 && back_ms < lake::span_ms_max)
       sentences.push_back(fmt::format("That query looks back, so this includes the windows that begin up to {} later.",
                                       config::write_duration(milliseconds(back_ms))));
   }
@@ -153,6 +166,7 @@ Status LakeErasure::make_requests(Lakes& lakes) {
     request.to = to_;
     if (from_ || to_) request.version = 3;
     request.results = span_of_results(lakes.queries(), table);
+    if (request.results && !to_ && is_carried(lakes, table)) request.results->back_ms = lake::span_ms_max;
     for (const auto& [id, earlier] : lakes.topic().requests())
       if (earlier.topic == table) request.salt = earlier.salt;
     for (const auto& [field, value] : conditions_)

@@ -36,6 +36,12 @@ std::optional<lake::ResultSpan> span_along(const std::vector<QueryLink>& links, 
   return widest;
 }
 
+// A request may name a path such as guest.mail, a sibling such as name_text, or a part of the key.
+bool is_field_of(const std::string& field, const std::string& column) {
+  if (column == "key" && field == "device") return true;
+  return column == "*" || field == column || field.starts_with(column + '.') || field.starts_with(column + '_');
+}
+
 }  // namespace
 
 Result<std::vector<QueryLink>> read_query_links(Cluster& cluster, const std::vector<Group>& groups) {
@@ -48,6 +54,7 @@ Result<std::vector<QueryLink>> read_query_links(Cluster& cluster, const std::vec
     for (const std::string& metadata : *texts)
       if (const auto stored = json::Object::parse(metadata); stored && stored->has("to")) {
         link.to = stored->text("to");
+        link.carried = text::split(text::lower_case(stored->text("carried")), ',');
         link.span = {std::clamp<std::int64_t>(stored->integer("back"), 0, lake::span_ms_max),
                      window_ms_of(stored->text("windows"))};
       }
@@ -58,6 +65,17 @@ Result<std::vector<QueryLink>> read_query_links(Cluster& cluster, const std::vec
 
 std::optional<lake::ResultSpan> span_of_results(const std::vector<QueryLink>& links, const std::string& topic) {
   return span_along(links, {topic});
+}
+
+bool carries_field(const std::vector<QueryLink>& links, const std::string& topic,
+                   std::optional<std::string_view> field) {
+  const auto is_wanted = [&](const std::string& column) {
+    return !field || is_field_of(text::lower_case(*field), column);
+  };
+  return std::ranges::any_of(links, [&](const QueryLink& link) {
+    return std::ranges::any_of(link.carried, is_wanted) &&
+           (link.to == topic || std::ranges::count(topics_downstream(links, {link.to}), topic) > 0);
+  });
 }
 
 std::vector<std::string> topics_downstream(const std::vector<QueryLink>& links,

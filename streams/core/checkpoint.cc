@@ -23,8 +23,9 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 19
     {"frozen", &Checkpoint::frozen},
 }};
 
-// None of them needs escapes: they have only the characters of topics, queries and time zones.
-constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 3> checkpoint_texts{{
+// None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 4> checkpoint_texts{{
+    {"carried", &Checkpoint::carried},
     {"writer", &Checkpoint::writer},
     {"windows", &Checkpoint::grid},
     {"to", &Checkpoint::to},

@@ -36,7 +36,9 @@ struct Checkpoint {
   std::int64_t tasks = 0;   // of a split query
   std::string writer = {};  // the query that wrote this partition's newest record, if one did
 
-  Millis back = 0;  // for `edgelog lake erase`: how long before its window a record can still shape a result
+  // For `edgelog lake erase`.
+  Millis back = 0;           // how long before its window a record can still shape a result
+  std::string carried = {};  // the result columns that come from a table or previous(), with commas; * may be any
 
   // For a recovery that loses results; see core/marks.h. Only the first input has `wrote` and `unmarked`.
   struct Written {

@@ -5,11 +5,29 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
+#include "common/text/event_columns.h"
+#include "common/text/iso8601.h"
 #include "common/uplink/names.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
+#include "streams/query/decoder.h"
 
 namespace edgelog::streams {
+namespace {
+
+// With a device's headers, every tool takes the result's own event_time for its time.
+void add_time_headers(const Output& result, std::vector<rdkafka::Header>& headers) {
+  thread_local Decoder decoder;
+  const auto members = decoder.members(result.value);
+  if (!members) return;
+  const auto member = std::ranges::find(**members, "event_time", &json::Field::name);
+  const auto time = member == (*members)->end() ? std::nullopt : text::parse_iso8601(member->value.text);
+  if (!time || !time->offset_minutes) return;
+  headers.emplace_back(text::TimeHeaders::time_name, std::to_string(time->wall().value()));
+  headers.emplace_back(text::TimeHeaders::clock_name, "ok");
+}
+
+}  // namespace
 
 Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_previous)
     : task_(task), query_(task.query), reader_(reader), uses_previous_(uses_previous) {
@@ -127,6 +145,7 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
   if (result.replaces > 0) headers.emplace_back(replaces_header, std::to_string(result.replaces));
   if (result.corrects) headers.emplace_back(correction_header, "1");
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
+  if (states_time_) add_time_headers(result, headers);
   if (!replay_.repeats(result.time)) return headers;
   std::erase_if(headers, [](const rdkafka::Header& header) { return header.first == alarm_header; });
   headers.emplace_back(again_header, "1");
@@ -164,7 +183,8 @@ Status Publisher::send_results(const std::vector<Output>& results) {
     if (const auto partition = static_cast<std::size_t>(partitions[i]);
         partition < last.size() && last[partition] == &result)
       held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
-    else if (!is_newest && result.row == 0 && result.replaces == 0 && !result.corrects && !replay_.repeats(result.time))
+    else if (!is_newest && !states_time_ && result.row == 0 && result.replaces == 0 && !result.corrects &&
+             !replay_.repeats(result.time))
       TRY(send(result, record, headers_));
     else
       TRY(send(result, record, headers_of(result, is_newest)));

@@ -20,6 +20,8 @@ class Publisher {
   // Call it if the results have a column `site` or `device`. That column wins over the key only in a record that is
   // known to be a result, so each then gets a header.
   void mark_every_result();
+  // Call it if the results have no window, and the column event_time. Each then gets that time as a header too.
+  void state_event_times() { states_time_ = true; }
   // Fences the task's previous owner, and creates the result topic if it is missing.
   Status open(const std::atomic<bool>& stop);
   // After open(), when no earlier owner can commit any more. After an error, do not commit.
@@ -53,6 +55,7 @@ class Publisher {
   KafkaReader& reader_;
   const bool uses_previous_;
   std::vector<rdkafka::Header> headers_;
+  bool states_time_ = false;
   ResultMarks marks_{task_, reader_};
   Replay replay_;
   std::map<std::int32_t, Prepared> held_;  // the latest result for each partition, which may get the commit's mark

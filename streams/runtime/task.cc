@@ -19,6 +19,17 @@ constexpr Duration windows_turn = milliseconds(500);
 constexpr Duration late_run_interval = seconds(1);  // collects a burst of late records into one correction
 constexpr std::size_t outbox_max = 256, last_results_max = 10;
 
+std::string carried_names(const std::vector<ResultField>& columns) {
+  constexpr std::size_t bytes_max = 400;
+  std::string names;
+  for (const ResultField& column : columns) {
+    if (!column.carried) continue;
+    if (!is_name(column.name, "_-") || names.size() + column.name.size() > bytes_max) return "*";
+    names.append(names.empty() ? "" : ",").append(column.name);
+  }
+  return names;
+}
+
 }  // namespace
 
 Status Task::open() {
@@ -34,8 +45,10 @@ Status Task::open() {
       TRY(tables_.emplace_back(query_.tables[i], select_->table(i)).open(environment.kafka, query_, stop_));
 
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
-  for (const ResultField& column : select_->columns())
+  for (const ResultField& column : select_->columns()) {
     if (column.name == "site" || column.name == "device") publisher_->mark_every_result();
+    if (column.name == "event_time" && column.instant && !query_.windows) publisher_->state_event_times();
+  }
   progress_.guarantee = publisher_->exactly_once() ? "exactly once" : "at least once";
   evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = publisher_->committed();
@@ -188,6 +201,7 @@ Status Task::commit() {
     checkpoint.ends = progress.ends;
     checkpoint.tasks = query_.split ? task_.topic_partitions : 0;
     checkpoint.writer = upstream_->last_writer(i);
+    checkpoint.carried = carried_names(select_->columns());
   }
   TRY(publisher_->commit(committed_));
   committed_at_ = io::boottime_now();

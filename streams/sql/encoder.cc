@@ -64,7 +64,8 @@ Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query
       encoder.key_ = column;
       continue;
     }
-    encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', result.json, result.boolean});
+    encoder.members_.push_back(
+        {column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', result.json, result.boolean});
     fields.push_back(name);
   }
   if (!query.alarm.empty()) TRY(encoder.add_alarm_member(query));

@@ -72,11 +72,12 @@ bool is_aggregate(const Expression& expression) {
 }
 
 bool takes_numbers(const Expression& expression) {
-  return is_operation(expression, {"+", "-", "*", "/", "%", "&", "|", "<<", ">>", "~"}) || calls_statistic(expression) ||
-         calls(expression, {"avg",  "sum",  "total",   "median", "percentile", "abs",    "round",
-                            "sign", "ceil", "ceiling", "floor",  "trunc",      "mod",     "pow",    "power",
-                            "sqrt", "exp",  "ln",      "log",    "log2",       "log10",   "sin",    "cos",
-                            "tan",  "asin", "acos",    "atan",   "atan2",      "radians", "degrees"});
+  return is_operation(expression, {"+", "-", "*", "/", "%", "&", "|", "<<", ">>", "~"}) ||
+         calls_statistic(expression) ||
+         calls(expression,
+               {"avg",   "sum",   "total", "median", "percentile", "abs",  "round", "sign",  "ceil",    "ceiling",
+                "floor", "trunc", "mod",   "pow",    "power",      "sqrt", "exp",   "ln",    "log",     "log2",
+                "log10", "sin",   "cos",   "tan",    "asin",       "acos", "atan",  "atan2", "radians", "degrees"});
 }
 
 bool is_date_function(const Expression& expression) {

@@ -88,7 +88,8 @@ Status check_frame(const Draft& draft, const Expression& call) {
   for (std::size_t i = call.order[0].last + 1; i < draft.tokens.size() && !draft.tokens[i].is(")"); ++i) {
     is_range |= draft.tokens[i].is("range");
     if (is_range && draft.tokens[i].is("0"))
-      return draft.refuse(call.order[0], "RANGE needs a number; for a frame in seconds write ORDER BY unixepoch({0}), and for one in "
+      return draft.refuse(call.order[0],
+                          "RANGE needs a number; for a frame in seconds write ORDER BY unixepoch({0}), and for one in "
                           "days ORDER BY round(julianday(date({0})) - julianday('2000-01-01'))",
                           draft.written(call.order[0]));
   }

@@ -90,7 +90,7 @@ class Corrections(LakeTest):
         self.assertEqual((self.total('hourly'), self.metadata('hourly')['properties']['edgelog.format']), (19, '1'))
 
 
-class Erasure(LakeTest):
+class WithQueries(LakeTest):
     def start_queries(self, **queries):
         folder = self.folder / 'queries'
         folder.mkdir(exist_ok=True)
@@ -106,6 +106,47 @@ class Erasure(LakeTest):
         """Each row's hour since MARCH, and its person."""
         return sorted((int(row['event_time'].timestamp() * 1000 - MARCH) // HOUR, row['person']) for row in self.rows(table))
 
+
+class RealResults(WithQueries):
+    def test_a_query_that_computes_again_after_a_restore_counts_once(self):
+        def await_sum(wanted):
+            self.world.expect(lambda: self.total('hourly') > 0 and sum(self.values('hourly')), wanted)
+
+        self.world.create('doors', **UNLIMITED)
+        self.badge(MARCH, 'p1', 'p2')
+        streams = self.start_queries(hourly='sql = "SELECT person, count(*) AS n FROM doors GROUP BY person"\n'
+                                            'from.doors = { person = "text" }\nwindow = "1h"')
+        worker = self.worker('hourly')
+        await_sum(2)
+        self.assertEqual(self.edgelog('backup', self.folder / 'backup', '--root', self.folder).returncode, 0)
+        self.badge(MARCH, 'p1', 'p3')
+        self.badge(MARCH + HOUR, 'p2')
+        await_sum(5)
+        for process in (streams, worker.process, self.world.broker):
+            process.stop()
+        shutil.rmtree(self.world.log.data)
+        restored = self.call('edgelog', 'restore', self.folder / 'backup', '--root', self.folder, '--data', self.world.log.data)
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.world.start_broker()
+        self.badge(MARCH + HOUR, 'p2')  # The sites send the lost events again, in another order and with new ones.
+        self.badge(MARCH, 'p3', 'p1', 'p4', 'p4')
+        streams.start()
+        worker.start()
+        await_sum(7)
+        self.assertEqual(self.people('hourly'), [(0, 'p1'), (0, 'p2'), (0, 'p3'), (0, 'p4'), (1, 'p2')])
+
+    def test_a_result_without_a_window_keeps_the_time_that_it_selects(self):
+        self.world.create('doors', **UNLIMITED)
+        self.send('doors', [{'value': json.dumps({'person': f'p{hour}'}),
+                             'headers': {'edgelog.clock': 'ok', 'edgelog.time': str(MARCH + hour * HOUR)}} for hour in range(3)])
+        self.start_queries(passed='sql = "SELECT event_time, person FROM doors"\nfrom.doors = { person = "text" }\n'
+                                  'zone = "Asia/Tokyo"')
+        self.worker('passed')
+        self.await_rows('passed', 3)
+        self.assertEqual(self.people('passed'), [(0, 'p0'), (1, 'p1'), (2, 'p2')])
+
+
+class Erasure(WithQueries):
     def test_a_query_that_runs_later_brings_nobody_back(self):
         """The queries are stopped while the person is erased, so they compute their results afterwards."""
         self.world.create('doors', **UNLIMITED)
@@ -140,6 +181,30 @@ class Erasure(LakeTest):
             self.assertNotIn('p1', [person for _, person in self.people(table)], table)
         for table in tables:
             self.assertEqual(set(self.values(table, 'site')), {'ams'}, table)
+
+    def test_a_name_from_a_table_or_from_previous_stays_erased(self):
+        self.world.create('doors', **UNLIMITED)
+        (self.folder / 'cards.csv').write_text('card,name\np1,Ada\np2,Bob\n')
+        doors = 'from.doors = { person = "text?" }\n'
+        self.badge(MARCH, 'p1')
+        self.start_queries(
+            named=f'sql = "SELECT key, person, name FROM doors JOIN cards ON card = person"\n{doors}'
+                  f'tables.cards = "{self.folder}/cards.csv"',
+            last=f'sql = "SELECT key, coalesce(person, previous(key, \'person\')) AS person FROM doors"\n{doors}')
+        worker = self.worker('named', 'last')
+        for table in ('named', 'last'):
+            self.await_rows(table, 1)
+        for words, says in ((('named', '--where', 'name=Ada'), 'covers all its future results'),
+                            (('named', '--where', 'name=Ada', '--to', '1h'), 'results after the period stay')):
+            self.assertIn(says, self.lake_command(worker, 'erase', *words, '--dry-run'))
+        self.assertNotIn('future', self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--yes'))
+        self.lake_command(worker, 'erase', 'named', '--where', 'name=Ada', '--yes')
+        self.lake_command(worker, 'erase', 'last', '--where', 'person=p1', '--yes')
+        later = int(time.time() * 1000) + 1
+        self.badge(later, None, 'p1', 'p2')
+        for table in ('named', 'last'):
+            self.world.wait(lambda table=table: self.total(table) > 0 and 'p2' in self.values(table, 'person'), 'the next card')
+            self.assertEqual(self.values(table, 'person'), ['p2'], table)
 
     def test_a_period_spares_the_other_holders_of_a_card(self):
         self.world.create('doors', **UNLIMITED)
