@@ -114,9 +114,10 @@ def socket_input(path):
 class Site:
     """Agent number k with its own Mosquitto. `streams` are [stream.NAME] tables as TOML. Devices connect to mqtt_port:
     the agent's, which passes everything to Mosquitto, or with `subscribe` Mosquitto's own. The agent's way to the cloud
-    is a Link, unless `link` is False."""
+    is a Link, unless `link` is False. With a `users_file`, the agent answers devices itself, and Mosquitto is not started."""
 
-    def __init__(self, stack, k, agent, mapping, site, streams='', more='', subscribe=False, link=True):
+    def __init__(self, stack, k, agent, mapping, site, streams='', more='', subscribe=False, link=True, users_file=None):
+        self.users_file = users_file
         self.k, self.agent_id, self.stack = k, agent, stack
         self.data = stack.data / agent
         self.server_port, self.admin_port = stack.ports.site(k), stack.ports.agent_admin(k)
@@ -125,9 +126,10 @@ class Site:
         self.link = Link(stack.ports.mqtt) if link else None
         conf = mosquitto.write_site(self.data / 'mosquitto', self.server_port)['conf']
         self.mosquitto = Process(f'{agent}-mosquitto', [find_mosquitto(), '-c', conf], stack.logs / f'{agent}-mosquitto.log')
+        server = f'"none"\nusers_file = "{users_file}"' if users_file else f'"127.0.0.1:{self.server_port}"'
         source = f'name = "site"\nmapping = "{mapping}"\n' + (
             f'kind = "mqtt"\nhost = "127.0.0.1"\nport = {self.server_port}' if subscribe else
-            f'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{self.mqtt_port}"\nserver = "127.0.0.1:{self.server_port}"')
+            f'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{self.mqtt_port}"\nserver = {server}')
         config = agent_config(self.data / 'agent.toml', stack, agent, k, self.data / 'log',
                               self.link.port if link else stack.ports.mqtt, source, streams,
                               f'site = "{site}"\n{more}')
@@ -135,8 +137,9 @@ class Site:
         self.devices = None
 
     def start(self, seconds=30):
-        self.mosquitto.start()
-        wait_until(lambda: port_answers(self.server_port), f'{self.mosquitto.name} listens', seconds, [self.mosquitto])
+        if not self.users_file:
+            self.mosquitto.start()
+            wait_until(lambda: port_answers(self.server_port), f'{self.mosquitto.name} listens', seconds, [self.mosquitto])
         self.agent.start()
         wait_until(lambda: ready(self.admin), f'{self.agent_id} is ready', seconds, [self.agent])
         return self

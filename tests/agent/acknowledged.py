@@ -9,6 +9,7 @@ acknowledged is sent again on the next connection. Everything that was acknowled
             flag is there once, without numbers
   offline   devices send as fast as they are acknowledged while the agent has no uplink. Nothing is missing
 
+--alone: the agent answers the devices itself, and there is no Mosquitto at the site.
 --long: ten kills with up to 30 s between them, and 1,000,000 events offline. Without it, what ctest runs.
 Exit code 0 if all hold, 1 if not, 77 where Mosquitto or confluent_kafka is missing."""
 import argparse
@@ -16,12 +17,13 @@ import collections
 import json
 import random
 import socket
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from procs import Trouble, find_mosquitto, has_librdkafka, metrics, say, wait_until
+from procs import Trouble, find_mosquitto, has_librdkafka, metrics, say, wait_until, write_text
 
 from tests.support import harness
 from tests.support.installation import Installation
@@ -37,17 +39,20 @@ class ProxiedSite(Installation):
 
     def __init__(self, args: argparse.Namespace, name: str):
         super().__init__(args.bin, base=args.base_port)
-        self.name = name
+        self.name, self.alone = name, args.alone
 
     def set_up(self) -> None:
         self.add_gateways(['site-1'], [f'{TOPIC}:1']).start()
-        self.site = self.start_site(0, 'site-1', 'plain-json', 'site')
+        self.password, users = write_text(self.folder / 'password', 'secret'), write_text(self.folder / 'users', 'door:secret\n')
+        subprocess.run(['mosquitto_passwd', '-U', users], check=True, capture_output=True)
+        self.site = self.start_site(0, 'site-1', 'plain-json', 'site', users_file=users if self.alone else None)
 
     def play(self, kind: str, *flags: object) -> Path:
         """Starts devices of that kind. Gives their ledger."""
         ledger = self.folder / 'ledger'
         self.site.play('plain', '--kind', kind, '--topic', f'events/{TOPIC}/{{device}}', '--ledger', ledger,
-                       '--quirks-repeat-per-million', 0, '--quirks-reboot-per-million', 0, *flags)
+                       '--quirks-repeat-per-million', 0, '--quirks-reboot-per-million', 0, '--user', 'door',
+                       '--password-file', self.password, *flags)
         return ledger
 
     def await_devices(self) -> None:
@@ -70,6 +75,8 @@ class ProxiedSite(Installation):
                 yield key.decode().partition('/')[2], json.loads(value)
 
     def restart_mosquitto(self) -> None:
+        if self.alone:
+            return
         self.site.mosquitto.stop()
         time.sleep(0.5)
         self.site.mosquitto.start()
@@ -138,7 +145,7 @@ class Device:
         self.socket = socket.create_connection(('127.0.0.1', self.port), 5)
         self.socket.settimeout(30)
         self.received = b''
-        self.socket.sendall(self.packet(0x10, b'\0\4MQTT\4\0\0\x3c\0\6sender'))  # a session that is kept
+        self.socket.sendall(self.packet(0x10, b'\0\4MQTT\4\xc0\0\x3c\0\6sender\0\4door\0\6secret'))  # a session that is kept
         if self.receive(self.socket)[3] != 0:
             raise ConnectionError('refused')
         for body in self.unacknowledged.values():
@@ -247,6 +254,7 @@ SCENARIOS: dict[str, Callable[[argparse.Namespace], dict[str, object]]] = {
 
 def main() -> int:
     parser = harness.parser(__doc__)
+    parser.add_argument('--alone', action='store_true')
     parser.add_argument('--long', action='store_true')
     parser.add_argument('--seed', type=int, default=1, help='of the times between kills and cuts')
     parser.add_argument('--base-port', type=int, default=9092)

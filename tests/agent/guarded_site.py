@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from procs import Process, Stack, find_mosquitto, has_librdkafka, port_answers, raise_when_stopped, ready, wait_until
+from procs import Process, Stack, find_mosquitto, has_librdkafka, metrics, port_answers, raise_when_stopped, ready, wait_until
 from sites import Link, agent_config
 
 from tests.agent.mqtt_wire import CONNACK, Client
@@ -34,7 +34,7 @@ def connect(port: int, user: str, level: int = 4, name: str = '', **options: Any
 
 class Server:
     def __init__(self, folder: Path, port: int, more: str = '') -> None:
-        self.port, self.log = port, folder / 'mosquitto.log'
+        self.port, self.log, self.users = port, folder / 'mosquitto.log', folder / 'users'
         folder.mkdir(parents=True)
         (folder / 'acl').write_text(ACCESS)
         (folder / 'users').write_text(''.join(f'{user}:secret\n' for user in USERS))
@@ -58,18 +58,23 @@ class Server:
 
 
 class GuardedSite:
-    """Devices connect to `port`. Events on events/doors/DEVICE reach the topic `doors`."""
+    """Devices connect to `port`. Events on events/doors/DEVICE reach the topic `doors`. A site that is `alone` starts
+    no Mosquitto, and its agent has the same users."""
 
-    def __init__(self, stack: Stack, agent: str, server: str = '', source: str = '', streams: str = '') -> None:
+    def __init__(self, stack: Stack, agent: str, server: str = '', source: str = '', streams: str = '', *,
+                 alone: bool = False, mapping: str = 'plain-json') -> None:
+        self.alone = alone
         self.stack, self.name, self.port = stack, agent, stack.ports.proxy(0)
         self.admin = f'http://127.0.0.1:{stack.ports.agent_admin(0)}'
         self.server = Server(stack.data / agent, stack.ports.site(0), server)
         self.uplink = Link(stack.ports.mqtt)
+        if alone:
+            source += f'\nserver = "none"\nusers_file = "{self.server.users}"'
         if 'kind' not in source:
             source += f'\nkind = "mqtt-proxy"\nlisten = "127.0.0.1:{self.port}"'
             source += '' if 'server =' in source else f'\nserver = "127.0.0.1:{self.server.port}"'
         config = agent_config(stack.data / agent / 'agent.toml', stack, agent, 0, stack.data / agent / 'log', self.uplink.port,
-                              f'name = "site"\nmapping = "plain-json"\n{source}', streams, f'site = "{agent}"')
+                              f'name = "site"\nmapping = "{mapping}"\n{source}', streams, f'site = "{agent}"')
         self.log = stack.logs / f'{agent}.log'
         self.agent = Process(agent, [stack.bin / 'edgelog-agent', '--config', config], self.log)
 
@@ -80,7 +85,8 @@ class GuardedSite:
     @contextlib.contextmanager
     def running(self) -> Iterator['GuardedSite']:
         try:
-            self.server.start()
+            if not self.alone:
+                self.server.start()
             self.start_agent()
             yield self
         except BaseException:
@@ -90,6 +96,18 @@ class GuardedSite:
             self.agent.stop()
             self.server.process.stop()
             self.uplink.close()
+
+    def messages(self) -> int:
+        """How many the agent has handed to its mapping since its start."""
+        return int(metrics(self.admin).get('edgelog_agent_input_messages_total{input="site"}', 0))
+
+    def values_by_key(self) -> dict[str, list[Any]]:
+        from tests.e2e.verify import read_topic
+        found: dict[str, list[Any]] = {}
+        for _, _, key, value, _ in read_topic(self.stack.brokers, 'doors'):
+            if value and key.startswith(f'{self.name}/'.encode()):
+                found.setdefault(key.decode(), []).append(json.loads(value)['v'])
+        return found
 
     def records(self, topic: str = 'doors') -> list[Any]:
         from tests.e2e.verify import read_topic

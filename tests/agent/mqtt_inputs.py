@@ -1,4 +1,4 @@
-"""What devices see of the agent's two MQTT inputs, and what reaches the log, with a real Mosquitto."""
+"""What devices see of the agent's two MQTT inputs, and what reaches the log, with a real Mosquitto or without any."""
 import json
 import signal
 import ssl
@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from procs import Stack, metrics, ready, wait_until
+from procs import Stack, get, metrics, ready, wait_until
 
 from tests.agent.guarded_site import GuardedSite, Server, cloud, connect
 from tests.agent.mqtt_wire import CONNACK, DISCONNECT, PUBACK, PUBREC, Client, Message, short
@@ -29,6 +29,19 @@ def heard(watcher: Client, count: int) -> list[object]:
     return [json.loads(one.payload)['v'] for one in watcher.messages]
 
 
+def watch(site: GuardedSite, pattern: str = '#') -> Client | None:
+    return None if site.alone else site.server.watch(pattern)
+
+
+def stored_and_heard(site: GuardedSite, watcher: Client | None, count: int) -> list[object]:
+    """Waits for so many events. If the site has a server, its subscriber must have got the same ones."""
+    wait_until(lambda: site.messages() >= count, f'the agent takes {count} messages', 60)
+    got = watcher and heard(watcher, count)
+    values = stored(site)
+    assert got is None or sorted(map(str, got)) == sorted(map(str, values)), (got, values)
+    return values
+
+
 def a_lamp_cannot_write_a_doors_events(stack: Stack, name: str) -> None:
     with GuardedSite(stack, name).running() as site:
         door = connect(site.port, 'door')
@@ -44,23 +57,26 @@ def a_lamp_cannot_write_a_doors_events(stack: Stack, name: str) -> None:
         assert stored(site) == [1, 2, 3]
 
 
-def a_device_that_sleeps_at_once_is_stored(stack: Stack, name: str) -> None:
-    with GuardedSite(stack, name).running() as site:
-        watcher = site.server.watch()
+def a_device_that_sleeps_at_once_is_stored(stack: Stack, name: str, alone: bool = False) -> None:
+    with GuardedSite(stack, name, alone=alone).running() as site:
+        watcher = watch(site)
         for i in range(0, 40, 2):
             waits = i < 20  # for its CONNACK
             door = connect(site.port, 'door') if waits else Client(site.port)
             hello = b'' if waits else door.hello('door', 'door')
             door.send(hello, door.publish(event(i)), door.publish(event(i + 1, 0)), DISCONNECT)
             door.close()
-        assert heard(watcher, 40) == stored(site)
+        if watcher:
+            assert heard(watcher, 40) == stored(site)
+        else:
+            assert sorted(stored_and_heard(site, None, 40), key=str) == sorted(range(40), key=str)
 
 
-def wills_are_events(stack: Stack, name: str) -> None:
+def wills_are_events(stack: Stack, name: str, alone: bool = False) -> None:
     def delayed(value: str, seconds: int) -> Message:
         return event(value)._replace(properties=b'\x18\0\0' + short(seconds))
-    with GuardedSite(stack, name).running() as site:
-        watcher = site.server.watch()
+    with GuardedSite(stack, name, alone=alone).running() as site:
+        watcher = watch(site)
         silent = connect(site.port, 'door', 4, 'a', will=event('silent', 0), keep_alive=1)
         connect(site.port, 'door', 4, 'b', will=event('orderly')).ask(DISCONNECT)
         connect(site.port, 'door', 3, 'c', will=event('vanished', 2)).close()
@@ -69,12 +85,13 @@ def wills_are_events(stack: Stack, name: str) -> None:
         connect(site.port, 'door', 5, 'e', clean=False).ask(DISCONNECT)
         replaced = connect(site.port, 'door', 4, 'f', will=event('rebooted'))
         stranger = Client(site.port)
-        assert stranger.ask(stranger.hello('f', 'door', password='wrong')) == (CONNACK, b'\0\5')
-        wait_until(lambda: 'check its user name and password' in site.log.read_text(), 'the log names the device', 60)
+        assert stranger.ask(stranger.hello('f', 'door', password='wrong')) == (CONNACK, b'\0\4' if alone else b'\0\5')
+        complaint = 'wrong password for door' if alone else 'check its user name and password'
+        wait_until(lambda: complaint in site.log.read_text(), 'the log names the device', 60)
         replaced.settle()
         connect(site.port, 'door', 4, 'f').ask(DISCONNECT)
         assert silent.answer()[0] == replaced.answer()[0] == 0
-        assert sorted(map(str, heard(watcher, 4))) == sorted(map(str, stored(site))) == ['late', 'rebooted', 'silent', 'vanished']
+        assert sorted(map(str, stored_and_heard(site, watcher, 4))) == ['late', 'rebooted', 'silent', 'vanished']
 
 
 def clients_are_treated_as_by_the_server(stack: Stack, name: str) -> None:
@@ -92,15 +109,15 @@ def clients_are_treated_as_by_the_server(stack: Stack, name: str) -> None:
         connect(site.port, 'door', 3, flags=0x08)  # the QoS of a will, without a will
 
 
-def a_sender_learns_of_a_refusal(stack: Stack, name: str) -> None:
-    with GuardedSite(stack, name).running() as site:
-        watcher, door, large = site.server.watch(), connect(site.port, 'door', 5), event('large', pad='x' * (2 << 20))
+def a_sender_learns_of_a_refusal(stack: Stack, name: str, alone: bool = False) -> None:
+    with GuardedSite(stack, name, alone=alone).running() as site:
+        watcher, door, large = watch(site), connect(site.port, 'door', 5), event('large', pad='x' * (2 << 20))
         for qos, kind in (1, PUBACK), (2, PUBREC):
             [(found, body)] = door.complete(large._replace(qos=qos))
             reason = body[2:].replace(b',', b'')
             assert found == kind and reason[0] == 0x83 and b'%d' % len(large.payload) in reason and b'524288' in reason, body
         assert connect(site.port, 'door').complete(large) == [(PUBACK, b'\0\1')]
-        assert heard(watcher, 3) == ['large'] * 3
+        assert alone or heard(watcher, 3) == ['large'] * 3
         wait_until(lambda: [one['bytes'] for one in site.records('edgelog.dead-letters')] == [len(large.payload)] * 3,
                    'dead letters have the true size', 60)
 
@@ -108,15 +125,18 @@ def a_sender_learns_of_a_refusal(stack: Stack, name: str) -> None:
 def fill_log(site: GuardedSite, qos: int) -> tuple[Client, list[Message]]:
     """Sends more than the stream and the proxy's memory hold, and then a command that must arrive."""
     site.uplink.cut()
-    watcher, hub = site.server.watch('local/#'), connect(site.port, 'hub', will=Message('local/will', '{"v":"will"}'))
+    watcher, hub = watch(site, 'local/#'), connect(site.port, 'hub', will=Message('local/will', '{"v":"will"}'))
     events = [event(i, qos, pad=ssl.RAND_bytes(10_000).hex()) for i in range(500)]
     hub.send(*map(hub.publish, events), hub.publish(Message('local/lamp', '{"v":"on"}')))
-    assert heard(watcher, 1) == ['on']
+    if watcher:
+        assert heard(watcher, 1) == ['on']
+    else:
+        wait_until(lambda: 'local/lamp' in get(f'{site.admin}/')[1], 'the agent has read up to the command', 60)
     return hub, events
 
 
-def a_full_log_drops_qos_0_by_name(stack: Stack, name: str) -> None:
-    with GuardedSite(stack, name, streams=SMALL_STREAM).running() as site:
+def a_full_log_drops_qos_0_by_name(stack: Stack, name: str, alone: bool = False) -> None:
+    with GuardedSite(stack, name, streams=SMALL_STREAM, alone=alone).running() as site:
         hub, events = fill_log(site, 0)
         assert hub.complete(Message('local/lamp', '', 1)) == [(PUBACK, b'\0\1')]
         site.uplink.restore()
@@ -126,8 +146,8 @@ def a_full_log_drops_qos_0_by_name(stack: Stack, name: str) -> None:
         wait_until(lambda: sum(gap['count'] for gap in site.records('edgelog.gaps')) == dropped, 'gaps count the rest', 60)
 
 
-def a_full_log_loses_no_qos_1(stack: Stack, name: str) -> None:
-    with GuardedSite(stack, name, streams=SMALL_STREAM).running() as site:
+def a_full_log_loses_no_qos_1(stack: Stack, name: str, alone: bool = False) -> None:
+    with GuardedSite(stack, name, streams=SMALL_STREAM, alone=alone).running() as site:
         hub, events = fill_log(site, 1)
         site.uplink.restore()
         acks = list(iter(hub.answer, (0, b'')))
@@ -199,11 +219,11 @@ def certify(path: Path) -> ssl.SSLContext:
     return context
 
 
-def devices_connect_with_tls(stack: Stack, name: str) -> None:
+def devices_connect_with_tls(stack: Stack, name: str, alone: bool = False) -> None:
     own, far = stack.data / 'proxy', stack.data / 'server'
     trust, _ = certify(own), certify(far)
-    keys = f'certificate_file = "{own}.pem"\nkey_file = "{own}.key"\nca_file = "{far}.pem"'
-    with GuardedSite(stack, name, f'certfile {far}.pem\nkeyfile {far}.key', keys).running() as site:
+    keys = f'certificate_file = "{own}.pem"\nkey_file = "{own}.key"' + ('' if alone else f'\nca_file = "{far}.pem"')
+    with GuardedSite(stack, name, f'certfile {far}.pem\nkeyfile {far}.key', keys, alone=alone).running() as site:
         door, plain = connect(site.port, 'door', tls=trust), Client(site.port)
         assert plain.ask(plain.hello('lamp', 'lamp'))[0] != CONNACK
         wait_until(lambda: 'takes TLS only' in site.log.read_text(), 'the log names the cause', 60)
@@ -236,20 +256,24 @@ SCENARIOS = [a_lamp_cannot_write_a_doors_events, a_device_that_sleeps_at_once_is
              a_full_log_loses_no_qos_1, a_bridges_retained_message_is_one_event, a_missing_server_shows_without_any_device,
              without_the_check_qos_is_unchanged, devices_connect_with_tls, the_agent_subscribes_with_tls,
              a_burst_outlasts_the_servers_default_queue]
+ALSO_ALONE = [a_device_that_sleeps_at_once_is_stored, wills_are_events, a_sender_learns_of_a_refusal,
+              a_full_log_drops_qos_0_by_name, a_full_log_loses_no_qos_1, devices_connect_with_tls]
 
 
 def main() -> int:
     parser = harness.parser(__doc__)
     parser.add_argument('--base-port', type=int, default=21092)
+    parser.add_argument('--alone', action='store_true', help='the scenarios that need no server, with server = "none"')
     parser.add_argument('only', nargs='*', default=[''], help='parts of the names of scenarios')
     args = parser.parse_args()
-    chosen = {f'site-{k}': one for k, one in enumerate(SCENARIOS) if any(part in one.__name__ for part in args.only)}
+    chosen = {f'site-{k}': one for k, one in enumerate(ALSO_ALONE if args.alone else SCENARIOS)
+              if any(part in one.__name__ for part in args.only)}
     if not chosen:
         parser.error('no such scenario')
     with cloud(args, list(chosen)) as stack:
         for name, scenario in chosen.items():
             print(scenario.__name__, flush=True)
-            scenario(stack, name)
+            scenario(stack, name, **({'alone': True} if args.alone else {}))
     return 0
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 from procs import Trouble
 
 from tests.bench.far import FarLink
-from tests.bench.path_systems import Bridge, Edgelog, SyncingNats, System
+from tests.bench.path_systems import Bridge, Edgelog, MqttPort, SyncingNats, System
 
 SYNC_MS, ROUND_TRIP_MS = 30, 50
 AT_SITE = ('agent', 'site')  # names of processes
@@ -53,14 +53,8 @@ class SavingBridge(InBuilding, Bridge):
         return f'persistence true\npersistence_location {self.folder}/\nautosave_interval 1\n'
 
 
-class NatsByMqtt(InBuilding, SyncingNats):
+class NatsByMqtt(InBuilding, MqttPort, SyncingNats):
     name = 'NATS leaf, syncing'
-
-    def site_settings(self):
-        return f'mqtt {{ listen: 127.0.0.1:{self.port + 1} }}\n'
-
-    def device(self, number):
-        return self.mqtt_device(number, self.port + 1)
 
 
 SYSTEMS = {'edgelog': EdgelogOnFlash, 'edgelog-disk': EdgelogOnDisk, 'bridge': SavingBridge, 'nats-syncing': NatsByMqtt}

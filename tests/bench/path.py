@@ -1,12 +1,14 @@
 """The whole path as users install it, from devices to a consumer, beside a Mosquitto bridge and NATS.
 
+"edgelog" has the agent as a proxy before the site's Mosquitto; "agent alone" has no Mosquitto at the site.
+
 Eight devices publish JSON, each with at most 20 messages that are not acknowledged. A round ends when the consumer has
 all of them. Each system repeats rounds until it stops improving, and the rate is the median of three more. Latency is
 then measured at 1,000 messages a second. Processor time and memory are those of all of a system's programs, without
 the devices and the consumer.
 
   ./run bench path
-  ./run bench path --quick --only edgelog bridge
+  ./run bench path --quick --only alone nats-mqtt
 """
 import os
 import re
@@ -20,10 +22,11 @@ from pathlib import Path
 from procs import Trouble, programs, say
 
 from tests.bench import rounds
-from tests.bench.path_systems import Bridge, Edgelog, Nats, SyncingNats
+from tests.bench.path_systems import Bridge, Edgelog, EdgelogAlone, Nats, NatsFedByMqtt, SyncingNats
 from tests.support import harness
 
-SYSTEMS = {'edgelog': Edgelog, 'bridge': Bridge, 'nats': Nats, 'nats-syncing': SyncingNats}
+SYSTEMS = {'alone': EdgelogAlone, 'edgelog': Edgelog, 'bridge': Bridge, 'nats-mqtt': NatsFedByMqtt, 'nats': Nats,
+           'nats-syncing': SyncingNats}
 DEVICES, WINDOW, PACED_RATE, STALL_SECONDS = 8, 20, 1000, 60
 READ_BYTES = 1 << 16  # Python would map a larger buffer anew for each read.
 STAMP = re.compile(rb'"sent_us":(\d+),')
@@ -132,9 +135,11 @@ def main():
                 return 1
             finally:
                 system.stop()
-    print('| | events/s | edgelog has | p99 in ms at 1,000/s | µs of processor for an event | peak MB |\n' + '| --- ' * 6 + '|')
+    print('| | events/s | the agent alone has | edgelog has | p99 in ms at 1,000/s | µs of processor for an event | peak MB |\n'
+          + '| --- ' * 7 + '|')
     for name, (rate, p99, cost, memory) in figures.items():
-        ratio = f'{figures["edgelog"][0].median / rate.median:.1f} times' if 'edgelog' in figures and name != 'edgelog' else ''
+        ratio = ' | '.join(f'{figures[ours][0].median / rate.median:.1f} times' if ours in figures and name != ours else ''
+                           for ours in (EdgelogAlone.name, Edgelog.name))
         print(f'| {name} | {rate:,.0f} | {ratio} | {p99:.1f} | {cost:.0f} | {memory:.0f} |')
     return 0
 

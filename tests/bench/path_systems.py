@@ -45,7 +45,8 @@ class System(Owner):
     def mqtt_device(number, port):
         client = mqtt_wire.Client(port)
         client.socket.sendall(client.hello(f'device-{number}', 'device', keep_alive=0))
-        client.socket.recv(4, socket.MSG_WAITALL)
+        if (answer := client.socket.recv(4, socket.MSG_WAITALL)) != b'\x20\2\0\0':
+            raise Trouble(f'expected that device {number} is accepted, got {answer!r}')
         return client.socket
 
     def encode(self, device, payload, sequence):
@@ -91,18 +92,31 @@ class Edgelog(System):
                                      gateway_flags=[*security.client_flags('gateway'), '--topics', self.topics])
         self.processes += self.server.processes
         self.server.set_up('init', '127.0.0.1').start()
-        self.mosquitto('site', self.port + 1, '')
         agent = [programs / 'edgelog-agent', '--data', self.folder / 'agent']
         run(agent[0], 'enrol', self.server.run('invite', 'site-1', '--code-only'), *agent[1:], '--proxy', 'none', '--no-start')
         conf = write_text(self.folder / 'agent.toml', f'{self.settings}[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
-                          f'listen = "127.0.0.1:{self.port}"\nserver = "127.0.0.1:{self.port + 1}"\n')
+                          f'listen = "127.0.0.1:{self.port}"\n{self.open_site_server()}')
         self.start('agent', *agent, '--config', conf, '--admin', f'127.0.0.1:{self.port + 2}', '--uplink-servers',
                    f'127.0.0.1:{self.uplink(self.server.mqtt_port)}')
         self.wait(lambda: ready(f'http://127.0.0.1:{self.port + 2}'), 'the agent is ready')
         self.consume_with('kcat', '-F', security.properties, '-b', brokers.bootstrap, '-C', '-t', self.consumed, '-u', '-q')
 
+    def open_site_server(self):
+        """Returns the input's settings that name it."""
+        self.mosquitto('site', self.port + 1, '')
+        return f'server = "127.0.0.1:{self.port + 1}"\n'
+
     def pids(self):
         return [*super().pids(), self.server.mosquitto_pid()]
+
+
+class EdgelogAlone(Edgelog):
+    """The agent answers the devices itself, and checks their login."""
+    name = 'edgelog, agent alone'
+
+    def open_site_server(self):
+        run('mosquitto_passwd', '-c', '-b', self.folder / 'users', 'device', 'secret')
+        return f'server = "none"\nusers_file = "{self.folder}/users"\n'
 
 
 class Bridge(System):
@@ -176,6 +190,21 @@ class Nats(System):
 
     def acknowledgements(self, received):
         return received.count(b'}')
+
+
+class MqttPort(Nats):
+    """Devices connect to the leaf's MQTT port."""
+
+    def site_settings(self):
+        return f'mqtt {{ listen: 127.0.0.1:{self.port + 1} }}\n'
+
+    def device(self, number):
+        return self.mqtt_device(number, self.port + 1)
+
+
+class NatsFedByMqtt(MqttPort):
+    name = 'NATS as it ships, by MQTT'
+    encode, acknowledgements = System.encode, System.acknowledgements
 
 
 class SyncingNats(Nats):

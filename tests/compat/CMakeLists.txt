@@ -17,3 +17,9 @@ edgelog_script(compat.gateway LABEL compat TIMEOUT 600
   COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin --gtest_filter=-*SleepersHands*)
 edgelog_script(compat.gateway.sleeper LABEL full TIMEOUT 600
   COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin --gtest_filter=*SleepersHands*)
+
+# A device with Paho's C client, for tests/agent/alone_test.py.
+add_executable(paho_device paho_device.cc)
+add_dependencies(test_helpers paho_device)
+target_link_libraries(paho_device PRIVATE edgelog_flags paho-mqtt3c)
+set_target_properties(paho_device PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -19,6 +19,7 @@ KAFKA_GO = 'github.com/segmentio/kafka-go@v0.4.51'
 OLD_KAFKA_PYTHON, SIX = 'kafka-python==2.0.2', 'six==1.17.0'
 CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
 TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'
+PAHO_MQTT = 'paho-mqtt==2.1.0'
 TESTCONTAINERS = 'testcontainers==4.13.2'
 ARTEMIS = '2.57.0'
 CACHE = Path(kafka.CACHE).parent
@@ -151,6 +152,10 @@ def bacnet_stacks():
 def confluent_kafka():
     """A folder from which this Python imports it, with a librdkafka of its own."""
     return from_pypi(CONFLUENT_KAFKA)
+
+
+def paho_mqtt():
+    return from_pypi(PAHO_MQTT)
 
 
 def testcontainers():

@@ -1,8 +1,9 @@
 // A library to preload: fsync and fdatasync of one chosen file fail once with EIO, as a broken disk's do.
 //
 //   EDGELOG_SYNC_FAIL=SUFFIX:N   the N-th call on a file or folder whose path ends in SUFFIX (from 1)
-//   EDGELOG_SYNC_HANG=FILE       every call waits while FILE exists
+//   EDGELOG_SYNC_HANG=FILE       every call waits while FILE exists, and makes it one byte long
 //   EDGELOG_SYNC_LOG=FILE        one line a call: name, path
+//   EDGELOG_SYNC_COPY=FOLDER     copies each file there at its sync: the least that a power cut would leave of it
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -41,15 +43,24 @@ bool is_chosen(const std::string& path) {
   return ++calls == std::atol(chosen + colon + 1);
 }
 
+void copy_synced(const std::filesystem::path& path) {
+  const char* const folder = std::getenv("EDGELOG_SYNC_COPY");
+  if (folder == nullptr || !std::filesystem::is_regular_file(path)) return;
+  const std::string copy = folder / path.filename();
+  std::filesystem::copy_file(path, copy + ".part", std::filesystem::copy_options::overwrite_existing);
+  std::filesystem::rename(copy + ".part", copy);
+}
+
 int sync_or_fail(const char* name, int fd) {
   const std::string path = path_of(fd);
   log_call(name, path);
   const char* const hang = std::getenv("EDGELOG_SYNC_HANG");
-  while (hang != nullptr && access(hang, F_OK) == 0) usleep(20'000);
+  while (hang != nullptr && truncate(hang, 1) == 0) usleep(20'000);
   if (is_chosen(path)) {
     errno = EIO;
     return -1;
   }
+  copy_synced(path);
   return reinterpret_cast<int (*)(int)>(dlsym(RTLD_NEXT, name))(fd);
 }
 

@@ -28,6 +28,7 @@ import pytest
 from procs import Process, find_mosquitto, get, metrics, port_answers, ready, wait_until
 
 from tests.enrol.enrolled_server import NOBODY, EnrolledServer
+from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.harness import options
 
@@ -226,6 +227,22 @@ class OneServer(Case):
         site.stop()
         self.assert_refused(site.attempt(server.run('invite', 'ams-3', '--code-only')), 'this machine has the log of ams-1')
         site.enrol(server.run('invite', 'ams-1', '--code-only')).send()
+
+    def test_enrol_with_listen_prints_a_login_with_which_a_device_reaches_the_log(self):
+        server, data, config = self.first_server(gateway=True), self.dir / 'site', self.dir / 'agent.toml'
+        config.write_text((harness.ROOT / 'deploy/etc/agent.toml').read_text().replace('/var/lib/edgelog-agent', str(data)))
+        command = [options.bin / 'edgelog-agent', 'enrol', server.run('invite', 'ams-1', '--code-only'), '--config', config]
+        with socket.create_server(('127.0.0.1', 1883)):
+            self.assert_refused(subprocess.run([*command, '--listen'], capture_output=True, text=True, check=False), '1883')
+        printed = subprocess.run([*command, '--listen'], capture_output=True, text=True, check=True).stdout
+        told = dict(re.findall(r'^  (\w+) +(\S+)', printed, re.MULTILINE))
+        agent = Agent(options.bin, 'site', self.dir / 'site.log', '--config', config).start()
+        self.addCleanup(agent.close)
+        agent.await_ready()
+        publish = ['mosquitto_pub', '-h', '127.0.0.1', '-p', told['port'], '-q', '1', '-t', 'events/doors/front', '-m', '{}']
+        self.assertEqual(subprocess.run(publish, capture_output=True, timeout=PATIENCE, check=False).returncode, 5)
+        subprocess.run([*publish, '-u', told['user'], '-P', told['password']], check=True, timeout=PATIENCE)
+        wait_until(lambda: agent.acknowledged() == 1, 'the log has the event', PATIENCE, [agent])
 
     def test_bad_codes_are_refused_by_name(self):
         server = self.first_server()

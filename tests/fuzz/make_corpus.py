@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Seeds of the fuzzers from tests/golden: make_corpus.py, run in the root of the tree. What a fuzzer has
 found once is a file regression-* beside them, and stays."""
-import glob, os, random, re, subprocess
+import glob, gzip, os, random, re, subprocess
 root = 'tests/fuzz/corpus'
 
 def put(fuzzer, name, data):
@@ -89,6 +89,31 @@ for encoding in ('utf-8', 'utf-8-sig', 'utf-16', 'utf-16-be', 'cp1252'):
     for choice in (0, 15, 131): put('text', f'{encoding}-{choice}', bytes([choice]) + table.replace('\n', '\r\n').encode(encoding))
 for choice in (0, 2, 5, 13, 21, 29, 44): put('recording', f'table-{choice}', bytes([choice]) + table.encode())
 put('recording', 'title', bytes([13]) + ('Report\n\n#,Start,2026\n' + table).replace(';', ',').encode('utf-16'))
+
+# Steps of devices at an input without a server: who acts and what happens then, and the bytes that it sends.
+def packet(first, body): return bytes([first, len(body)]) + body
+def step(what, data): return bytes([what, len(data)]) + data
+for level in 3, 4, 5:
+    none = b'\0' * (level == 5)
+    def hello(flags):
+        return packet(0x10, s('MQIsdp' if level == 3 else 'MQTT') + bytes([level, flags, 0, 20]) + b'\5\x11\0\0\0\x3c' * (level == 5)
+                      + s('id') + none + s('e/will') + s('gone') + s('door') + s('secret'))
+    def publish(first, number, topic='e/1'): return packet(first, s(topic) + i(number, 2) * (first & 6 > 0) + none + b'{}')
+    subscribe = packet(0x82, i(1, 2) + none + s('own') + b'\1' + s('e/#') + b'\2')
+    put('stand_in', f'life-{level}', b''.join((
+        step(0, hello(0xcc) + publish(0x30, 0) + publish(0x32, 1)), step(2, publish(0x34, 2) + publish(0x32, 3, 'other')),
+        step(4, packet(0x62, i(2, 2)) + subscribe), step(0, packet(0x40, i(1, 2)) + packet(0xc0, b'')),
+        step(5, hello(0xcc) + publish(0x3a, 1)), step(1, packet(0xa2, i(2, 2) + none + s('own'))), step(3, packet(0xe0, b'')),
+        step(18, b''), step(8, hello(0xc6) + publish(0x32, 1)[:5]))))
+    put('stand_in', f'large-{level}', step(0, hello(0xc6) + b'\x32\xff\xff\x7f' + s('e/1') + i(1, 2) + none) + step(18, b'x' * 200))
+put('password_file', 'kinds', ('\ufeff# users\r\n' + ''.join(f'user-{n}:{hashed}\r\n' for n, hashed in enumerate(
+    ''.join(re.findall('"(.*)"', text)) for text in re.findall(r'_hash =(.*?);', open('tests/unit/common/sasl/password_file_test.cc').read(), re.S)))
+    + 'door:plain').encode())
+post, zipped = b'POST /events/doors/front door?a=1&b=%41 HTTP/1.1\r\nHost: a\r\n', gzip.compress(b'{"open":true}' * 9, mtime=0)
+put('http', 'plain', post + b'Content-Length: 2\r\n\r\n{}GET http://a/b?c HTTP/1.0\n\n')
+put('http', 'chunked', post + b'Transfer-Encoding: chunked\r\n\r\n1;x=y\r\n{\r\n1\r\n}\r\n0\r\nTrailer: 1\r\n\r\n' + post)
+for name, coding, body in ('gzip', b'gzip', zipped * 2), ('raw', b'deflate', zipped[10:-8]), ('mislabelled', b'gzip', b'{"a":1}'):
+    put('http', name, post + b'Content-Encoding: %s\r\nContent-Length: %d\r\n\r\n%s' % (coding, len(body), body))
 
 # What --print-config shows is a whole configuration with every default, commented out.
 if os.path.exists(agent := os.environ.get('EDGELOG_AGENT', 'build/release/bin/edgelog-agent')):

@@ -22,7 +22,7 @@ DOWNLOADS = {
         lake_readers.spark_jars, packages.kafkajs, packages.franz_go, packages.kafka_go, packages.confluent_kafka,
         packages.old_kafka_python, packages.kafka_streams, packages.artemis, packages.bacnet_stacks,
         packages.zigbee_converters, packages.modbus_tools,
-        packages.testcontainers)},
+        packages.testcontainers, packages.paho_mqtt)},
 }
 
 

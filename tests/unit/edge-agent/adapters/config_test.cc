@@ -32,6 +32,18 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
   EXPECT_NE(complaint("log_bytes_max = 1024\n").find("log_bytes_max"), std::string::npos);
 }
 
+TEST(AgentConfig, AnInputWithoutAServerIsNeverOpenWithoutLogins) {
+  const std::string proxy = "[[input]]\nkind = 'mqtt-proxy'\nlisten = '0.0.0.0:1883'\n",
+                    alone = proxy + "server = 'none'\n";
+  AgentConfig config;
+  ASSERT_EQ(read(alone + "users_file = '/dev/null'", config), "");
+  EXPECT_TRUE(config.inputs[0].answers_itself);
+  for (const std::string& wrong : {alone, alone + "users_file = ''", alone + "users_file = '/nowhere/users'",
+                                   proxy + "server = 'hub:1883'\nusers_file = '/dev/null'"})
+    EXPECT_NE(complaint(wrong).find("input[1].users_file: expected"), std::string::npos) << complaint(wrong);
+  EXPECT_NE(complaint(alone + "users_file = '/dev/null'\npassword = 'x'").find("input[1].password"), std::string::npos);
+}
+
 TEST(AgentConfig, FlashIsFoundOutUnlessItIsTrueOrFalse) {
   for (const auto& [text, expected] : {std::pair{"", "auto"}, {"flash = true", "true"}, {"flash = false", "false"}}) {
     AgentConfig config;

@@ -1,0 +1,98 @@
+"""`edgelog-agent listen`, on the file that the package installs."""
+import os
+import re
+import socket
+import subprocess
+import tomllib
+
+from procs import port_answers, port_is_free, wait_until
+
+from tests.agent.mqtt_wire import CONNACK, Client
+from tests.enrol.enrolled_server import NOBODY, give_away
+from tests.support import harness
+
+PACKAGED = (harness.ROOT / 'deploy/etc/agent.toml').read_text()
+
+
+def password_in(printed):
+    return re.search(r'^  password  (\w{16})$', printed, re.MULTILINE)[1]
+
+
+class Listen(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        if not port_is_free(1883):
+            harness.skip('port 1883 is in use; run this test in a network of its own')
+        self.data, self.config = self.folder / 'data', self.folder / 'agent.toml'
+        self.data.mkdir()
+        self.original = PACKAGED.replace('/var/lib/edgelog-agent', str(self.data))
+        self.config.write_text(self.original)
+
+    def listen(self, *flags, code=0):
+        done = subprocess.run([self.bin / 'edgelog-agent', 'listen', '--config', self.config, *flags], capture_output=True,
+                              text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stdout + done.stderr
+
+    def inputs(self):
+        return [(one['name'], one['kind'], one.get('listen')) for one in tomllib.loads(self.config.read_text())['input']]
+
+    def logs_in(self, user, password):
+        client = Client(1883)
+        self.addCleanup(client.close)
+        return client.ask(client.hello('a', user, password=password)) == (CONNACK, b'\0\0')
+
+    def test_a_new_site_gets_one_input_whose_passwords_change_only_when_asked(self):
+        first = password_in(self.listen())
+        self.assertEqual(self.inputs(), [('site', 'mqtt-proxy', '0.0.0.0:1883')])
+        written = self.config.read_text()
+        self.assertNotIn(first, written + (self.data / 'mqtt.users').read_text())
+        agent = self.start('agent', self.bin / 'edgelog-agent', '--config', self.config, '--id', 'a', '--uplink-port', 1,
+                           '--admin', '127.0.0.1:0')
+        wait_until(lambda: port_answers(1883), 'the agent listens', 90, [agent])
+        self.assertIn('as before', self.listen())
+        other = password_in(self.listen('--user', 'thermostats'))
+        self.assertTrue(self.logs_in('devices', first))
+        second = password_in(self.listen('--new-password'))
+        self.assertEqual([self.logs_in('devices', first), self.logs_in('devices', second), self.logs_in('thermostats', other)],
+                         [False, True, True])
+        self.assertEqual(self.config.read_text(), written)
+
+    def assert_keeps_the_subscriber(self):
+        before = self.config.read_text()
+        self.assertIn('--port', self.listen(code=2))
+        self.assertEqual(self.config.read_text(), before)
+        self.assertFalse((self.data / 'mqtt.users').exists())
+        self.listen('--port', '1884')
+        self.assertEqual(self.inputs(), [('site', 'mqtt', None), ('site-2', 'mqtt-proxy', '0.0.0.0:1884')])
+
+    def test_a_subscriber_whose_server_runs_is_kept(self):
+        with socket.create_server(('127.0.0.1', 1883)):
+            self.assert_keeps_the_subscriber()
+
+    def test_a_subscriber_whose_server_is_only_stopped_is_kept(self):
+        server = self.start('mosquitto', 'mosquitto', '-p', 1883)
+        agent = self.start('agent', self.bin / 'edgelog-agent', '--config', self.config, '--id', 'a', '--uplink-port', 1,
+                           '--admin', '127.0.0.1:0')
+        wait_until((self.data / 'mqtt-sessions.json').exists, 'the agent subscribes', 90, [server, agent])
+        agent.stop()
+        server.stop()
+        self.assert_keeps_the_subscriber()
+
+    def test_an_edited_subscriber_is_kept(self):
+        self.config.write_text(self.original.replace('"json"', '"shelly-2"').rstrip())
+        self.assert_keeps_the_subscriber()
+
+    def test_files_keep_their_owners_and_modes(self):
+        self.folder.chmod(0o755)
+        self.config.chmod(0o640)
+        has_users = give_away(self.data, NOBODY, NOBODY) and give_away(self.config, 0, NOBODY)
+        self.listen()
+        config, users = self.config.stat(), (self.data / 'mqtt.users').stat()
+        self.assertEqual((config.st_mode & 0o777, users.st_mode & 0o777), (0o640, 0o600))
+        self.assertEqual((config.st_gid, users.st_uid), (NOBODY, NOBODY) if has_users else (os.getgid(), os.getuid()))
+
+    def test_mistakes_are_refused(self):
+        for flags in ['--user', 'a:b'], ['--user', '#a'], ['--user', 'a\nb'], ['--port', '0'], ['--port', '70000']:
+            self.assertIn(f'{flags[0]}: expected', self.listen(*flags, code=2))
+        self.assertEqual(self.config.read_text(), self.original)
