@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -20,6 +21,7 @@
 #include "edge-agent/adapters/log/acknowledgement_file.h"
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
+#include "edge-agent/adapters/site_commands.h"
 #include "edge-agent/adapters/status_board.h"
 #include "edge-agent/adapters/storage.h"
 #include "edge-agent/adapters/try_command.h"
@@ -123,6 +125,7 @@ class AgentProcess {
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
     if (medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
     open_inputs(std::move(plan.inputs), input_rows);
+    if (!config_.command_rules.empty()) open_commands(input_rows);
     const config::Endpoint& admin = config_.admin_endpoint;
     if (auto status = board_->start(admin.host, admin.port); !status) return status;
     LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
@@ -140,9 +143,23 @@ class AgentProcess {
     liaison_.start({*inputs_, *driver_, *board_});
   }
 
+  void open_commands(const InputRows& rows) {
+    commands_ = std::make_unique<SiteCommands>(
+        commands::Settings{config_.id, config_.site, config_.command_rules, config_.command_rate, config_.core.pulse},
+        rows, io::random_seed(),
+        SiteCommands::Ports{*driver_, [this](Instant at) { commands_due_.wake_at(at); },
+                            std::bind_front(&SiteInputs::open_outlet, inputs_.get())});
+    board_->add(commands_->metrics());
+    board_->show_commands(commands_->problem());
+  }
+
   void tick() {
     driver_->tend();
     inputs_->tend();
+    if (commands_) {
+      commands_->tick();
+      board_->show_commands(commands_->problem());
+    }
     if (renewal_) tend_renewal();
     board_->refresh();
     if (!stopping_) liaison_.tend(uplink_->connected());
@@ -161,13 +178,16 @@ class AgentProcess {
     if (servers && uplink_->use_servers(*servers)) config_.uplink_servers = renewal_->servers();
   }
 
-  bool is_quiet() const { return driver_->core().all_durable() && inputs_->idle(); }
+  bool is_quiet() const {
+    return driver_->core().all_durable() && inputs_->idle() && (!commands_ || commands_->idle());
+  }
 
   // Takes nothing more, and leaves once what was taken is durable.
   void stop() {
     if (stopping_) return;
     stopping_ = true;
     give_up_ = io::boottime_now() + stop_patience;
+    if (commands_) commands_->stop();
     inputs_->stop();
     driver_->publish_heartbeat();  // edgelog.fleet keeps the last one
     uplink_->say_goodbye();
@@ -185,6 +205,8 @@ class AgentProcess {
   std::unique_ptr<Driver> driver_;
   std::unique_ptr<SiteInputs> inputs_;
   std::unique_ptr<Drain> drain_;
+  io::Alarm commands_due_{loop_, [this] { commands_->tick(); }};
+  std::unique_ptr<SiteCommands> commands_;
   Liaison liaison_{config_, version};
   std::unique_ptr<StatusBoard> board_;  // its thread reads the counters of all above: it goes first
   io::Alarm ticker_{loop_, [this] { tick(); }};

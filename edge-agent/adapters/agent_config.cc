@@ -11,6 +11,7 @@
 #include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
+#include "edge-agent/adapters/agent_config_commands.h"
 #include "edge-agent/adapters/agent_config_link.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
@@ -64,6 +65,16 @@ age = "400d"                 # of what was never published, counted anew when th
 priority = 10                # the greater goes first
 when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest.
                              # The default is block, but drop-oldest if all inputs are sockets
+
+# [[command]]                # without such a table, the site accepts no command (docs/commands.md)
+# topic = "setpoints"        # the Kafka topic
+# devices = ["office-*"]
+# publish = "zigbee2mqtt/{device}/set"
+# fields.occupied_heating_setpoint = { min = 12, max = 24 }   # or { one_of = ["ON", "OFF"] }, or { boolean = true }
+# expires = "1m"             # an older command is not published
+# latest = false             # true: a command sets a state, and after an outage only each device's newest is published
+# input = "site"             # the MQTT input that reaches the devices, if there are several
+# logins = ["thermostat"]    # with server = "none": the users who may get these commands
 )toml";
 
 config::Endpoint read_endpoint(const Table& table, std::string_view key) {
@@ -212,6 +223,7 @@ Status read_lists(const Table& root, AgentConfig& config) {
   const auto inputs = root.tables("input");
   if (inputs.size() > inputs_max) root.refuse("input", fmt::format("at most {} inputs", inputs_max));
   for (const Table& input : inputs) read_input(input, config);
+  read_commands(root, config);
   for (const auto& [name, table] : root.named_tables("stream")) {
     if (!uplink::valid_topic(name)) root.refuse("stream", fmt::format("a Kafka topic, not '{}'", name));
     config.core.streams[name] = read_stream(table, config.core.defaults);
@@ -330,6 +342,7 @@ Status check(AgentConfig& config) {
   TRY(apply_size_limits(config));
   choose_when_full(config);
   apply_link(config);
+  TRY(complete_commands(config));
   // What waits in memory for its round; a small machine has little of it.
   config.core.round_bytes = 512 << 10;
   config.core.pending_bytes_max = 2 << 20;
@@ -473,6 +486,7 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       .add("compression", config.compression, "the codec of batches, on the link and in the log",
            "every Kafka client reads gzip as installed; zstd saves up to a fifth of a busy site's bytes")
       .choices = {"gzip", "zstd"};
+  describe_commands(settings, config);
   settings.nested(inputs_sample, [&config](const Table& root) { return read_lists(root, config); });
   settings.check([&config] { return check(config); });
 }

@@ -10,6 +10,7 @@
 #include "edge-agent/adapters/inputs/http_input_options.h"
 #include "edge-agent/agent/mapping_options.h"
 #include "edge-agent/agent/server_ring.h"
+#include "edge-agent/commands/rule.h"
 #include "edge-agent/core/config.h"
 
 namespace edgelog::agent {
@@ -63,6 +64,8 @@ struct AgentConfig {
   std::vector<std::string> streams_without_when_full;  // their default depends on the inputs, also on --stdin
   Duration drain = seconds(0);
   std::vector<InputConfig> inputs;
+  std::vector<commands::Rule> command_rules;
+  std::int64_t command_rate = 5;
   ManageConfig manage;
   std::string printed;  // at a managed site: the plain settings, as --print-config shows them
   Config core;

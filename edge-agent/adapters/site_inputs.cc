@@ -106,6 +106,17 @@ void SiteInputs::open_proxy(Input& input, const InputConfig& config) {
   ports_.board.add(input.intake, *input.proxy);
 }
 
+// The client id never changes, so that a new connection ends the old one before it publishes.
+std::unique_ptr<CommandOutlet> SiteInputs::open_outlet(const std::string& name, CommandOutlet::Handlers handlers) {
+  const auto config = std::ranges::find(config_.inputs, name, &InputConfig::name);
+  const auto input = std::ranges::find(inputs_, name, [](const Input& one) { return one.intake.options().input; });
+  ASSERT(config != config_.inputs.end() && input != inputs_.end());
+  if (config->answers_itself) return outlet_to_devices(*input->proxy, std::move(handlers));
+  io::MqttOptions server = server_of(*input, *config);
+  server.client_id += ".commands";
+  return outlet_to_server(ports_.loop, std::move(server), std::move(handlers));
+}
+
 Status SiteInputs::start() {
   started_ = true;
   for (Input& input : inputs_) {

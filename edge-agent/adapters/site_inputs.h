@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "edge-agent/adapters/agent_config.h"
+#include "edge-agent/adapters/command_outlet.h"
 #include "edge-agent/adapters/inputs/socket_input.h"
 #include "edge-agent/adapters/inputs/stdin_input.h"
 #include "edge-agent/adapters/inputs/topic_probe.h"
@@ -24,7 +25,7 @@ class SiteInputs {
     StatusBoard& board;
     std::function<void()> stdin_ended;
   };
-  // `config` outlives this object; its inputs are not read.
+  // `config` outlives this object; only open_outlet() reads its inputs.
   SiteInputs(const AgentConfig& config, Ports ports);
 
   void open(std::vector<InputConfig> inputs, const InputRows& rows);
@@ -37,6 +38,9 @@ class SiteInputs {
   MqttProxy* proxy(std::string_view name);  // null: no input of this name is one
   // Hands out each topic of which an input of a managed site has stored its first event since the last call.
   void take_new_topics(const std::function<void(const std::string& input, const std::string& topic)>& take);
+
+  // The way for commands to the devices of an MQTT input of the site's own file.
+  std::unique_ptr<CommandOutlet> open_outlet(const std::string& name, CommandOutlet::Handlers handlers);
 
   // Inputs that `next` lacks, and the old subscriptions, stay until the trial has been passed.
   void begin_trial(const std::vector<InputConfig>& next);

@@ -178,6 +178,10 @@ void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
   inputs_.back().proxy = &proxy;
 }
 
+void StatusBoard::add(const MetricList& metrics) {
+  for (const Metric& metric : metrics.all()) metrics_.add(metric);
+}
+
 Status StatusBoard::start(const std::string& host, std::uint16_t port) {
   http_ = std::make_unique<http::Server>(http::ServerOptions{.purpose = "admin HTTP"});
   http::serve_health(*http_, ready_);

@@ -24,6 +24,7 @@ class StatusBoard {
   void add(const Intake& intake, const MqttInput* mqtt);  // `mqtt`: null for other inputs
   void add(const Intake& intake, const MqttProxy& proxy);
   void add(const Intake& intake, const HttpInput& input);
+  void add(const MetricList& metrics);  // before start()
   void remove(const Intake& intake);
   // Binds the admin port.
   Status start(const std::string& host, std::uint16_t port);
@@ -37,6 +38,7 @@ class StatusBoard {
   void show_data_in_memory(const std::string& folder);
   // Why the site does not run what was ordered, and why it has ignored an order.
   void show_orders(const std::string& trouble, const std::string& ignored);
+  void show_commands(const std::string& trouble) { ready_.report("commands", trouble); }
 
  private:
   struct Figure {

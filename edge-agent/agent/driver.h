@@ -100,6 +100,13 @@ class Driver {
   void on_document(std::function<void(uplink::Carried)> handler) { document_handler_ = std::move(handler); }
   // Tries once: the other side asks again.
   void publish_document(uplink::Carried document);
+  struct CommandHandlers {
+    std::function<void()> poll_again;    // the uplink has connected, or a gateway has called
+    std::function<bool(Bytes)> offered;  // false: the message is no offer
+  };
+  void on_commands(CommandHandlers handlers) { commands_ = std::move(handlers); }
+  // Of common/uplink/commands.h. False: the uplink cannot take it now.
+  bool publish_poll(Bytes poll);
   // About once a second: sends a heartbeat if one is due, and asks the log whether it has space (again).
   void tend();
 
@@ -181,6 +188,7 @@ class Driver {
   std::int32_t stamped_question_ = 0;  // the last heartbeat that carried the present stamp; 0: one is due
   bool stamp_heard_ = false, report_requested_ = false;
   std::function<void(uplink::Carried)> document_handler_;
+  CommandHandlers commands_;
   std::optional<Rank> new_stream_;  // the highest of those that have had their first event since the last settle()
   Effects effects_, performing_;
   bool settling_ = false;

@@ -170,6 +170,7 @@ void Driver::connected() {
   publish_heartbeat();  // first, so that the gateway need not call for one
   say_online();
   core_.step(ports_.clock(), Connected{ports_.uplink.payload_bytes_max()}, effects_);
+  if (commands_.poll_again) commands_.poll_again();
   settle();
 }
 
@@ -217,11 +218,12 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
     stamp_heard_ = false;
     stamped_question_ = -1;  // the pulse decides when a call is answered
     publish_due_heartbeat();
+    if (commands_.poll_again) commands_.poll_again();
   } else if (const auto document = uplink::document_in(payload); document && document_handler_) {
     report_requested_ = report_requested_ || document->kind == uplink::Document::report_request;
     document_handler_(*document);
   } else {
-    return false;
+    return commands_.offered && commands_.offered(payload);
   }
   return true;
 }
@@ -267,6 +269,12 @@ void Driver::publish_document(uplink::Carried document) {
   if (!ticket) return;
   bytes_published_ += payload.size();
   pulse_.published(*ticket, payload.size());
+}
+
+bool Driver::publish_poll(Bytes poll) {
+  if (!ports_.uplink.connected() || !announce(uplink::heartbeat_topic(config_.agent), poll, {}, false)) return false;
+  bytes_published_ += poll.size();
+  return true;
 }
 
 void Driver::publish_heartbeat() {

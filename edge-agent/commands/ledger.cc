@@ -1,0 +1,91 @@
+#include "edge-agent/commands/ledger.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "common/wire/codec.h"
+
+namespace edgelog::commands {
+namespace {
+
+constexpr char row_version = 1;
+
+std::string key_of(const Received& received) {
+  const uplink::Command& command = received.command;
+  return fmt::format("{} {} {} {}", received.topic, command.position.epoch.value(), command.position.offset.value(),
+                     command.timestamp.value());
+}
+
+}  // namespace
+
+Ledger::Ledger(const Notes& notes) {
+  for (const auto& [key, value] : notes) {
+    if (!value.starts_with(row_version)) continue;
+    wire::Decoder decoder(as_bytes(value).subspan(1), 0, false);
+    Row row;
+    Row::describe(decoder, row);
+    if (decoder.ok() && keys_.emplace(row.number, key).second) rows_.emplace(key, std::move(row));
+  }
+}
+
+Ledger::Row Ledger::row_of(const Received& received) {
+  const uplink::Command& command = received.command;
+  return {.timestamp = command.timestamp,
+          .device_hash = static_cast<std::int64_t>(fnv1a(command.device, fnv1a(received.topic + '/'))),
+          .value_hash = static_cast<std::int64_t>(fnv1a(command.value))};
+}
+
+std::optional<Ledger::Mark> Ledger::find(const Received& received) const {
+  const auto found = rows_.find(key_of(received));
+  return found == rows_.end() ? std::nullopt : std::optional(found->second.mark);
+}
+
+NoteChanges Ledger::put(const Received& received, Mark mark) {
+  Row row = row_of(received);
+  row.mark = mark;
+  row.number = keys_.empty() ? 0 : keys_.rbegin()->first + 1;
+  if (mark == Mark::publishing) {
+    row.topic = received.topic;
+    row.command = received.command;
+  }
+  Buffer bytes(1, std::byte{row_version});
+  wire::Encoder encoder(bytes, 0, false);
+  Row::describe(encoder, row);
+
+  const std::string key = key_of(received);
+  NoteChanges changes;
+  changes.emplace_back(key, as_text(bytes));
+  if (const auto before = rows_.find(key); before != rows_.end()) keys_.erase(before->second.number);
+  keys_.emplace(row.number, key);
+  rows_.insert_or_assign(key, std::move(row));
+  for (; rows_.size() > commands_max; keys_.erase(keys_.begin())) {
+    changes.emplace_back(keys_.begin()->second, "");
+    rows_.erase(keys_.begin()->second);
+  }
+  return changes;
+}
+
+std::vector<Received> Ledger::interrupted() const {
+  std::vector<Received> all;
+  for (const auto& [number, key] : keys_)
+    if (const Row& row = rows_.at(key); row.command) all.push_back({row.topic, *row.command});
+  return all;
+}
+
+// A timestamp that lies ahead of the server's clock by now was wrong, and must not block the device until then.
+bool Ledger::is_replay(const Received& received) const {
+  const Row own = row_of(received);
+  const std::string own_key = key_of(received);
+  const WallMillis newer_from = own.timestamp + uplink::command_ahead_max;
+  const WallMillis newer_until{newer_from.value() + received.command.age_ms};
+  return std::ranges::any_of(rows_, [&](const auto& entry) {
+    const Row& row = entry.second;
+    if (row.mark == Mark::dropped || row.device_hash != own.device_hash || entry.first == own_key) return false;
+    const bool is_copy = row.timestamp == own.timestamp && row.value_hash == own.value_hash;
+    return is_copy || (row.timestamp > newer_from && row.timestamp <= newer_until);
+  });
+}
+
+}  // namespace edgelog::commands
