@@ -1,5 +1,6 @@
 # The simulators: seeded worlds around the real cores.
 edgelog_library(tests/sim/edge DEPENDS edge-agent_agent gateway_core firmware-sim_core common_window tests_support)
+edgelog_library(tests/sim/commands DEPENDS tests_sim_edge edge-agent_commands)
 edgelog_library(tests/sim/broker DEPENDS cloud-broker_server_handlers tests_support)
 edgelog_library(tests/sim/cluster DEPENDS cloud-broker_server_handlers cloud-broker_restore_drivers tests_support)
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
@@ -8,14 +9,14 @@ add_custom_target(sim_commit BYPRODUCTS ${sim_commit}
   COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DOUT=${sim_commit} -P ${CMAKE_SOURCE_DIR}/cmake/commit.cmake)
 add_executable(edgelog-sim ${sim_commit})
 edgelog_compile(edgelog-sim optimised ${sim_sources})
-target_link_libraries(edgelog-sim PRIVATE tests_sim_edge tests_sim_broker tests_sim_cluster)
+target_link_libraries(edgelog-sim PRIVATE tests_sim_edge tests_sim_commands tests_sim_broker tests_sim_cluster)
 add_dependencies(simulators edgelog-sim)
 set_target_properties(edgelog-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
 # ./run test runs the label `sim`; ./run check adds `seeds`, at a low priority beside other tests, hence their limit.
-foreach(kind edge broker cluster transactions tiered groups restore operator)
+foreach(kind edge commands broker cluster transactions tiered groups restore operator)
   add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..3 --jobs 1)
   add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 4..300 --jobs 2)
   add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)

@@ -1,5 +1,6 @@
 #include "tests/sim/broker/broker.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/commands/commands.h"
 #include "tests/sim/edge/edge.h"
 #include "tests/sim/kind.h"
 
@@ -9,7 +10,8 @@ namespace edgelog::sim {
 const std::vector<Kind>& kinds() {
   static const std::vector<Kind> all{
       edge::kind(),           broker::kind(),         cluster::kind(),         cluster::transactions_kind(),
-      cluster::tiered_kind(), cluster::groups_kind(), cluster::restore_kind(), cluster::operator_kind()};
+      cluster::tiered_kind(), cluster::groups_kind(), cluster::restore_kind(), cluster::operator_kind(),
+      commanding::kind()};
   return all;
 }
 

@@ -1,0 +1,113 @@
+#include "tests/sim/commands/relay.h"
+
+#include "common/fleet/declaration.h"
+
+namespace edgelog::sim::commanding {
+
+void Relay::later(Duration wait, std::function<void()> what) {
+  stage_.after(wait, [this, life = life_, action = std::move(what)] {
+    if (!core_ || life != life_) return;
+    action();
+    settle();
+  });
+}
+
+void Relay::start() {
+  if (core_) return;
+  stage_.say("gateway {} starts", index_);
+  ++life_;
+  armed_ = never;
+  core_.emplace();
+  core_->twin(agent_name, twins_);
+  declare();
+  own(owns_);
+  every_second();
+}
+
+void Relay::declare() {
+  core_->declare({{command_topic, stage_.log.topic}});
+  epoch_ = stage_.log.topic.epoch;
+  read_ = {};
+}
+
+void Relay::every_second() {
+  later(seconds(1), [this] {
+    if (epoch_ != stage_.log.topic.epoch) declare();
+    log_changed();
+    every_second();
+  });
+}
+
+void Relay::own(bool owns) {
+  owns_ = owns;
+  later(Duration{0}, [this] {
+    core_->own(owns_ ? ~gateway::Shards{} : gateway::Shards{});
+    if (owns_) ports_.call();
+  });
+}
+
+void Relay::twins(bool there) {
+  twins_ = there;
+  later(stage_.between(Duration{0}, learning_time), [this] { core_->twin(agent_name, twins_); });
+}
+
+void Relay::hear(const Buffer& poll) {
+  later(Duration{0}, [this, poll] { core_->polled(stage_.now, agent_name, uplink::command_poll_in(poll).value()); });
+}
+
+void Relay::hear_will() {
+  later(Duration{0}, [this] { core_->offline(stage_.wall(), agent_name); });
+}
+
+void Relay::log_changed() {
+  for (std::size_t which = 0; which < read_.size(); ++which)
+    later(milliseconds(stage_.random.between(1, 20)), [this, which] { read(which); });
+}
+
+void Relay::read(std::size_t which) {
+  const Log& log = stage_.log;
+  if (epoch_ != log.topic.epoch || stage_.now < stalled_until_[which]) return;
+  if (stage_.strikes(Fault::gateway_lags, 5))
+    stalled_until_[which] = stage_.now + seconds(stage_.random.between(1, 30));
+  std::size_t& at = read_[which];
+  if (which == 0) {
+    for (; at < log.commands.size(); ++at) core_->logged(stage_.wall(), log.commands[at]);
+    core_->caught_up(command_topic, stage_.now);
+  } else if (which == 1) {
+    for (; at < log.handovers.size(); ++at) core_->logged(log.handovers[at]);
+    core_->caught_up(std::string(fleet::handovers_topic), stage_.now);
+  } else {
+    for (; at < log.outcomes.size(); ++at)
+      core_->logged(gateway::LoggedOutcome{log.outcomes[at].id, stage_.keys.at(log.outcomes[at].command),
+                                           log.outcomes[at].agent});
+    core_->caught_up(std::string(uplink::outcomes_topic), stage_.now);
+  }
+}
+
+// A write that has left may still reach the log after its gateway has died.
+void Relay::settle() {
+  core_->offer(stage_.now, stage_.wall(), [this](const std::string&, const uplink::CommandOffer& offer) {
+    for (const uplink::Command& command : offer.commands)
+      stage_.say("gateway {} offers run {} {}{}{}{}", index_, offer.run.value(), command.value,
+                 command.history ? ", history" : "", command.handed_before ? ", handed before" : "",
+                 command.superseded ? ", superseded" : "");
+    ports_.offer(uplink::encode(offer));
+    return true;
+  });
+  for (const gateway::Handover& handover : core_->take_handovers(100))
+    if (!stage_.strikes(Fault::write_failed, 100))
+      stage_.after(stage_.strikes(Fault::gateway_lags, 30) ? seconds(5) : milliseconds(5),
+                   [this, handover] { ports_.handover(handover); });
+  for (const gateway::ServerOutcome& one : core_->take_outcomes(stage_.now, stage_.wall(), 100))
+    if (!stage_.strikes(Fault::write_failed, 100))
+      stage_.after(milliseconds(5), [this, one] { ports_.outcome(one.outcome); });
+
+  const Instant deadline = core_->deadline(stage_.now, stage_.wall());
+  if (deadline >= armed_) return;
+  armed_ = deadline;
+  later(std::max(deadline - stage_.now, microseconds(100)), [this, deadline] {
+    if (armed_ == deadline) armed_ = never;
+  });
+}
+
+}  // namespace edgelog::sim::commanding
