@@ -1,0 +1,98 @@
+"""How commands leave a site, with real processes: through Mosquitto, and through an agent without a server."""
+import json
+import shutil
+import subprocess
+
+from procs import Process, ready, write_text
+from sites import agent_config
+
+from tests.agent.mqtt_wire import Client
+from tests.support import harness
+from tests.support.installation import Installation, free_base_port
+
+AGENT = 'box-1'
+TABLE = '''[[command]]
+topic = "setpoints"
+devices = ["office-*"]
+publish = "heating/{device}/set"
+fields.celsius = { min = 12, max = 24 }
+expires = "30m"
+'''
+MESSAGE_EXPIRY = 2
+
+
+class CommandCase(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.cloud = self.enterContext(Installation(self.bin, base=free_base_port()))
+        self.cloud.run('topic', 'create', 'setpoints', '--commands', '1h')
+        self.stack = self.cloud.add_gateways([AGENT])
+        self.stack.start()
+
+    def device(self, port, user='devices', topic='heating/+/set'):
+        client = Client(port, 5)
+        self.addCleanup(client.close)
+        self.assertEqual(client.ask(client.hello(f'{user}-{client.socket.getsockname()[1]}', user))[1][1], 0)
+        client.ask(client.subscribe(topic, 1))
+        return client
+
+    def send(self, name, device, celsius):
+        self.cloud.produce('setpoints', [{'key': f'ams/{device}', 'value': json.dumps({'celsius': celsius})}],
+                           headers={'correlation-id': name})
+
+    def outcome(self, name, *devices):
+        def find():
+            for device in devices:
+                device.settle()
+            return [json.loads(value) for _, value, headers in self.cloud.read('edgelog.outcomes')
+                    if headers.get('correlation-id') == name]
+        return harness.until(find, f'the outcome of {name}')[0]
+
+
+class ThroughMosquitto(CommandCase):
+    def test_a_command_carries_its_expiry_is_not_retained_and_does_not_come_back_with_an_old_disk(self):
+        site = self.cloud.start_site(0, AGENT, 'json', 'ams', streams=TABLE)
+        self.send('unheard', 'office-1', 17)
+        self.assertIn('no client', self.outcome('unheard')['reason'])
+        site.agent.stop()
+        image = shutil.copytree(site.data / 'log', self.folder / 'image')
+        device = self.device(site.server_port)
+        self.send('first', 'office-1', 18)
+        self.send('hot', 'office-1', 180)
+        site.agent.start()
+        self.assertEqual(self.outcome('first', device)['outcome'], 'published')
+        self.assertIn('from 12 to 24', self.outcome('hot')['reason'])
+        [message] = device.settle()
+        self.assertEqual(message[:4], ('heating/office-1/set', '{"celsius":18}', 1, False))
+        self.assertEqual(message.properties[0], MESSAGE_EXPIRY)
+        self.assertLess(int.from_bytes(message.properties[1:5], 'big'), 1800)
+        self.assertEqual(self.device(site.server_port).settle(), [])
+
+        site.agent.kill()
+        shutil.rmtree(site.data / 'log')
+        shutil.copytree(image, site.data / 'log')
+        site.agent.start()
+        self.send('second', 'office-1', 19)
+        self.assertEqual(self.outcome('second', device)['outcome'], 'published')
+        self.assertEqual([json.loads(one.payload)['celsius'] for one in device.settle()], [18, 19])
+
+
+class WithoutAServer(CommandCase):
+    def test_a_command_waits_for_a_client_with_the_named_login_and_no_other_gets_it(self):
+        users, port = write_text(self.folder / 'users', ''), self.stack.ports.proxy(0)
+        for user in ('office-1', 'office-2'):
+            subprocess.run(['mosquitto_passwd', '-b', users, user, 'secret'], check=True, capture_output=True)
+        source = f'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{port}"\nserver = "none"\nusers_file = "{users}"'
+        config = agent_config(self.folder / 'agent.toml', self.stack, AGENT, 0, self.folder / 'log', self.stack.ports.mqtt,
+                              source, TABLE + 'logins = ["{device}"]', 'site = "ams"')
+        agent = Process(AGENT, [self.bin / 'edgelog-agent', '--config', config], self.folder / 'agent.log').start()
+        self.addCleanup(agent.stop)
+        harness.until(lambda: ready(f'http://127.0.0.1:{self.stack.ports.agent_admin(0)}'), 'the agent is ready')
+        neighbour = self.device(port, 'office-2')
+        self.send('waits', 'office-1', 18)
+        self.send('passes', 'office-2', 19)
+        self.assertEqual(self.outcome('passes', neighbour)['outcome'], 'published')
+        device = self.device(port, 'office-1')
+        self.assertEqual(self.outcome('waits', device)['outcome'], 'published')
+        self.assertEqual([one.topic for one in neighbour.settle()], ['heating/office-2/set'])
+        self.assertEqual([one.topic for one in device.settle()], ['heating/office-1/set'])
