@@ -45,6 +45,17 @@ Error not_among(const Visit& visit, std::string_view list) {
   return {Code::not_found, fmt::format("\"{}\" is not among the {}.", visit.name, list)};
 }
 
+// What a snapshot lacks may be in the part that could not be read. A viewer's also names what is hidden from it.
+template <Status (*write)(Document&, Visit&)>
+Status write_named(Document& out, Visit& visit) {
+  const Snapshot& snapshot = visit.snapshot;
+  Status written = write(out, visit);
+  if (written || written.error().code != Code::not_found || snapshot.unreadable.size() == snapshot.unreadable_losses)
+    return written;
+  return Error{visit.is_viewer() ? Code::not_found : Code::io,
+               fmt::format("{} The list is incomplete: {}.", written.error().what, snapshot.unreadable.front())};
+}
+
 template <auto rows>
 Status write_list(Document& out, Visit& visit) {
   return write_page(out, visit.request, visit.snapshot.*rows);
@@ -207,9 +218,9 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/routes",            Need::state,  own_sites, "view",     answer_routes},
     {"/api/v1/overview",          Need::state,  own_sites, "view",     answer_json<write_overview>},
     {"/api/v1/sites",             Need::state,  own_sites, "view",     answer_json<write_sites>},
-    {"/api/v1/sites/*",           Need::state,  own_sites, "view",     answer_json<write_site>},
+    {"/api/v1/sites/*",           Need::state,  own_sites, "view",     answer_json<write_named<write_site>>},
     {"/api/v1/agents",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::agents>>},
-    {"/api/v1/agents/*",          Need::state,  own_sites, "view",     answer_json<write_agent>},
+    {"/api/v1/agents/*",          Need::state,  own_sites, "view",     answer_json<write_named<write_agent>>},
     {"/api/v1/losses",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::losses>>},
     {"/api/v1/alarms",            Need::state,  own_sites, "view",     answer_json<write_alerts<&Snapshot::alarms>>},
     {"/api/v1/alerts",            Need::state,  own_sites, "view",     answer_json<write_alerts<&Snapshot::notices>>},
@@ -223,7 +234,7 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/topics/*/settings", Need::state,  refused,   "view",     answer_json<write_settings>},
     {"/api/v1/topics/*",          Need::state,  own_sites, "view",     answer_json<write_topic>},
     {"/api/v1/groups",            Need::state,  refused,   "view",     answer_json<write_list<&Snapshot::groups>>},
-    {"/api/v1/groups/*",          Need::state,  refused,   "view",     answer_json<write_group>},
+    {"/api/v1/groups/*",          Need::state,  refused,   "view",     answer_json<write_named<write_group>>},
     {"/api/v1/connectors",        Need::state,  refused,   "view",     answer_json<write_jobs<&Snapshot::connectors>>},
     {"/api/v1/queries",           Need::state,  refused,   "view",     answer_json<write_jobs<&Snapshot::queries>>},
     {"/api/v1/queries/*",         Need::state,  refused,   "view",     answer_json<write_query>},

@@ -19,7 +19,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from console import Console
 from procs import get, ready
 
+from tests.broker.tiered_test import remote_flags
 from tests.cli.building import event
+from tests.cli.estate import Estate, basic
 from tests.cli.world import now_ms, report, until
 from tests.support import harness
 from tests.support.alerting import Webhook, start_watch
@@ -82,7 +84,7 @@ OTHER_COMMANDS = {
     'read no record': [
         'topic list', 'topic describe', 'topic create', 'topic purge', 'topic expire', 'group delete', 'produce', 'broker *',
         'user *', 'quota *', 'completion', 'version', 'help'],
-    'ask a site, and fail without its answer': ['agent logs', 'agent settings', 'agent try', 'fleet *'],
+    'ask a site, and fail without its answer': ['agent logs', 'agent settings', 'agent try', 'fleet *', 'send'],
     "read a lake's files": ['lake copy', 'lake repair'],
     'are other programs': ['setup', 'agent invite', 'agent revoke', 'agent enrolled', 'alert test'],
     'have tests of their own below': ['console', 'watch', 'topic undelete'],
@@ -98,8 +100,8 @@ ROUTES = [
     ('alerts?values=1', lambda steps: keys_of_alarms(steps[0]['alerts']), ['ams/hall']),
     ('devices?values=1', lambda steps: values_of_devices(steps[0]['devices']), [True, True]),
     ('devices/csv?site=ams', lambda steps: steps[0]['csv'].count(MARK), 2),
+    ('commands?key=ams/front', lambda steps: [row['outcome'] for row in steps[0]['commands']], ['expired'] * 3),
 ]
-AUDIT_ROUTE = 'audit?action=create-topic&topic=doors', lambda steps: len(steps[0]['entries']), 1
 # These answer from the console's snapshot.
 FIGURES = [
     ('losses?show=all', lambda steps: sum(row['events'] for row in steps[0]['losses']), 120),
@@ -111,7 +113,7 @@ OTHER_ROUTES = {
     'read no record': ['routes', 'topics', 'topics/*', 'topics/*/settings', 'connectors', 'queries', 'queries/*', 'lake'],
     'show the lag in time once it is known': ['groups', 'groups/*'],
     'write, as the commands do': ['acts/*'],
-    'have a test of their own below': ['/metrics'],
+    'have tests of their own below': ['/metrics', 'audit'],
 }
 
 
@@ -151,10 +153,13 @@ class Probes(harness.TestCase):
         self.must('topic create edgelog.fleet --compact --if-absent')
         (self.folder / 'root').mkdir()
         self.produce('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
-        for topic in ('doors', 'edgelog.gaps'):
+        for topic in ('doors', 'edgelog.gaps', 'edgelog.outcomes'):
             self.must(f'topic create {topic} --partitions {partitions} {options}')
         gap = json.dumps({'agent': 'ams', 'reason': 'overflow', 'stream': 'doors', 'count': 40, 'note': MARK})
         self.produce('edgelog.gaps', [{'value': gap, 'partition': n % partitions} for n in range(3)])
+        outcome = {'topic': 'lights', 'epoch': 0, 'sent_ms': now_ms(), 'outcome': 'expired', 'reason': MARK, 'command': {}}
+        self.produce('edgelog.outcomes', [{'key': 'ams/front', 'value': json.dumps(outcome | {'offset': n}),
+                                           'partition': n % partitions} for n in range(3)])
         hour_ago = now_ms() - 3_600_000
         self.produce('doors', [event('ams/front', hour_ago + n, n=n, note=MARK) | {'partition': n % partitions}
                                for n in range(EVENTS)] + [event('ams/hall', hour_ago, smoke=True, note=MARK)])
@@ -203,11 +208,11 @@ class Probes(harness.TestCase):
             status, answer = self.ask(f'{path}&cursor={urllib.parse.quote(cursor)}')
             if status != 200:
                 self.assertEqual((status, answer.get('waiting')), (503, True), (path, answer))
-                self.assertRegex(answer['error'], r'doors|edgelog\.audit')
+                self.assertRegex(answer['error'], r'doors|edgelog\.outcomes')
                 return False
             steps.append(answer)
             cursor = answer['next'] if isinstance(answer.get('next'), str) else ''
-        if steps[0].get('values_error') or (probe in FIGURES and steps[0]['unreadable']):
+        if steps[0].get('values_error') or steps[0].get('incomplete') or (probe in FIGURES and steps[0]['unreadable']):
             return False
         self.assertEqual(take(steps), whole, path)
         return True
@@ -234,7 +239,7 @@ class Bucket(Probes):
         super().setUp()
         self.store = self.enterContext(MoodyS3(self.folder))
         self.address, self.admin = (f'127.0.0.1:{harness.free_port()}' for _ in range(2))
-        remote = [f'--remote-{key.replace("_", "-")}={value}' for key, value in self.store.settings('log').items()]
+        remote = remote_flags(self.store.settings('log'))
         flags = {key.replace('_', '-'): value for key, value in self.store.settings('log').items()}
         self.bucket_flags = flags.pop('url') + ''.join(f' --{key} {value}' for key, value in flags.items())
         self.broker = self.start('broker', self.bin / 'edgelog-broker', '--data', self.folder / 'log', '--listen', self.address,
@@ -257,7 +262,7 @@ class Bucket(Probes):
     def furnish_the_bucket(self):
         self.must('topic create edgelog.audit --partitions 1')
         self.furnish('', 1)
-        self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.audit')
+        self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.outcomes', 'edgelog.audit')
         self.must('backup {file} --root {root}')
 
     def test_a_cold_bucket_is_awaited(self):
@@ -274,7 +279,7 @@ class Bucket(Probes):
         self.await_devices()
         for probe in FIGURES:
             self.route_is_whole(probe)
-        for probe in (*ROUTES, AUDIT_ROUTE):
+        for probe in ROUTES:
             self.empty_the_cache()
             # Lists wait for two seconds, and the page then asks again.
             until(lambda probe=probe: self.route_is_whole(probe), probe[0])
@@ -298,13 +303,13 @@ class Bucket(Probes):
                       self.edgelog('query "SELECT n FROM doors"', '2s').stderr)
         self.assertFalse(self.erasure_is_stored('2s'))
         for words in COUNTS:
-            self.assertRegex(self.edgelog(words, '2s').stdout, f'{EVENTS + 1} events|unknown number', words)
+            self.assertRegex(self.edgelog(words, '2s').stdout, f'{EVENTS + 1} events', words)
         self.assertRegex(self.edgelog('alert list', '2s').stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
         self.assertIn('edgelog.gaps', self.edgelog('status', '2s').stderr)
         self.assertIn('doors', self.must('topic list'))
         self.start_console('2s')
         self.await_devices()
-        self.assertEqual([probe[0] for probe in (*ROUTES, AUDIT_ROUTE, *FIGURES) if self.route_is_whole(probe)], [])
+        self.assertEqual([probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)], [])
         self.assertRegex(get(f'{self.console.url}/metrics', SECONDS)[1], r'(?m)^edgelog_unreadable_parts [1-9]')
         self.assertEqual([(one['title'], one['event_unreadable']) for one in self.ask('alarms?values=1')[1]['alarms']],
                          [('Smoke', True)])
@@ -327,7 +332,7 @@ class Bucket(Probes):
 
         self.furnish('', 1)
         self.produce('doors', [event(key, now_ms(), gas=True, note=MARK) for key in ('ams/boiler', 'ams/kitchen')])
-        self.leave_to_the_bucket('doors', 'edgelog.gaps')
+        self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.outcomes')
         self.store.dead = True
         self.empty_the_cache()
         self.produce('doors', [event('ams/kitchen', now_ms(), gas=False), event('ams/back', now_ms(), event='forced')])
@@ -367,7 +372,7 @@ class Leaderless(Probes):
                 self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', r'(?s)^1 .*edgelog\.\w+', done.args)
         self.start_console('2s')
         until(lambda: self.ask('overview')[0] == 200, 'the console has a snapshot')
-        for path in (*ROUTES_OF_STATE, AUDIT_ROUTE[0]):
+        for path in ROUTES_OF_STATE:
             status, answer = self.ask(path)
             self.assertTrue(status >= 500 or answer.get('unreadable'), (path, status, answer))
 
@@ -381,11 +386,67 @@ class Leaderless(Probes):
         self.assertEqual([words for words in whole if not words.startswith(('alert', 'device'))], [])
         self.assertFalse(self.erasure_is_stored('2s'))
         for words in COUNTS:
-            self.assertIn('unknown number', self.edgelog(words, '2s').stdout, words)
+            said = self.edgelog(words, '2s').stdout
+            self.assertTrue('events' in said and not re.search(r'\d events', said), said)
         self.start_console('2s')
         self.await_devices()
         whole = [probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)]
         self.assertEqual([path for path in whole if not path.startswith(('al', 'devices'))], [])
+
+
+class AuditRoute(harness.TestCase):
+    """It needs an auditor's login, and so a secured log."""
+
+    def entries(self, estate):
+        """Nothing if the console says that it cannot read them."""
+        status, text = estate.request('/api/v1/audit', basic('dpo'), action='create-topic', topic='lifts')
+        if status == 200:
+            return len(json.loads(text)['entries'])
+        self.assertEqual(status, 503, text)
+        self.assertRegex(text, 'edgelog.audit|audit trail')
+        return None
+
+    def begin_trail(self, estate):
+        estate.edgelog('topic', 'create', 'lifts')
+        until(lambda: self.entries(estate) == 1, 'the trail has the entry')
+
+    @pytest.mark.full
+    def test_a_cold_a_slow_and_a_dead_bucket(self):
+        store, estate = self.enterContext(MoodyS3(self.folder)), self.enterContext(Estate().opened(self.bin))
+        [broker] = estate.log.cluster.processes
+        broker.command += [*remote_flags(store.settings('log')), '--remote-upload-interval=1s']
+
+        def empty_the_cache():
+            broker.stop()
+            broker.start()
+            estate.log.await_login()
+
+        def answer():
+            """The console may first have to find the broker again."""
+            status, text = estate.request('/api/v1/audit', basic('dpo'), action='create-topic', topic='lifts')
+            return (status == 200 or 'bucket' in text) and (status, json.loads(text))
+
+        empty_the_cache()
+        self.begin_trail(estate)
+        estate.edgelog('topic', 'set', 'edgelog.audit', 'remote.storage.enable=true', 'local.retention.ms=1000', '--yes')
+        on_disk = ['grep', '-rqa', 'create-topic', estate.log.cluster.directory(0) / 'partitions']
+        until(lambda: subprocess.run(on_disk, check=False, capture_output=True).returncode == 1, 'the entry leaves the disk')
+        for store.delay in (0, 0.6):
+            empty_the_cache()
+            self.assertEqual(len(until(lambda: (got := answer()) and got[0] == 200 and got, 'it is read')[1]['entries']), 1)
+        store.dead = True
+        empty_the_cache()
+        status, said = until(answer, 'the console answers')
+        self.assertEqual((status, said.get('waiting')), (503, True), said)
+
+    @pytest.mark.full
+    def test_no_leader(self):
+        estate = self.enterContext(Estate().opened(self.bin, nodes=3))
+        self.begin_trail(estate)
+        for broker in estate.log.cluster.processes[1:]:
+            broker.kill()
+        # The last broker may lead for another moment.
+        self.assertEqual(until(lambda: (found := self.entries(estate)) != 1 and [found], 'it has no leader'), [None])
 
 
 def is_excused(name, others):
@@ -406,6 +467,6 @@ class Coverage(harness.TestCase):
         installation.start_console()
         routes = [route.removeprefix('/api/v1/') for route in installation.api('routes')['routes']]
         self.assertIn('topics/*/messages', routes)
-        probed = [probe[0].partition('?')[0] for probe in (*ROUTES, AUDIT_ROUTE, *FIGURES)] + ROUTES_OF_STATE
+        probed = [probe[0].partition('?')[0] for probe in ROUTES + FIGURES] + ROUTES_OF_STATE
         self.assertEqual([route for route in routes
                           if not is_excused(route, OTHER_ROUTES) and not fnmatch.filter(probed, route)], [])
