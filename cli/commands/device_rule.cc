@@ -65,7 +65,11 @@ Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vect
     bool has_field = false, alarming = false;
     for (const Reading& reading : row.readings) {
       if (reach.other_fields.size() < fields_max) reach.other_fields.insert(reading.field);
-      if (!rules[0].covers(reading.key) || reading.field != rules[0].field_in(reading.key)) continue;
+      if (!rules[0].covers(reading.key)) continue;
+      // The latest values do not open lists and deep objects.
+      const std::string_view field = rules[0].field_in(reading.key);
+      has_field = has_field || (reading.kind == json::Kind::nested && field.starts_with(reading.field + '.'));
+      if (reading.field != field) continue;
       has_field = true;
       for (const DeviceRule& rule : rules)
         alarming = alarming || rule.judge({reading.kind, reading.text, reading.text}) == DeviceRule::Verdict::alarming;

@@ -14,8 +14,8 @@ bool is_listed(std::string_view word, std::initializer_list<std::string_view> wo
 }
 
 bool is_filler(std::string_view word) {
-  return is_listed(word, {"alarm", "alarming", "alert", "active", "detected", "detection", "detector", "is", "sensor",
-                          "state", "status", "triggered", "warning"});
+  return is_listed(word, {"alarm", "alarming", "alarms", "alert", "active", "detect", "detected", "detection",
+                          "detector", "is", "sensor", "state", "status", "triggered", "warning"});
 }
 
 // In lower case, without numbers: "waterLeak_2" has "water" and "leak".
@@ -90,7 +90,7 @@ Meaning meaning_of(const json::Value& value) {
 
 AlarmName alarm_name_of(std::string_view field) {
   constexpr std::size_t name_bytes_max = 64;
-  if (field.size() > name_bytes_max || !may_name_an_alarm(field)) return {};
+  if (field.size() > name_bytes_max || (field.size() != 2 && !may_name_an_alarm(field))) return {};
   std::string whole, stem;
   for (const std::string& word : words_of_name(field)) {
     whole += word;
@@ -110,6 +110,7 @@ const AlarmKind* alarm_in_title(std::string_view title) {
        words.pop_back())
     qualified = qualified || (is_filler(words.back()) && !is_listed(words.back(), {"active", "state", "status"}));
   if (words.empty() || (!qualified && is_listed(words.back(), {"gas", "fire", "co"}))) return nullptr;
+  if (qualified && words.back() == "water") return find_alarm_kind("water_leak");
   const AlarmKind* const of_two = words.size() > 1 ? kind_like(words[words.size() - 2] + words.back()) : nullptr;
   return of_two ? of_two : kind_like(words.back());
 }
@@ -122,6 +123,8 @@ bool may_name_an_alarm(std::string_view json) {
       case window_of("fire"):
       case window_of("mono"):
       case window_of("alar"):
+      case window_of(R"("co")"):
+      case window_of("wate"):
       case window_of("co_s"):
       case window_of("co_d"):
       case window_of("pani"):

@@ -60,8 +60,8 @@ class Sensing {
   };
 
   void read_names(const Sighting& seen, const RuleMatches& rules);
-  void read_nested(const Sighting& seen, const RuleMatches& rules, const json::Field& outer, const std::string& path);
-  void read_titles(const Sighting& seen, const RuleMatches& rules);
+  void read_similar(const Sighting& seen, const RuleMatches& rules, const std::vector<json::Field>& fields,
+                    const std::string& path);
   void read_flag(const Sighting& seen, const json::Field& field, const AlarmKind& kind, bool has_rule);
   void suspect(const Sighting& seen, const std::string& field, const json::Value& value, const AlarmKind& kind);
   bool has_working(std::string_view key, const AlarmKind& kind) const;
@@ -71,6 +71,8 @@ class Sensing {
   void raise_waiting(const std::string& key, Detector& detector, bool old, const Emit& emit);
   std::vector<Detector*> overdue(const std::string& key, Now now);
 
+  // Of an object, or the first elements of a list under the names "0", "1" and so on.
+  std::vector<json::Field> members_of(const json::Value& nested);
   std::optional<json::Value> find_value(const std::vector<json::Field>& fields, std::string_view path);
   Detector& detector_of(const Sighting& seen, std::string_view key, const Detector& fresh);
   void change_state(const Sighting& seen, std::string_view key, Detector& detector, Detector::State state);

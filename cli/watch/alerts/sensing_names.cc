@@ -12,6 +12,29 @@ bool is_pulse(const std::vector<json::Field>& fields, const AlarmKind& kind) {
   });
 }
 
+constexpr std::string_view extra_path = "extra.";
+
+bool is_flag(const json::Value& value) { return meaning_of(value) == Meaning::on || meaning_of(value) == Meaning::off; }
+
+// The one reading of an event. Mappings repeat a numeric `state` as `value`.
+bool is_plain_flag(const std::vector<json::Field>& fields, const json::Field& field) {
+  const bool has_state = std::ranges::count(fields, "state", &json::Field::name) > 0;
+  return field.name == (has_state ? "state" : "value") && is_flag(field.value);
+}
+
+// The alarm that a field suggests: by its name, by the end of a flag's name, or by a value as in {"event":"smoke"}.
+const AlarmKind* alarm_in_field(const json::Field& field, bool in_extra) {
+  const auto& [name, value] = field;
+  if (value.raw.starts_with('{')) return nullptr;
+  if (name == "event" && std::ranges::count(alarm_events, value.text) > 0) return nullptr;  // these raise an alarm
+  if (name == "event" || name == "action" || name == "status" || name == "type")
+    return value.kind == json::Kind::string ? alarm_in_title(value.text) : nullptr;
+  const AlarmKind* kind = alarm_name_of(name).kind;
+  if (!kind && is_flag(value)) kind = alarm_in_title(name);
+  const bool is_amount = kind && kind->metered && is_number(value) && (in_extra || name.size() == 2);  // such as co: 0
+  return is_amount ? nullptr : kind;
+}
+
 std::string key_below(std::string_view key, std::string_view name) {
   return std::string(detector_key(key)).append("/").append(name);
 }
@@ -34,52 +57,27 @@ void Sensing::read_names(const Sighting& seen, const RuleMatches& rules) {
     if (!is_superseded(rules, key, {std::string(field.name), std::string(kind->title)}))
       read_flag(seen, field, *kind, has_rule_for(rules, key, field.name));
   }
-  for (const json::Field& field : fields_) {
-    const auto [kind, certain] = alarm_name_of(field.name);
-    if (certain) continue;
-    if (field.value.raw.starts_with('{'))
-      read_nested(seen, rules, field, std::string(field.name));
-    else if (kind && !has_rule_for(rules, key, field.name))
-      suspect(seen, std::string(field.name), field.value, *kind);
-  }
-  read_titles(seen, rules);
+  read_similar(seen, rules, fields_, "");
 }
 
-// The alarm is named by a value, as in {"event":"smoke"}, or by the key of a plain flag.
-void Sensing::read_titles(const Sighting& seen, const RuleMatches& rules) {
-  const std::string_view key = seen.event.key();
-  for (const auto& [name, value] : fields_) {
-    const AlarmKind* kind = nullptr;
-    if (name == "state" || name == "value") {
-      const Meaning meaning = meaning_of(value);
-      const bool repeats_state = name == "value" && std::ranges::count(fields_, "state", &json::Field::name) > 0;
-      if ((meaning == Meaning::on || meaning == Meaning::off) && !repeats_state) kind = alarm_in_key(key);
-    } else if (name == "event" || name == "action" || name == "status" || name == "type") {
-      const bool raises = name == "event" && std::ranges::count(alarm_events, value.text) > 0;
-      if (value.kind == json::Kind::string && !raises) kind = alarm_in_title(value.text);
-    }
-    if (kind && !has_rule_for(rules, key, name) && !has_working(key_below(key, kind->field), *kind))
-      suspect(seen, std::string(name), value, *kind);
-  }
-}
-
-// A nested flag may as well be a setting or a capability, so it raises nothing. A mapping leaves a channel's field in
-// `extra`, although it has sent it under a key of its own.
-void Sensing::read_nested(const Sighting& seen, const RuleMatches& rules, const json::Field& outer,
-                          const std::string& path) {
+// A nested flag may as well be a setting or a capability, so it raises nothing. A mapping may have sent the same
+// under a key of its own, as it does for a channel.
+void Sensing::read_similar(const Sighting& seen, const RuleMatches& rules, const std::vector<json::Field>& fields,
+                           const std::string& path) {
   constexpr std::size_t path_bytes_max = 60;
-  std::vector<json::Field> fields;
-  if (path.size() > path_bytes_max || !may_name_an_alarm(outer.value.raw) || !reader_.read(outer.value.raw, fields))
-    return;
+  const std::string_view key = seen.event.key();
   for (const json::Field& field : fields) {
-    const AlarmKind* const kind = alarm_name_of(field.name).kind;
-    const std::string name = path + '.' + std::string(field.name);
-    if (field.value.raw.starts_with('{')) {
-      if (path != "extra" && path.find('.') == std::string::npos) read_nested(seen, rules, field, name);
-    } else if (kind && !has_rule_for(rules, seen.event.key(), name)) {
-      const bool is_amount = path == "extra" && kind->metered && is_number(field.value);
-      if (!is_amount && !has_working(key_below(seen.event.key(), field.name), *kind))
+    if (path.empty() && alarm_name_of(field.name).certain) continue;
+    const std::string name = path + std::string(field.name);
+    const AlarmKind* kind = alarm_in_field(field, path == extra_path);
+    if (!kind && path.empty() && is_plain_flag(fields, field)) kind = alarm_in_key(key);
+    if (kind) {
+      if (!has_rule_for(rules, key, name) && !has_working(key_below(key, field.name), *kind) &&
+          !has_working(key_below(key, kind->field), *kind))
         suspect(seen, name, field.value, *kind);
+    } else if (path != extra_path && name.size() <= path_bytes_max && field.value.kind == json::Kind::nested &&
+               may_name_an_alarm(field.value.raw)) {
+      read_similar(seen, rules, members_of(field.value), name + '.');
     }
   }
 }
@@ -119,7 +117,7 @@ void Sensing::withdraw_suspicion_of_channel(std::string_view key) {
   const auto device = table_.by_key.find(key.substr(0, slash));
   if (slash == std::string_view::npos || device == table_.by_key.end()) return;
   for (Detector& detector : device->second)
-    if (detector.rule == 0 && detector.field == std::string("extra.").append(key.substr(slash + 1)) &&
+    if (detector.rule == 0 && detector.field == std::string(extra_path).append(key.substr(slash + 1)) &&
         std::exchange(detector.unusable, false))
       note_change(device->first);
 }

@@ -14,14 +14,24 @@ constexpr std::int64_t last_events_wait_ms = 3000;
 
 }  // namespace
 
+std::vector<json::Field> Sensing::members_of(const json::Value& nested) {
+  static constexpr std::string_view positions[] = {"0", "1", "2",  "3",  "4",  "5",  "6",  "7",
+                                                   "8", "9", "10", "11", "12", "13", "14", "15"};
+  std::vector<json::Field> members;
+  std::vector<json::Value> elements;
+  if (!(nested.raw.starts_with('[') ? reader_.read_array(nested.raw, elements) : reader_.read(nested.raw, members)))
+    return {};
+  for (std::size_t i = 0; i < std::min(elements.size(), std::size(positions)); ++i)
+    members.push_back({positions[i], elements[i]});
+  return members;
+}
+
 std::optional<json::Value> Sensing::find_value(const std::vector<json::Field>& fields, std::string_view path) {
   for (const auto& [name, value] : fields)
     if (name == path) return value;
-  for (const auto& [name, value] : fields) {
-    if (!value.raw.starts_with('{') || !path.starts_with(name) || !path.substr(name.size()).starts_with('.')) continue;
-    if (std::vector<json::Field> inner; reader_.read(value.raw, inner))
-      return find_value(inner, path.substr(name.size() + 1));
-  }
+  for (const auto& [name, value] : fields)
+    if (value.kind == json::Kind::nested && path.starts_with(name) && path.substr(name.size()).starts_with('.'))
+      return find_value(members_of(value), path.substr(name.size() + 1));
   return std::nullopt;
 }
 

@@ -102,14 +102,17 @@ TEST_F(SensingTest, AnUnusableFieldGetsOneWarningWithItsDeviceUntilARuleExplains
 TEST_F(SensingTest, SimilarNamesAreReportedAndReadingsAreNot) {
   for (const char* harmless :
        {R"({"smoke_density":3,"co2_alarm":true,"timestamp":1,"gas_value":1})", R"({"decoded":{"gas":412.5}})",
-        R"({"smoke_state":"ok","smoke":false})", R"({"extra":{"gas":0,"alarm":30,"alarm_volume":"low"}})"})
+        R"({"co":0,"water":1,"total_gas":0,"medium":"water"})", R"({"smoke_state":"ok","smoke":false})",
+        R"({"extra":{"gas":0,"alarm":30,"alarm_volume":"low"}})"})
     say("ams/harmless", harmless);
   EXPECT_EQ(unusable(), 0);
   std::int64_t count = 0;
-  for (const char* similar : {R"({"decoded":{"leakage_status":"normal"}})", R"({"leak":false})", R"({"smoke":[1]})",
-                              R"({"fireAlarm":0})", R"({"extra":{"smoke":"mild"}})", R"({"water_leak":255})",
-                              R"({"tamper":false,"extra":{"alarm_1":false}})", R"({"extra":{"leak_state":"dry"}})",
-                              R"({"sos":false})", R"({"event":"FireWarning"})", R"({"type":"smoke","value":0})"}) {
+  for (const char* similar :
+       {R"({"decoded":{"leakage_status":"normal"}})", R"({"leak":false})", R"({"smoke":[1]})", R"({"fireAlarm":0})",
+        R"({"extra":{"smoke":"mild"}})", R"({"water_leak":255})", R"({"tamper":false,"extra":{"alarm_1":false}})",
+        R"({"extra":{"leak_state":"dry"}})", R"({"sos":false})", R"({"a":{"b":{"c":{"smoke":true}}}})",
+        R"({"all":[{"type":"smoke"}]})", R"({"alarms":[]})", R"({"CO":true})", R"({"kitchen_smoke":0})",
+        R"({"water_detected":1})", R"({"event":"FireWarning"})", R"({"type":"smoke","value":0})"}) {
     say(fmt::format("ams/{}", ++count), similar);
     EXPECT_EQ(unusable(), count) << similar;
   }
@@ -208,6 +211,13 @@ TEST_F(SensingTest, ARuleReadsANestedFieldUnderAnyKeyOfItsDevice) {
   EXPECT_EQ(unusable(), 0);
   say("ams/cellar-2", R"({"decoded":{"leakage_status":"leak"}})");
   EXPECT_EQ(open_alarms(), 0U);
+}
+
+TEST_F(SensingTest, ARuleReadsAnElementOfAList) {
+  set({.devices = "ams/hub", .field = "zones.1.smoke", .alarm = "smoke"});
+  say("ams/hub", R"({"zones":[{},{"smoke":true}]})");
+  EXPECT_THAT(titles(), ElementsAre("Smoke at ams/hub"));
+  EXPECT_EQ(unusable(), 0);
 }
 
 TEST_F(SensingTest, ARuleCanInvertAFlagAndALimitLeavesItAlone) {
