@@ -61,7 +61,13 @@ Status Period::read(KafkaReader& reader, const Progress& progress, const std::fu
 
 Status Period::take(const KafkaReader& reader, const Record& record) {
   const Event event = event_of(outline_, reader, record);
-  if (event.time < question_.from.value_or(no_time) || event.time >= question_.to.value_or(end_of_time)) return Ok{};
+  const auto is_inside = [&](Millis time) {
+    return time >= question_.from.value_or(no_time) && time < question_.to.value_or(end_of_time);
+  };
+  if (!is_inside(event.time)) {
+    only_arrived_ += event.arrival_time != no_time && is_inside(event.arrival_time) ? 1U : 0U;
+    return Ok{};
+  }
   Status usable = Ok{};
   if (!event.value)
     usable = Error{Code::invalid, "the record has no value"};
@@ -164,6 +170,10 @@ std::vector<std::string> Period::notes() const {
     if (!has_results_) add(surveys_[i].hiding_fields());  // a query's author has chosen the names of its results
     if (heard_[i]) add(surveys_[i].stray_words());
   }
+  // A few such events are usual at the start of a period. If they are most, a clock is probably wrong.
+  if (only_arrived_ > records_)
+    all.push_back(fmt::format("{} events arrived in this period, but their devices give a time outside it; --arrival counts them",
+                              only_arrived_));
   return all;
 }
 

@@ -63,7 +63,7 @@ class Period {
   std::string reduced_, shortened_topic_;
   Millis oldest_ = end_of_time, newest_ = no_time;
   const Millis now_;
-  std::uint64_t records_ = 0;
+  std::uint64_t records_ = 0, only_arrived_ = 0;  // the second arrived in the period, and happened outside it
   Skipped skipped_;
   bool has_results_ = false;
 };

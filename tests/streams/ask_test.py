@@ -108,6 +108,8 @@ class Ask(live.TestCase):
         self.assertEqual(self.rows(count, '--window', '1d', '--to', '1h'), [(MIDNIGHT + n * DAY, 1) for n in (-1, 0, 1)])
         self.assertEqual(self.rows(count, '--window', '1d', '--arrival'), [(arrived // DAY * DAY, 4)])
         self.assertEqual(self.rows(count, '--from', iso(arrived + 1000)), [(1,)])
+        self.assertEqual(self.rows(count, '--from', '1h'), [(1,)])
+        self.assertIn('3 events arrived in this period, but', self.stderr)
         in_tokyo = '--from', day, '--to', iso(MIDNIGHT + DAY)[:10], '--zone', 'Asia/Tokyo', '--window', '1d'
         self.assertEqual((self.rows(count, *in_tokyo), self.stderr), ([(MIDNIGHT - 9 * HOUR, 2)], ''))
         recent = self.rows(count + " WHERE event_time > datetime('now', '-1 hour')", '--window', '1d')
