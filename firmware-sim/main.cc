@@ -65,7 +65,9 @@ class Run {
  private:
   Status choose_source() {
     if (profile_.input.empty()) {
-      source_ = std::make_unique<Fleet>(profile_.fleet);
+      FleetConfig fleet = profile_.fleet;
+      if (profile_.real_clock) fleet.real_begin = io::wall_now();
+      source_ = std::make_unique<Fleet>(fleet);
       return Ok{};
     }
     auto replay = Replay::open(profile_.replay);

@@ -126,6 +126,9 @@ void describe_model(config::Settings& s, Profile& p) {
   s.add("duration", f.duration, "how long the model makes events; stored events are still delivered after it",
         "a short look");
   s.add("model.prefix", f.prefix, "prefix of all device names", "one site needs none");
+  s.add("model.real_clock", p.real_clock,
+        "the devices' clocks show the real time, not the model's, which begins on 2026-01-05",
+        "the same events each time");
   s.add("model.thermostats", f.thermostats, "rooms with a thermostat", "a small office").range = {0, 1'000'000};
   s.add("model.interval_ms", f.thermostat.interval_ms, "time between two reports of a room, in ms of model time",
         "a usual interval")

@@ -28,6 +28,7 @@ struct Profile {
   std::int64_t seed = 1;
   double speed = 0;
   std::int64_t rate = 0, rows = 0;
+  bool real_clock = false;
   FleetConfig fleet;
   ReplayConfig replay;
 };

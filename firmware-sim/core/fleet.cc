@@ -112,7 +112,9 @@ void Fleet::emit(const Device& device, WallMillis at, const std::string& fields,
 std::int64_t Fleet::stamp(const Device& device, WallMillis at) const {
   const std::int64_t age = at.value() - config_.begin.value();
   if (device.clock_unset && age < unset_for_ms) return unset_clock.value() + age;
-  return at.value() + device.clock_offset_ms + age / 1'000 * device.drift_ppm / 1'000;
+  const std::int64_t elapsed = config_.real_begin ? age / config_.speed : age;
+  return config_.real_begin.value_or(config_.begin).value() + elapsed + device.clock_offset_ms +
+         elapsed / 1'000 * device.drift_ppm / 1'000;
 }
 
 }  // namespace edgelog::firmware

@@ -4,6 +4,7 @@
 // One seed gives one history.
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -37,6 +38,8 @@ struct FleetConfig {
   std::int64_t speed = 60;              // seconds of the building per second
   WallMillis begin{1'767'596'400'000};  // 2026-01-05 07:00, a Monday
   Duration duration = seconds(60);      // of the driver's time
+  // If it is set, the devices' clocks begin here and run with the driver's time, whatever the speed.
+  std::optional<WallMillis> real_begin = {};
 };
 
 class Fleet : public EventSource {

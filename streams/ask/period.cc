@@ -172,8 +172,9 @@ std::vector<std::string> Period::notes() const {
   }
   // A few such events are usual at the start of a period. If they are most, a clock is probably wrong.
   if (only_arrived_ > records_)
-    all.push_back(fmt::format("{} events arrived in this period, but their devices give a time outside it; --arrival counts them",
-                              only_arrived_));
+    all.push_back(
+        fmt::format("{} events arrived in this period, but their devices give a time outside it; --arrival counts them",
+                    only_arrived_));
   return all;
 }
 

@@ -51,6 +51,16 @@ TEST(Fleet, EndsWithItsDuration) {
   EXPECT_GT(last, Instant{} + seconds(59));
 }
 
+TEST(Fleet, RealClocksShowWhenAnEventIsSent) {
+  auto config = small();
+  config.quirks = {0, 0, 0, 0, 0, 1, 0};
+  config.real_begin = WallMillis{1'900'000'000'000};
+  for (Fleet fleet(config); fleet.deadline() != never; fleet.pop()) {
+    const std::int64_t sent = config.real_begin->value() + to_millis(fleet.deadline() - Instant{});
+    ASSERT_TRUE(fleet.front().fields.starts_with("\"t\":" + std::to_string(sent) + ",")) << fleet.front().fields;
+  }
+}
+
 TEST(Fleet, QuirksHappen) {
   auto config = small();
   config.quirks.repeat_per_million = 100'000;
