@@ -11,6 +11,7 @@ The goals are 1 GB a day at 10 events a second and 6 GB at 100, at most a fifth 
   ./run bench day --quick --only edgelog --rate 100
 """
 import collections
+import contextlib
 import dataclasses
 import os
 import random
@@ -40,6 +41,13 @@ def percentile(values: list[float], percent: int) -> float:
     return sorted(values)[len(values) * percent // 100] if values else float('inf')
 
 
+def read_some(descriptor: int) -> bytes:
+    try:
+        return os.read(descriptor, 1 << 16)
+    except ConnectionError:
+        return b''
+
+
 @dataclasses.dataclass
 class Phase:
     sent: int = 0
@@ -61,6 +69,7 @@ class Building:
         self.unacknowledged = [collections.deque() for _ in self.devices]  # of (phase, time)
         self.received = [0] * DEVICES  # bytes
         self.doors: dict[int, Phase] = {}  # on their way, by stamp
+        self.dropped = 0  # devices whose connection the system has closed
         self.selector = selectors.DefaultSelector()
         for number, source in [*enumerate(self.devices), (None, system.arrivals)]:
             self.selector.register(source, selectors.EVENT_READ, number)
@@ -75,15 +84,20 @@ class Building:
             phase.doors += 1
         self.last_id = self.last_id % 65535 + 1
         head = mqtt_wire.text(f'events/{stream}/device-{number}') + mqtt_wire.short(self.last_id)
-        self.devices[number].sendall(mqtt_wire.packet(0x32, head + payload.encode()))
+        with contextlib.suppress(ConnectionError):  # The message then stays unacknowledged.
+            self.devices[number].sendall(mqtt_wire.packet(0x32, head + payload.encode()))
         self.unacknowledged[number].append((phase, now))
         phase.sent += 1
 
     def receive(self, seconds: float) -> None:
         for key, _ in self.selector.select(seconds):
-            data, number, now = os.read(key.fd, 1 << 16), key.data, time.monotonic()
+            data, number, now = read_some(key.fd), key.data, time.monotonic()
+            if not data and number is None:
+                raise Trouble(f'the consumer of {self.system.name} has ended')
             if not data:
-                raise Trouble(f'{self.system.name} closed a connection')
+                self.selector.unregister(key.fileobj)
+                self.dropped += 1
+                continue
             if number is None:
                 lines, _, self.unread = (self.unread + data).rpartition(b'\n')
                 for stamp in map(int, DOOR_STAMP.findall(lines)):
@@ -126,6 +140,8 @@ def measure(system, rate: int, seconds: int) -> str:
     total = rate + EXTRA_DOORS_PER_S
     doors = building.run(seconds / 2, total, (EXTRA_DOORS_PER_S + rate * DOOR_SHARE) / total)
     building.await_doors(LAST_DOOR_SECONDS)
+    if building.dropped:
+        say(f'{system.name} has closed the connections of {building.dropped} devices')
     delays = day.puback_ms + [float('inf')] * (day.sent - len(day.puback_ms))
     times = (percentile(delays, 50), percentile(delays, 99), doors.door_p99())
     return ' | '.join([f'{acknowledged / seconds:.0f}', f'{gigabytes:.2f}',
@@ -152,6 +168,7 @@ def main() -> int:
                 try:
                     system.open(bin_dir)
                     rows.append(f'| {system.name} | {rate} | {measure(system, rate, 20 if args.quick else 60)} |')
+                    say(rows[-1])
                 except Trouble as error:
                     say(f'bench day: {error}')
                     return 1
