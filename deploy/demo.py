@@ -5,7 +5,8 @@ Each site has devices, an agent that they connect to, and a Mosquitto behind it.
 cluster of three brokers, and SQL queries and two services that derive new topics. The devices of house-1 keep each event
 until the agent confirms it. Those of house-2 and house-3 are as most devices: they send an event until MQTT
 acknowledges it, and never again. The demo cuts the link of house-2, then kills with -9 and restarts: the gateway, the
-broker that leads a topic, and the agent of house-3. Watch it in the console, whose address it prints.
+broker that leads a topic, and the agent of house-3. It also sends a setpoint to a radiator in house-1. Watch it in the
+console, whose address it prints.
 The last line counts: sent N, received N, lost 0, duplicated 0. It leaves nothing behind.
 The first run compiles for some minutes, and its devices send until everything is built. Later runs take under 3 minutes.
 
@@ -29,6 +30,7 @@ import base_port
 import foreground
 from account import Account, Reader
 from brokers import Brokers
+from demo_setpoint import Setpoint
 from demo_tools import PORT_OFFSETS, Tools
 from flags import BROKERS, number, words
 from procs import (ROOT, Ports, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs,
@@ -64,6 +66,7 @@ class Demo:
                                   '--from', 'doors', '--to', 'building'], self.stack.logs / 'who-is-in.log')]
         self.reader = Reader(self.stack.brokers, self.topics, [] if self.recorded else ['alarms', 'building'])
         self.tools = Tools(args.bin, self.stack.brokers, args.base_port, directory, self.topics, must_build=must_build)
+        self.setpoint = Setpoint(args.bin, self.stack.brokers, self.sites[0])
         self.rows = 0
         self.begin = time.monotonic()
         self.story = collections.deque(maxlen=8)
@@ -157,8 +160,13 @@ class Demo:
         self.tell(f'devices of {len(self.sites)} sites start; only those of {KEEPS} can send an event again later')
 
     def start_tools(self):
-        if self.tools.start_if_built() and not self.live:
-            print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
+        if self.tools.start_if_built():
+            if not self.live:
+                print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
+            self.tell(f'edgelog {self.setpoint.words}')
+            self.setpoint.send()
+        if outcome := self.setpoint.take_outcome():
+            self.tell(outcome)
 
     def await_tools(self):
         if self.tools.build.running():
@@ -263,6 +271,9 @@ class Demo:
             time.sleep(0.2)
         account = Account(made, *self.reader.received())
         self.await_tools()
+        while not self.setpoint.reported:
+            self.start_tools()
+            time.sleep(0.1)
         self.tools.queries.check(self.reader.received()[0])
         for service in self.services:
             service.stop()
@@ -276,6 +287,7 @@ class Demo:
     def stop(self):
         self.reader.stopping.set()
         self.tools.stop()
+        self.setpoint.stop()
         for service in self.services:
             service.stop()
         for site in self.sites:

@@ -73,11 +73,11 @@ class Site:
 
 
 class Sites:
-    def __init__(self, count: int, port: int) -> None:
+    def __init__(self, count: int, port: int, kind: type[Site] = Site) -> None:
         self.selector = selectors.DefaultSelector()
         self.all: list[Site] = []
         for number in range(count):
-            self.all.append(Site(f'site-{number:05}', port))
+            self.all.append(kind(f'site-{number:05}', port))
             self.selector.register(self.all[-1].socket, selectors.EVENT_READ, self.all[-1])
             self.serve(0)
 

@@ -17,6 +17,7 @@
   ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench viewer               a viewer's lists of 10,000 sites
   ./run bench orders               how long the last wave of a rollout takes to reach 10,000 sites
+  ./run bench commands             from a producer to a device: on loopback, over 2G behind a backlog, and at 10,000 sites
   ./run bench lake                 the lake beside Kafka Connect with the sink of Iceberg
   ./run bench link --thin          a backlog and a door event over 2G and other thin links, beside the same two peers
   ./run bench link                 bytes on the link and the disk of one site, beside a Mosquitto bridge and a NATS leaf
@@ -290,7 +291,7 @@ PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'build': 'bench.build_time',
            'connect': 'connect.bench', 'streams': 'streams.bench', 'transactions': 'bench.transactions',
-           'orders': 'bench.orders',
+           'orders': 'bench.orders', 'commands': 'bench.commands',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load',
            'stalls': 'bench.stalls', 'against': 'bench.against',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}

@@ -279,7 +279,8 @@ class Demo(unittest.TestCase):
         wait_until(lambda: 'house-3' in get(f'{console}/api/v1/agents')[1], 'the console shows the sites', SECONDS)
         self.assertEqual(demo.process.wait(120), 0, demo.err.read_text())
         told = demo.out.read_text()
-        for what in ('house-2 loses its link', 'kill -9 gateway', 'kill -9 broker that leads', 'kill -9 agent of house-3'):
+        for what in ('house-2 loses its link', 'kill -9 gateway', 'kill -9 broker that leads', 'kill -9 agent of house-3',
+                     'house-1/radiator: published'):
             self.assertIn(what, told)
         self.assertIn(console, told)
         self.assertRegex(told, r'made +stored +read +house-1 .*\n +[\d.]+ s( +[\w-]+){10}\n')

@@ -1,0 +1,252 @@
+"""Commands from a service, a query and `edgelog send`, through two gateways and a real agent, to thermostats that obey.
+
+  ./run e2e commands                all of it; --log apache-kafka runs on Apache Kafka
+  ./run e2e commands Daily          the short form
+"""
+import contextlib
+import json
+import shutil
+import sys
+import time
+
+import pytest
+from confluent_kafka import Producer
+from procs import Trouble, get, metrics, ready, write_text
+
+from tests.e2e import logs
+from tests.support import harness
+from tests.support.installation import SECONDS, Installation, free_base_port
+from tests.support.thermostat import Thermostats, command_table
+
+TABLES = (command_table('brief-*', expires='2s') + command_table('state-*', latest=True) + command_table('office-*')
+          + command_table(topic='hurry'))
+
+
+def now_ms():
+    return int(time.time() * 1000)
+
+
+def until(probe, what):
+    return harness.until(probe, what, SECONDS, pause=0.1)
+
+
+class Building(Installation):
+    """The site ams. Its agent subscribes at its Mosquitto, so the thermostats stay connected while the agent is away."""
+
+    def set_up(self):
+        self.run('topic', 'create', 'setpoints', '--commands', '12h')
+        self.run('topic', 'create', 'hurry', '--commands', '2s')
+        self.add_gateways(['ams', 'rtm'], ['climate:1', '*'], gateways=2).start()
+        self.site = self.start_site(0, 'ams', 'edgelog-devices', 'ams', streams=TABLES, subscribe=True)
+        self.thermostats = self.started.enter_context(contextlib.closing(Thermostats(self.site.mqtt_port)))
+
+    def command(self, device, setpoint, topic='setpoints', site='ams', **more):
+        """Returns the command's correlation id."""
+        name = f'{device}-{setpoint}-{time.monotonic_ns()}'
+        self.produce(topic, [{'key': f'{site}/{device}', 'value': json.dumps({'setpoint': setpoint}),
+                              'headers': {'kafka_correlationId': name}, **more}])
+        return name
+
+    def outcomes(self, device):
+        return [json.loads(value) for key, value, _ in self.read('edgelog.outcomes') if key == f'ams/{device}']
+
+    def outcome(self, name):
+        return until(lambda: next((json.loads(value) for _, value, headers in self.read('edgelog.outcomes')
+                                   if name in headers.values()), None), f'an outcome of {name}')
+
+    def setpoints_read(self, device):
+        return [json.loads(value)['setpoint_c'] for key, value, _ in self.read('climate') if key == f'ams/{device}']
+
+    def pass_marker(self):
+        """Commands keep their order, so the site has dealt with all earlier ones when this returns."""
+        assert self.outcome(self.command('office-marker', 20))['outcome'] == 'published'
+
+    @contextlib.contextmanager
+    def offline(self):
+        self.site.link.cut()
+        try:
+            until(lambda: all(metrics(admin).get('edgelog_gateway_agents_online') == 0 for admin in self.stack.admins()),
+                  'the site is offline')
+            yield
+        finally:
+            self.site.link.restore()
+
+    def start_query(self, name, text):
+        admin = f'127.0.0.1:{self.base + 811}'
+        query = self.start(name, self.bin / 'edgelog-streams', '--brokers', self.brokers, '--data', self.folder / name,
+                           '--queries', write_text(self.folder / f'{name}.toml', text), '--admin', admin)
+        until(lambda: query.must_run() or ready(f'http://{admin}'), 'the query runs')
+        return query
+
+
+class BuildingTest(harness.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.world = cls.enterClassContext(Building(cls.bin, cls.args.log, free_base_port()))
+
+
+@pytest.mark.check
+@pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
+class Daily(BuildingTest):
+    def test_a_service_turns_a_thermostat_down_and_its_next_reading_shows_it(self):
+        world = self.world
+        service = world.start('setback', sys.executable, harness.ROOT / 'examples/setback.py', world.brokers, '24')
+        self.addCleanup(service.stop)
+        world.thermostats.report('office-1', 27)
+        until(lambda: service.must_run() or world.setpoints_read('office-1') == [27, 24], 'the new setpoint is read')
+        outcome, = until(lambda: world.outcomes('office-1'), 'the outcome')
+        self.assertEqual((outcome['outcome'], outcome['by'], outcome['command']), ('published', 'site', {'setpoint': 24}))
+
+    def test_send_exits_with_0_only_if_the_command_was_published(self):
+        run = self.world.run
+        self.assertEqual(run('send', 'setpoints', 'ams/office-2', '{"setpoint":18}').stdout, 'ams/office-2: published\n')
+        self.assertRegex(run('send', 'setpoints', 'ams/office-2', '{"setpoint":35}', code=1).stdout, 'refused: .*setpoint')
+        self.assertIn('no outcome yet', run('send', 'setpoints', 'rtm/office-2', '{}', '--wait', '0s', code=1).stderr)
+        silent, = self.world.rows('send', 'hurry', 'rtm/office-2', '{"setpoint":18}', code=1)
+        self.assertEqual((silent['outcome'], silent['by']), ('unknown', 'server'))
+        self.assertIn('no agent of site rtm', silent['reason'])
+        self.assertIn('not for commands', run('send', 'climate', 'ams/office-2', '{"setpoint":18}', code=1).stderr)
+        for words in (['office-2', '{}'], ['ams/office-2', 'setpoint=18'], ['ams/office-2']):
+            run('send', 'setpoints', *words, code=2)
+        self.assertEqual(self.world.thermostats.setpoints('office-2'), [18])
+
+    def test_after_an_outage_only_what_has_not_expired_is_published(self):
+        world = self.world
+        with world.offline():
+            brief = world.command('brief-1', 15)
+            kept = [world.command(device, setpoint) for device in ('office-3', 'state-1') for setpoint in (16, 17)]
+            silent = world.outcome(world.command('office-4', 19, topic='hurry'))  # That takes as long as `brief` may wait.
+        self.assertEqual((silent['outcome'], silent['by']), ('unknown', 'server'))
+        self.assertIn('agent ams has been offline', silent['reason'])
+        self.assertEqual([world.outcome(name)['outcome'] for name in (brief, *kept)],
+                         ['expired', 'published', 'published', 'replaced', 'published'])
+        until(lambda: world.setpoints_read('state-1') == [17] and world.setpoints_read('office-3') == [16, 17], 'the readings')
+        self.assertEqual(world.thermostats.setpoints('brief-1') + world.thermostats.setpoints('office-4'), [])
+
+    def test_the_past_the_future_and_aborted_transactions_are_not_carried_out(self):
+        world = self.world
+        producer = Producer({**world.kafka, 'transactional.id': 'undecided'})
+        producer.init_transactions(SECONDS)
+        for setpoint, end in ((13, producer.abort_transaction), (14, producer.commit_transaction)):
+            producer.begin_transaction()
+            producer.produce('setpoints', json.dumps({'setpoint': setpoint}), 'ams/office-5')
+            producer.flush(SECONDS)
+            end(SECONDS)
+        with self.assertRaisesRegex(Trouble, 'INVALID_TIMESTAMP'):
+            world.command('office-5', 15, timestamp=now_ms() + 600_000)
+        declared_ms = next(json.loads(value)['since_ms'] for key, value, _ in world.read('edgelog.sites')
+                           if key == 'commands/setpoints')
+        self.assertEqual(world.outcome(world.command('office-6', 16, timestamp=declared_ms - 1))['outcome'], 'expired')
+        nowhere = world.outcome(world.command('office-6', 17, site=''))
+        self.assertEqual((nowhere['outcome'], nowhere['by']), ('refused', 'server'))
+        world.pass_marker()
+        self.assertEqual([world.thermostats.setpoints(name) for name in ('office-5', 'office-6')], [[14], []])
+
+    def test_a_site_cannot_write_a_topic_for_commands(self):
+        world = self.world
+        other = world.start_site(1, 'rtm', 'json', 'ams')
+        try:
+            with contextlib.closing(Thermostats(other.mqtt_port)) as device:
+                device.publish_text('events/setpoints/office-7', '{"setpoint":12}')
+                until(lambda: any('it is for commands' in get(f'{admin}/readyz')[1] for admin in world.stack.admins()),
+                      'a gateway names the mistake')
+        finally:
+            other.stop()
+        world.pass_marker()
+        self.assertNotIn('ams/office-7', [key for key, _, _ in world.read('setpoints')])
+
+    def test_a_query_sends_its_first_results_and_no_corrections(self):
+        world = self.world
+        world.topic('wishes')
+        query = world.start_query('wishes', 'sql = "SELECT key, max(c) AS setpoint FROM wishes GROUP BY key"\nto = "setpoints"\n'
+                                            'from.wishes = { c = "number" }\nwindow = "1s"\nwait = "0s"\n')
+        self.addCleanup(query.stop)
+        wished_ms = (now_ms() // 1000 + 1) * 1000
+        world.produce('wishes', [{'key': 'ams/office-8', 'value': '{"c":19}', 'timestamp': wished_ms}])
+        outcome, = until(lambda: world.outcomes('office-8'), 'the outcome')
+        self.assertEqual((outcome['outcome'], outcome['sent_ms'], outcome['command']), ('published', wished_ms, {'setpoint': 19}))
+        world.produce('wishes', [{'key': f'ams/{name}', 'value': '{"c":21}', 'timestamp': wished_ms}
+                                 for name in ('office-8', 'office-9')])
+        until(lambda: sum(b'"setpoint":21' in (value or b'') for _, value, _ in world.read('setpoints')) == 2, 'the corrections')
+        world.pass_marker()
+        self.assertEqual([world.thermostats.setpoints(name) for name in ('office-8', 'office-9')], [[19], []])
+
+    def test_the_console_lists_a_devices_commands(self):
+        world = self.world
+        world.outcome(world.command('office-10', 18))
+        world.outcome(world.command('office-10', 99))
+        world.command('office-10', 20, site='away')
+        world.start_console()
+        self.addCleanup(world.console.stop)
+        listed = until(lambda: world.api('commands', key='ams/office-10')['commands'], 'the commands are listed')
+        self.assertEqual([(row['outcome'], json.loads(row['value'])) for row in listed],
+                         [('refused', {'setpoint': 99}), ('published', {'setpoint': 18})])
+        self.assertEqual([row['outcome'] for row in world.api('commands', key='away/office-10')['commands']], [''])
+
+    def test_a_topic_is_declared_only_if_it_keeps_its_commands_in_order(self):
+        run = self.world.run
+        for flags in (['--partitions', '2'], ['--compact'], ['--retention', '2h'], ['message.timestamp.type=LogAppendTime']):
+            run('topic', 'create', 'unfit', '--commands', '1h', *flags, code=2)
+        for age in ('0s', '8d', 'soon', 'off'):
+            run('topic', 'create', 'unfit', '--commands', age, code=2)
+        for topic in ('setpoints', 'edgelog.handovers'):
+            for change in (['--partitions', '2'], ['--retention', '1h'], ['cleanup.policy=compact']):
+                run('topic', 'set', topic, *change, '--yes', code=2)
+        self.assertIn('not for commands', run('topic', 'create', 'climate', '--commands', '1h', '--if-absent', code=1).stderr)
+        run('topic', 'create', 'lights', '--commands', '1h')
+        run('topic', 'set', 'lights', '--commands', '2h')
+        self.assertEqual(self.world.rows('topic', 'describe', 'lights')[0]['commands_wait_ms'], 7_200_000)
+        run('topic', 'delete', 'lights', '--yes')
+        self.assertIsNone([value for key, value, _ in self.world.read('edgelog.sites') if key == 'commands/lights'][-1])
+
+
+@pytest.mark.full
+class History(BuildingTest):
+    def restart_gateways(self):
+        for gateway in self.world.stack.gateways:
+            gateway.kill()
+            gateway.start()
+
+    def test_new_gateways_and_an_old_disk_image_repeat_nothing(self):
+        world, disk, image = self.world, self.world.site.data / 'log', self.folder / 'image'
+        world.site.agent.stop()
+        shutil.copytree(disk, image)
+        world.site.agent.start()
+        self.assertEqual(world.outcome(world.command('office-1', 15))['outcome'], 'published')
+        world.site.agent.kill()
+        logs.copy(image, disk)
+        waiting = world.command('office-1', 16)
+        self.restart_gateways()
+        world.site.agent.start()
+        # A gateway may have handed it to the run that was killed.
+        published = world.outcome(waiting)['outcome'] == 'published'
+        world.pass_marker()
+        self.assertEqual(world.thermostats.setpoints('office-1'), [15, 16] if published else [15])
+
+    def test_a_restore_expires_what_waited(self):
+        world, file = self.world, self.folder / 'backup'
+        if self.args.log != 'cloud-broker':
+            self.skipTest('only our broker has backups')
+        with world.offline():
+            waiting = world.command('office-2', 15)
+            world.run('backup', file, '--root', self.folder)
+            world.log.stop()
+            world.run('restore', file, '--root', self.folder, '--data', world.log.data, '--yes', '--take-over')
+            world.log.start()
+        self.assertEqual(world.outcome(waiting)['outcome'], 'expired')
+        world.pass_marker()
+        self.assertEqual(world.thermostats.setpoints('office-2'), [])
+
+    def test_without_its_handovers_a_topic_must_be_declared_again(self):
+        world = self.world
+        with world.offline():
+            waiting = world.command('office-3', 15)
+            world.run('topic', 'delete', 'edgelog.handovers', '--yes')
+            for admin in world.stack.admins():
+                until(lambda admin=admin: 'reach no site' in get(f'{admin}/readyz')[1], 'the gateway says so')
+            for topic, age in (('setpoints', '12h'), ('hurry', '2s')):
+                world.run('topic', 'set', topic, '--commands', age, '--yes')
+        self.assertEqual(world.outcome(waiting)['outcome'], 'expired')
+        world.pass_marker()
+        self.assertEqual(world.thermostats.setpoints('office-3'), [])
+        until(lambda: all(map(ready, world.stack.admins())), 'the gateways are ready again')
