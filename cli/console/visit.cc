@@ -55,7 +55,7 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
   return status;
 }
 
-// A site writes outcomes only, and only those of an agent that the register has at this site are shown.
+// An agent chooses its keys, so where the site's agents are known, only their outcomes are shown.
 Status Visit::with_commands_of(const std::string& key, const std::function<Status(Cluster&)>& work) {
   const std::string_view site = fleet::site_of_command(key);
   if (site.empty() || (is_viewer() && (!view_->whole_sites.contains(site) || snapshot.command_topics.empty())))
@@ -64,7 +64,7 @@ Status Visit::with_commands_of(const std::string& key, const std::function<Statu
   const auto shows = [building](const std::string& of, ProducerId producer, std::optional<std::string_view>) {
     const auto is_sender = [producer](const Assignment& one) { return sender_named(one.agent) == sender_of(producer); };
     return !is_agent_producer_id(producer) ||
-           (of == uplink::outcomes_topic && building && std::ranges::any_of(building->agents, is_sender));
+           (of == uplink::outcomes_topic && (!building || std::ranges::any_of(building->agents, is_sender)));
   };
   if (is_viewer() || !snapshot.log_error.empty()) return connect_showing(shows, "", work);
   ClusterOptions options = console.watcher.options().cluster;

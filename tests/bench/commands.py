@@ -29,7 +29,7 @@ COMMAND = '{"setpoint":18}'
 
 
 def open_producer(brokers):
-    producer = Producer({'bootstrap.servers': brokers, 'linger.ms': 0, 'enable.idempotence': True})
+    producer = Producer({'bootstrap.servers': brokers, 'linger.ms': 0, 'enable.idempotence': True, 'log_level': 0})
     producer.list_topics('setpoints', 60)
     return producer
 
@@ -134,7 +134,9 @@ def fleet(bin_dir, args):
             return len(published) == args.sites
 
         sites.serve_until(all_have_outcomes, 'all outcomes are read', 0.05)
-        return {'sites': args.sites, 'outcomes_s': round(time.monotonic() - began, 1)}
+        seconds = time.monotonic() - began
+        producer.flush(60)
+        return {'sites': args.sites, 'outcomes_s': round(seconds, 1)}
 
 
 PARTS = {'loopback': loopback, 'fleet': fleet, '2g': thin_link}  # The last one leaves the machine's network.
