@@ -241,7 +241,7 @@ services:
     healthcheck: *agent-health
   devices-1:
     <<: *edgelog
-    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--seed", "1", "--duration", "365d", "--speed", "10", "--model-real-clock", "true", "--admin", "127.0.0.1:9600"]
+    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--seed", "1", "--duration", "365d", "--speed", "10", "--model-real-clock", "--admin", "127.0.0.1:9600"]
     networks: [site-1]
     volumes: ["secrets-devices-1:/secrets:ro"]
     depends_on: {agent-1: {condition: service_started}}
@@ -260,7 +260,7 @@ services:
     healthcheck: *agent-health
   devices-2:
     <<: *edgelog
-    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "2", "--duration", "365d", "--speed", "10", "--model-real-clock", "true", "--admin", "127.0.0.1:9600"]
+    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "2", "--duration", "365d", "--speed", "10", "--model-real-clock", "--admin", "127.0.0.1:9600"]
     networks: [site-2]
     volumes: ["secrets-devices-2:/secrets:ro"]
     depends_on: {agent-2: {condition: service_started}}
@@ -279,7 +279,7 @@ services:
     healthcheck: *agent-health
   devices-3:
     <<: *edgelog
-    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "3", "--duration", "365d", "--speed", "10", "--model-real-clock", "true", "--admin", "127.0.0.1:9600"]
+    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "3", "--duration", "365d", "--speed", "10", "--model-real-clock", "--admin", "127.0.0.1:9600"]
     networks: [site-3]
     volumes: ["secrets-devices-3:/secrets:ro"]
     depends_on: {agent-3: {condition: service_started}}

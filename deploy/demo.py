@@ -182,7 +182,7 @@ class Demo:
             site.play('nordwijk', '--part', f'{site.k}/3', '--rate', '1200', '--rows', '200000', *kind,
                       *(part for file in self.args.data for part in ('--input', file)))
         else:
-            site.play('office', '--seed', str(site.k + 1), '--duration', f'{seconds}s', '--model-real-clock', 'true', *kind)
+            site.play('office', '--seed', str(site.k + 1), '--duration', f'{seconds}s', '--model-real-clock', *kind)
 
     def make_topics(self, names):
         from confluent_kafka.admin import AdminClient, NewTopic
