@@ -250,3 +250,26 @@ class History(BuildingTest):
         world.pass_marker()
         self.assertEqual(world.thermostats.setpoints('office-3'), [])
         until(lambda: all(map(ready, world.stack.admins())), 'the gateways are ready again')
+
+
+@pytest.mark.full
+class Page(BuildingTest):
+    def test_the_devices_page_shows_commands_as_text(self):
+        from tests.cli.browser import Browser, require_browser
+        from tests.support.alerting import start_watch
+        require_browser()
+        world = self.world
+        self.addCleanup(start_watch(world.bin, self.folder, world.brokers).stop)
+        world.start_console()
+        world.outcome(world.command('office-1', 18))
+        world.outcome(world.command('office-1', '<img src=x>'))
+        until(lambda: world.thermostats.report('office-1', 18) or world.api('devices')['devices'], 'the device is listed')
+        browser = Browser(self.folder / 'profile')
+        self.addCleanup(browser.driver.quit)
+        with world.offline():
+            world.command('office-1', 21)
+            browser.driver.get(f'{world.console.url}/#/devices/ams%2Foffice-1?tab=commands')
+            browser.shows(r'Commands[^]*Waiting[^]*21[^]*Refused[^]*<img src=x>[^]*Published[^]*18')
+            for width in (1280, 390):
+                browser.resize(width)
+                self.assertEqual(browser.violations() + browser.errors(), [])
