@@ -108,10 +108,10 @@ void read_own_server(const Table& table, InputConfig& input) {
   input.host = "none";
   input.port = 0;
   for (const char* key : {"user", "password", "password_file", "ca_file", "tls", "check_access"})
-    if (table.has(key))
-      table.refuse(key,
-                   "no such key with server = \"none\": it is for the connection to a server; users_file has the "
-                   "devices' logins");
+    if (table.has(key))  // A refusal of that key would quote the password.
+      table.refuse("server", fmt::format("HOST:PORT, because {} is for the connection to a server; without one, remove "
+                                         "it, and keep the devices' logins in users_file",
+                                         key));
   input.users_file = table.file("users_file");
   if (input.users_file.empty())
     table.refuse("users_file", "the file of the devices' logins, which server = \"none\" needs");

@@ -21,8 +21,13 @@ def test_scenarios_of_the_proxy():
     scenario('tests.agent.mqtt_inputs', '--alone')
 
 
-def test_kills_and_resends_of_simulated_devices():
-    scenario('tests.agent.acknowledged', '--alone', 'kills-numbered', 'resends')
+def test_resends_are_stored_once():
+    scenario('tests.agent.acknowledged', '--alone', 'resends')
+
+
+@pytest.mark.full
+def test_kills_and_an_offline_site_with_simulated_devices():
+    scenario('tests.agent.acknowledged', '--alone', 'kills', 'kills-numbered', 'offline')
 
 
 @pytest.fixture(scope='module')

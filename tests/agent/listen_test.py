@@ -5,7 +5,7 @@ import socket
 import subprocess
 import tomllib
 
-from procs import port_answers, port_is_free, wait_until
+from procs import find_mosquitto, port_answers, port_is_free, wait_until
 
 from tests.agent.mqtt_wire import CONNACK, Client
 from tests.enrol.enrolled_server import NOBODY, give_away
@@ -58,6 +58,13 @@ class Listen(harness.TestCase):
                          [False, True, True])
         self.assertEqual(self.config.read_text(), written)
 
+    def test_mosquitto_accepts_the_same_users(self):
+        password = password_in(self.listen())
+        (self.folder / 'conf').write_text(f'user root\nlistener 1883 127.0.0.1\npassword_file {self.data}/mqtt.users\n')
+        server = self.start('mosquitto', find_mosquitto(), '-c', self.folder / 'conf')
+        wait_until(lambda: port_answers(1883), 'Mosquitto listens', 90, [server])
+        self.assertEqual([self.logs_in('devices', password), self.logs_in('devices', 'wrong')], [True, False])
+
     def assert_keeps_the_subscriber(self):
         before = self.config.read_text()
         self.assertIn('--port', self.listen(code=2))
@@ -71,7 +78,7 @@ class Listen(harness.TestCase):
             self.assert_keeps_the_subscriber()
 
     def test_a_subscriber_whose_server_is_only_stopped_is_kept(self):
-        server = self.start('mosquitto', 'mosquitto', '-p', 1883)
+        server = self.start('mosquitto', find_mosquitto(), '-p', 1883)
         agent = self.start('agent', self.bin / 'edgelog-agent', '--config', self.config, '--id', 'a', '--uplink-port', 1,
                            '--admin', '127.0.0.1:0')
         wait_until((self.data / 'mqtt-sessions.json').exists, 'the agent subscribes', 90, [server, agent])

@@ -40,8 +40,10 @@ TEST(AgentConfig, AnInputWithoutAServerIsNeverOpenWithoutLogins) {
   EXPECT_TRUE(config.inputs[0].answers_itself);
   for (const std::string& wrong : {alone, alone + "users_file = ''", alone + "users_file = '/nowhere/users'",
                                    proxy + "server = 'hub:1883'\nusers_file = '/dev/null'"})
-    EXPECT_NE(complaint(wrong).find("input[1].users_file: expected"), std::string::npos) << complaint(wrong);
-  EXPECT_NE(complaint(alone + "users_file = '/dev/null'\npassword = 'x'").find("input[1].password"), std::string::npos);
+    EXPECT_NE(complaint(wrong).find("input[0].users_file: expected"), std::string::npos) << complaint(wrong);
+  const std::string misplaced = complaint(alone + "users_file = '/dev/null'\npassword = 'hunter2'");
+  EXPECT_NE(misplaced.find("password is for the connection to a server"), std::string::npos);
+  EXPECT_EQ(misplaced.find("hunter2"), std::string::npos);
 }
 
 TEST(AgentConfig, FlashIsFoundOutUnlessItIsTrueOrFalse) {

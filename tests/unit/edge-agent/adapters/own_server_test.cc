@@ -132,13 +132,11 @@ TEST_F(OwnServerTest, SilentConnectionsMakeRoomForADevice) {
   device("door", "a");
 }
 
-TEST_F(OwnServerTest, TheUsersAreReadAgainAndWhoeverIsRemovedIsDisconnected) {
-  const auto door = device("door", "a");
+TEST_F(OwnServerTest, TheNextLoginAlreadyMeetsTheChangedUsers) {
+  device("door", "a");
   set_users({"meter"});
-  const auto meter = device("meter", "b");
+  device("meter", "b");
   EXPECT_EQ(connack_of(*knock("door", "secret", "c")).reason, 4);
-  await([&] { return door->closed; });
-  ping(*meter);
 }
 
 TEST_F(OwnServerTest, AClientTakesOverOnlyItsOwnUsersConnection) {

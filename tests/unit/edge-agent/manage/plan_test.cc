@@ -172,6 +172,19 @@ TEST_F(PlanTest, TheShownSettingsHoldNoSecretAndAreABundle) {
   EXPECT_THAT(without_secrets("uplink-secret proxy-secret hub-secret web-secret", own), Not(HasSubstr("secret")));
 }
 
+TEST_F(PlanTest, NoBundleChangesWhoAnswersDevicesOrWhoMayLogIn) {
+  InputConfig& input = own.inputs.front();
+  input.kind = "mqtt-proxy";
+  input.listen = {"0.0.0.0", 1883};
+  input.answers_itself = true;
+  running = own_plan(own);
+  const std::string shown = shown_settings(own, running, nullptr, "");
+  EXPECT_THAT(shown, HasSubstr("server = \"none\""));
+  EXPECT_EQ(refusal(shown), "accepted");
+  EXPECT_THAT(refusal("[[input]]\nname = 'site'\nserver = '127.0.0.1:1883'"), HasSubstr("at another address"));
+  EXPECT_THAT(refusal("[[input]]\nname = 'site'\nusers_file = 'mine'"), HasSubstr("belongs in the site's own file"));
+}
+
 TEST_F(PlanTest, AMaskDoesNotTellThatAPasswordIsAnOrdinaryWord) {
   own.inputs.front().password = "mqtt";
   own.uplink_password = own.inputs.front().name;
