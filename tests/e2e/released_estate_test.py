@@ -9,6 +9,7 @@ import base64
 import contextlib
 import json
 import sqlite3
+import ssl
 import subprocess
 import urllib.request
 
@@ -17,6 +18,7 @@ from procs import DIRECT, Stack, ready, write_text
 
 from tests.compat.raw import Connection
 from tests.compat.rights import acls
+from tests.compat.secured import Authority
 from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.alerting import Webhook, start_watch
@@ -51,8 +53,11 @@ class Cloud(Sample):
         self.logins = f'127.0.0.1:{harness.free_port()}'
         self.secrets = self.folder / 'cloud/security'
         self.password = (self.folder / 'caretaker.password').read_text().strip()
+        self.tls_port, self.authority = harness.free_port(), Authority(self.folder / 'ca')
+        certificate, key = self.authority.issue('broker')
         self.serve('broker', '--data', self.folder / 'cloud/broker', '--listen', self.address, '--listeners',
-                   f'apps=sasl_plaintext://{self.logins}', '--superuser-password-file', self.secrets / 'admin.password')
+                   f'apps=sasl_plaintext://{self.logins},tls=sasl_ssl://127.0.0.1:{self.tls_port}', '--tls-key-file', key,
+                   '--tls-certificate-file', certificate, '--superuser-password-file', self.secrets / 'admin.password')
 
     def login(self, user):
         settings = {'security.protocol': 'sasl_plaintext', 'sasl.mechanism': 'SCRAM-SHA-512', 'sasl.username': user,
@@ -74,7 +79,9 @@ class Cloud(Sample):
 
     def add_released_viewer(self, user, word):
         """Stores its scope as 0.5 did, and gives it the password of the sample's viewer."""
-        with Connection(int(self.logins.rpartition(':')[2])) as admin:
+        with Connection(self.tls_port) as admin:
+            trust = ssl.create_default_context(cafile=self.authority.file)
+            admin.socket = trust.wrap_socket(admin.socket, server_hostname='localhost')
             admin.call('SaslHandshake', 1, mechanism='PLAIN')
             admin.call('SaslAuthenticate', 2, bytes=f'\0admin\0{(self.secrets / "admin.password").read_text().strip()}')
             right, = acls(user, 'transaction=:Describe')
