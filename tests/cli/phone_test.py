@@ -105,7 +105,7 @@ class Phone(unittest.TestCase):
         self.browser.driver.find_element('name', 'limit').send_keys('28')
         self.examine('limit')
         self.tap('Save')
-        self.browser.shows('Limit: Temperature above 28 °C, set by north-office')
+        self.browser.shows(r'Limit: Temperature above 28\s°C, set by north-office')
         self.examine('device')
 
     def compare_three_rooms(self):
@@ -114,6 +114,7 @@ class Phone(unittest.TestCase):
         self.name('lobby', 'Thermostat', 'Lobby')
         self.name('lobby-smoke', 'Smoke detector', 'Lobby')
         self.tap('north')
+        self.browser.shows(r'Kitchen\s+Battery 9 %[^]*Front door\s+Last event, .* ago\s+forced')
         for room in ROOMS.values():
             self.tap(room, '//*[@class="compare"]')
             until(lambda room=room: room.replace(' ', '+') in self.browser.driver.current_url, 'the link has the room')

@@ -99,15 +99,16 @@ function details(data, context) {
   return h('div', {},
     h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', link('sites', d.site), d.room && ` / ${d.room}`),
     h('h1', {}, deviceTitle(d)),
-    h('p', { class: 'lead' }, state(d), meanings[d.state] && !(d.alarms.length && d.state === 'learning') && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
-    facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
-      deviceTitle(d) !== d.name && ['Key', d.key], ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
+    h('p', { class: 'lead' }, (d.state !== 'learning' || d.alarms.length > 0) && state(d), d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
     h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
     h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), acts.limit(d, context), acts.muteDevice(d, context)]),
     h('ul', { class: 'mutes', 'aria-label': 'Limits' }, data.limits.map((rule) => h('li', { 'data-key': rule.id },
       h('span', {}, `Limit: ${plainCondition(rule.condition)}, set by ${rule.by}`), data.acts && acts.removeLimit(d, rule, context)))),
+    facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
+      deviceTitle(d) !== d.name && ['Key', d.key], ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
     h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].filter(([id]) => id !== 'commands' || data.has_commands).map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
+    h('p', { class: 'pages' }, d.state === 'learning' && `This device is new. ${meanings.learning}`),
     commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device set ${word(d.key)} --interval 10m`, `edgelog device forget ${word(d.key)}`));
 }
 

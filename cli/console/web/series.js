@@ -37,6 +37,12 @@ export async function load({ name, query }, api, device) {
 
 const describer = (unit) => ({ mean, min, max }) => (min === max ? `${min} ${unit}` : `${Number(mean.toPrecision(5))} ${unit} (${min} to ${max})`).replace('  ', ' ').trim();
 
+// Two fields may differ only in their unit.
+function titleOf(name) {
+  const { title, unit } = fieldOf(name);
+  return unit ? `${title}, ${unit}` : name;
+}
+
 export function render({ series: s, failure, more_fields = [], chosen_field = s?.field }, { route: { query }, set, redraw }) {
   if (failure) return h('p', { class: 'pages' }, failure);
   const device = field('search', 'Device', s.key, 'site/device', (typed) => set({ key: typed }));
@@ -46,7 +52,7 @@ export function render({ series: s, failure, more_fields = [], chosen_field = s?
   const { unit } = fieldOf(s.field ?? '');
   return h('div', { class: 'tall' },
     h('div', { class: 'tools' }, !s.fixed && device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
-      menu('field', 'Field', names.map((name) => [name, name]), chosen_field, (name) => set({ key, field: name })),
+      menu('field', 'Field', names.map((name) => [name, titleOf(name)]), chosen_field, (name) => set({ key, field: name })),
       menu('from', 'Period', periods, query.from ?? '1d', (from) => set({ key, from }))),
     h('div', {}, values > 0 && chart({ label: `${s.field} of ${s.key}`, points: s.points, unit, describe: describer(unit), redraw })),
     h('p', { class: 'pages' }, s.remaining ? progress(s) : values ? plural(values, 'value') : 'This device sent no such numbers in this period.'));

@@ -47,12 +47,14 @@ const isProblem = (d) => d.alarms.length > 0 || d.battery_low || ['silent', 'off
 function device(d, now, withRoom) {
   const value = (v) => {
     const text = shown(v.field, v.value, v.text).slice(0, 40);
-    return h('li', {}, h('span', { class: 'muted' }, plainTitle(v)), alarming(d, v) ? status('critical', text) : h('b', {}, text));
+    // A happening without its time would read as the door's present state.
+    const title = v.field === 'event' ? ['Last event, ', ago(v.time_ms, now)] : plainTitle(v);
+    return h('li', {}, h('span', { class: 'muted' }, title), alarming(d, v) ? status('critical', text) : h('b', {}, text));
   };
   const old = !['ok', 'learning'].includes(d.state);
   return h('li', { 'data-key': d.key },
     h('p', {}, link('devices', d.key, deviceTitle(d)), withRoom && d.room && h('span', { class: 'muted' }, d.room),
-      (old || d.alarms.length > 0) && deviceState(d), d.battery_low && status('warning', 'Low battery'), old && h('span', { class: 'muted' }, ago(d.last_ms, now))),
+      (old || d.alarms.length > 0) && deviceState(d), d.battery_low && status('warning', d.battery_percent === null ? 'Low battery' : `Battery ${d.battery_percent} %`), old && h('span', { class: 'muted' }, ago(d.last_ms, now))),
     h('ul', { class: 'figures' }, mainValues(d).map(value)));
 }
 

@@ -23,7 +23,7 @@ export const plainTitle = (v) => label(`${v.name.slice(0, -v.field.length).repla
 
 // The condition of a limit, which is also the title of its alarm: "temperature_c above 28" is "Temperature above 28 °C".
 export const plainCondition = (text) => text.replace(/^(?:decoded\.)?(\w+) (above|below) (-?[\d.]+)/, (_, name, test, limit) =>
-  `${fieldOf(name).title} ${test} ${limit} ${fieldOf(name).unit}`.trim());
+  `${fieldOf(name).title} ${test} ${limit}\u00a0${fieldOf(name).unit}`.trim());
 
 // What a device measures comes before what its maker adds.
 export const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$|online$|name$|stream$|device$|uptime|f_?cnt$|f_?port$)/.test(v.field);
