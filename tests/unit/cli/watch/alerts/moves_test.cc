@@ -1,4 +1,5 @@
 // Agents move, are replaced, cloned and renamed, while their buildings raise alarms.
+#include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
 #include <random>
@@ -260,6 +261,16 @@ class RandomEstate {
     check_view(estate_.survey(), Estate::scope("*"), [](const Pair&) { return true; });
   }
 
+  // Two faults that check() must notice.
+  void record_strangers() {
+    for (const Pair& sent : sent_)
+      if (!served_.contains(sent))
+        estate_.watched[fmt::format("serves/{}/{}", sent.first, sent.second)] = R"({"v":1,"ended":true})";
+  }
+  void drop_former_agents() {
+    std::erase_if(estate_.watched, [](const auto& one) { return one.second.find(R"("ended":true)") != std::string::npos; });
+  }
+
  private:
   using Pair = std::pair<std::string, std::string>;  // an agent, and a site
 
@@ -377,6 +388,22 @@ TEST(RandomMoves, EachViewerSeesAllOfItsOwnAndNothingElse) {
     EXPECT_GT(counts[fmt::format("{} during an alarm", change)], 0) << change;
   for (const char* event : {"backlog from a former site", "own event", "event of another site", "event of a stranger"})
     EXPECT_GT(counts[event], 0) << event;
+}
+
+TEST(RandomMoves, TheCheckNoticesAViewThatIsTooWideOrTooNarrow) {
+  for (const auto fault : {&RandomEstate::record_strangers, &RandomEstate::drop_former_agents}) {
+    RandomEstate::Counts counts;
+    RandomEstate estate(1, counts);
+    for (int step = 0; step < 200; ++step) estate.step();
+    estate.check();
+    (estate.*fault)();
+    testing::TestPartResultArray failures;
+    {
+      const testing::ScopedFakeTestPartResultReporter intercepting(&failures);
+      estate.check();
+    }
+    EXPECT_GT(failures.size(), 0);
+  }
 }
 
 TEST_F(Moves, AMessageHasTheNameTheRoomTheNoteAndTheLocalTime) {
