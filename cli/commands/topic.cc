@@ -207,6 +207,8 @@ Status topic_set(Call& call) {
   if (!changes) return changes.error();
   if (changes->empty() && !call.has("partitions"))
     return Error{Code::invalid, "expected --retention, --partitions or KEY=VALUE"};
+  if (name == watch_topic && changes->contains("cleanup.policy") && changes->at("cleanup.policy") != "compact")
+    return Error{Code::invalid, name + " must stay compacted, because it records which agent serves which site"};
   TRY(call.connect(name));
   const std::int64_t present = std::ssize(call.cluster().topic(name)->partitions);
   std::int64_t partitions = present;

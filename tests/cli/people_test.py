@@ -411,6 +411,7 @@ class LostRegister(unittest.TestCase):
         estate.send('south', {'stream': 'climate', 'device': 'intruder', 'n': 1})
         until(lambda: 'misplaced' in self.alerts() and events_of('admin', key='north/intruder'), 'the claim and its event')
 
+        self.assertIn('must stay', estate.edgelog('topic', 'set', 'edgelog.watch', 'cleanup.policy=delete', '--yes', code=2))
         self.assertIn('stop it first', estate.edgelog('topic', 'delete', 'edgelog.watch', '--yes', code=1))
         estate.watch.stop()
         until(lambda: 'The topic stays' in estate.run('topic', 'delete', 'edgelog.watch', '--yes').stdout, 'it is cleared')

@@ -268,7 +268,8 @@ class RandomEstate {
         estate_.watched[fmt::format("serves/{}/{}", sent.first, sent.second)] = R"({"v":1,"ended":true})";
   }
   void drop_former_agents() {
-    std::erase_if(estate_.watched, [](const auto& one) { return one.second.find(R"("ended":true)") != std::string::npos; });
+    std::erase_if(estate_.watched,
+                  [](const auto& one) { return one.second.find(R"("ended":true)") != std::string::npos; });
   }
 
  private:
