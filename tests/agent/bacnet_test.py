@@ -90,7 +90,7 @@ class Wiretap(threading.Thread):
 
 
 class ForgetfulRelay(threading.Thread):
-    """Passes requests to the agent, and loses every fifth answer after the agent has stored the events."""
+    """Passes requests to the agent, and loses every second answer after the agent has stored the events."""
 
     def __init__(self, port):
         super().__init__(daemon=True)
@@ -109,7 +109,7 @@ class ForgetfulRelay(threading.Thread):
             agent.sendall(head + b'Connection: close\r\n\r\n' + request.read(length))
             answer = b''.join(iter(lambda: agent.recv(4096), b''))
             self.answers += 1
-            if self.answers % 5:
+            if self.answers % 2:
                 client.sendall(answer)
 
 
@@ -244,7 +244,8 @@ class Bacnet(DeviceCase):
         self.check_chart()
 
         peak_kb = int(Path(f'/proc/{self.poller.pid}/status').read_text().split('VmHWM:')[1].split()[0])
-        print(f'{len(rows)} points in {peak_kb * 1024 / 1e6:.0f} MB; {self.relay.answers // 5} answers of the agent were lost')
+        print(f'{len(rows)} points in {peak_kb * 1024 / 1e6:.0f} MB; {self.relay.answers // 2} answers of the agent were lost')
+        self.assertGreater(self.relay.answers // 2, 0)
         self.assertLess(peak_kb, MEMORY_KB_MAX)
         self.assertEqual(self.poller.stop(60), 0, self.poller.log.read_text())
         self.assertNotIn('Traceback', self.poller.log.read_text())

@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "common/mqtt/io/loop_mqtt_client.h"
+#include "common/mqtt/io/session_link.h"
 #include "tests/support/bare_mqtt.h"
 #include "tests/support/mosquitto.h"
 
@@ -86,6 +87,30 @@ TYPED_TEST(MqttClientTest, CarriesPayloadAndUserProperties) {
   EXPECT_EQ(got[0].properties, (UserProperties{{"p", "3"}, {"x", "y"}}));
   EXPECT_FALSE(got[0].retained);
   EXPECT_EQ(reason, 0);
+}
+
+using SessionLinkTest = MqttClientTest<LoopMqttClient>;
+
+TEST_F(SessionLinkTest, InALargeCrowdTheHandshakeOutlastsItsUsualTimeout) {
+  Mosquitto server;
+  MqttOptions options = options_for(server, "one");
+  options.reconnect_spread = [] { return seconds(45); };
+  mqtt::SessionOptions session;
+  session.answer_timeout = Duration{0};
+  session.filters.push_back({.text = "t/+"});
+  std::string outcome;
+  const auto end_with = [&](const std::string& what) {
+    outcome = what;
+    loop_.stop();
+  };
+  SessionLinkHandlers handlers;
+  handlers.session.subscribed = [&](bool) { end_with("subscribed"); };
+  handlers.disconnected = end_with;
+  handlers.received = [] {};
+  SessionLink link(loop_, options, session, handlers);
+  link.start();
+  run();
+  EXPECT_EQ(outcome, "subscribed");
 }
 
 TYPED_TEST(MqttClientTest, TellsOfARefusedPublish) {
