@@ -43,7 +43,7 @@ class Setpoint:
         if self.reported or not self.sender.child or self.sender.running():
             return ''
         self.reported = True
-        return self.sender.tail(1).strip()
+        return str(self.sender.tail(1)).strip()
 
     def stop(self) -> None:
         self.sender.stop()
