@@ -144,7 +144,7 @@ def measure(system, rate: int, seconds: int) -> str:
         say(f'{system.name} has closed the connections of {building.dropped} devices')
     delays = day.puback_ms + [float('inf')] * (day.sent - len(day.puback_ms))
     times = (percentile(delays, 50), percentile(delays, 99), doors.door_p99())
-    return ' | '.join([f'{acknowledged / seconds:.0f}', f'{gigabytes:.2f}',
+    return ' | '.join([f'{acknowledged / seconds:.0f}', f'{gigabytes:.2f}' if acknowledged >= day.sent / 2 else 'falls behind',
                        *('falls behind' if ms == float('inf') else f'{ms:,.0f}' for ms in times)])
 
 
