@@ -47,6 +47,8 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
   if (message.ends_with("function local_time()") || message.ends_with("function local_hour()"))
     return "it takes time_ms and a zone such as 'Europe/Amsterdam', unless the query has a `zone`";
+  if (message.starts_with("DISTINCT is not supported for window"))
+    return "count in a subquery with GROUP BY, and join that";
   if (message.ends_with("function trunc()")) return "to cut off after one digit, write trunc(x * 10) / 10.0";
   if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
   if (message.starts_with("row value misused")) return "to count pairs, write count(DISTINCT json_array(a, b))";

@@ -3,6 +3,7 @@ with advice that leads to DuckDB's answer."""
 
 import json
 import random
+import re
 from datetime import UTC, date, datetime
 from decimal import Decimal
 
@@ -115,8 +116,8 @@ ADVISED = [
         'SELECT count(*) FROM h JOIN climate c ON date(c.event_time) = h.t')],
     ("SELECT lux FROM climate ORDER BY date_trunc('minute', event_time)", "'-00:00:%f'",
      "SELECT lux FROM climate ORDER BY datetime(event_time, strftime('-00:00:%f', event_time))"),
-    (TRUNCATED + "SELECT count(*) FROM generate_series(TIMESTAMPTZ '2024-10-26', '2024-10-28', INTERVAL '1 hour') AS g(t) "
-     'JOIN h ON h.t = g.t', 'WITH RECURSIVE',
+    (TRUNCATED + "SELECT count(*) FROM generate_series(TIMESTAMPTZ '2024-10-26', TIMESTAMPTZ '2024-10-28', "
+     "INTERVAL '1 hour') AS g(t) JOIN h ON h.t = g.t", 'WITH RECURSIVE',
      ADVISED_HOURS + ", s(t) AS (SELECT '2024-10-26' UNION ALL SELECT datetime(t, '+1 hour') FROM s WHERE t < '2024-10-28') "
      'SELECT count(*) FROM s JOIN h ON h.t = s.t'),
     (DAYS + 'SELECT count(*) FROM d JOIN (SELECT event_time AS day FROM climate) e USING (day)', 'ON a.day = b.day',
@@ -187,6 +188,8 @@ class Questions(live.TestCase):
         return [[comparable(value) for value in json.loads(line).values()] for line in done.stdout.splitlines()]
 
     def expected(self, sql):
+        # DuckDB's date_trunc() merges the two passes of a repeated hour. PostgreSQL's does not, and neither does this.
+        sql = re.sub(r"date_trunc\('(hour|minute)'", r'time_bucket(INTERVAL 1 \1', sql)
         return [[comparable(value) for value in row] for row in self.duck.execute(sql).fetchall()]
 
     def test_no_answer_differs_in_silence(self):
