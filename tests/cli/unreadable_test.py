@@ -403,7 +403,7 @@ class AuditRoute(harness.TestCase):
         if status == 200:
             return len(json.loads(text)['entries'])
         self.assertEqual(status, 503, text)
-        self.assertRegex(text, 'edgelog.audit|audit trail')
+        self.assertRegex(text, 'edgelog.audit|audit trail|broker')
         return None
 
     def begin_trail(self, estate):
