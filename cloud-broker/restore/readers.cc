@@ -73,6 +73,9 @@ std::vector<std::string> reader_notes(const broker::group::GroupReaders& readers
     notes.push_back(
         fmt::format("These groups keep their offsets, and use no transactions. Move back any that writes to {}: {}.",
                     short_list(all), short_list(others)));
+  if (!back.earlier_holes.empty())
+    notes.push_back(fmt::format("These groups may still have a hole from an earlier recovery: {}.",
+                                short_list({back.earlier_holes.begin(), back.earlier_holes.end()})));
   return notes;
 }
 

@@ -16,6 +16,7 @@ struct GoingBack {
   // Otherwise an uploaded topic may lack a part of a transaction too.
   bool aborts_torn_transactions = true;
   std::set<std::string> kept_as_in_file = {};  // uploaded topics whose later records stay in the bucket
+  std::set<std::string> earlier_holes = {};    // groups that nobody has moved back since an earlier recovery
 };
 
 // Sentences for the operator.

@@ -154,9 +154,12 @@ class Readers(Reading, Single):
         self.send(range(20))
         self.copy(range(10))
         self.back_up('file')
+        self.copy(range(10, 20))
         self.edgelog('topic', 'delete', 'copy', '--yes')
         self.create('copy', 1, *TIERED)
-        self.copy(range(10, 20))
+        # A transaction whose decision is not uploaded yet would be aborted, which leaves no hole.
+        wait_until(lambda: 'copier.' in (said := self.restore_file('trial', 'file', '--keep', 'file', '--yes'))
+                   and 'aborted' not in said, 'the transaction is uploaded', TIMEOUT)
         self.restore_when('group seek`: copier.', '--keep', 'file')
         self.await_status('may be missing in copy.')
 

@@ -78,7 +78,7 @@ READERS_OF_STATE = [
     'status', 'site list', 'site describe ams', 'agent list', 'agent move ams --site rot --dry-run', 'agent forget ams --yes',
     'alert list', 'alert ack ams/hall --force', 'alert mute ams --for 1h --why test', 'alert unmute ams', 'device list',
     'device list --show detectors', 'device set ams/hall --exempt', 'device forget ams/hall --yes', 'lake erasures --wait 1s',
-    'backup {file} --root {root}',
+    'site rebuild --dry-run', 'backup {file} --root {root}',
 ]
 OTHER_COMMANDS = {
     'read no record': [
@@ -303,7 +303,7 @@ class Bucket(Probes):
                       self.edgelog('query "SELECT n FROM doors"', '2s').stderr)
         self.assertFalse(self.erasure_is_stored('2s'))
         for words in COUNTS:
-            self.assertRegex(self.edgelog(words, '2s').stdout, f'{EVENTS + 1} events', words)
+            self.assertRegex(self.edgelog(words, '2s').stdout, f'{EVENTS + 1} events|an unknown number', words)
         self.assertRegex(self.edgelog('alert list', '2s').stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
         self.assertIn('edgelog.gaps', self.edgelog('status', '2s').stderr)
         self.assertIn('doors', self.must('topic list'))

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cloud-broker/group/hole_note.h"
 #include "cloud-broker/restore/drivers/histories.h"
 #include "cloud-broker/restore/readers.h"
 #include "cloud-broker/server/internal_log.h"
@@ -11,9 +12,16 @@ namespace edgelog::restore {
 namespace {
 
 // The plan names the objects that are lost.
-Status add_readers(bucket::Bucket& bucket, const History& history, broker::group::GroupReaders& readers) {
-  const auto take = [&readers](const broker::ReplayedRecord& stored) -> Status {
+Status add_readers(bucket::Bucket& bucket, const History& history, broker::group::GroupReaders& readers,
+                   GoingBack& back) {
+  const auto take = [&](const broker::ReplayedRecord& stored) -> Status {
     const char* ignored = "";
+    if (!stored.marker && broker::group::is_hole_key(stored.key)) {
+      const broker::group::HoleNote note = broker::group::decode_hole(stored.key, stored.value);
+      back.earlier_holes.erase(note.group);
+      if (note.hole) back.earlier_holes.insert(note.group);
+      return Ok{};
+    }
     if (stored.marker)
       readers.end_transaction(stored.producer, stored.marker->commit);
     else if (const auto record = broker::group::decode(stored.key, stored.value, ignored))
@@ -37,16 +45,15 @@ std::optional<broker::Rewind> rewind_of(const Plan& plan, Sources sources) {
   };
   if (std::ranges::none_of(plan.partitions, passes_file)) return std::nullopt;
   broker::Rewind rewind{sources.file != nullptr ? sources.file->heading.at : WallMillis{0}, true};
+  const auto& backup = sources.bucket->timeline.backup;
   for (const auto& [key, partition] : plan.partitions) {
+    if (key.first == wire::transaction_topic_id || partition.passes_file()) continue;
     const auto newest = sources.bucket->newest.find(key);
-    if (key.first == wire::transaction_topic_id || newest == sources.bucket->newest.end()) continue;
-    if (!partition.passes_file() && newest->second.tier.end > partition.end)
-      rewind.kept_as_in_file.insert(plan.metadata.controller.find(key.first)->name);
+    const bool leaves_later = newest != sources.bucket->newest.end() && newest->second.tier.end > partition.end;
+    const bool was_deleted =
+        backup && backup->at > rewind.moment && sources.bucket->metadata.controller.find(key.first) == nullptr;
+    if (leaves_later || was_deleted) rewind.kept_as_in_file.insert(plan.metadata.controller.find(key.first)->name);
   }
-  // The file's topic has taken the place of a later one of its name.
-  for (const auto& [name, topic] : plan.metadata.controller.topics())
-    if (const auto* const later = sources.bucket->metadata.controller.find(name); later && later->id != topic.id)
-      rewind.kept_as_in_file.insert(name);
   return rewind;
 }
 
@@ -62,11 +69,10 @@ Status name_readers_ahead(bucket::Bucket& bucket, Sources sources, Plan& plan) {
   if (!rewind) return Ok{};
   const Uuid offsets = plan.metadata.controller.find(broker::offsets_topic)->id;
   broker::group::GroupReaders readers;
+  GoingBack back{plan.metadata.controller, rewind->moment, true, rewind->kept_as_in_file};
   for (const auto& [partition, history] : sources.bucket->newest)
-    if (partition.first == offsets) TRY(add_readers(bucket, history, readers));
-  for (std::string& note :
-       reader_notes(readers, {plan.metadata.controller, rewind->moment, true, rewind->kept_as_in_file}))
-    plan.notes.push_back(std::move(note));
+    if (partition.first == offsets) TRY(add_readers(bucket, history, readers, back));
+  for (std::string& note : reader_notes(readers, back)) plan.notes.push_back(std::move(note));
   return Ok{};
 }
 
@@ -74,12 +80,13 @@ Result<std::vector<std::string>> readers_ahead_of(bucket::Bucket& bucket, const 
                                                   const broker::cluster::Survivor& survivor) {
   const broker::Topic* const offsets = metadata.find(broker::offsets_topic);
   broker::group::GroupReaders readers;
+  GoingBack back{metadata, rewind_of(survivor).moment, false};
   for (std::size_t index = 0; offsets != nullptr && index < survivor.histories.size(); ++index) {
     const broker::cluster::SurvivingPartition& partition = survivor.partitions[index];
     if (partition.id.topic == offsets->id && survivor.histories[index])
-      TRY(add_readers(bucket, {*partition.tier, *survivor.histories[index]}, readers));
+      TRY(add_readers(bucket, {*partition.tier, *survivor.histories[index]}, readers, back));
   }
-  return reader_notes(readers, {metadata, rewind_of(survivor).moment, false});
+  return reader_notes(readers, back);
 }
 
 }  // namespace edgelog::restore

@@ -69,6 +69,11 @@ TEST_F(ReaderNotes, WithoutTransactionsAnUploadedTopicMayBeBehindToo) {
   EXPECT_EQ(named(), std::vector<std::string>{"copier."});
 }
 
+TEST_F(ReaderNotes, AHoleOfAnEarlierRecoveryIsNamedAgain) {
+  EXPECT_EQ(reader_notes(readers, {metadata, file_at, true, {}, {"copier"}}),
+            std::vector<std::string>{"These groups may still have a hole from an earlier recovery: copier."});
+}
+
 TEST(HoleNote, IsReadBackAndIsNoRecordOfKafka) {
   namespace group = broker::group;
   const group::Hole hole{WallMillis{3}, WallMillis{1}, WallMillis{2},
