@@ -72,6 +72,11 @@ class Model:
                 for name, values in self.values.items() if values and name not in self.detectors}
 
 
+def name_of(devices, row):
+    """The key of the seventh device begins with ams/d6."""
+    return devices[int(row['key'].split('/')[1][1:])][0]
+
+
 class Models(harness.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -119,7 +124,7 @@ class Models(harness.TestCase):
         raised = defaultdict(Counter)
         for row in self.told().values():
             if row['subject'] in KINDS:
-                raised[devices[int(row['key'].split('/')[1][1:])][0]][row['subject']] += row['count']
+                raised[name_of(devices, row)][row['subject']] += row['count']
         return raised
 
     def test_each_detector_raises_an_alarm_each_time_and_no_warning(self):
@@ -133,8 +138,13 @@ class Models(harness.TestCase):
         raised = self.alarms(devices)
         self.assertEqual({name: raised[name] for name in expected if raised[name] != expected[name]}, {})
         self.assertEqual(sum(row['subject'] in KINDS for row in self.told().values()), 2 * len(devices))
-        self.assertEqual([(devices[int(row['key'].split('/')[1][1:])][0], row['field'])
-                          for row in self.world.rows('device', 'list', '--show', 'detectors') if row['state'] == 'unusable'], [])
+
+        def listed():
+            rows = [one for row in self.world.rows('device', 'list', '--show', 'detectors') for one in row['detectors']]
+            return sum(one['kind'] in KINDS and one['state'] == 'on' for one in rows) == len(devices) and rows
+
+        self.assertEqual([(name_of(devices, one), one['field']) for one in harness.until(listed, 'all detectors are listed', 300)
+                          if one['state'] == 'unusable'], [])
 
     def test_the_all_clear_of_one_channel_ends_no_alarm_of_another(self):
         devices = []

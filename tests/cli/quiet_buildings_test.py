@@ -1,4 +1,6 @@
 """The recorded buildings have no detector, so `edgelog watch` must find neither an alarm nor a field that looks like one."""
+import gzip
+import re
 import unittest
 
 import pytest
@@ -15,11 +17,24 @@ RECORDINGS = {'nordwijk': 'smartthings.*.tsv.gz', 'opensmarthome': 'measurements
 ROWS = 10_000  # of each
 
 
+def one_row_of_each_kind(files):
+    """The house's rare attributes, such as `tamper`, may be anywhere. Values that differ only in digits above 1 count once."""
+    rows = {}
+    for file in files:
+        for line in gzip.decompress(file.read_bytes()).decode().splitlines(keepends=True):
+            cells = line.split('\t')
+            rows.setdefault((cells[2], cells[5], re.sub(r'[\d.]{2,}|[2-9]', '2', cells[6])), line)
+    assert len(rows) < ROWS
+    (world.folder / 'house.tsv').write_text(''.join(rows.values()))
+    return world.folder / 'house.tsv'
+
+
 class QuietBuildings(unittest.TestCase):
     def test_they_raise_no_alarm_and_no_warning_with_either_mapping(self):
         files = {profile: sorted((harness.SHARED_DATA / profile).glob(name)) for profile, name in RECORDINGS.items()}
         if not all(files.values()):
             self.skipTest('the recordings are absent')
+        files['nordwijk'] = [one_row_of_each_kind(files['nordwijk'])]
         mappings = [profile + suffix for profile in RECORDINGS for suffix in ('', '-2')]
         stack = Stack(world.bin, world.folder, BASE, [*mappings, 'last'], ['*'], world.log.brokers)
         self.enterContext(stack).start()

@@ -334,7 +334,7 @@ TEST_F(SensingTest, ACaretakersLimitAppliesBesideAnOperatorsAndOnlyInItsTopics) 
 TEST_F(SensingTest, ARuleThatMatchesNothingOrNoNumberSaysSo) {
   set(freezer_limit());
   set(cellar_leak());
-  say("ams/cellar", R"({"decoded":{"status":"leak"}})");
+  say("ams/cellar", R"({"decoded":{"status":"normal"}})");
   degrees(R"("-5 C")");
   const std::vector<DeviceRule> idle = idle_rules(alarms->sensing().table());
   ASSERT_EQ(idle.size(), 1U);
