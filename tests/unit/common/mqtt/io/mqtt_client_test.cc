@@ -93,11 +93,9 @@ using SessionLinkTest = MqttClientTest<LoopMqttClient>;
 
 TEST_F(SessionLinkTest, InALargeCrowdTheHandshakeOutlastsItsUsualTimeout) {
   Mosquitto server;
-  MqttHandlers once_it_listens;
-  once_it_listens.connected = [&] { loop_.stop(); };
-  LoopMqttClient first(loop_, options_for(server, "first"), once_it_listens);
+  LoopMqttClient first(loop_, options_for(server, "first"), {});  // it retries at once until the server listens
   first.start();
-  run();
+  while (!first.connected()) loop_.run_one();
   MqttOptions options = options_for(server, "one");
   options.reconnect_spread = [] { return seconds(45); };
   mqtt::SessionOptions session;
