@@ -103,7 +103,7 @@ class Installation:
         self.add_gateways(names, ['doors:3', 'climate:3']).start()
         sites = [self.start_site(number, name, 'edgelog-devices', name) for number, name in enumerate(names)]
         for site in sites:
-            site.play('office', '--seed', str(site.k + 1), '--duration', '1h')
+            site.play('office', '--seed', str(site.k + 1), '--duration', '1h', '--model-real-clock')
         return sites
 
     def start_console(self, *flags):
