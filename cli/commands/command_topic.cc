@@ -4,6 +4,7 @@
 
 #include "cli/commands/consent.h"
 #include "cli/kafka/declarations.h"
+#include "cli/kafka/sites.h"
 #include "common/config/quantity.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
@@ -38,6 +39,17 @@ Status check_fit_for_commands(std::int64_t partitions, const SettingChanges& set
     return Error{Code::invalid, fmt::format("a topic whose commands may wait {} needs a --retention of at least {}",
                                             duration_text(to_millis(wait)), duration_text(needed_ms))};
   return Ok{};
+}
+
+// Gateways forward nothing without the register of sites, which says who may take a site's commands.
+Status declare_with_register(Call& call, const std::string& topic, Duration wait) {
+  const auto all = call.survey({.fleet = true, .losses = false});
+  TRY(all);
+  if (!all->site_register) return Error{Code::io, "the record of the agents' sites cannot be read"};
+  if (all->site_register->is_lost())
+    return Error{Code::io, "the record of the agents' sites is lost; see `edgelog site rebuild --dry-run`"};
+  TRY(store_sites(call.cluster(), *all->site_register));
+  return declare_for_commands(call.cluster(), topic, wait);
 }
 
 Status tell_declared(const Call& call, const char* verb, Duration wait) {
@@ -90,7 +102,7 @@ Status create_command_topic(Call& call, const NewTopic& wanted) {
     return Error{Code::exists,
                  fmt::format("topic {} exists, and is not for commands; {} declares it", topic.name, remedy)};
   if (!created) return call.has("if-absent") ? call.done("Topic " + topic.name + " exists") : created;
-  if (const Status declared = declare_for_commands(call.cluster(), topic.name, *wait); !declared)
+  if (const Status declared = declare_with_register(call, topic.name, *wait); !declared)
     return Error{Code::io, fmt::format("topic {} was created, but is not for commands yet: {}. Run {}", topic.name,
                                        declared.error().what, remedy)};
   return tell_declared(call, "Created", *wait);
@@ -120,7 +132,7 @@ Status set_commands(Call& call) {
   const auto agreed = (declared ? Consequences() : consequences_of_declaring(call.cluster(), name)).agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   TRY(change_settings(call.cluster(), name, {{ahead_setting, ahead_limit()}}));
-  TRY(declare_for_commands(call.cluster(), name, *wait));
+  TRY(declare_with_register(call, name, *wait));
   return tell_declared(call, "Declared", *wait);
 }
 

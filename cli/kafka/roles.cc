@@ -134,6 +134,7 @@ void Granting::gateway() {
     topics.emplace_back(own);
   for (const auto own : {uplink::outcomes_topic, fleet::handovers_topic}) topics.emplace_back(own);
   allow({read, write, create, describe_configs}, Resource::topic, topics);
+  allow({read}, Resource::topic, {watch_topic});  // The register says who may take a site's commands.
   allow({read}, Resource::group, given("groups", {"edgelog-gateway"}));
   allow_on_cluster(describe_configs);
 }

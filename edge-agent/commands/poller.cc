@@ -13,8 +13,11 @@ std::string reason_for(uplink::OfferState state, const std::string& topic) {
     case uplink::OfferState::twins:
       return "two machines run under this agent's name, so neither takes commands; stop one of them";
     case uplink::OfferState::other_agent:
-      return fmt::format("another agent of this site takes {} too, so neither gets it; keep the table in one file",
-                         topic);
+      return fmt::format(
+          "this agent is not recorded for its site, or another agent of the site takes {} too; see `edgelog site "
+          "list`, "
+          "and keep the table in one file",
+          topic);
   }
   return fmt::format("the gateway gives this site no commands of {}; `edgelog status` says why", topic);
 }

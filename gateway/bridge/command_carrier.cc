@@ -36,7 +36,8 @@ CommandCarrier::CommandCarrier(Courier::Ports ports, const Courier& courier, Eve
                events_.changed();
              }}),
       handovers_{std::string(fleet::handovers_topic)},
-      outcomes_{std::string(uplink::outcomes_topic)} {}
+      outcomes_{std::string(uplink::outcomes_topic)},
+      register_(register_topic) {}
 
 const client::TopicState* CommandCarrier::find_topic(std::string_view name) const {
   const auto found = ports_.client.metadata().topics().find(name);
@@ -59,10 +60,12 @@ bool CommandCarrier::is_for_commands(const std::string& topic) const {
 std::string CommandCarrier::fault_of(const std::string& topic, const fleet::Declaration& declaration) const {
   const std::string declare = fmt::format("`edgelog topic set {} --commands AGE`", topic);
   const std::string withdraw = fmt::format("`edgelog topic set {} --commands off`", topic);
-  for (const std::string& needed : {topic, handovers_.topic, outcomes_.topic})
+  for (const std::string& needed : {topic, handovers_.topic, outcomes_.topic, register_})
     if (!find_topic(needed))
       return fmt::format("{}; if that topic was deleted, run {} instead", denial_text("see", needed),
-                         needed == topic ? withdraw : declare);
+                         needed == topic       ? withdraw
+                         : needed == register_ ? "`edgelog site rebuild`"
+                                               : declare);
   for (const auto& [needed, id] :
        {std::pair(topic, declaration.topic_id), std::pair(handovers_.topic, declaration.handovers_id)}) {
     if (find_topic(needed)->id != id)
@@ -101,7 +104,9 @@ void CommandCarrier::review_declarations() {
 void CommandCarrier::read_again() {
   for (const std::string& topic : std::exchange(followed_, {})) tail_.drop(topic);
   core_.declare(*topics_);
+  register_marked_ = false;
   if (topics_->empty()) return;
+  tail_.follow(followed_.emplace_back(register_), WallMillis{0});
   WallMillis earliest = ports_.wall();
   for (const auto& [name, topic] : *topics_) {
     const WallMillis from = before(before(ports_.wall(), topic.wait), command_catch_up);
@@ -113,8 +118,20 @@ void CommandCarrier::read_again() {
     tail_.follow(followed_.emplace_back(own), before(earliest, clock_allowance));
 }
 
+// No command is read, and so none is offered, before the register has been read to its end.
+bool CommandCarrier::must_hold(const std::string& topic) const {
+  if (topic == handovers_.topic || topic == register_) return false;
+  if (topic == outcomes_.topic) return !core_.log().has_room_for_outcomes();
+  return !register_marked_ || !tail_.read_until(register_) || !core_.log().has_room_for_commands();
+}
+
 void CommandCarrier::take(const Tail::Record& record) {
-  if (record.topic == outcomes_.topic) {
+  if (record.topic == register_) {
+    const std::string_view key = as_text(record.view.key.value_or(Bytes{}));
+    if (key == register_mark) register_marked_ = record.view.value.has_value();
+    if (auto assignment = read_assignment(key, as_text(record.view.value.value_or(Bytes{}))))
+      core_.logged(std::move(*assignment));
+  } else if (record.topic == outcomes_.topic) {
     if (const auto outcome = read_logged_outcome(record)) core_.logged(*outcome);
   } else if (record.topic == handovers_.topic) {
     if (record.batch.has(record::attribute::log_append_time)) core_.log_time(ports_.timer.now(), record.time);
@@ -130,10 +147,7 @@ void CommandCarrier::tick() {
   if (!std::ranges::all_of(followed_, [this](const std::string& topic) { return tail_.follows(topic); })) read_again();
   for (const std::string& topic : followed_)
     if (const auto until = tail_.read_until(topic)) core_.caught_up(topic, *until);
-  for (const std::string& topic : followed_)
-    if (topic != handovers_.topic)
-      tail_.hold(topic, !(topic == outcomes_.topic ? core_.log().has_room_for_outcomes()
-                                                   : core_.log().has_room_for_commands()));
+  for (const std::string& topic : followed_) tail_.hold(topic, must_hold(topic));
   tail_.tick();
   core_.offer(ports_.timer.now(), ports_.wall(), [this](const std::string& agent, const uplink::CommandOffer& offer) {
     return ports_.uplink.connected() && ports_.uplink.answer(uplink::ack_topic(agent), uplink::encode(offer));
@@ -154,7 +168,8 @@ Instant CommandCarrier::deadline() const {
 void CommandCarrier::write_handovers() {
   record::BatchBuilder batch;
   for (const Handover& handover : core_.take_handovers(handovers_at_once))
-    batch.append(ports_.wall().value(), as_bytes(handover.channel.site), as_bytes(handover_json(handover)));
+    batch.append(ports_.wall().value(), as_bytes(handover_key(handover, ports_.wall())),
+                 as_bytes(handover_json(handover)));
   write(handovers_, batch);
 }
 
@@ -187,6 +202,9 @@ std::string CommandCarrier::problem() const {
     if (tail_.is_denied(topic)) return denial_text("read", topic);
   for (const Writing* writing : {&handovers_, &outcomes_})
     if (writing->denied) return denial_text("write", writing->topic);
+  if (tail_.read_until(register_) && !register_marked_)
+    return "commands reach no site, because the record of the agents' sites is lost: see `edgelog site rebuild "
+           "--dry-run`";
   return "";
 }
 

@@ -1,7 +1,7 @@
 #pragma once
-// The driver of gateway/core/commands.h. It follows the declared topics, the outcomes and the handovers, publishes the
-// offers, and writes handovers and the server's outcomes. Without a declaration it asks the log nothing.
-// Owner's thread only.
+// The driver of gateway/core/commands.h. It follows the register of sites, the declared topics, the outcomes and the
+// handovers, publishes the offers, and writes handovers and the server's outcomes. Without a declaration it asks the
+// log nothing. Owner's thread only.
 #include <functional>
 #include <string>
 
@@ -41,6 +41,7 @@ class CommandCarrier {
   const client::TopicState* find_topic(std::string_view name) const;
   std::string fault_of(const std::string& topic, const fleet::Declaration& declaration) const;
   void read_again();
+  bool must_hold(const std::string& topic) const;
   void take(const Tail::Record& record);
   void write_handovers();
   void write_outcomes();
@@ -57,7 +58,8 @@ class CommandCarrier {
   std::vector<std::string> followed_;
   std::string fault_;
   Writing handovers_, outcomes_;
-  bool due_ = false;
+  const std::string register_;
+  bool due_ = false, register_marked_ = false;
   record::Compressor compressor_;
 };
 

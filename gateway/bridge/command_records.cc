@@ -1,8 +1,14 @@
 #include "gateway/bridge/command_records.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
 #include "common/fleet/declaration.h"
 #include "common/json/builder.h"
 #include "common/json/object.h"
+#include "common/text/strings.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -35,6 +41,23 @@ std::optional<LoggedOutcome> read_logged_outcome(const Tail::Record& record) {
   auto outcome = fleet::read_outcome(text_of(record.view.value));
   if (!outcome || !fleet::is_said_by(*outcome, record.batch.producer_id)) return std::nullopt;
   return LoggedOutcome{std::move(outcome->id), std::string(text_of(record.view.key)), std::move(outcome->agent)};
+}
+
+std::optional<SiteAssignment> read_assignment(std::string_view key, std::string_view value) {
+  static constexpr std::array<std::string_view, 4> origins{"assumed", "report", "upgrade", "command"};
+  if (text::take_until(key, '/') != register_mark) return std::nullopt;
+  const std::string_view agent = text::take_until(key, '/');
+  const auto fields = agent.empty() || key.empty() ? std::nullopt : json::Object::parse(value);
+  if (!fields) return std::nullopt;
+  const auto origin = std::ranges::find(origins, fields->value("origin").text);
+  const int weight = origin == origins.end() ? 1 : static_cast<int>(origin - origins.begin());
+  return SiteAssignment{
+      std::string(agent), std::string(key), fields->is_true("ended"), {weight, fields->integer("since_ms")}};
+}
+
+std::string handover_key(const Handover& handover, WallMillis wall) {
+  return fmt::format("{}/{}/{}/{}/{}", handover.channel.site, handover.channel.topic, handover.holder.run.value(),
+                     handover.through.offset.value(), wall.value());
 }
 
 std::string handover_json(const Handover& handover) {

@@ -80,6 +80,12 @@ void CommandLog::supersede(const CommandChannel& channel, const std::string& key
     open_.at({channel.topic, earlier.mapped()}).superseded = true;
 }
 
+std::string CommandLog::refusal_of(const LoggedCommand& command) const {
+  if (std::string fault = fleet::command_fault(command.key, command.value); !fault.empty()) return fault;
+  const std::string_view site = sites_.site_around(fleet::site_of_command(command.key));
+  return site.empty() ? "" : "expected a device's name without a slash behind the site " + std::string(site);
+}
+
 std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand command) {
   const fleet::CommandId id = command.id;
   const auto known = topics_.find(id.topic);
@@ -89,7 +95,7 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
 
   const Duration age = age_of(id.sent, wall);
   Open open{std::move(command), "", "", std::min(id.sent, wall) + topic.declared.wait};
-  open.refusal = fleet::command_fault(open.logged.key, open.logged.value);
+  open.refusal = refusal_of(open.logged);
   if (open.refusal.empty()) open.site = fleet::site_of_command(open.logged.key);
   open.history = id.sent < topic.declared.declared || is_before_restore(topic.declared, id.epoch);  // K1
   if (age.value() < -uplink::command_ahead_max.value()) open.age_when_ahead = age;

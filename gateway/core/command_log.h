@@ -9,10 +9,12 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "common/fleet/outcome.h"
 #include "common/uplink/commands.h"
+#include "gateway/core/site_agents.h"
 
 namespace edgelog::gateway {
 
@@ -92,9 +94,12 @@ class CommandLog {
   std::optional<CommandChannel> add(WallMillis wall, LoggedCommand command);
   std::optional<CommandChannel> add(const LoggedOutcome& outcome);
   std::optional<CommandChannel> add(const Handover& handover);
+  // The register is read before the first command.
+  void add(SiteAssignment assignment) { sites_.add(std::move(assignment)); }
   // Everything in this topic, of any of the three kinds, that was committed before `as_of` has been added.
   void caught_up(const std::string& topic, Instant as_of);
 
+  const SiteAgents& sites() const { return sites_; }
   const CommandTopic* find_topic(const std::string& topic) const;
   // The earliest such instant of the topic, the outcomes and the handovers.
   std::optional<Instant> known_until(const std::string& topic) const;
@@ -133,6 +138,7 @@ class CommandLog {
   };
 
   uplink::CommandPosition position_of(const fleet::CommandId& id) const;
+  std::string refusal_of(const LoggedCommand& command) const;
   uplink::Command to_offer(WallMillis wall, const Open& open) const;
   const CommandHolder* holder_at(const CommandChannel& channel, uplink::CommandPosition position) const;
   bool had_early_outcome(Topic& topic, const Open& open);
@@ -143,6 +149,7 @@ class CommandLog {
   bool may_expire() const { return outcomes_until_ && handovers_until_; }
 
   CommandLimits limits_;
+  SiteAgents sites_;
   std::map<std::string, Topic> topics_;
   std::optional<Instant> outcomes_until_, handovers_until_;
   std::map<Place, Open> open_;

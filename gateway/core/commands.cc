@@ -28,9 +28,17 @@ void Commands::declare(const CommandTopics& topics) {
   declared_ = true;
   unread_.clear();
   for (const auto& [name, topic] : topics) unread_.insert(name);
+  declared_topics_ = unread_;
   handovers_.clear();
   metrics_.open.set(0);
   review_all();
+}
+
+void Commands::logged(SiteAssignment assignment) {
+  const std::string agent = assignment.agent, site = assignment.site;
+  log_.add(std::move(assignment));
+  for (const std::string& topic : declared_topics_) changed(CommandChannel{topic, site});
+  review_agent(agent);
 }
 
 void Commands::caught_up(const std::string& topic, Instant as_of) {
@@ -118,7 +126,10 @@ void Commands::offline(WallMillis wall, const std::string& agent) {
 }
 
 void Commands::twin(const std::string& agent, bool is_twin) {
-  if (!(is_twin ? twins_.insert(agent).second : twins_.erase(agent) > 0)) return;
+  if (is_twin ? twins_.insert(agent).second : twins_.erase(agent) > 0) review_agent(agent);
+}
+
+void Commands::review_agent(const std::string& agent) {
   for (auto at = polls_.lower_bound({agent, ""}); at != polls_.end() && at->first.first == agent; ++at)
     changed(CommandChannel{at->first.second, at->second.asked.site});
 }
@@ -127,8 +138,11 @@ uplink::OfferState Commands::state_of(const PollKey& key, const Poll& poll) cons
   const auto& [agent, topic] = key;
   if (!log_.find_topic(topic)) return uplink::OfferState::not_declared;
   if (twins_.contains(agent)) return uplink::OfferState::twins;
-  for (const std::string& other : agents_.at({topic, poll.asked.site}))
-    if (other != agent && !polls_.at({other, topic}).offline_since) return uplink::OfferState::other_agent;
+  const std::string& site = poll.asked.site;
+  if (!log_.sites().serves(agent, site)) return uplink::OfferState::other_agent;  // K6
+  for (const std::string& other : agents_.at({topic, site}))
+    if (other != agent && !polls_.at({other, topic}).offline_since && log_.sites().serves(other, site))
+      return uplink::OfferState::other_agent;
   return uplink::OfferState::open;
 }
 
@@ -154,8 +168,10 @@ std::optional<uplink::CommandOffer> Commands::next_offer(Instant now, WallMillis
   const CommandTopic* const topic = log_.find_topic(key.second);
   uplink::CommandOffer offer{poll.asked.run, poll.asked.asked_at, to_millis(now - poll.came),
                              key.second,     state_of(key, poll), topic ? to_millis(topic->wait) : 0};
+  // Until the log is known, so much of the register may be missing that a stranger would stop a site's own agent.
+  const auto known_until = log_.known_until(key.second);
+  if (!known_until && offer.state == uplink::OfferState::other_agent) return std::nullopt;
   if (offer.state == uplink::OfferState::open) {
-    const auto known_until = log_.known_until(key.second);
     if (!known_until) return std::nullopt;
     auto selection = log_.select(wall, {key.second, poll.asked.site}, {key.first, poll.asked.run}, poll.asked.taken);
     // An earlier run may have published the command and a later one, which this gateway has not read yet (K3).
@@ -221,9 +237,13 @@ std::string Commands::why_not_handed(WallMillis wall, const CommandChannel& chan
     return fmt::format(
         "no agent of site {} has asked for it: the site is offline, or has no [[command]] for this topic",
         channel.site);
-  std::string offline;
+  std::string offline, stranger;
   for (const std::string& agent : agents->second) {
     const auto& [key, poll] = *polls_.find({agent, channel.topic});
+    if (!log_.sites().serves(agent, channel.site)) {
+      stranger = fmt::format("only agent {} has asked for it, which is not recorded for site {}", agent, channel.site);
+      continue;
+    }
     if (poll.offline_since) {
       offline = fmt::format("agent {} has been offline for {}", agent, minutes_text(wall - *poll.offline_since));
       continue;
@@ -235,7 +255,7 @@ std::string Commands::why_not_handed(WallMillis wall, const CommandChannel& chan
       default: return fmt::format("agent {} is online, but the command ran out before its turn", agent);
     }
   }
-  return offline;
+  return offline.empty() ? stranger : offline;
 }
 
 std::string Commands::why_unanswered(WallMillis wall, const CommandLog::Open& open) const {

@@ -36,10 +36,11 @@ class Commands {
 
   // Forgets all that was read, so the driver reads again. No poll is answered before the first call.
   void declare(const CommandTopics& topics);
-  // These four are described in CommandLog.
+  // These five are described in CommandLog.
   void logged(WallMillis wall, LoggedCommand command) { changed(log_.add(wall, std::move(command))); }
   void logged(const Handover& handover) { changed(log_.add(handover)); }
   void logged(const LoggedOutcome& outcome) { changed(log_.add(outcome)); }
+  void logged(SiteAssignment assignment);
   void caught_up(const std::string& topic, Instant as_of);
   // The log has stamped the handover that was just read with this time. No command is offered as younger than it is by
   // that clock, so a gateway whose own clock is behind sends nothing late.
@@ -84,6 +85,7 @@ class Commands {
   void changed(const std::optional<CommandChannel>& channel);
   void set_due(const PollKey& key, Poll& poll, Instant at);
   void review_all();
+  void review_agent(const std::string& agent);
   void leave_channel(const PollKey& key, const Poll& poll);
   uplink::OfferState state_of(const PollKey& key, const Poll& poll) const;
   // Returns the offer to send now, if any, and sets when to look again.
@@ -97,6 +99,7 @@ class Commands {
   const CommandLimits limits_;
   CommandLog log_{limits_, {}};
   bool declared_ = false;
+  std::set<std::string> declared_topics_;
   std::set<std::string> unread_;  // topics whose polls wait for the log
   Shards owned_;
   std::set<std::string> twins_;

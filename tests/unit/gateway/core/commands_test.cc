@@ -242,6 +242,58 @@ TEST_F(CommandsTest, TwinsAndTwoAgentsOfASiteGetNothing) {
   EXPECT_TRUE(offered().empty()) << "it belongs to the other agent";
 }
 
+TEST_F(CommandsTest, AnAgentThatOnlyClaimsASiteTakesAndStopsNothing) {
+  core.logged(SiteAssignment{"ams", "ams"});
+  core.logged(SiteAssignment{"rtm", "rtm"});
+  command();
+  for (const char* stranger : {"rtm", "new"}) {
+    poll(stranger, RunId{2});
+    EXPECT_TRUE(offered().empty()) << stranger;
+    EXPECT_EQ(state, OfferState::other_agent);
+  }
+  poll();
+  EXPECT_FALSE(offered().at(0).handed_before);
+}
+
+TEST_F(CommandsTest, NobodyIsTurnedAwayBeforeTheRegisterWasRead) {
+  poll();
+  poll("rtm", RunId{2});
+  EXPECT_TRUE(offers().empty());
+}
+
+TEST_F(CommandsTest, CommandsFollowAMove) {
+  core.logged(SiteAssignment{"ams", "ams"});
+  core.logged(SiteAssignment{"box", "rtm"});
+  poll();
+  poll("box", RunId{2});
+  EXPECT_TRUE(offered().empty());
+  core.logged(SiteAssignment{"ams", "ams", true});
+  core.logged(SiteAssignment{"box", "ams", false, {3, 0}});
+  const LoggedCommand made = command();
+  ASSERT_EQ(offered().size(), 1U);
+  core.logged(LoggedOutcome{made.id, made.key, "box"});
+  EXPECT_EQ(core.log().size(), 0U);
+}
+
+TEST_F(CommandsTest, TheServerNamesAnAgentThatIsNotRecorded) {
+  core.logged(SiteAssignment{"ams", "ams"});
+  poll("box");
+  command();
+  pass(seconds(3600));
+  EXPECT_EQ(outcomes().at(0).outcome.reason, "only agent box has asked for it, which is not recorded for site ams");
+}
+
+TEST_F(CommandsTest, ADeviceWithASlashIsRefusedAtOnceAndASiteWithOneIsNot) {
+  core.logged(SiteAssignment{"ams", "ams"});
+  core.logged(SiteAssignment{"annex", "ams/annex"});
+  for (const char* key : {"ams/a/b/c", "ams/annex/b", "campus/a/b"}) command(key);
+  const auto said = outcomes();
+  ASSERT_EQ(said.size(), 1U);
+  EXPECT_EQ(said[0].key, "ams/a/b/c");
+  EXPECT_EQ(said[0].outcome.fate, fleet::Fate::refused);
+  EXPECT_FALSE(core.log().sites().serves("new", "ams/a/b"));
+}
+
 TEST_F(CommandsTest, APollIsAnsweredAgainWhenItsTopicIsDeclared) {
   core.declare({});
   poll();

@@ -1,0 +1,34 @@
+#pragma once
+// Which agent may take which site's commands, by the register of sites in edgelog.watch. The rule is that of
+// cli/model/site_register.h, which writes the register. Pure.
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace edgelog::gateway {
+
+// A record of the register. None is ever removed.
+struct SiteAssignment {
+  std::string agent, site;
+  bool ended = false;
+  std::pair<int, std::int64_t> rank = {};  // its origin and time; of an agent's open assignments, the highest counts
+};
+
+class SiteAgents {
+ public:
+  void add(SiteAssignment assignment);
+  // An agent serves the site that is recorded for it. Without one, it serves the site that it names, unless another
+  // agent has served that, or the name reads as a device of a recorded site.
+  bool serves(const std::string& agent, const std::string& site) const;
+  // The recorded site whose name and a slash begin `name`, unless `name` is recorded itself. Else it is empty.
+  std::string_view site_around(std::string_view name) const;
+
+ private:
+  std::map<std::string, std::map<std::string, SiteAssignment>> by_agent_;  // and by site
+  std::map<std::string, std::set<std::string>, std::less<>> by_site_;      // all agents that have ever served it
+};
+
+}  // namespace edgelog::gateway
