@@ -128,7 +128,8 @@ void Survey::attribute_register(Snapshot& snapshot, bool complete, bool has_read
   } else if (complete && !sites.has_begun()) {
     const auto has_viewer = has_viewer_of_sites(cluster_);
     if (!has_viewer) snapshot.unreadable.push_back(has_viewer.error().what);
-    if (has_viewer && *has_viewer) sites.set_trace(SiteRegister::Trace::viewer);
+    // Like a viewer of sites, a topic for commands is only added once there is a register.
+    if ((has_viewer && *has_viewer) || !command_topics_.empty()) sites.set_trace(SiteRegister::Trace::viewer);
     complete = has_viewer && has_read_alerts;
   }
   attribute_buildings(snapshot, std::move(sites), complete);
