@@ -17,9 +17,8 @@ Error back_from_outage() { return {Code::io, "the brokers are back"}; }
 
 bool reads_another_query(const Assignment& task) {
   const auto links = task.environment.links();
-  return std::ranges::any_of(task.query.sources, [&](const Source& source) {
-    return !links->writers(task.query.name, source.topic).empty();
-  });
+  return std::ranges::any_of(
+      task.query.sources, [&](const Source& source) { return !links->writers(task.query.name, source.topic).empty(); });
 }
 
 }  // namespace

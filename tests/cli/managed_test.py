@@ -10,6 +10,7 @@ import pytest
 from procs import metrics, ready
 
 from tests.cli.managed_world import ManagedWorld, Traffic, mapping
+from tests.support.thermostat import command_table
 
 OWN = '[[input]]\nname = "site"\nmapping = "own.toml"\n'
 RENAMES = mapping(event='value = { number = { field = "count" } }')
@@ -93,6 +94,11 @@ class Rollouts(ManagedWorld):
             '[[topic.event]]', 'device = "front"\n[[topic.event]]'))
         self.assertIn('refused: it stops reading events/doors/fire-exit', self.apply(1, '--dry-run'))
         self.assertIn('accepted: it stops reading events/doors/fire-exit', self.apply(0, '--dry-run', '--allow-loss'))
+
+    def test_a_bundle_cannot_add_a_table_for_commands(self):
+        site = self.site('a1').start()
+        self.write_fleet([site], command_table())
+        self.assertRegex(self.apply(1), 'refused: .*command')
 
     def test_a_forgotten_site_stays_forgotten_until_it_connects(self):
         site = self.site('a1').start()

@@ -11,7 +11,9 @@ import time
 
 import pytest
 from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient
 from procs import Trouble, get, metrics, ready, write_text
+from sites import Site
 
 from tests.e2e import logs
 from tests.support import harness
@@ -28,6 +30,10 @@ def now_ms():
 
 def until(probe, what):
     return harness.until(probe, what, SECONDS, pause=0.1)
+
+
+def answer_of(admin):
+    return get(f'{admin}/readyz')[1]
 
 
 class Building(Installation):
@@ -155,6 +161,26 @@ class Daily(BuildingTest):
         world.pass_marker()
         self.assertNotIn('ams/office-7', [key for key, _, _ in world.read('setpoints')])
 
+    def test_an_agent_that_claims_the_site_neither_stops_nor_takes_its_commands(self):
+        world = self.world
+        world.run('agent', 'move', 'ams', '--site', 'ams')
+        stranger = Site(world.stack, 1, 'rtm', 'edgelog-devices', 'ams', streams=TABLES, subscribe=True)
+        self.addCleanup(stranger.stop)
+        stranger.mosquitto.start()
+        stranger.agent.start()
+        until(lambda: stranger.agent.must_run() or 'not recorded for its site' in answer_of(stranger.admin), 'it is told why')
+        world.pass_marker()
+        world.site.link.cut()
+        try:
+            until(lambda: not next(row for row in world.rows('agent', 'list') if row['agent'] == 'ams')['online'], 'ams is offline')
+            waiting = world.command('office-11', 18)
+            silent = world.outcome(world.command('office-11', 19, topic='hurry'))
+        finally:
+            world.site.link.restore()
+        self.assertEqual((silent['outcome'], silent['by']), ('unknown', 'server'))
+        self.assertEqual([world.outcome(waiting)[name] for name in ('outcome', 'agent')], ['published', 'ams'])
+        self.assertRegex(world.run('send', 'setpoints', 'ams/office-11/x', '{"setpoint":18}', code=1).stdout, 'refused: .*slash')
+
     def test_a_query_sends_its_first_results_and_no_corrections(self):
         world = self.world
         world.topic('wishes')
@@ -236,6 +262,52 @@ class History(BuildingTest):
         self.assertEqual(world.outcome(waiting)['outcome'], 'expired')
         world.pass_marker()
         self.assertEqual(world.thermostats.setpoints('office-2'), [])
+
+    def test_a_copy_of_the_topic_is_not_carried_out(self):
+        world, file = self.world, self.folder / 'copied'
+        if self.args.log != 'cloud-broker':
+            self.skipTest('only our broker has backups')
+        with world.offline():
+            waiting = world.command('office-4', 15)
+            world.run('backup', file, '--root', self.folder)
+            world.run('topic', 'delete', 'setpoints', '--yes')
+            world.run('restore', file, '--root', self.folder, '--topic', 'setpoints', '--as', 'setpoints', '--yes')
+            world.run('topic', 'set', 'setpoints', '--commands', '12h', '--yes')
+        self.assertEqual(world.outcome(waiting)['outcome'], 'expired')
+        world.pass_marker()
+        self.assertEqual(world.thermostats.setpoints('office-4'), [])
+
+    def test_a_correction_is_no_command_behind_further_queries(self):
+        world = self.world
+        world.topic('wishes')
+        write_text(self.folder / 'queries/strongest.toml', 'sql = "SELECT key, max(c) AS c FROM wishes GROUP BY key"\n'
+                   'to = "strongest"\nfrom.wishes = { c = "number" }\nwindow = "1s"\nwait = "0s"\n')
+        write_text(self.folder / 'queries/modest.toml', 'sql = "SELECT key, c FROM strongest WHERE c < 24"\n'
+                   'to = "modest"\nfrom.strongest = { c = "number" }\n')
+        write_text(self.folder / 'queries/obey.toml', 'sql = "SELECT key, c AS setpoint FROM modest"\n'
+                   'to = "setpoints"\nfrom.modest = { c = "number" }\n')
+        admin = f'127.0.0.1:{world.base + 811}'
+        queries = world.start('queries', world.bin / 'edgelog-streams', '--brokers', world.brokers, '--data',
+                              self.folder / 'state', '--queries', self.folder / 'queries', '--admin', admin)
+        self.addCleanup(queries.stop)
+        until(lambda: queries.must_run() or ready(f'http://{admin}'), 'the queries run')
+        wished_ms = (now_ms() // 1000 + 1) * 1000
+        world.produce('wishes', [{'key': 'ams/office-5', 'value': '{"c":19}', 'timestamp': wished_ms}])
+        until(lambda: world.thermostats.setpoints('office-5'), 'the first result is carried out')
+        world.produce('wishes', [{'key': 'ams/office-5', 'value': '{"c":21}', 'timestamp': wished_ms}])
+        until(lambda: any(b'"setpoint":21' in (value or b'') for _, value, _ in world.read('setpoints')), 'the correction')
+        world.pass_marker()
+        self.assertEqual(world.thermostats.setpoints('office-5'), [19])
+
+    def test_a_lost_register_stops_commands_until_it_is_rebuilt(self):
+        world = self.world
+        admin = AdminClient(world.kafka)
+        admin.delete_topics(['edgelog.watch'])['edgelog.watch'].result(SECONDS)
+        for gateway in world.stack.admins():
+            until(lambda gateway=gateway: 'site rebuild' in answer_of(gateway), 'the gateway says so')
+        waiting = world.command('office-6', 15)
+        world.run('site', 'rebuild', '--yes')
+        self.assertEqual(world.outcome(waiting)['outcome'], 'published')
 
     def test_without_its_handovers_a_topic_must_be_declared_again(self):
         world = self.world
