@@ -78,8 +78,23 @@ Status check_time_value(Draft& draft, sqlite::Database& database, std::span<cons
   return Ok{};
 }
 
+// What a calendar or a wall clock shows, as opposed to an instant.
+bool lacks_zone(const Expression& time) {
+  const Expression& inner = plain(time);
+  if (const auto written = text::parse_iso8601(literal_text(inner))) return !written->offset_minutes;
+  if (date_form_of(inner) == DateForm::day || calls(inner, {"local_time"})) return true;
+  if (!calls(inner, {"datetime", "strftime"})) return false;
+  return std::ranges::any_of(inner.operands, lacks_zone);
+}
+
 Status check_local_time(Draft& draft, const Expression& call) {
   const Expression &time = call.operands[0], &zone = call.operands.back();
+  // AT TIME ZONE would make an instant of such a time. This function would shift it the other way.
+  if (draft.reads_instants && &zone != &time && lacks_zone(time))
+    return draft.refuse(time,
+                        "{}() takes an instant, but {} has no zone; to read it as a local time, leave this call out, "
+                        "and give --zone (zone in a query file) or compare it with local_time(event_time, {})",
+                        call.name, draft.written(time), draft.written(zone));
   if (is_seconds(time) && draft.written(plain(time).operands[1]) == "1000")
     return draft.refuse(call, "{}() takes milliseconds; remove the division", call.name);
   if (gives_seconds(time))

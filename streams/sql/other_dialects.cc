@@ -5,14 +5,15 @@
 #include <span>
 
 #include "common/text/strings.h"
+#include "streams/query/zone.h"
 #include "streams/sql/tokens.h"
 
 namespace edgelog::streams {
 namespace {
 
 struct ForeignForm {
-  // Runs of tokens, separated by |. ' stands for any text, 0 for any number, _ for any name, and $ for the start of
-  // the statement. A text in quotes stands for itself, in any case.
+  // Runs of tokens, separated by |. ' stands for any text, 0 for any number, _ for any name, @zone for a text that
+  // names a time zone, and $ for the start of the statement. A text in quotes stands for itself, in any case.
   std::string_view spellings;
   std::string_view advice;
 };
@@ -37,7 +38,8 @@ constexpr auto forms_for_times = std::to_array<ForeignForm>({
   {"extract (|date_part (|datepart (|year (|month (|day (|hour (|minute (|dayofweek (|isodow (",
    "for a part of a time write CAST(strftime('%H', event_time) AS INTEGER), with %Y for the year, %m the month, %d the "
    "day, %H the hour, %M the minute, %S the second, %j the day of the year and %w the weekday, in which Sunday is 0"},
-  {"( epoch from|'epoch'|epoch (", "the seconds since 1970 are 1.0 * unixepoch(x)"},
+  {"( epoch from|'epoch'|epoch (",
+   "the seconds since 1970 are 1.0 * unixepoch(x); divide seconds by 60.0 or 3600.0, or the fraction is lost"},
   {"isodow|'isodow'", "ISODOW is (strftime('%w', x) + 6) % 7 + 1"},
   {"( week from|date_part ( 'week'|week (|isoyear|'isoyear'|'iw'|'iyyy-iw'",
    "the ISO week is floor((strftime('%j', x, '-3 days', 'weekday 4') + 6) / 7.0), and its year "
@@ -53,10 +55,13 @@ constexpr auto forms_for_times = std::to_array<ForeignForm>({
    "for date_trunc() write date(event_time) for the day, date(event_time, 'start of month') or 'start of year', and "
    "datetime(event_time) for the second"},
   {"time_bucket (|date_bin (",
-   "for buckets of 15 minutes write datetime(unixepoch(event_time) / 900 * 900, 'unixepoch')"},
+   "for buckets of 15 minutes write datetime(unixepoch(event_time) / 900 * 900, 'unixepoch'), but for days "
+   "date(event_time), since a local day may have 23 or 25 hours"},
   {"now (|today (|localtimestamp", "for the present write datetime('now') or date('now')"},
-  {"at time zone|timezone (",
+  {"at time zone|timezone (|@zone",
    "for another zone write local_time(event_time, 'Europe/Amsterdam'), which the date functions take"},
+  {"at time zone|timezone (|@zone|set timezone|set time zone",
+   "with --zone Europe/Amsterdam, event_time and all dates that you write are in that zone, and the SELECT names none"},
   {"to_char (|dayname (|monthname (",
    "to format a time write strftime('%Y-%m-%d %H:%M', event_time), and a number printf('%.1f', x); for names write "
    "CASE strftime('%w', x) WHEN '0' THEN 'Sunday' ... END, or CASE strftime('%m', x) WHEN '01' THEN ... END"},
@@ -83,6 +88,8 @@ constexpr auto other_forms = std::to_array<ForeignForm>({
   {"percentile_disc (|quantile_disc (",
    "for a discrete percentile of each group g write SELECT g, min(x) FROM (SELECT g, x, cume_dist() OVER (PARTITION BY "
    "g ORDER BY x) AS share FROM topic WHERE x IS NOT NULL) WHERE share >= 0.95 GROUP BY g"},
+  {"within group ( order by _ desc|within group ( order by _ . _ desc",
+   "with DESC, a percentile is percentile(x, 100 - 95), and a discrete one takes max(x) and ORDER BY x DESC"},
   {"mode (",
    "for the commonest value of each group g write SELECT g, x FROM (SELECT g, x, row_number() OVER (PARTITION BY g "
    "ORDER BY count(*) DESC, x) AS n FROM topic WHERE x IS NOT NULL GROUP BY g, x) WHERE n = 1"},
@@ -133,13 +140,16 @@ constexpr auto other_forms = std::to_array<ForeignForm>({
   {"generate_series (",
    "for a series write WITH RECURSIVE s(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 23), and "
    "date('2026-03-01', n || ' days') or datetime('2026-03-01', n || ' hours') for its times"},
-  {"width_bucket (", "for buckets write floor(x / 10) * 10"},
+  {"width_bucket (", "for width_bucket(x, a, b, n) write max(0, min(n + 1, floor(1.0 * n * (x - a) / (b - a)) + 1))"},
   {"try_cast (", "CAST(x AS REAL) gives NULL for a text that is no number"},
 });
 // clang-format on
 
 bool is_spelled(const Token& token, std::string_view word, std::string_view sql) {
   if (word == "_") return token.is_name;
+  if (word == "@zone")
+    return token.is("'") && token.end - token.at > 2 &&
+           Zone::named(std::string(sql.substr(token.at + 1, token.end - token.at - 2))).has_value();
   if (word.size() == 1 || !word.starts_with('\'')) return token.is(word);
   return text::lower_case(sql.substr(token.at, token.end - token.at)) == word;
 }

@@ -65,11 +65,23 @@ void call_checked_millis(sqlite3_context* context, int, sqlite3_value** argument
                        "a local time needs the milliseconds since 1970, such as time_ms; multiply seconds by 1000", -1);
 }
 
+// SQLite knows the offset +01:00, but neither PostgreSQL's +01 nor strftime's +0100.
+void return_readable_date(sqlite3_context* context, sqlite3_value* date) {
+  const std::string_view given = sqlite3_value_type(date) == SQLITE_TEXT ? text_of(date) : std::string_view();
+  const std::size_t sign = given.find_first_of("+-", std::string_view("2026-03-01").size());
+  if (sign != std::string_view::npos && given.find(':', sign) == std::string_view::npos)
+    if (const auto time = text::parse_iso8601(given); time && time->offset_minutes) {
+      const std::string_view minutes = given.substr(sign + 3);
+      return return_text(context, fmt::format("{}:{}", given.substr(0, sign + 3), minutes.empty() ? "00" : minutes));
+    }
+  sqlite3_result_value(context, date);
+}
+
 // A device's "now" would be the time at which the SELECT runs.
 void call_not_now(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (sqlite3_value_type(arguments[0]) == SQLITE_TEXT && text::lower_case(text_of(arguments[0])) == "now")
     return return_text(context, "no date");
-  sqlite3_result_value(context, arguments[0]);
+  return_readable_date(context, arguments[0]);
 }
 
 // SQLite takes 30 February for a day in March.
@@ -96,7 +108,7 @@ void call_written_date(sqlite3_context* context, int, sqlite3_value** arguments)
   if (is_text &&
       (spelled_number(text_of(arguments[0])).tag != Cell::is_null || text::lower_case(text_of(arguments[0])) == "now"))
     return return_text(context, "no date");
-  sqlite3_result_value(context, arguments[0]);
+  return_readable_date(context, arguments[0]);
 }
 
 // A day that the new month lacks becomes its last one.

@@ -1,6 +1,7 @@
 // A time may be milliseconds, seconds or a text, and SQLite computes with any two of them. These rules refuse that.
 #include <algorithm>
 
+#include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "streams/sql/other_dialects.h"
 #include "streams/sql/rules.h"
@@ -65,6 +66,20 @@ Status check_units(Draft& draft, const std::vector<const Expression*>& operands,
   return Ok{};
 }
 
+// The offset would turn the text into UTC, while the other side stays the clock of its zone.
+Status check_offsets(Draft& draft, const std::vector<const Expression*>& operands) {
+  const auto local = std::ranges::find_if(operands, [](const Expression* each) {
+    const Expression& call = plain(*each);
+    return calls(call, {"local_time"}) && call.operands.size() == 2 && literal_text(call.operands[1]) != "UTC";
+  });
+  if (local == operands.end()) return Ok{};
+  for (const Expression* operand : operands)
+    if (const auto time = text::parse_iso8601(literal_text(*operand)); time && time->offset_minutes)
+      return draft.doubt(*operand, "{} has no UTC offset, but {} has one; leave it out, or compare with event_time",
+                         draft.written(**local), draft.written(*operand));
+  return Ok{};
+}
+
 // SQLite would take a date for its year.
 Status check_arithmetic(Draft& draft, const Expression& expression) {
   if (!takes_numbers(expression) && !is_cast_to_number(expression)) return Ok{};
@@ -122,7 +137,9 @@ Status check_times(Draft& draft, const Expression& expression) {
   if (!is_cast_to_missing_type(expression)) TRY(check_arithmetic(draft, expression));
   if (is_operation(expression, {"-"}) && expression.operands.size() == 2)
     return check_units(draft, {&expression.operands.front(), &expression.operands.back()}, false);
-  return check_units(draft, compared_operands(expression), true);
+  const std::vector<const Expression*> compared = compared_operands(expression);
+  TRY(check_offsets(draft, compared));
+  return check_units(draft, compared, true);
 }
 
 }  // namespace edgelog::streams

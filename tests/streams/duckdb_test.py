@@ -133,6 +133,18 @@ ADVISED = [
      "SELECT DISTINCT floor((strftime('%j', event_time, '-3 days', 'weekday 4') + 6) / 7.0), "
      "(strftime('%w', event_time) + 6) % 7 + 1, ceil(strftime('%m', event_time) / 3.0), "
      "date(event_time, 'start of month', -((strftime('%m', event_time) - 1) % 3) || ' months') FROM climate ORDER BY 1, 2"),
+    ("SELECT extract(epoch FROM max(event_time) - min(event_time)) / 3600 FROM climate WHERE event_time < '2024-10-27'",
+     'by 60.0 or 3600.0',
+     "SELECT (unixepoch(max(event_time)) - unixepoch(min(event_time))) / 3600.0 FROM climate WHERE event_time < '2024-10-27'"),
+    *[(f'SELECT count(*) FROM climate WHERE event_time < {time}', 'with --zone Europe/Amsterdam',
+       "SELECT count(*) FROM climate WHERE event_time < '2024-10-27 12:00'")
+      for time in (f"TIMESTAMP '2024-10-27 12:00' AT TIME ZONE '{ZONE}'", f"timezone('{ZONE}', TIMESTAMP '2024-10-27 12:00')")],
+    *[(f"SELECT count(*) FROM climate GROUP BY time_bucket(INTERVAL '1 day', event_time, '{ZONE}') ORDER BY 1", advice,
+       'SELECT count(*) FROM climate GROUP BY date(event_time) ORDER BY 1') for advice in ('with --zone', 'for days date(')],
+    ('SELECT percentile_cont(0.9) WITHIN GROUP (ORDER BY lux DESC) FROM climate', 'percentile(x, 100 - 95)',
+     'SELECT percentile(lux, 100 - 90) FROM climate'),
+    ('SELECT width_bucket(lux, 200, 800, 4), count(*) FROM climate GROUP BY 1 ORDER BY 1', 'max(0, min(n + 1, floor(',
+     'SELECT max(0, min(4 + 1, floor(1.0 * 4 * (lux - 200) / (800 - 200)) + 1)), count(*) FROM climate GROUP BY 1 ORDER BY 1'),
     ("SELECT 'n' || count(*) + 1 FROM climate", "'hour ' || (h + 1)", "SELECT 'n' || (count(*) + 1) FROM climate"),
     ('SELECT count(*) FROM climate WHERE random() < 1.0', 'random() / 1.8447e19 + 0.5',
      'SELECT count(*) FROM climate WHERE (random() / 1.8447e19 + 0.5) < 1.0'),
@@ -140,6 +152,14 @@ ADVISED = [
      'SELECT * FROM (SELECT lux FROM climate ORDER BY lux LIMIT 1) UNION ALL SELECT * FROM (SELECT 7) ORDER BY 1'),
     ("SELECT count(*) FROM climate JOIN (VALUES ('lab')) AS v(room) ON room = device", 'WITH t(a, b) AS (VALUES',
      "WITH v(room) AS (VALUES ('lab')) SELECT count(*) FROM climate JOIN v ON room = device"),
+]  # fmt: skip
+
+# Conditions that would be wrong by a zone's offset, and a part of their refusal.
+SHIFTED = [
+    ("event_time < local_time('2024-10-27 00:00', 'Asia/Tokyo')", 'takes an instant'),
+    ("event_time < local_time(date(event_time), 'Asia/Tokyo')", 'takes an instant'),
+    ("event_time < local_time(datetime(local_time(event_time, 'Asia/Tokyo'), 'start of day'), 'Asia/Tokyo')", 'takes an instant'),
+    ("local_time(event_time, 'Asia/Tokyo') >= '2024-10-27 00:00+09'", 'has no UTC offset'),
 ]  # fmt: skip
 
 
@@ -161,6 +181,8 @@ class Questions(live.TestCase):
         self.duck.execute(f"""SET TimeZone = '{ZONE}'; CREATE TABLE rooms (device TEXT, floor INT);
             CREATE TABLE climate (site TEXT, device TEXT, event_time TIMESTAMPTZ, arrival_time TIMESTAMPTZ,
                                   temperature_c DOUBLE, lux DOUBLE, extra STRUCT(loc TEXT))""")
+        self.duck.execute("""CREATE MACRO width_bucket(x, low, high, n) AS
+            CASE WHEN x < low THEN 0 WHEN x >= high THEN n + 1 ELSE 1 + floor((x - low) / ((high - low) / n)) END""")
         self.duck.executemany('INSERT INTO rooms VALUES (?, ?)', ROOMS)
         (self.folder / 'rooms.csv').write_text('device,floor\n' + ''.join(f'{name},{floor}\n' for name, floor in ROOMS))
         self.stage = self.open_stage(self.open_log())
@@ -201,6 +223,10 @@ class Questions(live.TestCase):
             with self.subTest(sql):
                 self.ask(sql)
                 self.assertIn(note, self.stderr)
+        for condition, advice in SHIFTED:
+            with self.subTest(condition):
+                self.ask(f'SELECT count(*) FROM climate WHERE {condition}', code=2)
+                self.assertIn(advice, self.stderr)
         for sql, advice, again in ADVISED:
             with self.subTest(sql):
                 self.ask(sql, code=2)

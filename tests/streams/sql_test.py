@@ -382,6 +382,15 @@ class Dates(Queries):
             'zone = "text"',
         )
 
+    def test_a_field_may_spell_its_offset_in_any_way(self):
+        offsets = '+01:00', '+01', '.25+0100', '-0330'
+        times = [f'2026-03-01 {clock}' for clock in ('07:30:00', '07:30:00', '07:30:00', '12:00:00')]
+        self.expect(
+            [('SELECT datetime(at) AS r FROM t', times), ("SELECT ifnull(datetime(at, '+0 days'), '') AS r FROM t", times)],
+            [record(at=f'2026-03-01 08:30:00{offset}') for offset in offsets],
+            'at = "text"',
+        )
+
     def test_the_zone_of_the_query_is_the_default(self):
         self.expect([('SELECT local_hour(time_ms) AS r FROM t', [9])], [record()], '', WINDOW + 'zone = "Asia/Tokyo"')
         self.refused([('SELECT local_hour(time_ms) FROM t', 'a zone such as')], [record()])
