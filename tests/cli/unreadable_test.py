@@ -65,7 +65,7 @@ COMMANDS = [
 AUDIT = 'audit --action create-topic --topic doors --json', lambda out: len(rows(out)), 1
 # It notes the topic's first and last event in its request. No lake runs, so it fails in any case.
 ERASE = 'lake erase doors --where n=7 --lake absent --wait 1s --yes'
-# These count what they would delete. Only the time of the oldest event comes from the bucket.
+# These count what they would delete. They leave out the time of the oldest event if the bucket does not give it at once.
 COUNTS = ['topic delete doors --dry-run', 'topic set doors --retention 1m --dry-run']
 # These read the bucket themselves.
 RESTORES = [
@@ -273,7 +273,7 @@ class Bucket(Probes):
         self.empty_the_cache()
         self.assertTrue(self.erasure_is_stored('60s'))
         self.empty_the_cache()
-        self.assertRegex(self.must(COUNTS[0]), f'{EVENTS + 1} events since')
+        self.assertRegex(self.must(COUNTS[0]), f'its {EVENTS + 1} events')
         self.empty_the_cache()
         self.start_console('20s')
         self.await_devices()
