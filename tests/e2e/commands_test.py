@@ -172,7 +172,8 @@ class Daily(BuildingTest):
         world.pass_marker()
         world.site.link.cut()
         try:
-            until(lambda: not next(row for row in world.rows('agent', 'list') if row['agent'] == 'ams')['online'], 'ams is offline')
+            until(lambda: b'"online":false' in [value for key, value, _ in world.read('edgelog.fleet') if key == 'ams'][-1],
+                  'ams is offline')
             waiting = world.command('office-11', 18)
             silent = world.outcome(world.command('office-11', 19, topic='hurry'))
         finally:
