@@ -98,7 +98,7 @@ class Rollouts(ManagedWorld):
     def test_a_bundle_cannot_add_a_table_for_commands(self):
         site = self.site('a1').start()
         self.write_fleet([site], command_table())
-        self.assertRegex(self.apply(1), 'refused: .*command')
+        self.assertIn('expected no `command`', self.apply(2))
 
     def test_a_forgotten_site_stays_forgotten_until_it_connects(self):
         site = self.site('a1').start()
