@@ -386,9 +386,9 @@ class Dates(Queries):
         offsets = '+01:00', '+01', '.25+0100', '-0330'
         times = [f'2026-03-01 {clock}' for clock in ('07:30:00', '07:30:00', '07:30:00', '12:00:00')]
         self.expect(
-            [('SELECT datetime(at) AS r FROM t', times), ("SELECT ifnull(datetime(at, '+0 days'), '') AS r FROM t", times)],
-            [record(at=f'2026-03-01 08:30:00{offset}') for offset in offsets],
-            'at = "text"',
+            [('SELECT datetime(seen) AS r FROM t', times), ("SELECT ifnull(datetime(seen, '+0 days'), '') AS r FROM t", times)],
+            [record(seen=f'2026-03-01 08:30:00{offset}') for offset in offsets],
+            'seen = "text"',
         )
 
     def test_the_zone_of_the_query_is_the_default(self):
