@@ -25,7 +25,7 @@ from tests.bench import lake_price
 from tests.bench.rounds import Figure, warm_up
 from tests.connect import house
 from tests.connect.kafka_connect import VERSION, KafkaConnect, Unavailable
-from tests.connect.world import World
+from tests.connect.world import Connectors
 from tests.support import harness, lake_readers
 
 NUMBERS = itertools.count()  # each round has a consumer group and a table of its own
@@ -60,7 +60,7 @@ def generated_records() -> Iterator[Record]:
         yield room, json.dumps(event | {'temperature_c': number % 170 / 10}).encode(), 1_700_000_000_000 + 60_000 * number
 
 
-def fill(world: World, topic: str, records: list[Record], copies: int) -> None:
+def fill(world: Connectors, topic: str, records: list[Record], copies: int) -> None:
     from confluent_kafka import Producer
     world.create(topic, **{'retention.ms': '-1'})
     producer = Producer(
@@ -122,8 +122,8 @@ def peak_mb(process: Process) -> float:
     return next(int(line.split()[1]) for line in lines if line.startswith('VmHWM:')) * 1024 / 1e6
 
 
-def round_of_peer(world: World, peer: KafkaConnect, total: int) -> float:
-    name, warehouse = f'peer{next(NUMBERS)}', world.data / 'warehouse'
+def round_of_peer(world: Connectors, peer: KafkaConnect, total: int) -> float:
+    name, warehouse = f'peer{next(NUMBERS)}', world.folder / 'warehouse'
     world.create(f'control-{name}')
     peer.request('PUT', f'{name}/config', json.dumps({
         'connector.class': 'org.apache.iceberg.connect.IcebergSinkConnector', 'tasks.max': 1, 'topics': 'backlog',
@@ -139,14 +139,14 @@ def round_of_peer(world: World, peer: KafkaConnect, total: int) -> float:
     return rate
 
 
-def round_of_lake(world: World, total: int) -> float:
+def round_of_lake(world: Connectors, total: int) -> float:
     name = f'round{next(NUMBERS)}'
     process = (
-        world.worker(f'[lake.{name}]\ntopics = ["backlog"]\nurl = "{world.data / name}"\ncommit_every = "1s"\n').start().process
+        world.worker(f'[lake.{name}]\ntopics = ["backlog"]\nurl = "{world.folder / name}"\ncommit_every = "1s"\n').start().process
     )
-    rate = steady_rate(process, world.data / name / 'topics/backlog', total, PEER_SECONDS)
+    rate = steady_rate(process, world.folder / name / 'topics/backlog', total, PEER_SECONDS)
     process.stop()
-    shutil.rmtree(world.data / name)
+    shutil.rmtree(world.folder / name)
     say(f'  edgelog: {rate:,.0f} records/s')
     return rate
 
@@ -154,7 +154,7 @@ def round_of_lake(world: World, total: int) -> float:
 class Trickle(threading.Thread):
     """Stores an event each second, and notes how long each takes to show in the table."""
 
-    def __init__(self, world: World, table: Path) -> None:
+    def __init__(self, world: Connectors, table: Path) -> None:
         super().__init__(daemon=True)
         self.world, self.table, self.enough = world, table, threading.Event()
         self.delays: list[float] = []
@@ -193,12 +193,12 @@ def main() -> int:
         sys.exit('install python3-confluent-kafka')
     class_path, recorded = peer_class_path(), (house.RECORDINGS / 'nordwijk').is_dir()
     raise_when_stopped()
-    with World(programs(args.bin)) as world:
-        peer = KafkaConnect(world.data / 'peer', world.brokers, class_path)
+    with Connectors(programs(args.bin)) as world:
+        peer = KafkaConnect(world.folder / 'peer', world.brokers, class_path)
         try:
             peer.process.start()
             records = list(house_records() if recorded else generated_records())
-            total, tables = len(records) * args.copies, world.data / 'defaults/topics'
+            total, tables = len(records) * args.copies, world.folder / 'defaults/topics'
             say(f'Storing {total:,} events of the {"recorded" if recorded else "generated"} house')
             fill(world, 'house', records, 1)
             fill(world, 'backlog', records, args.copies)

@@ -9,7 +9,7 @@ import time
 
 from procs import programs, say
 
-from tests.connect.world import World
+from tests.connect.world import Connectors
 from tests.support import harness
 from tests.support.quirky_s3 import QuirkyS3
 
@@ -23,12 +23,12 @@ def month_of(counts: collections.Counter[str], seconds: float) -> dict[str, floa
     return {kind: counts[kind] * MONTH_SECONDS / (seconds * SPEED) + HOURLY.get(kind, 0) * 720 for kind in DOLLARS_A_MILLION}
 
 
-def prices(world: World, seconds: float) -> dict[str, float]:
+def prices(world: Connectors, seconds: float) -> dict[str, float]:
     topics, dollars = [f'priced{n}' for n in range(TABLES)], {}
     turns = itertools.cycle(topics)
     for topic in topics:
         world.create(topic)
-    with QuirkyS3(world.data / 'priced') as store:
+    with QuirkyS3(world.folder / 'priced') as store:
         settings = f'topics = {json.dumps(topics)}\n{store.toml("lake")}commit_every = "2s"\nhistory = "60s"\n'
         worker = world.worker(f'[lake.priced]\n{settings}').start()
         world.wait(lambda: worker.state('priced') == 'running' and 'lake/edgelog/agents.txt' in store.history, 'the lake', 120)
@@ -48,5 +48,5 @@ def prices(world: World, seconds: float) -> dict[str, float]:
 
 
 if __name__ == '__main__':
-    with World(programs(harness.parser(__doc__).parse_args().bin)) as own:
+    with Connectors(programs(harness.parser(__doc__).parse_args().bin)) as own:
         prices(own, 60)

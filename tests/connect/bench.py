@@ -21,7 +21,7 @@ from tests.bench.rounds import Figure, warm_up
 from tests.connect.databases import Postgres
 from tests.connect.house import generated
 from tests.connect.kafka_connect import COLUMNS, KafkaConnect, Unavailable, jars
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 from tests.support import harness
 
 GOALS = {'appended': 2, 'latest': 3}  # times Kafka Connect
@@ -63,7 +63,7 @@ def timed(postgres: Postgres, process: Process, topic: str, total: int) -> float
     raise Trouble(f'{process.name} did not write {total} records:\n{process.tail()}')
 
 
-def one(world: World, postgres: Postgres, peer: KafkaConnect | None, topic: str, total: int) -> tuple[float, float]:
+def one(world: Connectors, postgres: Postgres, peer: KafkaConnect | None, topic: str, total: int) -> tuple[float, float]:
     """Rate and memory of the peer, or without one of edgelog-connect."""
     latest, name = topic == 'latest', f'bench-{next(NUMBERS)}'
     postgres.sql(f'DROP TABLE IF EXISTS {topic}; CREATE TABLE {topic} (key text {"PRIMARY KEY" * latest}, {COLUMNS}); CHECKPOINT')
@@ -85,7 +85,7 @@ def one(world: World, postgres: Postgres, peer: KafkaConnect | None, topic: str,
     return rate, memory
 
 
-def compare(world: World, postgres: Postgres, peer: KafkaConnect, topic: str, args: argparse.Namespace) -> dict[str, object]:
+def compare(world: Connectors, postgres: Postgres, peer: KafkaConnect, topic: str, args: argparse.Namespace) -> dict[str, object]:
     world.create(topic)
     world.produce(topic, records(args.records, topic == 'latest'))
     warm = warm_up(lambda: one(world, postgres, peer, topic, args.records)[0])
@@ -114,8 +114,8 @@ def main() -> int:
         where = programs(args.bin)
         figures: dict[str, object] = {}
         port = free_port()
-        with Postgres({'listen_addresses': '127.0.0.1', 'port': str(port)}) as postgres, World(str(where)) as world:
-            peer = KafkaConnect(world.data / 'kafka-connect', world.brokers)
+        with Postgres({'listen_addresses': '127.0.0.1', 'port': str(port)}) as postgres, Connectors(str(where)) as world:
+            peer = KafkaConnect(world.folder / 'kafka-connect', world.brokers)
             try:
                 peer.start()
                 for topic in [args.only] if args.only else GOALS:

@@ -13,7 +13,7 @@ import certificates
 import pytest
 from procs import get
 
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 from tests.support import buckets, harness, lake_readers
 from tests.support.lake_readers import Catalog
 
@@ -41,7 +41,7 @@ def heartbeat(agent, minute, taken=0, acknowledged=0, site='ams'):
 class Lake(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.world = self.enterContext(World(self.bin))
+        self.world = self.enterContext(Connectors(self.bin))
         self.authority = certificates.make_ca(self.folder)
         certificates.make_server(self.folder, ['127.0.0.1'])
         self.tokens = self.folder / 'tokens'

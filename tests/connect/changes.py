@@ -3,7 +3,7 @@ import json
 
 from tests.connect.databases import Postgres, as_user
 from tests.connect.sources import ROOMS, equal, latest, source, until_topic
-from tests.connect.world import World, until
+from tests.connect.world import Connectors, until
 
 # What rows look like at their edges: JSON has to be the same, whether it was compared or streamed.
 TYPES = """CREATE TYPE colour AS ENUM ('red', 'green'); CREATE DOMAIN percent AS integer CHECK (VALUE BETWEEN 0 AND 100);
@@ -16,11 +16,11 @@ TYPES = """CREATE TYPE colour AS ENUM ('red', 'green'); CREATE DOMAIN percent AS
     '-1 s');"""
 
 
-def values(world: World, topic: str) -> list[tuple[str | None, bytes | None]]:
+def values(world: Connectors, topic: str) -> list[tuple[str | None, bytes | None]]:
     return [(key, value) for key, value, _ in world.read(topic)]
 
 
-def changes_follow_the_table_whoever_is_killed(world: World, postgres: Postgres) -> None:
+def changes_follow_the_table_whoever_is_killed(world: Connectors, postgres: Postgres) -> None:
     """Each change in order; a large value that an update leaves; another key; TRUNCATE; a new column with a default."""
     postgres.sql(ROOMS + "ALTER TABLE rooms ALTER plan SET STORAGE EXTERNAL; INSERT INTO rooms SELECT 'site-9', 'large', 'a', 1, "
                  "now(), jsonb_build_object('text', repeat('x', 10000))")
@@ -48,7 +48,7 @@ def changes_follow_the_table_whoever_is_killed(world: World, postgres: Postgres)
         equal(world, postgres, 'rooms')
 
 
-def a_lost_slot_is_reported_and_made_good(world: World, postgres: Postgres) -> None:
+def a_lost_slot_is_reported_and_made_good(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(ROOMS)
     worker = world.worker(source(postgres.url, table='rooms', mode='changes')).start()
     world.wait(lambda: until_topic(world, 'rooms'), 'the topic is there')
@@ -64,7 +64,7 @@ def a_lost_slot_is_reported_and_made_good(world: World, postgres: Postgres) -> N
     assert worker.metric('missing_records_total', 'rooms') == 1
 
 
-def both_modes_write_the_same_bytes(world: World, postgres: Postgres) -> None:
+def both_modes_write_the_same_bytes(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(TYPES)
     world.worker(source(postgres.url, 'compared', table='rooms')).start()
     world.worker(source(postgres.url, 'streamed', table='rooms', mode='changes')).start()
@@ -80,7 +80,7 @@ def both_modes_write_the_same_bytes(world: World, postgres: Postgres) -> None:
     world.wait(lambda: postgres.value(f"SELECT confirmed_flush_lsn >= '{now}' FROM pg_replication_slots") == 't', 'confirmed')
 
 
-def tables_that_cannot_be_followed_are_refused(world: World, postgres: Postgres) -> None:
+def tables_that_cannot_be_followed_are_refused(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE rooms (name text, id integer PRIMARY KEY); CREATE VIEW seen AS TABLE rooms;
         CREATE SCHEMA timescaledb_information; CREATE TABLE climate (id integer PRIMARY KEY);
         CREATE VIEW timescaledb_information.hypertables AS SELECT 'public' AS hypertable_schema, 'climate' AS hypertable_name""")
@@ -96,7 +96,7 @@ def tables_that_cannot_be_followed_are_refused(world: World, postgres: Postgres)
     assert code == 2 and 'another database of this server, other' in said, (code, said)
 
 
-def a_table_from_a_backup_is_compared(world: World, postgres: Postgres) -> None:
+def a_table_from_a_backup_is_compared(world: Connectors, postgres: Postgres) -> None:
     """A restore begins another timeline, on which the topic's last position says nothing."""
     postgres.sql('CREATE TABLE rooms (id integer PRIMARY KEY, name text)')
     worker = world.worker(source(postgres.url, table='rooms', mode='changes')).start()

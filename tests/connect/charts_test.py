@@ -14,7 +14,7 @@ from confluent_kafka import Consumer, Producer
 from tests.compat.secured import SecuredBroker
 from tests.connect.databases import Postgres, find_postgres
 from tests.connect.sinks import count
-from tests.connect.world import World
+from tests.connect.world import Connectors
 from tests.support import harness
 
 BUILDINGS = harness.ROOT / 'deploy/monitoring/buildings'
@@ -38,7 +38,7 @@ class Dashboard(harness.TestCase):
         if find_postgres() is None:
             harness.skip('no PostgreSQL')
         self.postgres = self.enterContext(Postgres({'listen_addresses': '127.0.0.1', 'port': str(harness.free_port())}))
-        self.world = self.enterContext(World(str(self.bin)))
+        self.world = self.enterContext(Connectors(str(self.bin)))
 
     def as_grafana(self, sql):
         return self.postgres.sql(f"SET ROLE grafana; SET TimeZone = 'UTC'; {sql}")
@@ -58,7 +58,7 @@ class Dashboard(harness.TestCase):
         self.start('streams', self.bin / 'edgelog-streams', '--brokers', self.world.brokers, '--queries', BUILDINGS / 'queries',
                    '--data', self.folder / 'streams', '--admin', f'127.0.0.1:{harness.free_port()}')
         sink = re.search(r'```toml\n(.*?)```', (harness.ROOT / 'docs/charts.md').read_text(), re.S)[1]
-        (self.world.data / 'postgres.password').write_text('SECRET\n')
+        (self.world.folder / 'postgres.password').write_text('SECRET\n')
         worker = self.world.worker(sink.replace('/building', f':{self.postgres.settings["port"]}/postgres'))
         self.world.wait(lambda: 'hourly' in self.call('edgelog', 'topic', 'list', '--brokers', self.world.brokers).stdout,
                         'the topic of results')

@@ -8,7 +8,7 @@ import pytest
 from procs import get
 
 from tests.connect import results
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 from tests.support import harness
 
 NOON = 1_782_907_200_000
@@ -20,7 +20,7 @@ class WithLog(harness.TestCase):
         super().setUp()
         if not shutil.which(self.server):
             harness.skip('install the packages influxdb and victoria-metrics')
-        self.world = self.enterContext(World(self.bin))
+        self.world = self.enterContext(Connectors(self.bin))
         self.url = f'http://127.0.0.1:{free_port()}'
 
     def sink(self, topic, path='/write?db=building', kind='influxdb', name='charts'):

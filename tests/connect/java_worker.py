@@ -8,25 +8,25 @@ from procs import Process, get, say
 from tests.connect.databases import Postgres
 from tests.connect.kafka_connect import COLUMNS, ROOT, Unavailable, jars
 from tests.connect.sinks import count
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 
 
-def the_java_worker_runs_on_our_log(world: World, postgres: Postgres) -> None:
+def the_java_worker_runs_on_our_log(world: Connectors, postgres: Postgres) -> None:
     """Its internal topics, its REST interface, a sink from the catalogue's interface."""
     try:
         path = jars()
     except Unavailable as why:
         say(f'  SKIPPED: {why}')
         return
-    admin, file = f'http://127.0.0.1:{free_port()}', world.data / 'worker.properties'
+    admin, file = f'http://127.0.0.1:{free_port()}', world.folder / 'worker.properties'
     text = (ROOT / 'connect/worker.properties').read_text()
     for before, after in (('127.0.0.1:9092', world.brokers), ('http://127.0.0.1:8083', admin),
-                          ('/opt/connectors', str(world.data))):
+                          ('/opt/connectors', str(world.folder))):
         assert before in text, before
         text = text.replace(before, after)
     Path(file).write_text(text)
     process = Process('java-worker', ['java', '-Xmx512m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', path,
-                                      'org.apache.kafka.connect.cli.ConnectDistributed', file], world.data / 'java-worker.log')
+                                      'org.apache.kafka.connect.cli.ConnectDistributed', file], world.folder / 'java-worker.log')
     process.start()
     try:
         world.wait(lambda: get(f'{admin}/connectors')[0] == 200, 'its REST interface answers', 120)

@@ -9,10 +9,10 @@ from procs import say
 from tests.connect.databases import Postgres
 from tests.connect.house import house
 from tests.connect.sinks import count, sink
-from tests.connect.world import World
+from tests.connect.world import Connectors
 
 
-def house_is_copied_once_whoever_is_killed(world: World, postgres: Postgres) -> None:
+def house_is_copied_once_whoever_is_killed(world: Connectors, postgres: Postgres) -> None:
     """Events come in parts, and somebody is killed while each of them is copied."""
     full = bool(os.environ.get('EDGELOG_CONNECT_FULL'))
     draw = random.Random(7)

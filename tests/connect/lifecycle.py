@@ -7,10 +7,10 @@ from procs import get, ready, say
 from tests.connect.databases import Postgres
 from tests.connect.sinks import count, sink
 from tests.connect.sources import latest, source
-from tests.connect.world import Worker, World
+from tests.connect.world import Connectors, Worker
 
 
-def pipeline(world: World, postgres: Postgres) -> str:
+def pipeline(world: Connectors, postgres: Postgres) -> str:
     """Both kinds of source, and a sink that copies them to the table `copy`."""
     postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY); INSERT INTO rooms VALUES (1)')
     for topic in ('rooms', 'streamed'):
@@ -19,7 +19,7 @@ def pipeline(world: World, postgres: Postgres) -> str:
             sink(postgres, 'rooms,streamed', 'copy', table='copy'))
 
 
-def a_successor_does_not_wait_for_the_session_timeout(world: World, postgres: Postgres) -> None:
+def a_successor_does_not_wait_for_the_session_timeout(world: Connectors, postgres: Postgres) -> None:
     """The session lasts longer than this test waits."""
     config = pipeline(world, postgres) + '[kafka]\n"session.timeout.ms" = 200000\n"heartbeat.interval.ms" = 500\n'
     worker = world.worker(config).start()
@@ -37,20 +37,20 @@ def a_successor_does_not_wait_for_the_session_timeout(world: World, postgres: Po
     world.expect(lambda: count(postgres, 'copy'), 6)
 
 
-def group_of_copy(world: World) -> tuple[str, int]:
+def group_of_copy(world: Connectors) -> tuple[str, int]:
     """The state of the sink's group, and the number of its members."""
     from confluent_kafka.admin import AdminClient
     admin = AdminClient({'bootstrap.servers': world.brokers})
     return next(((group.state, len(group.members)) for group in admin.list_groups('connect-copy', timeout=30)), ('', 0))
 
 
-def copying_worker(world: World, postgres: Postgres) -> Worker:
+def copying_worker(world: Connectors, postgres: Postgres) -> Worker:
     """Its session lasts longer than a test waits."""
     return world.worker(sink(postgres, 'rooms', 'copy', table='copy') +
                         '[kafka]\n"session.timeout.ms" = 200000\n"heartbeat.interval.ms" = 100\n').start()
 
 
-def a_stopped_standby_leaves_its_group(world: World, postgres: Postgres) -> None:
+def a_stopped_standby_leaves_its_group(world: Connectors, postgres: Postgres) -> None:
     world.create('rooms')
     workers = [copying_worker(world, postgres) for _ in range(2)]
     world.expect(lambda: (group_of_copy(world), sorted(one.state('copy') for one in workers)),
@@ -59,7 +59,7 @@ def a_stopped_standby_leaves_its_group(world: World, postgres: Postgres) -> None
     world.expect(lambda: group_of_copy(world), ('Stable', 1))
 
 
-def workers_that_stop_during_a_rebalance_leave_their_group(world: World, postgres: Postgres) -> None:
+def workers_that_stop_during_a_rebalance_leave_their_group(world: Connectors, postgres: Postgres) -> None:
     """A frozen member holds up the rebalance, so that an old member and a new one both wait for their JoinGroup."""
     world.create('rooms', 3)
     frozen, old = (copying_worker(world, postgres) for _ in range(2))
@@ -79,7 +79,7 @@ def workers_that_stop_during_a_rebalance_leave_their_group(world: World, postgre
     world.expect(lambda: count(postgres, 'copy'), 3)
 
 
-def a_frozen_log_is_reported_and_does_not_hold_up_sigterm(world: World, postgres: Postgres) -> None:
+def a_frozen_log_is_reported_and_does_not_hold_up_sigterm(world: Connectors, postgres: Postgres) -> None:
     worker = world.worker(pipeline(world, postgres) + sink(postgres, 'rooms', 'streamed', table='other')).start()
     world.expect(lambda: count(postgres, 'copy'), 2)
     series = [line.rpartition(' ')[0] for line in get(worker.admin + '/metrics')[1].splitlines() if not line.startswith('#')]
@@ -94,7 +94,7 @@ def a_frozen_log_is_reported_and_does_not_hold_up_sigterm(world: World, postgres
     assert code == 2 and 'kafka.partition.assignment.strategy' in said, (code, said)
 
 
-def foreign_transactions_may_share_the_topics(world: World, postgres: Postgres) -> None:
+def foreign_transactions_may_share_the_topics(world: Connectors, postgres: Postgres) -> None:
     from confluent_kafka import Producer
     worker = world.worker(pipeline(world, postgres)).start()
     world.expect(lambda: count(postgres, 'copy'), 2)

@@ -6,7 +6,7 @@ import pytest
 from procs import get, port_answers
 
 from tests.connect import kafka_connect
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 from tests.support import buckets, harness, lake_readers
 
 pytestmark = pytest.mark.full
@@ -29,7 +29,7 @@ def fetch():
 class Example(harness.TestCase):
     def test_each_event_becomes_one_document_also_when_it_is_sent_again(self):
         import pymongo
-        world, port, rest = self.enterContext(World(self.bin)), free_port(), f'127.0.0.1:{free_port()}'
+        world, port, rest = self.enterContext(Connectors(self.bin)), free_port(), f'127.0.0.1:{free_port()}'
         shutil.copytree(
             CONNECTOR,
             self.folder / 'connectors/mongodb',

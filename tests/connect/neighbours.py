@@ -12,10 +12,10 @@ from tests.connect.sink_tables import OURS, file_sink, fill, in_file, written
 from tests.connect.sinks import count, sink
 from tests.connect.source_tables import LARGE, copied, follow, same
 from tests.connect.sources import latest, source
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 
 
-def a_sink_respects_views_rules_and_rights(world: World, postgres: Postgres) -> None:
+def a_sink_respects_views_rules_and_rights(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(f"""CREATE TABLE base (key text, {OURS}, n int, unit text DEFAULT 'C'); CREATE VIEW seen AS TABLE base;
         CREATE TABLE ruled (LIKE base); CREATE TABLE routed (LIKE base); CREATE TABLE guarded (LIKE base);
         CREATE RULE route AS ON INSERT TO ruled DO INSTEAD INSERT INTO routed (n) VALUES (NEW.n);
@@ -35,7 +35,7 @@ def a_sink_respects_views_rules_and_rights(world: World, postgres: Postgres) -> 
     world.expect(lambda: [key for key, reason in world.dead_letters('keyed') if 'row-level security' in reason], ['a'])
 
 
-def a_sink_uses_up_no_sequence_and_yields_in_a_deadlock(world: World, postgres: Postgres) -> None:
+def a_sink_uses_up_no_sequence_and_yields_in_a_deadlock(world: Connectors, postgres: Postgres) -> None:
     import psycopg2
     postgres.sql("""CREATE TABLE climate (id serial UNIQUE, c0 int GENERATED ALWAYS AS IDENTITY, key text PRIMARY KEY, n int)""")
     fill(world, climate=[(key, {'n': n}) for n in range(5) for key in 'ab'])
@@ -53,7 +53,7 @@ def a_sink_uses_up_no_sequence_and_yields_in_a_deadlock(world: World, postgres: 
     assert postgres.sql('TABLE climate ORDER BY key') == [['1', '1', 'a', '5'], ['2', '2', 'b', '5'], ['3', '3', 'c', '']]
 
 
-def a_source_shares_its_name_with_a_sink_but_no_publication(world: World, postgres: Postgres) -> None:
+def a_source_shares_its_name_with_a_sink_but_no_publication(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE rooms (id int PRIMARY KEY); INSERT INTO rooms VALUES (1); CREATE TABLE theirs (LIKE rooms);
         CREATE PUBLICATION edgelog_taken FOR TABLE theirs;
         SELECT pg_create_logical_replication_slot('edgelog_rooms', 'pgoutput')""")
@@ -72,15 +72,15 @@ def a_source_shares_its_name_with_a_sink_but_no_publication(world: World, postgr
     assert postgres.sql('SELECT tablename FROM pg_publication_tables') == [['theirs']]
 
 
-def guarded_listener(world: World, *groups: str) -> str:
+def guarded_listener(world: Connectors, *groups: str) -> str:
     """The address of a listener whose clients may use all topics, but only these groups."""
     guarded, managing = f'127.0.0.1:{free_port()}', free_port()
-    authority = Authority(world.data / 'ca')
+    authority = Authority(world.folder / 'ca')
     certificate, key = authority.issue('broker')
-    (world.data / 'password').write_text('only for this test\n')
+    (world.folder / 'password').write_text('only for this test\n')
     world.broker.stop()
     world.broker.command += ['--listeners', f'guarded=plaintext://{guarded},managing=sasl_ssl://127.0.0.1:{managing}',
-                             '--superuser-password-file', str(world.data / 'password'),
+                             '--superuser-password-file', str(world.folder / 'password'),
                              '--tls-certificate-file', str(certificate), '--tls-key-file', str(key)]
     world.start_broker()
     topic, group, literal, everything, allow = 2, 3, 3, 2, 3  # Kafka's numbers
@@ -95,7 +95,7 @@ def guarded_listener(world: World, *groups: str) -> str:
     return guarded
 
 
-def a_source_keeps_its_earlier_group_where_only_that_is_allowed(world: World, _: Postgres) -> None:
+def a_source_keeps_its_earlier_group_where_only_that_is_allowed(world: Connectors, _: Postgres) -> None:
     guarded = guarded_listener(world, 'connect-old', 'connect-new.source')
     in_file(world, 'CREATE TABLE rooms AS SELECT 1 AS id')
     database = 'sqlite:sink.db'  # found beside the worker's file
@@ -111,7 +111,7 @@ def a_source_keeps_its_earlier_group_where_only_that_is_allowed(world: World, _:
     assert worker.state('denied') == 'waiting' and not latest(world, 'denied')
 
 
-def a_check_commits_nothing_and_sees_a_wrong_topic(world: World, postgres: Postgres) -> None:
+def a_check_commits_nothing_and_sees_a_wrong_topic(world: Connectors, postgres: Postgres) -> None:
     postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY)')
     in_file(world, 'CREATE TABLE rooms (id)')
     fill(world, climate=[('a', {'n': 1})])
@@ -125,19 +125,19 @@ def a_check_commits_nothing_and_sees_a_wrong_topic(world: World, postgres: Postg
     assert code == 2 and 'cleanup.policy' in said, said
 
 
-def a_log_from_a_backup_is_compared(world: World, postgres: Postgres) -> None:
+def a_log_from_a_backup_is_compared(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("CREATE TABLE rooms (id int PRIMARY KEY, n int, doc text); INSERT INTO rooms VALUES (1, 0, 'old'), (2, 0, '')")
     worker = follow(world, postgres, rooms='').start()
     copied(world, postgres, 1)
     world.broker.signal(signal.SIGSTOP)
-    shutil.copytree(world.log.data, world.data / 'backup')
+    shutil.copytree(world.log.data, world.folder / 'backup')
     world.broker.signal(signal.SIGCONT)
     postgres.sql(f'DELETE FROM rooms WHERE id = 2; UPDATE rooms SET doc = {LARGE}')
     same(world, postgres, 'rooms')
     worker.process.stop()
     world.broker.stop()
     shutil.rmtree(world.log.data)
-    (world.data / 'backup').rename(world.log.data)
+    (world.folder / 'backup').rename(world.log.data)
     world.start_broker()
     postgres.sql('UPDATE rooms SET n = 1')
     worker.start()
@@ -146,7 +146,7 @@ def a_log_from_a_backup_is_compared(world: World, postgres: Postgres) -> None:
     assert worker.metric('missing_records_total', 'rooms') == 1
 
 
-def a_waiting_source_lets_postgres_shut_down(world: World, postgres: Postgres) -> None:
+def a_waiting_source_lets_postgres_shut_down(world: Connectors, postgres: Postgres) -> None:
     from confluent_kafka import Producer
     postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY)')
     worker = follow(world, postgres, rooms='').start()

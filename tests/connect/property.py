@@ -31,7 +31,7 @@ from tests.connect.databases import Postgres, find_postgres
 from tests.connect.schemas import SHARED_TYPES, Schema
 from tests.connect.sinks import sink
 from tests.connect.sources import source
-from tests.connect.world import Worker, World
+from tests.connect.world import Connectors, Worker
 from tests.support import harness
 
 if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
@@ -66,7 +66,7 @@ class Owner:
 class Case:
     """One schema, and every state that its rows have had."""
 
-    def __init__(self, seed: int, owner: Owner, world: World) -> None:
+    def __init__(self, seed: int, owner: Owner, world: Connectors) -> None:
         self.schema = Schema(seed, owner.connection.server_version >= 180000)
         self.name, self.owner, self.world = self.schema.name, owner, world
         self.states: set[tuple[str, str]] = set()
@@ -77,7 +77,7 @@ class Case:
     def execute(self, statements: list[str]) -> None:
         key = " || '/' || ".join(f'{name}::text' for name in self.schema.keys)
         self.owner.run(f'SET search_path = {self.name}, public')
-        with (self.world.data / f'{self.name}.sql').open('a') as journal:
+        with (self.world.folder / f'{self.name}.sql').open('a') as journal:
             for statement in statements:
                 journal.write(statement + ';\n')
                 self.owner.run(statement)
@@ -114,7 +114,7 @@ class Case:
                 {key: json.loads(row) | {'_key': key, '_misfits': None} for key, row in self.rows.items()})
 
 
-def settle(world: World, worker: Worker, cases: list[Case]) -> None:
+def settle(world: Connectors, worker: Worker, cases: list[Case]) -> None:
     """Waits until each topic equals its table, and does what the sources ask for."""
     left = list(cases)
 
@@ -128,7 +128,7 @@ def settle(world: World, worker: Worker, cases: list[Case]) -> None:
     world.expect(unequal, {})
 
 
-def start(world: World, owner: Owner, cases: list[Case]) -> Worker:
+def start(world: Connectors, owner: Owner, cases: list[Case]) -> Worker:
     worker = world.worker(''.join(case.source() for case in cases)).start()
     world.expect(lambda: [one['state'] != 'starting' for one in worker.connectors().values()], [True] * len(cases))
     created = owner.run('SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots')
@@ -141,7 +141,7 @@ def start(world: World, owner: Owner, cases: list[Case]) -> Worker:
     return worker
 
 
-def disturb(draw: random.Random, world: World, owner: Owner, worker: Worker) -> None:
+def disturb(draw: random.Random, world: Connectors, owner: Owner, worker: Worker) -> None:
     time.sleep(draw.choice([0, 0.02, 0.1, 0.4]))  # varies how far the sources have come
     victim = draw.choices(['', 'worker', 'broker', 'database'], [80, 16, 2, 2])[0]
     if not worker.process.running():
@@ -162,7 +162,7 @@ def disturb(draw: random.Random, world: World, owner: Owner, worker: Worker) -> 
         TOTALS['databases killed'] += 1
 
 
-def run_round(seeds: range, world: World, owner: Owner) -> None:
+def run_round(seeds: range, world: Connectors, owner: Owner) -> None:
     draw = random.Random(f'round {seeds.start}')
     cases = [Case(seed, owner, world) for seed in seeds]
     worker = start(world, owner, cases)
@@ -193,7 +193,7 @@ def try_round(bin_dir: str, seeds: range) -> Counter[str]:
     TOTALS.clear()
     settings = {'fsync': 'off', 'autovacuum': 'off', 'shared_buffers': '16MB', 'max_wal_senders': '30', 'wal_init_zero': 'off'}
     try:
-        with Postgres(settings) as postgres, World(bin_dir) as world:
+        with Postgres(settings) as postgres, Connectors(bin_dir) as world:
             owner = Owner(postgres)
             owner.run(SHARED_TYPES)
             run_round(seeds, world, owner)

@@ -4,7 +4,7 @@ import random
 from tests.connect.databases import Postgres
 from tests.connect.sink_tables import OURS, file_sink, fill, in_file, written
 from tests.connect.sinks import count, sink
-from tests.connect.world import World
+from tests.connect.world import Connectors
 
 
 def trigger(table: str, body: str) -> str:
@@ -13,11 +13,11 @@ def trigger(table: str, body: str) -> str:
         CREATE TRIGGER guard BEFORE INSERT ON {table} FOR EACH ROW EXECUTE FUNCTION {table}();"""
 
 
-def dead(world: World, **letters: int) -> None:
+def dead(world: Connectors, **letters: int) -> None:
     world.expect(lambda: {name: len(world.dead_letters(name)) for name in letters}, letters)
 
 
-def a_record_with_a_forbidden_value_needs_no_good_one(world: World, postgres: Postgres) -> None:
+def a_record_with_a_forbidden_value_needs_no_good_one(world: Connectors, postgres: Postgres) -> None:
     columns = f'{OURS}, n int NOT NULL CHECK (n < 100), CONSTRAINT "not low" CHECK (abs(0) < "n")'
     postgres.sql(f"""CREATE TABLE bad ({columns}); CREATE DOMAIN percent AS int NOT NULL CHECK (VALUE BETWEEN 1 AND 99);
         CREATE TABLE typed (key text PRIMARY KEY, {OURS}, n percent)""")
@@ -29,7 +29,7 @@ def a_record_with_a_forbidden_value_needs_no_good_one(world: World, postgres: Po
     world.expect(lambda: {one['state'] for one in worker.connectors().values()}, {'running'})
 
 
-def a_table_that_accepted_rows_is_trusted_after_a_restart(world: World, postgres: Postgres) -> None:
+def a_table_that_accepted_rows_is_trusted_after_a_restart(world: Connectors, postgres: Postgres) -> None:
     refuse = "IF NEW.n IS NULL THEN RAISE 'no' USING ERRCODE = '{}'; END IF"
     postgres.sql(trigger('checks', refuse.format('check_violation')) + trigger('custom', refuse.format('45000')) + """
         CREATE TABLE needs (n int NOT NULL); CREATE TABLE altered (n int);
@@ -49,7 +49,7 @@ def a_table_that_accepted_rows_is_trusted_after_a_restart(world: World, postgres
     dead(world, altered=0, **names)
 
 
-def a_bad_table_does_not_discard_a_lone_record(world: World, postgres: Postgres) -> None:
+def a_bad_table_does_not_discard_a_lone_record(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(trigger('broken', 'PERFORM 1 / 0') + """CREATE TABLE closed (n int CONSTRAINT never CHECK (false));
         CREATE TABLE imported (id serial PRIMARY KEY, n int); INSERT INTO imported SELECT generate_series(1, 100);
         CREATE TABLE numbered (key int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int); CREATE TABLE timed (at int, n int);
@@ -69,7 +69,7 @@ def a_bad_table_does_not_discard_a_lone_record(world: World, postgres: Postgres)
     dead(world, lossy=1, **dict.fromkeys(faults, 0))
 
 
-def a_table_that_breaks_unaltered_discards_no_record(world: World, postgres: Postgres) -> None:
+def a_table_that_breaks_unaltered_discards_no_record(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE known (n int PRIMARY KEY); INSERT INTO known VALUES (1), (2);
         CREATE TABLE refers (n int REFERENCES known); CREATE SEQUENCE wide START 32767;
         CREATE TABLE numbered (id smallint DEFAULT nextval('wide'), n int); CREATE TABLE timed (at varchar(10), n int);""" +
@@ -88,7 +88,7 @@ def a_table_that_breaks_unaltered_discards_no_record(world: World, postgres: Pos
     dead(world, refers=1, gated=0, numbered=0, timed=0)
 
 
-def a_batch_that_takes_too_long_is_halved(world: World, postgres: Postgres) -> None:
+def a_batch_that_takes_too_long_is_halved(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE climate (key text PRIMARY KEY); CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS
         $$ BEGIN IF count(*) > 2 FROM added THEN RAISE query_canceled; END IF; RETURN NULL; END $$;
         CREATE TRIGGER slow AFTER INSERT ON climate REFERENCING NEW TABLE added EXECUTE FUNCTION slow()""")
@@ -97,7 +97,7 @@ def a_batch_that_takes_too_long_is_halved(world: World, postgres: Postgres) -> N
     assert count(postgres, 'climate') == 7
 
 
-def a_large_bad_record_is_set_aside_by_key(world: World, postgres: Postgres) -> None:
+def a_large_bad_record_is_set_aside_by_key(world: Connectors, postgres: Postgres) -> None:
     postgres.sql('CREATE TABLE climate (address inet)')
     world.create('climate', **{'max.message.bytes': '5000000'})
     world.produce('climate', [('large', {'address': random.Random(0).randbytes(1_000_000).hex()}), ('good', {'address': '::1'})])

@@ -8,12 +8,12 @@ from collections.abc import Callable
 from tests.connect.databases import Postgres
 from tests.connect.sinks import count, sink
 from tests.connect.webhooks import Hook
-from tests.connect.world import World
+from tests.connect.world import Connectors
 
 HOUR = 3_600_000
 
 
-def result(world: World, key: str | None, hour: int, *values: object, query: str = 'hourly', replaces: int = 0) -> None:
+def result(world: Connectors, key: str | None, hour: int, *values: object, query: str = 'hourly', replaces: int = 0) -> None:
     """Writes the rows of one key and window as a query does; without values, a retraction."""
     for row, fields in enumerate([f'"kwh":{value}' for value in values] or ['"retracted":true']):
         headers = {'edgelog.query': query, **({'edgelog.row': str(row)} if row else {})}
@@ -22,14 +22,14 @@ def result(world: World, key: str | None, hour: int, *values: object, query: str
         world.produce('hourly', [(key, f'{{"window_start_ms":{hour * HOUR},{fields}}}')], 0, headers)
 
 
-def first_results(world: World) -> None:
+def first_results(world: Connectors) -> None:
     world.create('hourly')
     for key, hour, values in [('a', 1, [10]), ('a', 2, [7]), ('a', 3, [5]), ('b', 1, [1, 2, 3]), (None, 1, [4])]:
         result(world, key, hour, *values)
     result(world, 'a', 1, 100, query='other')
 
 
-def corrections(world: World) -> None:
+def corrections(world: Connectors) -> None:
     result(world, 'a', 3, replaces=1)
     result(world, 'a', 2, 7, replaces=1)
     result(world, 'b', 1, 8, 9, replaces=3)
@@ -37,20 +37,20 @@ def corrections(world: World) -> None:
     result(world, 'a', 1, 11, replaces=1)
 
 
-def readers(world: World, postgres: Postgres) -> list[tuple[str, Callable[[str], list[int]]]]:
+def readers(world: Connectors, postgres: Postgres) -> list[tuple[str, Callable[[str], list[int]]]]:
     """For each database, its URL and what gives the sorted values of a table."""
     def of_postgres(table: str) -> list[int]:
         rows = postgres.sql(f'SELECT kwh FROM {table} ORDER BY 1') if count(postgres, table) else []
         return [int(row[0] or -1) for row in rows]
 
     def of_sqlite(table: str) -> list[int]:
-        with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(world.data / 'r.db')) as database:
+        with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(world.folder / 'r.db')) as database:
             return [row[0] or -1 for row in database.execute(f'SELECT kwh FROM {table} ORDER BY 1 NULLS LAST')]
         return []
-    return [(postgres.url, of_postgres), (f'sqlite:{world.data}/r.db', of_sqlite)]
+    return [(postgres.url, of_postgres), (f'sqlite:{world.folder}/r.db', of_sqlite)]
 
 
-def tables_follow_corrections_and_retractions(world: World, postgres: Postgres) -> None:
+def tables_follow_corrections_and_retractions(world: Connectors, postgres: Postgres) -> None:
     """One batch for each record, one for all, and rows = "all"."""
     first_results(world)
     modes = {'single': 'batch = 1', 'current': '', 'history': 'rows = "all"'}
@@ -71,7 +71,7 @@ def tables_follow_corrections_and_retractions(world: World, postgres: Postgres) 
     assert not any(each['appended_corrections'] for each in worker.connectors().values())
 
 
-def the_latest_row_is_that_of_the_newest_window(world: World, postgres: Postgres) -> None:
+def the_latest_row_is_that_of_the_newest_window(world: Connectors, postgres: Postgres) -> None:
     world.create('hourly')
     result(world, 'a', 1, 10)
     result(world, 'a', 2, 7)
@@ -89,7 +89,7 @@ def the_latest_row_is_that_of_the_newest_window(world: World, postgres: Postgres
         world.expect(lambda values=values: values('hourly'), [7, 20])
 
 
-def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: World, postgres: Postgres) -> None:
+def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: Connectors, postgres: Postgres) -> None:
     postgres.sql('CREATE TABLE hourly (key text, at timestamptz, misfits jsonb, window_start_ms float8, kwh float8)')
     first_results(world)
     corrections(world)
@@ -102,7 +102,7 @@ def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: World, postg
     assert 'Corrected results count twice in 1 sink' in status.stdout and 'a new name and a new table' in status.stdout, status
 
 
-def a_rejected_correction_still_removes_the_old_row(world: World, postgres: Postgres) -> None:
+def a_rejected_correction_still_removes_the_old_row(world: Connectors, postgres: Postgres) -> None:
     postgres.sql('CREATE TABLE hourly (key text, window_start_ms bigint, edgelog_query text, kwh float8 CHECK (kwh < 50), '
                  'UNIQUE (key, window_start_ms))')
     world.create('hourly')
@@ -116,7 +116,7 @@ def a_rejected_correction_still_removes_the_old_row(world: World, postgres: Post
     assert len(world.dead_letters('hourly')) == 1
 
 
-def a_webhook_is_told_what_a_result_replaces(world: World, _: Postgres) -> None:
+def a_webhook_is_told_what_a_result_replaces(world: Connectors, _: Postgres) -> None:
     world.create('hourly')
     result(world, 'a', 1, 10, 20)
     result(world, 'a', 1, replaces=2)

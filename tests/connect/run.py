@@ -32,7 +32,7 @@ from tests.connect import (
     webhooks,
 )
 from tests.connect.databases import Postgres, find_postgres
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 from tests.support import harness
 
 if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
@@ -47,7 +47,7 @@ LONG = [*java_worker.ALL]  # only when named, or with --full
 def run(bin_dir: str, name: str) -> bool:
     begin, scenario = time.monotonic(), next(one for one in SCENARIOS + LONG if one.__name__ == name)
     try:
-        with Postgres({'listen_addresses': '127.0.0.1', 'port': str(free_port())}) as postgres, World(bin_dir) as world:
+        with Postgres({'listen_addresses': '127.0.0.1', 'port': str(free_port())}) as postgres, Connectors(bin_dir) as world:
             scenario(world, postgres)
         good = True
     except Exception:  # the others are still worth running

@@ -5,31 +5,31 @@ from functools import partial
 
 from tests.connect.databases import Postgres
 from tests.connect.sinks import count, sink
-from tests.connect.world import Worker, World
+from tests.connect.world import Connectors, Worker
 
 OURS = 'at timestamptz, misfits jsonb'
 
 
-def fill(world: World, **topics: list[tuple[str, object]]) -> None:
+def fill(world: Connectors, **topics: list[tuple[str, object]]) -> None:
     for topic, records in topics.items():
         world.create(topic)
         world.produce(topic, records)
 
 
-def written(world: World, worker: Worker, **records: int) -> None:
+def written(world: Connectors, worker: Worker, **records: int) -> None:
     world.expect(lambda: {name: one['records'] for name, one in worker.connectors().items() if name in records}, records)
 
 
-def file_sink(world: World, topic: str, more: str = '') -> str:
-    return f'[sink.file]\ntopics = ["{topic}"]\ndatabase = "sqlite:{world.data}/sink.db"\n{more}\n'
+def file_sink(world: Connectors, topic: str, more: str = '') -> str:
+    return f'[sink.file]\ntopics = ["{topic}"]\ndatabase = "sqlite:{world.folder}/sink.db"\n{more}\n'
 
 
-def in_file(world: World, sql: str) -> list[tuple[object, ...]]:
-    with closing(sqlite3.connect(world.data / 'sink.db', timeout=30)) as database:
+def in_file(world: Connectors, sql: str) -> list[tuple[object, ...]]:
+    with closing(sqlite3.connect(world.folder / 'sink.db', timeout=30)) as database:
         return database.execute(sql).fetchall()
 
 
-def a_row_does_not_depend_on_its_batch(world: World, postgres: Postgres) -> None:
+def a_row_does_not_depend_on_its_batch(world: Connectors, postgres: Postgres) -> None:
     fire = {'alarm': 'fire'}
     fill(world, doors=[('a', fire), ('a', {'alarm': None}), ('b', {}), ('c', fire), ('c', {}), ('d', fire), ('d', None),
                        ('d', {})])
@@ -47,7 +47,7 @@ def a_row_does_not_depend_on_its_batch(world: World, postgres: Postgres) -> None
     assert in_file(world, 'SELECT alarm FROM doors ORDER BY key') == [(None,), ('none',), ('fire',), ('none',)]
 
 
-def no_name_collides_and_no_value_is_cut(world: World, postgres: Postgres) -> None:
+def no_name_collides_and_no_value_is_cut(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(f"""CREATE DOMAIN code AS varchar(2); CREATE TABLE ids (id int PRIMARY KEY, v int);
         CREATE TABLE excluded (key varchar(6) PRIMARY KEY, {OURS}, c0 code, list int[])""")
     fill(world, boxes=[('a', {'xmin': 10, 'xmax': 20, 'Temp': 1}), ('b', {'temp': 2})],
@@ -63,7 +63,7 @@ def no_name_collides_and_no_value_is_cut(world: World, postgres: Postgres) -> No
     assert in_file(world, 'SELECT temp FROM boxes') == [(1,), (2,)]
 
 
-def a_bad_table_discards_no_record(world: World, postgres: Postgres) -> None:
+def a_bad_table_discards_no_record(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(f"""CREATE TABLE parts (key text, {OURS}, n int) PARTITION BY RANGE (at);
         CREATE TABLE needs (n int, site text NOT NULL); CREATE TABLE closed (n int CONSTRAINT never CHECK (false));
         CREATE TABLE picky (n int CHECK (n = 4)); CREATE TABLE altered (key text PRIMARY KEY, {OURS}, n float8, seen text)""")
@@ -86,7 +86,7 @@ def a_bad_table_discards_no_record(world: World, postgres: Postgres) -> None:
         world.expect(partial(count, postgres, name), 5)
 
 
-def a_recreated_topic_is_noticed(world: World, postgres: Postgres) -> None:
+def a_recreated_topic_is_noticed(world: Connectors, postgres: Postgres) -> None:
     from confluent_kafka.admin import AdminClient
     fill(world, climate=[('a', {'n': n}) for n in range(3)])
     worker = world.worker(sink(postgres)).start()
@@ -102,7 +102,7 @@ def a_recreated_topic_is_noticed(world: World, postgres: Postgres) -> None:
     world.expect(lambda: count(postgres, 'climate'), 8)
 
 
-def analysts_get_the_time_of_the_measurement(world: World, postgres: Postgres) -> None:
+def analysts_get_the_time_of_the_measurement(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(f'CREATE TABLE kept (key text, {OURS}, t float8); CREATE TABLE opted (LIKE kept)')
     price = {'field': 'price', 'name': 'org.apache.kafka.connect.data.Decimal', 'parameters': {'scale': '2'}}
     day = {'field': 'day', 'name': 'org.apache.kafka.connect.data.Date'}
@@ -121,7 +121,7 @@ def analysts_get_the_time_of_the_measurement(world: World, postgres: Postgres) -
     assert postgres.sql('SELECT key, price, day, n FROM wrapped') == [['k', '-12.34', '1971-01-01', '1']]
 
 
-def new_tables_have_site_device_and_event_time(world: World, postgres: Postgres) -> None:
+def new_tables_have_site_device_and_event_time(world: Connectors, postgres: Postgres) -> None:
     """A table of an earlier version has such a name for a field, and keeps it for that."""
     world.create('climate')
     postgres.sql('CREATE TABLE earlier (key text, at timestamptz, misfits jsonb, site text)')

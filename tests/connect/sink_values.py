@@ -4,10 +4,10 @@ import json
 from tests.connect.databases import Postgres
 from tests.connect.sink_tables import file_sink, fill, in_file, written
 from tests.connect.sinks import sink
-from tests.connect.world import World
+from tests.connect.world import Connectors
 
 
-def what_postgres_would_round_or_cut_is_kept(world: World, postgres: Postgres) -> None:
+def what_postgres_would_round_or_cut_is_kept(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE plain (fixed numeric(4,1), single real, second timestamp(0), clock time, letter "char");
         CREATE TABLE kept (misfits jsonb, LIKE plain); CREATE TABLE ids (id int PRIMARY KEY, v int)""")
     exact = {'fixed': 21.5, 'single': 21.3, 'second': '2024-01-01T00:00:01.000000000', 'clock': '12:00', 'letter': 'a'}
@@ -24,7 +24,7 @@ def what_postgres_would_round_or_cut_is_kept(world: World, postgres: Postgres) -
     assert postgres.sql('TABLE plain') == rows and postgres.sql('TABLE ids') == [['2', '2']]
 
 
-def the_parts_of_arrays_and_composite_types_are_kept_too(world: World, postgres: Postgres) -> None:
+def the_parts_of_arrays_and_composite_types_are_kept_too(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE DOMAIN price AS numeric(4,1); CREATE TYPE spot AS (x price, tags varchar(2)[]);
         CREATE TABLE plain (fixed numeric(5,2)[], code varchar(2)[], second timestamp(0)[], single real[], clock time[],
             prices price[], spot spot, spots spot[], flags bool[], docs jsonb[], moments timestamptz[]);
@@ -54,7 +54,7 @@ def the_parts_of_arrays_and_composite_types_are_kept_too(world: World, postgres:
     assert postgres.sql("SELECT misfits, (spots[1]).y FROM kept WHERE key = '5'") == [['', '2']]
 
 
-def intervals_ranges_and_other_types_change_nothing_unnoticed(world: World, postgres: Postgres) -> None:
+def intervals_ranges_and_other_types_change_nothing_unnoticed(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE DOMAIN pause AS interval(1); CREATE DOMAIN short_pause AS pause;
         CREATE DOMAIN tenths AS numeric(4,1); CREATE TYPE band AS RANGE (subtype = tenths);
         CREATE TABLE climate (key int, misfits jsonb, span interval, whole interval(0), spans interval(0)[], pause short_pause,
@@ -84,7 +84,7 @@ def intervals_ranges_and_other_types_change_nothing_unnoticed(world: World, post
         assert (json.loads(misfits or '{}'), stored) == ({} if kind is exact else record, 'f' if kind is unfit else 't'), record
 
 
-def sqlite_keeps_the_type_of_each_value(world: World, _: Postgres) -> None:
+def sqlite_keeps_the_type_of_each_value(world: Connectors, _: Postgres) -> None:
     in_file(world, 'CREATE TABLE sites (id INTEGER PRIMARY KEY)')
     in_file(world, """CREATE TABLE climate (key STRING PRIMARY KEY, misfits, loose, code STRING, exact DECIMAL, raw BLOB,
         site INT REFERENCES sites)""")
@@ -99,7 +99,7 @@ def sqlite_keeps_the_type_of_each_value(world: World, _: Postgres) -> None:
     assert [key for key, _ in world.dead_letters('file')] == ['orphan']
 
 
-def a_long_batch_is_written_once_whatever_its_end_holds(world: World, postgres: Postgres) -> None:
+def a_long_batch_is_written_once_whatever_its_end_holds(world: Connectors, postgres: Postgres) -> None:
     """After a clean batch the next is sent in slices. The last slice has a surprise."""
     postgres.sql("CREATE TABLE climate (misfits jsonb, n int CHECK (n >= 0), unit text DEFAULT 'C')")
     records: list[object] = [{'n': n} for n in range(20_000)]

@@ -4,7 +4,7 @@ import os
 import threading
 
 from tests.connect.databases import Postgres
-from tests.connect.world import World, until
+from tests.connect.world import Connectors, until
 
 
 def sink(postgres: Postgres, topics: str = 'climate', name: str = 'climate', **settings: object) -> str:
@@ -19,7 +19,7 @@ def count(postgres: Postgres, table: str) -> int:
     return int(postgres.value(f'SELECT count(*) FROM "{table}"'))
 
 
-def every_json_value_arrives_as_it_was(world: World, postgres: Postgres) -> None:
+def every_json_value_arrives_as_it_was(world: Connectors, postgres: Postgres) -> None:
     """Unicode, numbers, null, JSON, nothing; a value that does not fit is kept in `misfits`."""
     world.create('climate', 2)
     records = [
@@ -43,7 +43,7 @@ def every_json_value_arrives_as_it_was(world: World, postgres: Postgres) -> None
     world.wait(lambda: worker.metric('misfits_total', 'climate') == 3, 'misfits are counted')
 
 
-def a_record_that_is_no_row_goes_to_the_dead_letters(world: World, postgres: Postgres) -> None:
+def a_record_that_is_no_row_goes_to_the_dead_letters(world: Connectors, postgres: Postgres) -> None:
     world.create('climate', **{'max.message.bytes': '2000000'})
     postgres.sql('CREATE TABLE climate (key text, at timestamptz, t double precision CHECK (t < 100), misfits jsonb)')
     good = [('a', {'t': n}) for n in range(50)]
@@ -62,7 +62,7 @@ def a_record_that_is_no_row_goes_to_the_dead_letters(world: World, postgres: Pos
     assert [headers for *_, headers in letters if 'check' in headers['__connect.errors.exception.message']]
 
 
-def the_latest_row_of_each_key_stays(world: World, postgres: Postgres) -> None:
+def the_latest_row_of_each_key_stays(world: Connectors, postgres: Postgres) -> None:
     world.create('rooms', 3)
     world.produce('rooms', [(f'r{n % 20}', {'n': n, 'note': 'x' if n % 2 or n < 400 else None}) for n in range(500)])
     # The last record of r5 cannot be stored, so that the one before it is the latest.
@@ -77,7 +77,7 @@ def the_latest_row_of_each_key_stays(world: World, postgres: Postgres) -> None:
     assert postgres.sql("SELECT n, other FROM rooms WHERE key = 'r5'") == [['', '1']]  # a record replaces its row
 
 
-def the_columns_of_a_table_that_exists_decide(world: World, postgres: Postgres) -> None:
+def the_columns_of_a_table_that_exists_decide(world: Connectors, postgres: Postgres) -> None:
     """Types, defaults and time zones of the table's owner."""
     world.create('climate')
     postgres.sql("""CREATE TABLE climate (id bigserial, seen timestamptz DEFAULT now(), at timestamp, exact numeric,
@@ -99,7 +99,7 @@ def the_columns_of_a_table_that_exists_decide(world: World, postgres: Postgres) 
         ['4', 't', '', '', '', '', '', '2024-02-29', '{"local": "2024-02-29T12:00:00Z"}']], rows
 
 
-def a_database_that_is_down_is_waited_for(world: World, postgres: Postgres) -> None:
+def a_database_that_is_down_is_waited_for(world: Connectors, postgres: Postgres) -> None:
     world.create('climate')
     postgres.kill()
     worker = world.worker(sink(postgres)).start()
@@ -110,7 +110,7 @@ def a_database_that_is_down_is_waited_for(world: World, postgres: Postgres) -> N
     world.wait(lambda: count(postgres, 'climate') == 1 and worker.state('climate') == 'running', 'it goes on')
 
 
-def a_full_or_locked_database_is_waited_for(world: World, postgres: Postgres) -> None:
+def a_full_or_locked_database_is_waited_for(world: Connectors, postgres: Postgres) -> None:
     """No record goes to the dead letters, since it is not the record's fault."""
     world.create('climate')
     postgres.sql("""CREATE TABLE climate (key text, at timestamptz, n float8, misfits jsonb);
@@ -134,7 +134,7 @@ def a_full_or_locked_database_is_waited_for(world: World, postgres: Postgres) ->
     assert worker.metric('dead_letters_total', 'climate') == 0
 
 
-def a_database_from_a_backup_gets_what_it_lacks(world: World, postgres: Postgres) -> None:
+def a_database_from_a_backup_gets_what_it_lacks(world: Connectors, postgres: Postgres) -> None:
     """Rows and offsets are one snapshot, so that nothing is missing or double; also while the worker runs."""
     world.create('climate', 2)
     world.produce('climate', [('a', {'n': n}) for n in range(100)])
@@ -151,7 +151,7 @@ def a_database_from_a_backup_gets_what_it_lacks(world: World, postgres: Postgres
     assert worker.metric('fenced_batches_total', 'climate') > 0
 
 
-def a_topic_whose_start_has_moved_on_is_continued(world: World, postgres: Postgres) -> None:
+def a_topic_whose_start_has_moved_on_is_continued(world: Connectors, postgres: Postgres) -> None:
     from confluent_kafka import TopicPartition
     from confluent_kafka.admin import AdminClient
     world.create('climate')
@@ -179,7 +179,7 @@ def a_topic_whose_start_has_moved_on_is_continued(world: World, postgres: Postgr
     world.wait(lambda: count(postgres, 'climate') == 30, 'the topic is read again', 40)
 
 
-def delete_records(world: World, topic: str, before: int) -> None:
+def delete_records(world: Connectors, topic: str, before: int) -> None:
     """DeleteRecords as Debian's older client cannot say it; kafka-python's and Java's can."""
     import socket
     import struct
@@ -194,7 +194,7 @@ def delete_records(world: World, topic: str, before: int) -> None:
     assert answer[-2:] == b'\0\0', answer
 
 
-def two_workers_share_the_partitions(world: World, postgres: Postgres) -> None:
+def two_workers_share_the_partitions(world: Connectors, postgres: Postgres) -> None:
     world.create('climate', 4)
     world.produce('climate', [(f'k{n}', {'n': n}) for n in range(20_000)])
     workers = [world.worker(sink(postgres, batch=500)).start() for _ in range(2)]
@@ -207,7 +207,7 @@ def two_workers_share_the_partitions(world: World, postgres: Postgres) -> None:
     assert until(lambda: all(worker.state('climate') == 'running' for worker in workers), 30), 'both work'
 
 
-def on_create_names_each_table(world: World, postgres: Postgres) -> None:
+def on_create_names_each_table(world: Connectors, postgres: Postgres) -> None:
     for topic in ('climate', 'Door-Flow'):
         world.create(topic)
         world.produce(topic, [('a', {'t': 805.25}), ('b', '{"t": 805.490000000000009094947017729282379150390625}')])

@@ -7,27 +7,27 @@ from functools import partial
 
 from tests.connect.databases import Postgres
 from tests.connect.sources import latest, source, table
-from tests.connect.world import Worker, World
+from tests.connect.world import Connectors, Worker
 
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 400) n)"  # stored out of line
 HUGE = LARGE.replace('400', '60000')  # more than a record may have
 
 
-def follow(world: World, postgres: Postgres, **keys: str) -> Worker:
+def follow(world: Connectors, postgres: Postgres, **keys: str) -> Worker:
     """A changes source for each table, with its key or ''."""
     return world.worker(''.join(source(postgres.url, name, table=name, mode='changes', key=key) for name, key in keys.items()))
 
 
-def copied(world: World, postgres: Postgres, sources: int) -> None:
+def copied(world: Connectors, postgres: Postgres, sources: int) -> None:
     world.expect(lambda: postgres.value("SELECT count(*) FROM pg_publication WHERE obj_description(oid) ~ '^edgelog-2 e'"),
                  str(sources))
 
 
-def same(world: World, postgres: Postgres, name: str, key: str = 'id') -> None:
+def same(world: Connectors, postgres: Postgres, name: str, key: str = 'id') -> None:
     world.expect(lambda: latest(world, name), table(postgres, name, key))
 
 
-def the_owners_statements_keep_working(world: World, postgres: Postgres) -> None:
+def the_owners_statements_keep_working(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE late (id int PRIMARY KEY DEFERRABLE, v int); INSERT INTO late VALUES (1, 1);
         CREATE TABLE parent (id int PRIMARY KEY, v int); CREATE TABLE child (more int) INHERITS (parent);
         CREATE TABLE parts (id int, v int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF parts FOR VALUES IN (1);
@@ -63,7 +63,7 @@ def the_owners_statements_keep_working(world: World, postgres: Postgres) -> None
     assert postgres.sql(ours) == []
 
 
-def no_change_blocks_a_source(world: World, postgres: Postgres) -> None:
+def no_change_blocks_a_source(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE DOMAIN needed AS text NOT NULL;
         CREATE TABLE odd (id int, t real, v needed, PRIMARY KEY (id) INCLUDE (v));
         CREATE TABLE named (name text, v int); ALTER TABLE named REPLICA IDENTITY FULL;
@@ -93,7 +93,7 @@ def no_change_blocks_a_source(world: World, postgres: Postgres) -> None:
     assert latest(world, 'big')['1'] == {'id': 1, 'v': 'a', 'n': None}
 
 
-def a_source_that_is_behind_writes_true_states(world: World, postgres: Postgres) -> None:
+def a_source_that_is_behind_writes_true_states(world: Connectors, postgres: Postgres) -> None:
     postgres.sql(f"""CREATE TABLE docs (id text PRIMARY KEY, s int, doc text,
         size int GENERATED ALWAYS AS (length(doc) + s) STORED);
         INSERT INTO docs VALUES ('a\\b', 0, {LARGE}), ('c\\', 0, {LARGE});
@@ -122,7 +122,7 @@ def a_source_that_is_behind_writes_true_states(world: World, postgres: Postgres)
     same(world, postgres, 'docs')
 
 
-def writes_to_a_detached_partition_stay_out(world: World, postgres: Postgres) -> None:
+def writes_to_a_detached_partition_stay_out(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE parts (id int, v text) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF parts DEFAULT;
         ALTER TABLE one REPLICA IDENTITY FULL; INSERT INTO parts VALUES (1, 'first')""")
     worker = follow(world, postgres, parts='{id}').start()
@@ -138,7 +138,7 @@ def writes_to_a_detached_partition_stay_out(world: World, postgres: Postgres) ->
     assert history == ['first', 'back', 'next', 'last'], history
 
 
-def a_rewritten_table_never_looks_empty(world: World, postgres: Postgres) -> None:
+def a_rewritten_table_never_looks_empty(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE rooms (id int PRIMARY KEY, v int); INSERT INTO rooms VALUES (1, 1);
         ALTER DATABASE postgres SET default_transaction_isolation = 'repeatable read'""")
     world.worker(source(postgres.url, table='rooms')).start()
@@ -150,7 +150,7 @@ def a_rewritten_table_never_looks_empty(world: World, postgres: Postgres) -> Non
     assert history == [b'{"id":1,"v":1}', b'{"id":1,"v":2}'], history
 
 
-def comparisons_fit_between_the_changes_of_a_busy_table(world: World, postgres: Postgres) -> None:
+def comparisons_fit_between_the_changes_of_a_busy_table(world: Connectors, postgres: Postgres) -> None:
     """Three writers count up, and every tenth update also writes the count into a large value."""
     postgres.sql(f"""CREATE TABLE busy (id int PRIMARY KEY, n int, doc text) PARTITION BY LIST (id);
         CREATE TABLE rest PARTITION OF busy DEFAULT; CREATE TABLE spare PARTITION OF busy FOR VALUES IN (9);
@@ -178,7 +178,7 @@ def comparisons_fit_between_the_changes_of_a_busy_table(world: World, postgres: 
         assert all(state['doc'].startswith(f'{state["n"] // 10 * 10} ') for state in states)
 
 
-def an_interrupted_comparison_is_repeated(world: World, postgres: Postgres) -> None:
+def an_interrupted_comparison_is_repeated(world: Connectors, postgres: Postgres) -> None:
     import psycopg2
     postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY, v int); INSERT INTO rooms SELECT generate_series(1, 9)')
     worker = follow(world, postgres, rooms='').start()
@@ -197,7 +197,7 @@ def an_interrupted_comparison_is_repeated(world: World, postgres: Postgres) -> N
     assert worker.metric('missing_records_total', 'rooms') == 1
 
 
-def the_first_formats_in_the_database_are_continued(world: World, postgres: Postgres) -> None:
+def the_first_formats_in_the_database_are_continued(world: Connectors, postgres: Postgres) -> None:
     """Publication, comment and table of offsets as the first release made them."""
     postgres.sql("""CREATE TABLE rooms (id int PRIMARY KEY, v int);
         CREATE PUBLICATION edgelog_rooms FOR TABLE rooms WITH (publish_via_partition_root = true);
@@ -214,7 +214,7 @@ def the_first_formats_in_the_database_are_continued(world: World, postgres: Post
     assert worker.metric('missing_records_total', 'rooms') == 0
 
 
-def a_byte_that_is_not_utf8_costs_only_its_row(world: World, postgres: Postgres) -> None:
+def a_byte_that_is_not_utf8_costs_only_its_row(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE DATABASE old ENCODING SQL_ASCII LOCALE 'C' TEMPLATE template0; \\connect old
         CREATE TABLE rooms (id int PRIMARY KEY, name text); INSERT INTO rooms VALUES (1, E'\\xfc'), (2, 'ü')""")
     world.worker(source(postgres.url.replace('/postgres?', '/old?'), table='rooms', mode='changes')).start()
@@ -224,7 +224,7 @@ def a_byte_that_is_not_utf8_costs_only_its_row(world: World, postgres: Postgres)
     assert {key for key, _ in world.dead_letters('rooms')} == {'1', '3'}
 
 
-def a_byte_without_a_character_costs_only_its_row(world: World, postgres: Postgres) -> None:
+def a_byte_without_a_character_costs_only_its_row(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE DATABASE old ENCODING WIN1252 LOCALE 'C' TEMPLATE template0; \\connect old
         SET client_encoding = UTF8; CREATE TABLE räume (id text PRIMARY KEY, größe text);
         INSERT INTO räume VALUES ('1', E'\\x81'), ('ä', '€')""")
@@ -238,7 +238,7 @@ def a_byte_without_a_character_costs_only_its_row(world: World, postgres: Postgr
         assert {key for key, _ in world.dead_letters(name)} == {'1', '3'}
 
 
-def an_euc_code_without_a_character_costs_only_its_row(world: World, postgres: Postgres) -> None:
+def an_euc_code_without_a_character_costs_only_its_row(world: Connectors, postgres: Postgres) -> None:
     """Row 1 has a vendor's own character. Row 2 has half a character, which only a damaged table can hold."""
     good = {'EUC_JP': '部屋ｱ丂 \\x', 'EUC_KR': '방', 'EUC_CN': '房间', 'EUC_TW': '房間乂'}
     config = ''
@@ -259,13 +259,13 @@ def an_euc_code_without_a_character_costs_only_its_row(world: World, postgres: P
     assert {key for key, _ in world.dead_letters('euc_jp')} == {'1', '2', '3'}
 
 
-def a_sqlite_file_may_be_replaced_or_wrong(world: World, _: Postgres) -> None:
+def a_sqlite_file_may_be_replaced_or_wrong(world: Connectors, _: Postgres) -> None:
     def replace(rows: str) -> None:
-        with closing(sqlite3.connect(world.data / 'new.db')) as database:
+        with closing(sqlite3.connect(world.folder / 'new.db')) as database:
             database.executescript(f'CREATE TABLE rooms (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO rooms VALUES {rows}')
-        (world.data / 'new.db').rename(world.data / 'rooms.db')
+        (world.folder / 'new.db').rename(world.folder / 'rooms.db')
     replace("(1, 'a')")
-    url = f'sqlite:{world.data}/rooms.db'
+    url = f'sqlite:{world.folder}/rooms.db'
     code, said = world.worker(source(url, table='rooms', key='{id}/{nmae}')).check()
     assert code == 2 and 'no such column: rooms.nmae' in said, (code, said)
     world.worker(source(url, table='rooms')).start()

@@ -5,7 +5,7 @@ import threading
 
 from tests.connect.databases import Postgres
 from tests.connect.sinks import sink
-from tests.connect.world import Worker, World, until
+from tests.connect.world import Connectors, Worker, until
 
 
 def source(database: str, name: str = 'rooms', **settings: object) -> str:
@@ -13,7 +13,7 @@ def source(database: str, name: str = 'rooms', **settings: object) -> str:
     return '\n'.join(lines + [f'{key} = {json.dumps(value)}' for key, value in settings.items()]) + '\n'
 
 
-def latest(world: World, topic: str) -> dict[str | None, dict[str, object]]:
+def latest(world: Connectors, topic: str) -> dict[str | None, dict[str, object]]:
     """What a compacted topic says: the last value of each key."""
     state: dict[str | None, dict[str, object]] = {}
     for key, value, _ in world.read(topic):
@@ -34,11 +34,11 @@ ROOMS = """CREATE TABLE rooms (site text, device text, name text, area numeric, 
     FROM generate_series(1, 1000) n;"""
 
 
-def equal(world: World, postgres: Postgres, topic: str, key: str = "site || '/' || device") -> None:
+def equal(world: Connectors, postgres: Postgres, topic: str, key: str = "site || '/' || device") -> None:
     world.wait(lambda: latest(world, topic) == table(postgres, 'rooms', key), 'topic and table are equal', 40)
 
 
-def a_table_of_rooms_stays_equal_to_its_topic(world: World, postgres: Postgres) -> None:
+def a_table_of_rooms_stays_equal_to_its_topic(world: Connectors, postgres: Postgres) -> None:
     """Changed, extended, deleted from; a row that is committed late; workers that are killed; a new column."""
     postgres.sql(ROOMS)
     workers = [world.worker(source(postgres.url, table='public.rooms')).start() for _ in range(2)]
@@ -63,12 +63,12 @@ def a_table_of_rooms_stays_equal_to_its_topic(world: World, postgres: Postgres) 
     equal(world, postgres, 'rooms')
 
 
-def until_topic(world: World, topic: str) -> bool:
+def until_topic(world: Connectors, topic: str) -> bool:
     from confluent_kafka.admin import AdminClient
     return topic in AdminClient({'bootstrap.servers': world.brokers}).list_topics(timeout=10).topics
 
 
-def records_of_others_are_not_deleted(world: World, postgres: Postgres) -> None:
+def records_of_others_are_not_deleted(world: Connectors, postgres: Postgres) -> None:
     """Two sources, or a person, may write to one topic: each deletes only what it wrote."""
     postgres.sql('CREATE TABLE rooms (id integer PRIMARY KEY, name text); INSERT INTO rooms VALUES (1, \'a\'), (2, \'b\')')
     world.create('shared', **{'cleanup.policy': 'compact'})
@@ -83,7 +83,7 @@ def records_of_others_are_not_deleted(world: World, postgres: Postgres) -> None:
     world.wait(lambda: 'cleanup.policy=delete' in str(worker.connectors().get('rooms', {}).get('reason')), 'it is refused')
 
 
-def a_table_without_a_key_is_refused_with_the_remedy(world: World, postgres: Postgres) -> None:
+def a_table_without_a_key_is_refused_with_the_remedy(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("CREATE TABLE rooms (name text, floor int); INSERT INTO rooms VALUES ('a', 1), ('a', 2)")
     worker = world.worker(source(postgres.url, table='rooms'))
     code, said = worker.check()
@@ -97,9 +97,9 @@ def a_table_without_a_key_is_refused_with_the_remedy(world: World, postgres: Pos
         assert code == (2 if key == '{name}' else 0) and expected in said, (code, said)
 
 
-def sqlite_is_a_source_and_a_sink(world: World, _: Postgres) -> None:
+def sqlite_is_a_source_and_a_sink(world: Connectors, _: Postgres) -> None:
     """A file's table into a topic, and that topic into another file's table, while the worker is killed."""
-    here, there = world.data / 'here.db', world.data / 'there.db'
+    here, there = world.folder / 'here.db', world.folder / 'there.db'
     with sqlite3.connect(here) as database:
         database.execute('CREATE TABLE rooms (id INTEGER PRIMARY KEY, name TEXT, area REAL, on_ BOOLEAN, raw BLOB)')
         database.executemany('INSERT INTO rooms VALUES (?, ?, ?, ?, ?)',
@@ -139,17 +139,18 @@ database = "sqlite:{there}"
         assert database.execute('SELECT count(*) FROM every WHERE id IS NULL').fetchone()[0] == 99  # the deletes
 
 
-def a_check_tries_everything_and_changes_nothing(world: World, postgres: Postgres) -> None:
+def a_check_tries_everything_and_changes_nothing(world: Connectors, postgres: Postgres) -> None:
     world.create('climate', 2)
     world.produce('climate', [('a', {'t': n, 'h': 'off' if n == 3 else n}) for n in range(50)] + [('a', 'no JSON')])
     before = postgres.value('SELECT count(*) FROM pg_class')
-    worker: Worker = world.worker(sink(postgres) + f'[sink.file]\ntopics = ["climate"]\ndatabase = "sqlite:{world.data}/x.db"\n')
+    to_file = f'[sink.file]\ntopics = ["climate"]\ndatabase = "sqlite:{world.folder}/x.db"\n'
+    worker: Worker = world.worker(sink(postgres) + to_file)
     code, said = worker.check()
     assert code == 0, said
     for part in ('would add to table climate: h, t', '{"h": "off"}', 'dead letters: climate-',
                  '50 records written and rolled back'):
         assert part.replace(' ', '') in said.replace(' ', ''), (part, said)
-    assert postgres.value('SELECT count(*) FROM pg_class') == before and not (world.data / 'x.db').exists()
+    assert postgres.value('SELECT count(*) FROM pg_class') == before and not (world.folder / 'x.db').exists()
     assert not until_topic(world, 'edgelog.connect.dead-letters')
     code, said = world.worker(sink(postgres, 'nothing', 'nothing')).check()
     assert code == 1 and 'topic nothing does not exist' in said, (code, said)

@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from procs import get
 
 from tests.connect.databases import Postgres
-from tests.connect.world import World
+from tests.connect.world import Connectors
 
 
 class Hook(ThreadingHTTPServer):
@@ -53,11 +53,11 @@ def hook(answers: list[int | str]) -> Iterator[Hook]:
         server.shutdown()
 
 
-def a_webhook_gets_every_record_in_order(world: World, _: Postgres) -> None:
+def a_webhook_gets_every_record_in_order(world: Connectors, _: Postgres) -> None:
     """500, 401 and 429 are tried again with the same Idempotency-Key, 400 is a dead letter; the secret header is never shown."""
     world.create('alarms')
     world.produce('alarms', [(f'Küche {n}', {'n': n}) for n in range(20)])
-    secret = world.data / 'headers'
+    secret = world.folder / 'headers'
     secret.write_text('Authorization: Bearer geheim\nX-Site: 7\n')
     with hook([204, 500, 204, 400, 401, 429]) as server:
         config = (f'[sink.alarms]\ntopics = ["alarms"]\nurl = "http://127.0.0.1:{server.server_port}/hidden-path"\n'
@@ -79,7 +79,7 @@ def a_webhook_gets_every_record_in_order(world: World, _: Postgres) -> None:
         assert 'alarms' in shown and 'geheim' not in shown and 'hidden-path' not in shown
 
 
-def a_webhook_uses_the_proxy_of_its_settings(world: World, _: Postgres) -> None:
+def a_webhook_uses_the_proxy_of_its_settings(world: Connectors, _: Postgres) -> None:
     world.create('alarms')
     world.produce('alarms', [('a', {'n': 1})])
     with hook([]) as proxy, hook([]) as server:
@@ -89,10 +89,10 @@ def a_webhook_uses_the_proxy_of_its_settings(world: World, _: Postgres) -> None:
         assert [path for path, _ in proxy.requests] == [url] and not server.requests
 
 
-def unusual_answers_lose_no_record(world: World, _: Postgres) -> None:
+def unusual_answers_lose_no_record(world: Connectors, _: Postgres) -> None:
     world.create('alarms')
     world.produce('alarms', [('a', {'n': n}) for n in range(5)])
-    headers = world.data / 'headers'
+    headers = world.folder / 'headers'
     headers.write_text('Bearer geheim\n')
     later = f'429 Wait\r\nRetry-After: {formatdate(time.time() + 3600, usegmt=True)}'
     with hook(['', 409, 204, 415, 204, '102 Processing\r\n\r\nHTTP/1.1 200 OK', '200 ' + 'x' * 100_000, later]) as server:

@@ -15,13 +15,13 @@ from tests.support.installation import reserved_port as free_port
 class Worker:
     """One edgelog-connect with a file of its own."""
 
-    def __init__(self, world: 'World', name: str, config: str) -> None:
+    def __init__(self, world: 'Connectors', name: str, config: str) -> None:
         self.admin = f'http://127.0.0.1:{(port := free_port())}'
-        self.file = world.data / f'{name}.toml'
+        self.file = world.folder / f'{name}.toml'
         if '[kafka]' not in config:  # a killed worker's partitions are free sooner
             config += '[kafka]\n"session.timeout.ms" = 3000\n"heartbeat.interval.ms" = 500\n'
         self.file.write_text(f'brokers = ["{world.brokers}"]\nadmin = "127.0.0.1:{port}"\n{config}')
-        self.process = Process(name, [world.bin / 'edgelog-connect', '--config', self.file], world.data / f'{name}.log')
+        self.process = Process(name, [world.bin / 'edgelog-connect', '--config', self.file], world.folder / f'{name}.log')
 
     def start(self) -> 'Worker':
         self.process.start()
@@ -47,10 +47,9 @@ class Worker:
         return done.returncode, done.stdout
 
 
-class World(Installation):
+class Connectors(Installation):
     def __init__(self, bin_dir: str) -> None:
         super().__init__(bin_dir)
-        self.data = self.folder
         self.broker, self.start_broker = self.log.process, self.log.start
         self.broker.command += ['--group-session-timeout-min', '1s']
         self.workers: list[Worker] = []

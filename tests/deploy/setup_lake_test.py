@@ -17,7 +17,7 @@ import texts
 import workers
 from procs import Process, ready
 
-from tests.connect.world import World, free_port
+from tests.connect.world import Connectors, free_port
 from tests.support import harness
 
 
@@ -25,7 +25,7 @@ class SetupLake(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.world, self.place, self.admin = (
-            self.enterContext(World(self.bin)),
+            self.enterContext(Connectors(self.bin)),
             texts.Place('127.0.0.1'),
             f'127.0.0.1:{free_port()}',
         )

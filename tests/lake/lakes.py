@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Iterable
 from typing import Any
 
-from tests.connect.world import Worker, World
+from tests.connect.world import Connectors, Worker
 from tests.support import harness, lake_readers
 
 Record = dict[str, Any]  # the arguments of the Python client's produce()
@@ -17,7 +17,7 @@ class LakeTest(harness.TestCase):
     def setUp(self) -> None:
         super().setUp()
         lake_readers.require()
-        self.world = self.enterContext(World(str(self.bin)))
+        self.world = self.enterContext(Connectors(str(self.bin)))
         self.lake = self.folder / 'lake'
 
     def worker(self, *topics: str, more: str = '', store: str = '') -> Worker:

@@ -98,10 +98,10 @@ class Copying(LakeTest):
         self.world.start_broker()
         self.send('doors', numbered(range(100, 120)))
         version = self.metadata('doors')['properties']['edgelog.version']
-        (self.world.data / 'paused').touch()
+        (self.world.folder / 'paused').touch()
         self.await_state(worker.start(), 'waiting', '--take-over')
         self.assertEqual(self.metadata('doors')['properties']['edgelog.version'], version)
-        (self.world.data / 'paused').unlink()
+        (self.world.folder / 'paused').unlink()
         self.await_rows('doors', 35)
         self.assertEqual(self.values('doors'), [*range(15), *range(100, 120)])
 
