@@ -248,7 +248,8 @@ class RandomEstate {
       const auto listener =
           std::ranges::find(tower_.listeners, alarm->site, [](const auto& one) { return one.audience.id; });
       const Notices seen = view_of(all, Estate::scope(alarm->site)).snapshot.alarms;
-      EXPECT_TRUE(!listener->audience.wants(*alarm) || std::ranges::count(seen, alarm) == 1) << "sent, but not shown";
+      const bool is_sent = alarm->id > 0 && listener->audience.wants(*alarm);  // Without an id it waits for a survey.
+      EXPECT_TRUE(!is_sent || std::ranges::count(seen, alarm) == 1) << "sent, but not shown";
       EXPECT_TRUE(tower_.listeners[0].audience.wants(*alarm));
     }
   }
@@ -344,8 +345,8 @@ class RandomEstate {
     if (site != serves_[agent] && served_.contains({agent, site})) ++counts_["backlog from a former site"];
     tower_.sites = presence_of(estate_.survey());
     tower_.producer = Estate::producer(agent);
-    tower_.publish(fmt::format("{}/hall-{}", site, random_() % 2),
-                   random_() % 3 == 0 ? R"({"smoke":false})" : R"({"smoke":true})");
+    const bool is_on = random_() % 3 != 0;  // Drawn apart, since compilers differ in the order of arguments.
+    tower_.publish(fmt::format("{}/hall-{}", site, random_() % 2), is_on ? R"({"smoke":true})" : R"({"smoke":false})");
     tower_.turn();
   }
 
