@@ -54,6 +54,16 @@ std::string history_text(const DeletedHistory& history) {
 
 void show_waiting(const std::string& doing) { show_progress(printable(doing)); }
 
+// New events take the offsets of those that were not uploaded, so a reader that never saw the topic go would skip them.
+// Within ten seconds, each query and sink has either looked at its topics again or lost its place in its group.
+void let_readers_notice(Cluster& cluster, const DeletedHistory& history) {
+  constexpr std::int64_t absence_ms = 12'000;
+  const std::int64_t left_ms = std::min(history.deleted_ms + absence_ms - io::wall_now().value(), absence_ms);
+  if (left_ms <= 0) return;
+  show_waiting("Waiting until its readers have noticed the deletion");
+  cluster.pause(milliseconds(left_ms));
+}
+
 Result<std::vector<DeletedHistory>> histories_named(Call& call) {
   const std::string& name = call.words[0];
   if (!uplink::valid_topic(name)) return Error{Code::invalid, fmt::format("expected a topic's name, got \"{}\"", name)};
@@ -177,6 +187,7 @@ Status topic_undelete(Call& call) {
                   name);
   if (call.has("dry-run"))
     return call.done(fmt::format("This would bring back {}. {}. Nothing was changed.", history_text(history), advice));
+  if (name == history.topic && history.cause == "deleted") let_readers_notice(call.cluster(), history);
   TRY(repeat_erasures_as(call.cluster(), history, name));
   TRY(undelete_topic(call.cluster(), history.id, name, show_waiting));
   const auto has_leaders = [&]() -> Status {

@@ -387,7 +387,8 @@ class Caretaker(unittest.TestCase):
             estate.send('north', {'stream': 'climate', 'device': 'lobby', 'temperature_c': 35})
             return estate.api('devices', 'of-north', key='north/lobby', show='attention')['devices']
         self.assertEqual(until(in_alarm, 'the alarm')[0]['alarms'][0]['title'], 'temperature_c above 30')
-        self.act('unlimit', key='north/lobby', id=estate.api('devices', 'of-north', key='north/lobby')['limits'][0]['id'])
+        limits = until(lambda: estate.api('devices', 'of-north', key='north/lobby')['limits'], 'the console has read the limit')
+        self.act('unlimit', key='north/lobby', id=limits[0]['id'])
         until(lambda: not self.alarm('north', 'temperature_c above 30'), 'the alarm ends with its limit')
 
 
