@@ -38,6 +38,19 @@ void report_offline(Call& call, const std::vector<Topic>& topics) {
   }
 }
 
+// A group keeps its offsets in a topic that can still be undeleted.
+std::vector<std::string> existing_topics(const Cluster& cluster, const Group& group) {
+  std::vector<std::string> existing;
+  for (const std::string& name : group.topics) {
+    const auto topic = cluster.topic(name);
+    if (topic || topic.error().code != Code::not_found)
+      existing.push_back(name);
+    else
+      tell(printable(fmt::format("edgelog: topic {} is deleted, so the group's offsets in it stay as they are", name)));
+  }
+  return existing;
+}
+
 struct Seek {
   std::vector<Position> positions;
   std::int64_t skipped = 0, repeated = 0;
@@ -125,7 +138,7 @@ Status group_seek(Call& call) {
   const bool is_new = !group && group.error().code == Code::not_found && call.has("topic");
   if (is_new) group = Group{name};
   if (!group) return group.error();
-  if (call.has("topic")) group->topics = {call.text("topic")};
+  group->topics = call.has("topic") ? std::vector{call.text("topic")} : existing_topics(call.cluster(), *group);
   if (group->topics.empty())
     return Error{Code::invalid, fmt::format("group {} has no offsets: expected --topic", name)};
 
