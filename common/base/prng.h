@@ -35,8 +35,7 @@ class Prng {
   // below bound / 2^64, which nothing here can see.
   constexpr std::uint64_t below(std::uint64_t bound) {
     ASSERT(bound > 0);
-    __extension__ using Wide = unsigned __int128;
-    return static_cast<std::uint64_t>((static_cast<Wide>(next()) * bound) >> 64);
+    return upper_product(next(), bound);
   }
   // Uniform in [low, high], both included.
   constexpr std::int64_t between(std::int64_t low, std::int64_t high) {
@@ -48,6 +47,13 @@ class Prng {
 
  private:
   static constexpr std::uint64_t rotate(std::uint64_t x, int k) { return (x << k) | (x >> (64 - k)); }
+  // The upper 64 bits of a * b. Processors with 32 bits have no type for the whole product.
+  static constexpr std::uint64_t upper_product(std::uint64_t a, std::uint64_t b) {
+    constexpr std::uint64_t lower = 0xffffffff;
+    const std::uint64_t first = (a >> 32) * (b & lower) + ((a & lower) * (b & lower) >> 32);
+    const std::uint64_t second = (a & lower) * (b >> 32) + (first & lower);
+    return (a >> 32) * (b >> 32) + (first >> 32) + (second >> 32);
+  }
   std::uint64_t state_[4]{};
 };
 

@@ -24,7 +24,7 @@ class Signals {
   }
   // The next signal, or -1 after `time`.
   int wait(Duration time) const {
-    const timespec timeout{time.value() / 1'000'000'000, time.value() % 1'000'000'000};
+    const timespec timeout{time.value() / 1'000'000'000, static_cast<std::int32_t>(time.value() % 1'000'000'000)};
     return sigtimedwait(&set_, nullptr, &timeout);
   }
   void unblock() const { pthread_sigmask(SIG_UNBLOCK, &set_, nullptr); }

@@ -29,5 +29,14 @@ TEST(Prng, StaysInBounds) {
   EXPECT_TRUE(low && high);
 }
 
+TEST(Prng, ScalesToBoundsAbove32Bits) {
+  Prng raw(3), halved(3), whole(3);
+  for (int i = 0; i < 1'000; ++i) {
+    const std::uint64_t number = raw.next();
+    ASSERT_EQ(halved.below(std::uint64_t{1} << 63), number / 2);
+    ASSERT_EQ(whole.below(UINT64_MAX), number - 1);
+  }
+}
+
 }  // namespace
 }  // namespace edgelog
