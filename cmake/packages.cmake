@@ -14,12 +14,18 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
-pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
-pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
-pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
-find_library(RE2_LIBRARY re2 REQUIRED NO_CACHE)  # On Debian 13, pkg-config takes half a minute to follow it through Abseil.
+if(EDGELOG_AGENT_ONLY)  # cmake/portable.cmake sets it. The other programs keep their targets, but cannot be built.
+  foreach(name RDKAFKA CURL PQ UTF8PROC)
+    add_library(PkgConfig::${name} INTERFACE IMPORTED)
+  endforeach()
+else()
+  pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)
+  pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
+  pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
+  pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
+  find_library(RE2_LIBRARY re2 REQUIRED NO_CACHE)  # On Debian 13, pkg-config takes half a minute to follow it through Abseil.
+endif()
 find_library(SNAPPY_LIBRARY snappy REQUIRED NO_CACHE)
 find_library(DEFLATE_LIBRARY deflate REQUIRED NO_CACHE)
 find_library(CCTZ_LIBRARY cctz REQUIRED NO_CACHE)  # time zones; C++20's own are younger than Debian 12's GCC

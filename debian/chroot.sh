@@ -1,5 +1,6 @@
 #!/bin/bash
 # chroot.sh 12|13 ARCH COMMAND...: runs a command of ./run package in a Debian of its own, build/chroots/debianN-ARCH.
+# ARCH is only a part of that name; the archives' three processors share the one called "portable".
 # That system sees the sources and shares build/packages; its other build directories are its own. The mounts are in a
 # namespace and end with the command. EDGELOG_MIRROR names another Debian mirror.
 set -euo pipefail
