@@ -11,7 +11,9 @@ struct TimeZone::State {
 
 std::shared_ptr<const TimeZone> TimeZone::load(const std::string& name) {
   auto state = std::make_shared<State>();
-  if (name.empty() || !cctz::load_time_zone(name, &state->zone)) return nullptr;
+  // Debian has a link of that name among its zones, but the agent's archive has none.
+  if (name.empty() || !cctz::load_time_zone(name == "localtime" ? "/etc/localtime" : name, &state->zone))
+    return nullptr;
   return std::shared_ptr<const TimeZone>(new TimeZone(std::move(state)));
 }
 

@@ -267,10 +267,12 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void handle(const Answered& answer) {
-    if (answer.ticket < first_ticket || !accepted()) return;  // of a connection that is gone
+    // The ticket has been through Paho as a pointer, which may have only 32 bits. It is a recent one.
+    const std::uint64_t ticket = next_ticket - static_cast<std::uintptr_t>(next_ticket - answer.ticket);
+    if (ticket < first_ticket || !accepted()) return;  // of a connection that is gone
     if (in_flight > 0) --in_flight;
     if (answer.reason < 0) return;  // the connection breaks, and `disconnected` says so
-    if (handlers.published) handlers.published(answer.ticket, answer.reason);
+    if (handlers.published) handlers.published(ticket, answer.reason);
   }
 
   void handle(const Accepted& accepted) {

@@ -257,8 +257,7 @@ int run_enrol_command(int argc, const char* const* argv) {
   if (code == 0 && plan->listening) code = start_listening(*plan->listening);
   if (code != 0) return code;
   if (!plan->starts_service) return fmt::print("Start or restart the agent to use it.\n"), 0;
-  if (!start_service())
-    return exit_code_of(Error{Code::io, "the service does not start: see `journalctl -u edgelog-agent`"});
+  if (!start_service()) return exit_code_of(service_failure());
   fmt::print("Started the service edgelog-agent.\n");
   return 0;
 }

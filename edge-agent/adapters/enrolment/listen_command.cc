@@ -147,8 +147,7 @@ int run_listen_command(int argc, const char* const* argv) {
   if (wish.config != installed_config || !wish.data.empty() || !given.text("no_start").empty() ||
       !can_control_service())
     return fmt::print("Start or restart the agent to open the port.\n"), 0;
-  if (!start_service())
-    return listen_exit_code(Error{Code::io, "the service does not start: see `journalctl -u edgelog-agent`"});
+  if (!start_service()) return listen_exit_code(service_failure());
   fmt::print("Restarted the service edgelog-agent.\n");
   return 0;
 }

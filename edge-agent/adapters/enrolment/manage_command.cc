@@ -91,8 +91,7 @@ int run_manage_command(int argc, const char* const* argv) {
     return manage_exit_code(owner ? switch_managed(plan->data, plan->on) : owner);
   });
   if (code != 0) return code;
-  if (plan->restarts_service && !start_service())
-    return manage_exit_code(Error{Code::io, "the service does not start: see `journalctl -u edgelog-agent`"});
+  if (plan->restarts_service && !start_service()) return manage_exit_code(service_failure());
   fmt::print(
       "This site {}. {}\n", plan->on ? "takes orders from its servers" : "runs its own file, and takes no orders",
       plan->restarts_service ? "Restarted the service edgelog-agent." : "Start or restart the agent to use that.");

@@ -12,24 +12,36 @@
 namespace edgelog::agent {
 namespace {
 
-bool systemctl(const char* verb) {
-  return in_child_process(
-             [verb] { return ::execlp("systemctl", "systemctl", "--quiet", verb, "edgelog-agent", nullptr); }) == 0;
+constexpr const char* procd_script = "/etc/init.d/edgelog-agent";
+
+bool has_systemd() { return io::file_exists("/run/systemd/system"); }
+bool has_procd() { return io::file_exists("/sbin/procd") && io::file_exists(procd_script); }
+
+bool control_service(const char* systemd_verb, const char* procd_verb) {
+  return in_child_process([=] {
+           return has_systemd() ? ::execlp("systemctl", "systemctl", "--quiet", systemd_verb, "edgelog-agent", nullptr)
+                                : ::execl(procd_script, procd_script, procd_verb, nullptr);
+         }) == 0;
 }
 
 }  // namespace
 
-bool can_control_service() { return ::geteuid() == 0 && io::file_exists("/run/systemd/system"); }
+bool can_control_service() { return ::geteuid() == 0 && (has_systemd() || has_procd()); }
 
 // `restart` succeeds as soon as the process exists, also if it then refuses its settings.
 bool start_service() {
   constexpr int checks = 6, pause_ms = 500;
-  bool running = systemctl("enable") && systemctl("restart");
+  bool running = control_service("enable", "enable") && control_service("restart", "restart");
   for (int i = 0; running && i < checks; ++i) {
     ::poll(nullptr, 0, pause_ms);
-    running = systemctl("is-active");
+    running = control_service("is-active", "running");
   }
   return running;
+}
+
+Error service_failure() {
+  return Error{Code::io, fmt::format("the service does not start: see `{} edgelog-agent`",
+                                     has_systemd() ? "journalctl -u" : "logread -e")};
 }
 
 int in_child_process(const std::function<int()>& work) {

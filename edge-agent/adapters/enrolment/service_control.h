@@ -9,10 +9,12 @@ namespace edgelog::agent {
 
 inline constexpr const char* installed_config = "/etc/edgelog/agent.toml";
 
-// This process is root, and systemd runs.
+// This process is root, and systemd runs, or OpenWrt's procd has the agent's service.
 bool can_control_service();
 // Enables and restarts it. False: it does not stay up.
 bool start_service();
+// For that case. It names the command that shows the service's log.
+Error service_failure();
 
 // Returns the exit code of `work`.
 int in_child_process(const std::function<int()>& work);

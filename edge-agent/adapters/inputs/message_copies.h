@@ -1,10 +1,10 @@
 #pragma once
 // While an input's filters change, an old and a new one may both fit a topic. Mosquitto then sends the message once
 // for each, one copy right behind the other. Their subscription identifiers tell a copy from a second, equal message.
-#include <functional>
+#include <cstdint>
 #include <set>
-#include <string_view>
 
+#include "common/base/hash.h"
 #include "common/mqtt/packets.h"
 
 namespace edgelog::agent {
@@ -27,12 +27,12 @@ class MessageCopies {
   static std::uint32_t subscription_of(const mqtt::Publish& packet) {
     return mqtt::only_subscription_id(packet.properties);
   }
-  static std::size_t digest(const mqtt::Publish& packet) {
-    const std::hash<std::string_view> hash;
-    return 31 * hash(packet.topic) + hash(as_text(packet.payload));
+  // Not std::hash, which has only 32 bits on ARMv7: a collision would drop a message.
+  static std::uint64_t digest(const mqtt::Publish& packet) {
+    return 31 * fnv1a(packet.topic) + fnv1a(as_text(packet.payload));
   }
 
-  std::size_t digest_ = 0;                 // of the last message
+  std::uint64_t digest_ = 0;               // of the last message
   std::set<std::uint32_t> subscriptions_;  // that have brought it, or never will
 };
 
