@@ -8,19 +8,23 @@
 
 #include "common/sasl/scram.h"
 #include "common/text/base64.h"
+#include "common/text/lines.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::sasl {
 namespace {
 
 // Far above what mosquitto_passwd chooses. One hash must not take a small machine's memory, or minutes.
 constexpr std::int32_t pbkdf2_iterations_max = 1'000'000, argon2_kib_max = 256 << 10, argon2_passes_max = 16;
-constexpr std::string_view argon2_prefix = "$argon2id$", byte_order_mark = "\xef\xbb\xbf";
+constexpr std::string_view argon2_prefix = "$argon2id$";
 
-std::string_view without_line_blanks(std::string_view line) {
-  line.remove_prefix(std::min(line.find_first_not_of(" \t\r"), line.size()));
-  return line.substr(0, line.find_last_not_of(" \t\r") + 1);
+text::Lines lines_of_file(std::string_view content) {
+  text::Lines lines(content.size() * 2);  // UTF-16 may grow as UTF-8
+  lines.feed(content);
+  lines.end();
+  return lines;
 }
 
 struct Sha512Hash {
@@ -74,15 +78,15 @@ std::string_view expectation_for(std::string_view hash) {
 
 PasswordFile PasswordFile::parse(std::string_view text) {
   PasswordFile file;
-  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    std::string_view line = without_line_blanks(text::take_until(text, '\n'));
-    if (line.empty() || line.starts_with('#')) continue;
-    const std::string_view user = without_line_blanks(text::take_until(line, ':'));
-    const std::string_view hash = user.empty() ? "" : without_line_blanks(line);
-    std::string_view expected = expectation_for(hash);
+  text::Lines lines = lines_of_file(text);
+  for (text::Line line; lines.next(line);) {
+    std::string_view rest = text::trim(line.text);
+    if (rest.empty() || rest.starts_with('#')) continue;
+    const std::string_view user = text::trim(text::take_until(rest, ':'));
+    const std::string_view hash = user.empty() ? "" : text::trim(text::take_until(rest, '#'));
+    std::string_view expected = text::is_utf8(user) ? expectation_for(hash) : "a user name in UTF-8";
     if (expected.empty() && !file.hashes.emplace(user, hash).second) expected = "one line for each user";
-    if (!expected.empty() && file.problem.empty()) file.problem = fmt::format("{}: expected {}", number, expected);
+    if (!expected.empty() && file.problem.empty()) file.problem = fmt::format("{}: expected {}", line.number, expected);
   }
   return file;
 }
@@ -100,11 +104,9 @@ std::string with_random_password(std::string_view text, std::string_view user, s
   constexpr std::int32_t iterations = 101;  // with this salt, what every Mosquitto from 2.0 on reads
   const std::string salt = random_bytes(12);
   std::string kept;
-  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
-  while (!text.empty()) {
-    const std::string_view line = text::take_until(text, '\n');
-    if (without_line_blanks(line.substr(0, line.find(':'))) != user) kept.append(line).append("\n");
-  }
+  text::Lines lines = lines_of_file(text);
+  for (text::Line line; lines.next(line);)
+    if (text::trim(line.text.substr(0, line.text.find(':'))) != user) kept.append(line.text).append("\n");
   return fmt::format("{}{}:$7${}${}${}\n", kept, user, iterations, text::base64(as_bytes(salt)),
                      text::base64(as_bytes(salted_password(Scram::sha512, password, salt, iterations))));
 }

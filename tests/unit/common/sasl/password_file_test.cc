@@ -29,17 +29,27 @@ TEST(PasswordFile, EachKindOfHashFitsOnlyItsPassword) {
 }
 
 TEST(PasswordFile, ItIsReadAsEditorsSaveIt) {
-  const PasswordFile file =
-      PasswordFile::parse("\xef\xbb\xbf# users\r\n\r\n front door : " + sha512_hash + " \r\nlamp:" + pbkdf2_hash);
-  EXPECT_EQ(file.problem, "");
-  EXPECT_EQ(file.hashes, (decltype(file.hashes){{"front door", sha512_hash}, {"lamp", pbkdf2_hash}}));
+  const std::string door = "front door:" + sha512_hash, lamp = "lamp:" + pbkdf2_hash;
+  std::string utf16 = "\xff\xfe";
+  for (const char c : door + "\r\n" + lamp + "\r\n") utf16 += {c, '\0'};
+  for (const std::string& saved : std::vector<std::string>{
+           "\xef\xbb\xbf# users\r\n\r\n front door : " + sha512_hash + " \r\n" + lamp, utf16, door + "\r" + lamp + "\r",
+           door + "  # K\xfc" + "che\n\xef\xbb\xbf" + lamp + "\xc2\xa0\n"}) {
+    const PasswordFile file = PasswordFile::parse(saved);
+    EXPECT_EQ(file.problem, "");
+    EXPECT_EQ(file.hashes, (decltype(file.hashes){{"front door", sha512_hash}, {"lamp", pbkdf2_hash}}));
+    const PasswordFile changed = PasswordFile::parse(with_random_password(saved, "lamp", "new"));
+    EXPECT_EQ(changed.hashes.at("front door"), sha512_hash);
+    EXPECT_TRUE(is_password_of(changed.hashes.at("lamp"), "new"));
+  }
 }
 
 TEST(PasswordFile, ABadLineLocksOutOnlyItsUserAndIsNotQuoted) {
   for (const std::string& line : std::vector<std::string>{
-           "lamp:hunter2", "hunter2", "lamp:", ":" + sha512_hash, "lamp:" + pbkdf2_hash.substr(0, 60),
-           "lamp:$7$0" + pbkdf2_hash.substr(6), "lamp:$7$2000000" + pbkdf2_hash.substr(6),
-           "lamp:$argon2id$v=19$m=4000000,t=1,p=1$c29tZXNhbHQ$c29tZXNhbHQ", "door:" + pbkdf2_hash}) {
+           "lamp:hunter2", "hunter2", "t\xfcr:" + sha512_hash, "lamp:", ":" + sha512_hash,
+           "lamp:" + pbkdf2_hash.substr(0, 60), "lamp:$7$0" + pbkdf2_hash.substr(6),
+           "lamp:$7$2000000" + pbkdf2_hash.substr(6), "lamp:$argon2id$v=19$m=4000000,t=1,p=1$c29tZXNhbHQ$c29tZXNhbHQ",
+           "door:" + pbkdf2_hash}) {
     const PasswordFile file = PasswordFile::parse("door:" + sha512_hash + "\n" + line + "\n");
     EXPECT_EQ(file.hashes, (decltype(file.hashes){{"door", sha512_hash}})) << line;
     EXPECT_TRUE(file.problem.starts_with("2: expected ")) << file.problem;
