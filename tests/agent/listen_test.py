@@ -4,6 +4,7 @@ import re
 import socket
 import subprocess
 import tomllib
+from concurrent.futures import ThreadPoolExecutor
 
 from procs import find_mosquitto, port_answers, port_is_free, wait_until
 
@@ -98,6 +99,45 @@ class Listen(harness.TestCase):
         config, users = self.config.stat(), (self.data / 'mqtt.users').stat()
         self.assertEqual((config.st_mode & 0o777, users.st_mode & 0o777), (0o640, 0o600))
         self.assertEqual((config.st_gid, users.st_uid), (NOBODY, NOBODY) if has_users else (os.getgid(), os.getuid()))
+
+    def test_root_follows_no_link_of_the_agents_user(self):
+        self.folder.chmod(0o755)
+        self.listen()
+        if not give_away(self.data, NOBODY, NOBODY):
+            return  # Without root there is nothing to give up.
+        secret, users = self.folder / 'secret', self.data / 'mqtt.users'
+        secret.write_text('of root\n')
+        users.unlink()
+        users.symlink_to(secret)
+        for data in self.data, f'{self.data}/', self.folder / 'other':
+            self.assertIn('Permission denied', self.listen('--data', data, code=1))
+        self.assertEqual(secret.read_text(), 'of root\n')
+
+    def test_commands_at_the_same_time_keep_each_others_users(self):
+        self.listen()
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda user: self.listen('--user', user), 'abcdefgh'))
+        users = [line.partition(':')[0] for line in (self.data / 'mqtt.users').read_text().splitlines()]
+        self.assertCountEqual(users, ['devices', *'abcdefgh'])
+
+    def test_a_new_password_replaces_the_one_that_the_service_reads(self):
+        self.listen()
+        users = self.data / 'mqtt.users'
+        before = users.read_text()
+        self.config.write_text(self.config.read_text().replace(str(users), 'mqtt.users'))  # The service runs in DATA.
+        self.assertIn('has no user device;', self.listen('--new-password', '--user', 'device', code=2))
+        self.assertEqual(users.read_text(), before)
+        self.listen('--new-password')
+        self.assertNotIn(before, users.read_text())
+
+    def test_a_second_try_finishes_what_failed(self):
+        in_the_way = self.folder / 'agent.toml.draft'
+        in_the_way.mkdir()
+        self.assertRegex(self.listen(code=1), r'now has the password \w{16}')
+        in_the_way.rmdir()
+        self.config.write_text('id = "a"\n' + self.original)
+        for _ in range(2):
+            self.assertIn('restart the agent to open the port', self.listen())
 
     def test_mistakes_are_refused(self):
         for flags in ['--user', 'a:b'], ['--user', '#a'], ['--user', 'a\nb'], ['--port', '0'], ['--port', '70000']:

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -65,10 +66,24 @@ Status replace_for_owner(const std::string& named, std::string_view content, con
   return Ok{};
 }
 
-// Gives up root if the file is in the data folder.
+// Whoever owns a folder on the way to a file can make it a link to any other file, so root must not write there.
+Status give_up_root_in(std::filesystem::path folder) {
+  for (; ::geteuid() == 0 && folder.has_relative_path(); folder = folder.parent_path()) {
+    struct stat found{};
+    if (::lstat(folder.c_str(), &found) == 0 && found.st_uid != 0) return io::become(found.st_uid, found.st_gid);
+    TRY(io::become_owner_of(folder));  // root's own link may lead to another user's folder
+  }
+  return Ok{};
+}
+
 Status store_device_password(const ListenPlan& plan) {
   TRY(io::make_folder(plan.data));
-  if (plan.users_file.starts_with(plan.data + '/')) TRY(io::become_owner_of(plan.data));
+  std::error_code ignored;
+  const std::filesystem::path folder = std::filesystem::absolute(plan.users_file, ignored).parent_path();
+  TRY(give_up_root_in(folder));
+  // Two commands at once must not overwrite each other's user.
+  const io::OwnedDescriptor lock(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!lock || ::flock(lock.get(), LOCK_EX) != 0) return io::system_error("lock", folder);
   const auto users = io::read_file(plan.users_file);
   if (!users && users.error().code != Code::not_found) return users.error();
   return replace_for_owner(plan.users_file, sasl::with_random_password(users ? *users : "", plan.user, plan.password),
@@ -117,7 +132,10 @@ int start_listening(const ListenPlan& plan) {
       return code;
   const Status written =
       plan.config_text.empty() ? Ok{} : replace_for_owner(plan.config, plan.config_text, plan.config);
-  if (written) print_device_login(plan);
+  if (written)
+    print_device_login(plan);
+  else if (!plan.password.empty())
+    fmt::print("The user {} now has the password {}. Note it: only its hash is stored.\n", plan.user, plan.password);
   return listen_exit_code(written);
 }
 
@@ -142,7 +160,7 @@ int run_listen_command(int argc, const char* const* argv) {
   const auto plan = plan_listening(wish);
   if (!plan) return listen_exit_code(plan.error());
   if (const int code = start_listening(*plan); code != 0) return code;
-  if (plan->config_text.empty()) return 0;  // a running agent reads the users again
+  if (plan->is_open) return 0;  // a running agent reads the users again
   if (!plan->has_identity) return fmt::print("The port opens after `edgelog-agent enrol CODE`.\n"), 0;
   if (wish.config != installed_config || !wish.data.empty() || !given.text("no_start").empty() ||
       !can_control_service())

@@ -72,10 +72,10 @@ bool needs_port(const config::Table& input, std::uint16_t port) {
   return endpoint_in(input, "listen").port == port || (is_here(server.host) && server.port == port);
 }
 
-Status try_port(std::uint16_t port) {
+Status try_port(std::uint16_t port, const std::string& host = "0.0.0.0") {
   io::Loop loop;
   io::Listener listener(loop, [](std::unique_ptr<io::Stream>, const io::Listener::Hosts&) {});
-  return listener.start("0.0.0.0", port);
+  return listener.start(host, port);
 }
 
 // A subscriber notes its server with its first session there (inputs/session_notes.h), where messages may then wait.
@@ -128,9 +128,13 @@ Status plan_known_input(ListenPlan& plan, const config::Table& input) {
   plan.users_file = input.file("users_file");
   if (plan.users_file.empty() || listen.port == 0)
     return Error{Code::invalid, fmt::format("{}: input {}: expected listen and users_file", plan.config, plan.input)};
-  // The agent looks for a relative path beside its file, wherever it runs.
-  if (!io::file_exists(plan.users_file))
+  // The agent looks for a relative path where it runs, which for the service is its data folder, and beside its file.
+  if (const std::string in_data = std::filesystem::path(plan.data) / input.text("users_file", "");
+      io::file_exists(in_data))
+    plan.users_file = in_data;
+  else if (!io::file_exists(plan.users_file))
     plan.users_file = std::filesystem::path(plan.config).parent_path() / plan.users_file;
+  plan.is_open = !try_port(plan.port, plan.host);
   return Ok{};
 }
 
@@ -157,8 +161,14 @@ Result<ListenPlan> plan_listening(const ListenWish& wish) {
   const auto users = io::read_file(plan.users_file);
   if (!users && users.error().code != Code::not_found) return users.error();
   plan.user = wish.user;
-  if (wish.new_password || !users || !sasl::PasswordFile::parse(*users).hashes.contains(wish.user))
-    plan.password = random_device_password();
+  const sasl::PasswordFile file = sasl::PasswordFile::parse(users ? *users : "");
+  const bool is_new = !file.hashes.contains(wish.user);
+  // After a typing error, the password that was to be replaced would stay valid.
+  if (wish.new_password && is_new && !file.hashes.empty())
+    return Error{Code::invalid, fmt::format("--new-password: {} has no user {}; name one of its users with --user, or "
+                                            "leave out --new-password to add this one",
+                                            plan.users_file, wish.user)};
+  if (wish.new_password || is_new) plan.password = random_device_password();
   return plan;
 }
 

@@ -21,6 +21,7 @@ struct ListenPlan {
   std::string input = {}, mapping = {}, users_file = {}, host = {};
   std::uint16_t port = 0;
   bool tls = false;
+  bool is_open = false;       // the port, already
   bool has_identity = false;  // the agent can start
   std::string user = {};
   std::string password = {};  // empty: the user keeps the old one
