@@ -9,7 +9,8 @@ namespace {
 
 constexpr std::size_t session_overhead = 256, filter_overhead = 128;  // of memory
 constexpr std::size_t session_filters_max = 256, session_filter_bytes_max = 1024;
-constexpr Duration missed_shown_for = seconds(86'400);
+constexpr std::size_t retained_topics_max = 1024, retained_topic_bytes_max = 256;
+constexpr Duration missed_shown_for = seconds(86'400), missed_example_stays_for = seconds(3600);
 constexpr std::uint8_t session_format = 1;  // docs/internals/formats.md
 
 std::size_t memory_of(const DeviceSessions::Name& name) {
@@ -145,6 +146,7 @@ void DeviceSessions::close(std::uint64_t connection, Instant now) {
 void DeviceSessions::expire(Instant now) {
   for (auto next = absent_.begin(); next != absent_.end();)
     if (const Entry entry = (next++)->second; now >= entry->second.expires_at) remove(entry);
+  std::erase_if(retained_, [this](const auto& one) { return !connected_.contains(one.second); });
   if (missed_ && now - missed_->last_at >= missed_shown_for) missed_.reset();
 }
 
@@ -173,6 +175,11 @@ bool DeviceSessions::unsubscribe(std::uint64_t connection, std::string_view filt
   bytes_ -= memory_of(filter);
   if (found->second->second.expiry_s > 0) changed_.insert(found->second->first);
   return true;
+}
+
+bool DeviceSessions::subscribes(std::uint64_t connection, std::string_view filter) const {
+  const auto listed = by_filter_.find(filter);
+  return listed != by_filter_.end() && listed->second.contains(connection);
 }
 
 void DeviceSessions::unlist(std::uint64_t connection, std::string_view filter) {
@@ -212,20 +219,40 @@ DeviceSessions::Subscribers DeviceSessions::subscribers_of(std::string_view topi
   return all;
 }
 
+// ---- what a server would have passed on
+
 void DeviceSessions::published(std::uint64_t connection, std::string_view topic, Instant now) {
-  if (by_filter_.empty() || !connected_.contains(connection)) return;
+  if (!by_filter_.empty()) note_if_missed(connection, topic, now);
+}
+
+void DeviceSessions::retained(std::uint64_t connection, std::string_view topic) {
+  if (const auto known = retained_.find(topic); known != retained_.end())
+    known->second = connection;
+  else if (retained_.size() < retained_topics_max && topic.size() <= retained_topic_bytes_max)
+    retained_.emplace(topic, connection);
+}
+
+void DeviceSessions::look_for_retained(std::string_view new_filter, Instant now) {
+  const std::string_view start = new_filter.substr(0, new_filter.find_first_of("+#"));
+  for (auto one = retained_.lower_bound(start); one != retained_.end() && one->first.starts_with(start); ++one)
+    if (note_if_missed(one->second, one->first, now)) return;
+}
+
+bool DeviceSessions::note_if_missed(std::uint64_t publisher, std::string_view topic, Instant now) {
+  if (!connected_.contains(publisher)) return false;
   std::string prefix;
   std::vector<const Subscribers*> found;
   match(prefix, topic, found);
   for (const Subscribers* some : found) {
-    const auto other = std::ranges::find_if(*some, [&](const auto& one) { return one.first != connection; });
+    const auto other = std::ranges::find_if(*some, [&](const auto& one) { return one.first != publisher; });
     if (other == some->end()) continue;
-    if (!missed_)
-      missed_ = {std::string(topic), connected_.at(connection)->first.client_id,
-                 connected_.at(other->first)->first.client_id, now};
+    if (!missed_ || now - missed_->example_at >= missed_example_stays_for)
+      missed_ = {std::string(topic), connected_.at(publisher)->first.client_id,
+                 connected_.at(other->first)->first.client_id, now, now};
     missed_->last_at = now;
-    return;
+    return true;
   }
+  return false;
 }
 
 }  // namespace edgelog::agent

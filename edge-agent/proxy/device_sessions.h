@@ -29,8 +29,8 @@ class DeviceSessions {
   };
   // A message that a subscriber would have got from a server.
   struct Missed {
-    std::string topic, publisher, subscriber;  // of the first one
-    Instant last_at;
+    std::string topic, publisher, subscriber;  // of one example, which stays for an hour
+    Instant example_at, last_at;
   };
   // The QoS of each, by connection.
   using Subscribers = std::map<std::uint64_t, std::uint8_t>;
@@ -52,9 +52,14 @@ class DeviceSessions {
 
   bool subscribe(std::uint64_t connection, std::string_view filter, std::uint8_t qos);  // false: above a limit
   bool unsubscribe(std::uint64_t connection, std::string_view filter);                  // false: it had none
+  bool subscribes(std::uint64_t connection, std::string_view filter) const;
   Subscribers subscribers_of(std::string_view topic) const;
 
   void published(std::uint64_t connection, std::string_view topic, Instant now);
+  // A server would give this message to later subscribers too. It counts only while its publisher is connected, because
+  // a client that comes back under a new id would otherwise seem to miss its own messages.
+  void retained(std::uint64_t connection, std::string_view topic);
+  void look_for_retained(std::string_view new_filter, Instant now);
   const std::optional<Missed>& missed() const { return missed_; }  // within the last day
 
  private:
@@ -74,6 +79,7 @@ class DeviceSessions {
   void leave(Entry entry, Instant now);
   bool make_room(std::size_t bytes);
   void unlist(std::uint64_t connection, std::string_view filter);
+  bool note_if_missed(std::uint64_t publisher, std::string_view topic, Instant now);
   void match(std::string& prefix, std::string_view levels, std::vector<const Subscribers*>& found) const;
 
   const std::size_t bytes_max_;
@@ -83,6 +89,7 @@ class DeviceSessions {
   std::uint64_t departures_ = 0, crowded_out_ = 0;
   std::size_t bytes_ = 0;
   std::set<Name> changed_;
+  std::map<std::string, std::uint64_t, std::less<>> retained_;  // the publisher's connection, by topic
   std::optional<Missed> missed_;
 };
 

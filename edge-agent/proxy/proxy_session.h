@@ -68,6 +68,7 @@ class ProxySession {
   bool drained() const;
   bool waits_for_server() const { return stalled_; }  // input_bytes() begin with a packet that cannot pass yet
   std::size_t input_bytes() const { return input_.size(); }
+  std::size_t hello_bytes() const { return hello_bytes_.size(); }
 
  private:
   enum class Successor : std::uint8_t { none, resumes, starts_clean };

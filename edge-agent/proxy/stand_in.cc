@@ -83,7 +83,7 @@ bool StandIn::answer(Instant now, const mqtt::Frame& frame, std::size_t missing)
     case mqtt::Type::publish: return answer_publish(now, frame, missing);
     case mqtt::Type::puback: return note_receipt(frame);
     case mqtt::Type::pubrel: return answer_release(control);
-    case mqtt::Type::subscribe: return answer_subscribe(control);
+    case mqtt::Type::subscribe: return answer_subscribe(now, control);
     case mqtt::Type::unsubscribe: return answer_unsubscribe(control);
     case mqtt::Type::pingreq: return answers_.encode(mqtt::Pingresp{}, version_), true;
     case mqtt::Type::disconnect: return note_disconnect(frame);
@@ -99,6 +99,7 @@ bool StandIn::answer_publish(Instant now, const mqtt::Frame& frame, std::size_t 
   if (!decode(frame, version_, packet)) return false;
   const std::string_view topic = topic_of(packet);
   if (!topic.empty()) sessions_.published(connection_, topic, now);
+  if (!topic.empty() && packet.retain && !packet.payload.empty()) sessions_.retained(connection_, topic);
   const auto send = [&](const auto& ack) {
     missing > 0 ? encode(ack, version_, late_answer_) : answers_.encode(ack, version_);
   };
@@ -137,12 +138,14 @@ bool StandIn::note_disconnect(const mqtt::Frame& frame) {
 
 // ---- subscriptions
 
-bool StandIn::answer_subscribe(const mqtt::Frame& frame) {
+bool StandIn::answer_subscribe(Instant now, const mqtt::Frame& frame) {
   mqtt::Subscribe packet;
   if (!decode(frame, version_, packet)) return false;
   Buffer reasons;
   for (const mqtt::Subscription& wish : packet.subscriptions) {
+    const bool is_new = !sessions_.subscribes(connection_, wish.filter);
     const std::uint8_t reason = grant(wish);
+    if (is_new && reason < mqtt::reason_failed) sessions_.look_for_retained(wish.filter, now);
     reasons.push_back(std::byte{version_ == mqtt::Version::v5 ? reason : std::min(reason, mqtt::reason_failed)});
   }
   answers_.encode(mqtt::Suback{{}, packet.id, {}, reasons}, version_);

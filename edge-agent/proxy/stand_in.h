@@ -50,7 +50,7 @@ class StandIn {
   bool answer(Instant now, const mqtt::Frame& frame, std::size_t missing);
   bool answer_publish(Instant now, const mqtt::Frame& frame, std::size_t missing);
   std::string_view topic_of(const mqtt::Publish& packet);
-  bool answer_subscribe(const mqtt::Frame& frame);
+  bool answer_subscribe(Instant now, const mqtt::Frame& frame);
   std::uint8_t grant(const mqtt::Subscription& wish);
   bool answer_unsubscribe(const mqtt::Frame& frame);
   bool answer_release(const mqtt::Frame& frame);

@@ -33,7 +33,7 @@ def test_kills_and_an_offline_site_with_simulated_devices():
 @pytest.fixture(scope='module')
 def stack():
     with Installation(options.bin, base=free_base_port()) as installation:
-        made = installation.add_gateways(['kills', 'power-cuts', 'logins', 'note', 'ring'], ['doors:1'])
+        made = installation.add_gateways(['kills', 'power-cuts', 'logins', 'note', 'ring', 'rivals'], ['doors:1'])
         made.start()
         yield made
 
@@ -147,6 +147,20 @@ def test_the_sites_page_says_when_it_needs_a_server(stack):
         show = [options.bin / 'edgelog', 'agent', 'describe', 'note', '--brokers', stack.brokers]
         harness.until(lambda: 'install Mosquitto' in subprocess.run(show, capture_output=True, text=True, check=False).stdout,
                       'the server shows the note')
+
+
+def test_devices_that_share_a_client_id_are_told_and_named(stack):
+    with GuardedSite(stack, 'rivals', alone=True).running() as site:
+        wills = [None, Message('events/doors/esp', '{"v":"gone"}'), None]
+        earlier = None
+        for address, will in zip(('127.0.0.2', '127.0.0.3', '127.0.0.2'), wills, strict=True):
+            later = connect(site.port, 'door', 5, 'esp', address=address, will=will)
+            if earlier:
+                assert [earlier.answer(), earlier.answer()] == [(14, b'\x8e'), (0, b'')]  # DISCONNECT: session taken over
+            earlier = later
+        earlier.complete(Message('events/doors/esp', '{"v":"back"}', 1))
+        assert site.values_before('back') == ['gone']
+        wait_until(lambda: 'at 127.0.0.2 and 127.0.0.3' in get(f'{site.admin}/')[1], "the agent's page names them", SECONDS)
 
 
 def test_a_device_with_a_ring_gets_its_confirmations(stack):

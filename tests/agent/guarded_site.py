@@ -26,7 +26,7 @@ topic readwrite #
 
 
 def connect(port: int, user: str, level: int = 4, name: str = '', **options: Any) -> Client:
-    client = Client(port, level, options.pop('tls', None))
+    client = Client(port, level, options.pop('tls', None), options.pop('address', ''))
     kind, body = client.ask(client.hello(name or user, user, **options))
     assert kind == CONNACK and body[1] == 0, f'{user} was refused: {kind} {body!r}'
     return client

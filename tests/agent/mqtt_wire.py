@@ -37,9 +37,9 @@ class Message(NamedTuple):
 class Client:
     """Collects deliveries in `messages`, and acknowledges them, while it waits for other packets."""
 
-    def __init__(self, port: int, level: int = 4, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(self, port: int, level: int = 4, tls: ssl.SSLContext | None = None, address: str = '') -> None:
         self.level, self.last_id = level, 0
-        self.socket = socket.create_connection(('127.0.0.1', port), 60)
+        self.socket = socket.create_connection(('127.0.0.1', port), 60, (address, 0) if address else None)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname='localhost')

@@ -105,7 +105,10 @@ for level in 3, 4, 5:
         step(4, packet(0x62, i(2, 2)) + subscribe), step(0, packet(0x40, i(1, 2)) + packet(0xc0, b'')),
         step(5, hello(0xcc) + publish(0x3a, 1)), step(1, packet(0xa2, i(2, 2) + none + s('own'))), step(3, packet(0xe0, b'')),
         step(18, b''), step(8, hello(0xc6) + publish(0x32, 1)[:5]))))
-    put('stand_in', f'large-{level}', step(0, hello(0xc6) + b'\x32\xff\xff\x7f' + s('e/1') + i(1, 2) + none) + step(18, b'x' * 200))
+    head = s('e/1') + i(1, 2) + none
+    large = step(32, hello(0xc6) + bytes([0x32, 0x80 | len(head), 0x80, 0x10]) + head) + step(32, b'') * 2  # 64 KiB are missing
+    put('stand_in', f'large-{level}', large + step(34, b'') + step(0, packet(0xc0, b'')) + step(192, b''))
+    put('stand_in', f'broken-off-{level}', large + step(10, b''))
 put('password_file', 'kinds', ('\ufeff# users\r\n' + ''.join(f'user-{n}:{hashed}\r\n' for n, hashed in enumerate(
     ''.join(re.findall('"(.*)"', text)) for text in re.findall(r'_hash =(.*?);', open('tests/unit/common/sasl/password_file_test.cc').read(), re.S)))
     + 'door:plain').encode())

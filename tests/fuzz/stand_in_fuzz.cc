@@ -1,5 +1,6 @@
 // Devices at an input without a server: ProxySession and StandIn as the agent joins them. The input is a row of steps,
 // each a byte that chooses one of two devices and what happens, then a length and that many bytes which it sends.
+// A step may add 64 KiB of filling, since only packets above 160 KiB pass in parts.
 // A device must get only well-formed packets, never another one's message, and the stored sessions must be readable.
 #include <array>
 #include <memory>
@@ -26,6 +27,7 @@ class FuzzedDevice {
 
   void send(Instant now, Bytes data) { session_.from_device(now, data); }
   void close_socket() { session_.device_closed(); }
+  void replace(bool clean_start) { session_.replace(clean_start); }
   bool closed() const { return session_.phase() == Phase::closed; }
 
   void commit() {
@@ -105,7 +107,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   DeviceSessions sessions(2048);
   InputNotes notes;
   std::array<std::optional<FuzzedDevice>, 2> devices;
-  std::uint64_t connections = 0;
+  static const Buffer filling(64 << 10, std::byte{'x'});
+  std::uint64_t connections = 0, fillings = 0;
   Instant now{};
   for (Bytes rest(reinterpret_cast<const std::byte*>(data), size); rest.size() >= 2;) {
     const auto step = std::to_integer<unsigned>(rest[0]);
@@ -115,6 +118,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (!device || device->closed()) device.emplace(sessions, ++connections, now);
     device->send(now, sent);
     device->serve(now);
+    if ((step & 32) != 0 && fillings++ < 8) device->send(now, filling), device->serve(now);
+    if ((step & 64) != 0) device->replace((step & 128) != 0);
     if ((step & 2) != 0) device->commit();
     if ((step & 4) != 0) device->command();
     if ((step & 8) != 0) device->close_socket();

@@ -15,6 +15,7 @@
 namespace edgelog::agent {
 namespace {
 
+constexpr std::size_t wrong_logins_remembered = 256;
 constexpr int hasher_niceness = 10;  // on a single core, events go first
 
 // Differs after any change to the file, also of its owner or mode.
@@ -85,10 +86,17 @@ bool DeviceLogins::has(const std::string& user, const std::string& hash) const {
 
 void DeviceLogins::check(std::uint64_t connection, const std::string& address, Login login) {
   static_cast<void>(read_if_changed());  // problem() tells
-  // Behind a NAT, one device with an old password must not delay the other users.
-  turns_.add(connection, knows(login.user) ? address + ' ' + login.user : address);
-  waiting_.emplace(connection, std::move(login));
+  std::string digest =
+      sasl::hmac(sasl::Scram::sha256, key_, fmt::format("{} {}{}", login.user.size(), login.user, login.password));
+  const bool repeated = std::ranges::count(wrong_, digest) > 0;
+  line_up(connection, waiting_[connection] = {std::move(login), address, std::move(digest), repeated});
   work();
+}
+
+// Behind a NAT, all devices have one address, and most often one user.
+void DeviceLogins::line_up(std::uint64_t connection, const Attempt& attempt) {
+  const std::string& user = attempt.login.user;
+  turns_.add(connection, attempt.address + (attempt.repeated ? "+" : knows(user) ? ' ' + user : ""));
 }
 
 // A check whose turn has come goes on, so that a wrong guess counts even if the client does not wait for the answer.
@@ -100,9 +108,9 @@ void DeviceLogins::cancel(std::uint64_t connection) {
 void DeviceLogins::work() {
   const Instant now = io::boottime_now();
   while (auto turn = turns_.next(now)) {
-    Login login = std::move(waiting_.extract(turn->connection).mapped());
-    Check next{std::move(*turn), std::move(login)};
-    if (is_remembered(next.login))
+    Attempt attempt = std::move(waiting_.extract(turn->connection).mapped());
+    Check next{std::move(*turn), std::move(attempt)};
+    if (is_remembered(next.attempt.login))
       conclude(next, true);
     else
       unhashed_.push_back(std::move(next));
@@ -120,7 +128,9 @@ bool DeviceLogins::is_remembered(const Login& login) const {
 
 // An unknown user costs another one's hash, so that the delay does not show who exists.
 void DeviceLogins::begin_hashing() {
-  const Login& login = unhashed_.front().login;
+  const auto fresh = std::ranges::find_if(unhashed_, [](const Check& one) { return !one.attempt.repeated; });
+  if (fresh != unhashed_.end()) std::rotate(unhashed_.begin(), fresh, fresh + 1);
+  const Login& login = unhashed_.front().attempt.login;
   auto user = file_.hashes.find(login.user);
   if (user == file_.hashes.end()) user = file_.hashes.begin();
   hashing_ = true;
@@ -136,12 +146,12 @@ void DeviceLogins::end_hashing(const std::string& hash, bool fits) {
   hashing_ = false;
   const Check hashed = std::move(unhashed_.front());
   unhashed_.pop_front();
-  const bool right = fits && has(hashed.login.user, hash);
-  if (right) remembered_[hash] = sasl::hmac(sasl::Scram::sha256, key_, hashed.login.password);
+  const bool right = fits && has(hashed.attempt.login.user, hash);
+  if (right) remembered_[hash] = sasl::hmac(sasl::Scram::sha256, key_, hashed.attempt.login.password);
   conclude(hashed, right);
   // Devices that share a login come back together after a restart.
   for (auto other = unhashed_.begin(); right && other != unhashed_.end();) {
-    const bool same = is_remembered(other->login);
+    const bool same = is_remembered(other->attempt.login);
     if (same) conclude(*other, true);
     other = same ? unhashed_.erase(other) : other + 1;
   }
@@ -150,7 +160,24 @@ void DeviceLogins::end_hashing(const std::string& hash, bool fits) {
 
 void DeviceLogins::conclude(const Check& check, bool right) {
   turns_.finish(check.turn, right, io::boottime_now());
-  verdict_(check.turn.connection, right ? file_.hashes.at(check.login.user) : std::string());
+  if (right)
+    std::erase(wrong_, check.attempt.digest);
+  else
+    remember_as_wrong(check.attempt.digest);
+  verdict_(check.turn.connection, right ? file_.hashes.at(check.attempt.login.user) : std::string());
+}
+
+void DeviceLogins::remember_as_wrong(const std::string& digest) {
+  if (std::ranges::count(wrong_, digest) > 0) return;
+  if (wrong_.size() == wrong_logins_remembered) wrong_.pop_front();
+  wrong_.push_back(digest);
+  for (Check& other : unhashed_) other.attempt.repeated = other.attempt.repeated || other.attempt.digest == digest;
+  for (auto& [connection, attempt] : waiting_) {
+    if (attempt.digest != digest) continue;
+    attempt.repeated = true;
+    turns_.remove(connection);
+    line_up(connection, attempt);
+  }
 }
 
 }  // namespace edgelog::agent

@@ -1,6 +1,7 @@
 #pragma once
 // Checks devices' logins against a file of mosquitto_passwd, which it reads again when it changes. Passwords are hashed
-// on another thread, one at a time, and LoginTurns slows wrong ones down. Loop thread.
+// on another thread, one at a time, and LoginTurns slows wrong ones down. A login that was wrong before is no new
+// guess, but most likely a device with an old password: it waits in a line of its own, and is hashed last. Loop thread.
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -40,17 +41,24 @@ class DeviceLogins {
   const std::string& problem() const { return problem_; }
 
  private:
+  struct Attempt {
+    Login login;
+    std::string address, digest;  // of user and password
+    bool repeated = false;
+  };
   struct Check {
     LoginTurns::Turn turn;
-    Login login;
+    Attempt attempt;
   };
 
   Status read_if_changed();
+  void line_up(std::uint64_t connection, const Attempt& attempt);
   void work();
   bool is_remembered(const Login& login) const;
   void begin_hashing();
   void end_hashing(const std::string& hash, bool fits);
   void conclude(const Check& check, bool right);
+  void remember_as_wrong(const std::string& digest);
 
   io::Loop& loop_;
   const std::string path_;
@@ -58,10 +66,11 @@ class DeviceLogins {
   sasl::PasswordFile file_;
   std::string version_, looked_at_, settled_;  // of the file: as read, at the last look, and as last reported
   std::string problem_;
-  const std::string key_;                          // of the digests in `remembered_`
+  const std::string key_;                          // of all digests
   std::map<std::string, std::string> remembered_;  // of right passwords, by the user's hash
+  std::deque<std::string> wrong_;                  // digests of attempts, the oldest first
   LoginTurns turns_;
-  std::map<std::uint64_t, Login> waiting_;  // for their turn
+  std::map<std::uint64_t, Attempt> waiting_;  // for their turn
   std::deque<Check> unhashed_;
   io::Alarm alarm_{loop_, [this] { work(); }};
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();

@@ -25,6 +25,11 @@ std::string login_of(const mqtt::Connect& hello) {
                      password, as_text(hello.properties.others));
 }
 
+// Of a client whose login has been checked.
+std::string session_of(const mqtt::Connect& hello) {
+  return fmt::format("{} {}{}", hello.client_id.size(), hello.client_id, hello.user.value_or(""));
+}
+
 void write_now(io::ByteLink& link, Bytes bytes) {
   if (bytes.empty()) return;
   link.send(bytes);
@@ -53,6 +58,7 @@ struct MqttProxy::Connection {
     io::ByteLinkHandlers out;
     out.received = [this](Bytes data) {
       session.from_device(io::boottime_now(), proxy.stopping_ ? Bytes{} : data);  // unacknowledged, it is resent
+      if (proxy.own_ && !client) proxy.own_->limit_memory(number);
       if (waits_for_server()) device.pause();
       proxy.mark(number);
       return data.size();
@@ -85,7 +91,16 @@ struct MqttProxy::Connection {
   bool waits_for_server() const {
     // Without a server, what has to be bounded is the answers that the device does not read.
     const std::size_t unsent = proxy.own_ ? proxy.own_->held_bytes(number) + device.unsent() : server.unsent();
-    return (session.waits_for_server() && session.input_bytes() > proxy_stalled_max) || unsent > proxy_unsent_max;
+    const bool stalled = session.waits_for_server() || session.phase() == ProxySession::Phase::introduced;
+    return (stalled && session.input_bytes() > proxy_stalled_max) || unsent > proxy_unsent_max;
+  }
+  void close_device() {
+    if (std::exchange(taken_over, false) && session.hello().version() == mqtt::Version::v5) {  // MQTT 5, 3.1.4
+      Buffer goodbye;
+      encode(mqtt::Disconnect{{}, mqtt::reason::session_taken_over, {}}, mqtt::Version::v5, goodbye);
+      write_now(device, goodbye);
+    }
+    device.close();
   }
   std::string title() const {
     const std::string_view id = session.hello().client_id;
@@ -109,6 +124,7 @@ struct MqttProxy::Connection {
   std::uint64_t predecessor = 0, successor = 0;  // connections with the same login
   std::size_t counted_bytes = 0;                 // in input_bytes_
   bool reached = false;                          // the server
+  bool taken_over = false;                       // and no server tells the device so
   bool waits_for_log = false;
 };
 
@@ -202,12 +218,15 @@ void MqttProxy::accept(std::unique_ptr<io::Stream> stream, const std::string& pe
 void MqttProxy::connect_in_turn(Connection& c) {
   const mqtt::Connect& hello = c.session.hello();
   if (c.login.empty() && !hello.client_id.empty()) {
-    c.login = login_of(hello);
+    c.login = own_ ? session_of(hello) : login_of(hello);
     c.predecessor = std::exchange(newest_[c.login], c.number);
     if (c.predecessor != 0) {
       Connection& previous = *connections_.at(c.predecessor);
       previous.session.replace(hello.clean_start);
       previous.successor = c.number;
+      previous.taken_over =
+          own_ && previous.session.phase() == ProxySession::Phase::connected && !previous.session.device_gone();
+      if (previous.taken_over) own_->note({.earlier = previous.number, .later = c.number});
       mark(previous.number);
     }
   }
@@ -300,7 +319,7 @@ void MqttProxy::serve(Connection& c) {
   write_now(c.device, c.session.take_for_device());
   if (c.session.phase() == Phase::closed) return end(c);
   if (c.session.phase() == Phase::closing) c.server.close();
-  if (c.session.device_gone()) c.device.close();
+  if (c.session.device_gone()) c.close_device();
   if (c.session.drained()) release_successor(c);
   if (c.client) store_.changed(c.client);
   c.alarm_at = std::min(c.alarm_at, c.session.deadline());  // an early alarm costs less than moving it for each packet
@@ -343,6 +362,7 @@ void MqttProxy::end(Connection& c) {
   const std::uint64_t number = c.number;
   c.device.send(c.session.take_for_device());
   c.device.flush();
+  c.close_device();
   release_successor(c);
   if (c.client) store_.disconnected(c.client);
   if (own_) own_->closed(number);

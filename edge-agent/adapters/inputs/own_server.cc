@@ -14,8 +14,10 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr Duration login_timeout = seconds(45), wrong_login_shown_for = seconds(3600);
+constexpr Duration login_timeout = seconds(45), rival_returns_within = seconds(300);
 constexpr std::size_t connect_bytes_max = 64 << 10;
+// While all connections without a login together hold more than the first, each may hold only the second.
+constexpr std::size_t strangers_bytes_max = 4 << 20, modest_stranger_bytes = 4 << 10;
 constexpr std::uint8_t bad_user_or_password = 0x86;  // MQTT 5, 3.2.2.2
 
 // A client's text as it may stand in a log line.
@@ -24,6 +26,13 @@ std::string printable_beginning(std::string_view said) {
   std::string shown(said.substr(0, text::valid_utf8(said)));
   std::ranges::replace_if(shown, [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }, '?');
   return shown;
+}
+
+std::string shared_id_note(std::string_view examples) {
+  return fmt::format(
+      "devices that share a client id keep disconnecting each other, and may lose events; give each an id of its own: "
+      "{}",
+      examples);
 }
 
 }  // namespace
@@ -56,7 +65,8 @@ void OwnServer::tend(Instant now) {
   const bool missed = sessions_.missed().has_value();
   if (!std::exchange(warned_of_missed_, missed) && missed)
     LOG(warning, "input {}: {}", ports_.intake.options().input, missed_note());
-  if (now - wrong_login_at_ >= wrong_login_shown_for) wrong_login_note_.clear();
+  refusals_.expire(now);
+  shared_ids_.expire(now);
 }
 
 std::string OwnServer::missed_note() const {
@@ -73,7 +83,8 @@ std::string OwnServer::missed_note() const {
 std::vector<std::string> OwnServer::notes() const {
   std::vector<std::string> all;
   if (sessions_.missed()) all.push_back(missed_note());
-  if (!wrong_login_note_.empty()) all.push_back(wrong_login_note_);
+  if (!refusals_.empty()) all.push_back("logins were refused within the last hour; for example, " + refusals_.text());
+  if (!shared_ids_.empty()) all.push_back(shared_id_note(shared_ids_.text()));
   if (sessions_.crowded_out() > 0)
     all.emplace_back(
         "sessions of absent clients were forgotten for want of room; a client that makes up a new id for each "
@@ -90,8 +101,26 @@ void OwnServer::opened(std::uint64_t connection, const std::string& address, Pro
   clients_.emplace(connection, Client{session, address});
 }
 
-void OwnServer::dismiss(std::uint64_t connection, std::uint8_t reason, std::string why) {
+void OwnServer::limit_memory(std::uint64_t connection) {
+  Client& client = clients_.at(connection);
+  const ProxySession& session = client.session;
+  if (!client.hash.empty() || session.phase() > ProxySession::Phase::introduced) return;
+  const std::size_t bytes = session.hello_bytes() + session.input_bytes();
+  stranger_bytes_ += bytes;
+  stranger_bytes_ -= std::exchange(client.stranger_bytes, bytes);
+  if ((session.phase() == ProxySession::Phase::opened ? bytes : session.hello_bytes()) > connect_bytes_max)
+    dismiss(connection, mqtt::reason::packet_too_large, "sent a CONNECT of more than 64 KiB");
+  else if (bytes > modest_stranger_bytes && stranger_bytes_ > strangers_bytes_max)
+    dismiss(connection, mqtt::reason::server_busy, "sent more than there is room for before a login");
+}
+
+void OwnServer::forget_stranger(std::uint64_t connection) {
   strangers_.remove(ConnectionId{connection});
+  stranger_bytes_ -= std::exchange(clients_.at(connection).stranger_bytes, 0);
+}
+
+void OwnServer::dismiss(std::uint64_t connection, std::uint8_t reason, std::string why) {
+  forget_stranger(connection);
   logins_.cancel(connection);
   clients_.at(connection).session.dismiss(reason, std::move(why));
   ports_.mark(connection);
@@ -114,13 +143,9 @@ bool OwnServer::has_logged_in(std::uint64_t connection) {
   return !client.hash.empty() && client.session.phase() == ProxySession::Phase::introduced;
 }
 
-// The note keeps its first example, so that it does not change with every attempt.
 void OwnServer::turn_away(std::uint64_t connection, std::uint8_t reason, const std::string& what) {
   wrong_logins_.add();
-  wrong_login_at_ = io::boottime_now();
-  if (wrong_login_note_.empty())
-    wrong_login_note_ = fmt::format("logins were refused within the last hour; for example, {} {}",
-                                    clients_.at(connection).address, what);
+  refusals_.add(fmt::format("{} {}", clients_.at(connection).address, what), io::boottime_now());
   dismiss(connection, reason, what);
 }
 
@@ -131,12 +156,27 @@ void OwnServer::judged(std::uint64_t connection, const std::string& hash) {
     return turn_away(connection, bad_user_or_password,
                      logins_.knows(user) ? fmt::format("sent a wrong password for {}", printable_beginning(user))
                                          : "sent an unknown user name");  // which may be a misplaced password
-  strangers_.remove(ConnectionId{connection});
+  forget_stranger(connection);
   found->second.hash = hash;
   ports_.mark(connection);
 }
 
 // ---- a connection
+
+// One takeover is a device that has lost its network or got a new address. Rivals answer each other at once.
+void OwnServer::note(Takeover takeover) {
+  const Client& earlier = clients_.at(takeover.earlier);
+  Client& later = clients_.at(takeover.later);
+  if (earlier.address == later.address) return;
+  const Instant now = io::boottime_now();
+  later.took_over_at = now;
+  if (!earlier.took_over_at || now - *earlier.took_over_at > rival_returns_within) return;
+  const std::string example =
+      fmt::format("\"{}\" at {} and {}", printable_beginning(later.session.hello().client_id),
+                  std::min(earlier.address, later.address), std::max(earlier.address, later.address));
+  if (shared_ids_.add(example, now))
+    LOG(warning, "input {}: {}", ports_.intake.options().input, shared_id_note(example));
+}
 
 void OwnServer::connect(std::uint64_t connection) {
   Client& client = clients_.at(connection);
@@ -149,8 +189,6 @@ void OwnServer::exchange(std::uint64_t connection, Instant now, bool congested) 
   Client& client = clients_.at(connection);
   ProxySession& session = client.session;
   client.congested = congested;
-  if (session.phase() == ProxySession::Phase::opened && session.input_bytes() > connect_bytes_max)
-    return session.dismiss(mqtt::reason::packet_too_large, "sent a CONNECT of more than 64 KiB");
   if (!client.stand_in) return;
   StandIn& stand_in = *client.stand_in;
   stand_in.receive(now, session.take_for_server());
@@ -175,7 +213,7 @@ std::size_t OwnServer::held_bytes(std::uint64_t connection) const {
 
 void OwnServer::closed(std::uint64_t connection) {
   for (const auto& [id, awaited] : clients_.at(connection).awaited) answered(*awaited.command, CommandFate::unknown);
-  strangers_.remove(ConnectionId{connection});
+  forget_stranger(connection);
   logins_.cancel(connection);
   sessions_.close(connection, io::boottime_now());
   held_.erase(connection);

@@ -15,6 +15,7 @@
 #include "edge-agent/adapters/inputs/device_logins.h"
 #include "edge-agent/adapters/inputs/proxy_store.h"
 #include "edge-agent/proxy/proxy_session.h"
+#include "edge-agent/proxy/recent_examples.h"
 #include "edge-agent/proxy/stand_in.h"
 
 namespace edgelog::agent {
@@ -41,8 +42,14 @@ class OwnServer {
 
   // `session` lives until closed().
   void opened(std::uint64_t connection, const std::string& address, ProxySession& session);
+  // After each read from a client that has no CONNACK yet. Dismisses it if it holds too much without a login.
+  void limit_memory(std::uint64_t connection);
   // For a session that is `introduced`. The first call begins the check; a wrong login dismisses the session.
   bool has_logged_in(std::uint64_t connection);
+  struct Takeover {
+    std::uint64_t earlier, later;  // connections with the same user and client id
+  };
+  void note(Takeover takeover);
   void connect(std::uint64_t connection);
   // Gives the session the answers to what it has sent. `congested`: the device does not read what it has been sent.
   void exchange(std::uint64_t connection, Instant now, bool congested);
@@ -73,12 +80,15 @@ class OwnServer {
     std::string address;
     bool checked = false, congested = false;
     std::string hash = {};  // of its user in the file, once it has logged in
+    std::size_t stranger_bytes = 0;
+    std::optional<Instant> took_over_at = {};  // from another address
     std::optional<StandIn> stand_in = {};
     std::uint64_t held_for_round = 0;
     std::map<std::uint16_t, Awaited> awaited = {};  // commands, by packet id
   };
 
   void dismiss(std::uint64_t connection, std::uint8_t reason, std::string why);
+  void forget_stranger(std::uint64_t connection);
   void judged(std::uint64_t connection, const std::string& hash);
   void turn_away(std::uint64_t connection, std::uint8_t reason, const std::string& what);
   std::string missed_note() const;
@@ -93,14 +103,14 @@ class OwnServer {
   const std::string notes_name_, spare_id_prefix_;
   DeviceLogins logins_;
   io::Strangers strangers_;
+  std::size_t stranger_bytes_ = 0;
   DeviceSessions sessions_;
   InputNotes notes_;
   std::map<std::uint64_t, Client> clients_;
   std::set<std::uint64_t> held_;  // until their session is durable
   std::uint64_t sessions_round_ = 0, durable_round_ = 0;
   Counter wrong_logins_;
-  std::string wrong_login_note_;
-  Instant wrong_login_at_{};  // the last one
+  RecentExamples refusals_, shared_ids_;
   bool warned_of_missed_ = false;
   Instant overdue_at_ = never;
   io::Alarm overdue_{ports_.loop, [this] { dismiss_overdue(); }};

@@ -113,13 +113,48 @@ TEST_F(OwnServerTest, NothingIsTakenWithoutTheRightLogin) {
 TEST_F(OwnServerTest, GuessesWaitWhileOtherUsersAndEventsPass) {
   const auto door = device("door", "a");
   std::vector<std::unique_ptr<Peer>> guesses;
-  for (int i = 0; i < 100; ++i) guesses.push_back(knock("door", "guess", "a"));
+  for (int i = 0; i < 100; ++i) guesses.push_back(knock("door", "guess " + std::to_string(i), "a"));
   await([&] { return proxy->wrong_logins()->value() >= 5; });
   for (int i = 0; i < 50; ++i) device("lamp", std::to_string(i));
   door->send(event(1));
   ping(*door);
   EXPECT_EQ(taken(), 1U);
   EXPECT_LT(proxy->wrong_logins()->value(), 100U) << "the last ones time out before their turn";
+}
+
+TEST_F(OwnServerTest, DevicesWithAnOldPasswordDoNotHoldUpTheRightOneAtTheirAddress) {
+  std::vector<std::unique_ptr<Peer>> stale;
+  for (int i = 0; i < 100; ++i) stale.push_back(knock("door", "old", "a"));
+  await([&] { return proxy->wrong_logins()->value() >= 5; });
+  device("door", "b");
+  EXPECT_LT(proxy->wrong_logins()->value(), 100U) << "they are slowed down too";
+}
+
+TEST_F(OwnServerTest, ALoginThatWasWrongWorksOnceItIsInTheFile) {
+  EXPECT_EQ(connack_of(*knock("meter", "secret", "a")).reason, 4);
+  set_users({"meter"});
+  device("meter", "a");
+}
+
+TEST_F(OwnServerTest, ConnectionsWithoutALoginShareFourMegabytes) {
+  std::string unfinished = "\x10\xff\xff\x03";  // a CONNECT of 65,535 bytes
+  unfinished.resize(60'000);
+  std::vector<std::unique_ptr<Peer>> strangers;
+  for (int i = 0; i < 150; ++i) strangers.emplace_back(dial())->link.send(as_bytes(unfinished));
+  std::int64_t most = 0;
+  await([&] {
+    most = std::max(most, proxy->counts().waiting_bytes.value());
+    return std::ranges::count_if(strangers, [](const auto& one) { return one->closed; }) >= 80;
+  });
+  EXPECT_LT(most, 5 << 20);
+  device("door", "a");
+}
+
+TEST_F(OwnServerTest, AHugeConnectIsRefusedHoweverFastItComes) {
+  const std::string large(60'000, 'x');
+  const auto stranger = knock(large, large, "a");
+  await([&] { return stranger->closed; });
+  EXPECT_EQ(proxy->wrong_logins()->value(), 0U);
 }
 
 TEST_F(OwnServerTest, SilentConnectionsMakeRoomForADevice) {
@@ -170,9 +205,7 @@ TEST_F(OwnServerTest, ASessionIsDurableBeforeItIsConfirmedAndOutlivesTheAgent) {
 
 TEST_F(OwnServerTest, NothingPassesBetweenDevicesAndANoteSaysSo) {
   const auto door = subscriber("door", "door\n1", "events/doors/front", 1);
-  mqtt::Publish retained = event(1);
-  retained.retain = true;
-  door->send(retained);
+  door->send(event(1));
   ping(*door);
   const auto hub = subscriber("lamp", "hub", "events/#", 1);
   EXPECT_TRUE(proxy->notes().empty());
@@ -182,6 +215,19 @@ TEST_F(OwnServerTest, NothingPassesBetweenDevicesAndANoteSaysSo) {
   EXPECT_EQ(door->count(mqtt::Type::publish) + hub->count(mqtt::Type::publish), 0U);
   ASSERT_EQ(proxy->notes().size(), 1U);
   EXPECT_TRUE(proxy->notes()[0].starts_with(R"(client "hub" subscribes to events/doors/front, which client "door?1")"));
+}
+
+TEST_F(OwnServerTest, ALaterSubscriberGetsNoRetainedMessageAndANoteSaysSo) {
+  const auto door = device("door", "a");
+  mqtt::Publish retained = event(1);
+  retained.retain = true;
+  door->send(retained);
+  ping(*door);
+  const auto hub = subscriber("lamp", "hub", "events/#", 1);
+  ping(*hub);
+  EXPECT_EQ(hub->count(mqtt::Type::publish), 0U);
+  ASSERT_EQ(proxy->notes().size(), 1U);
+  EXPECT_TRUE(proxy->notes()[0].starts_with(R"(client "hub" subscribes to events/doors/front)"));
 }
 
 TEST_F(OwnServerTest, ACommandGoesOnlyToASubscriberWithANamedLogin) {

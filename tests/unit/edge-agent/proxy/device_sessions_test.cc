@@ -122,5 +122,35 @@ TEST_F(DeviceSessionsTest, AMissedMessageIsRememberedForADay) {
   EXPECT_FALSE(sessions->missed());
 }
 
+TEST_F(DeviceSessionsTest, ASubscriberThatHasLeftDoesNotHideThePresentOne) {
+  open("door", 0);
+  const std::uint64_t door = connection;
+  for (const char* subscriber : {"somebody who looks", "hub"}) {
+    open(subscriber, 0);
+    sessions->subscribe(connection, "#", 0);
+    sessions->published(door, "open", now = now + seconds(3600));
+    EXPECT_EQ(sessions->missed()->subscriber, subscriber);
+    sessions->close(connection, now);
+  }
+}
+
+TEST_F(DeviceSessionsTest, ARetainedMessageIsMissedOnlyByOthersWhileItsPublisherIsConnected) {
+  const auto misses = [&](std::string_view filter) {
+    sessions->subscribe(connection, filter, 0);
+    sessions->look_for_retained(filter, now);
+    return sessions->missed().has_value();
+  };
+  open("bridge 1", 0);
+  sessions->retained(connection, "bridge/state");
+  EXPECT_FALSE(misses("bridge/#"));
+  sessions->close(connection, now);
+  open("bridge 2", 0);
+  EXPECT_FALSE(misses("bridge/#"));
+  sessions->retained(connection, "bridge/state");
+  open("hub", 0);
+  EXPECT_FALSE(misses("bridge/+/set"));
+  EXPECT_TRUE(misses("+/state"));
+}
+
 }  // namespace
 }  // namespace edgelog::agent
