@@ -16,6 +16,7 @@ edgelog_library(common/port DEPENDS common_base)
 edgelog_library(common/uplink DEPENDS common_wire OpenSSL::Crypto)
 edgelog_library(common/text DEPENDS common_base)
 edgelog_library(common/fleet DEPENDS common_config common_json common_uplink)
+edgelog_library(common/release DEPENDS common_enrol PkgConfig::ZSTD)
 edgelog_library(common/config DEPENDS common_text PkgConfig::TOML)
 target_compile_definitions(common_config PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 # CLI11's templates take four times as long to compile when optimised. They run once, at start.

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "common/fleet/json_fields.h"
+#include "common/json/builder.h"
 #include "common/json/writer.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
@@ -13,8 +14,11 @@
 namespace edgelog::fleet {
 namespace {
 
-constexpr std::array<std::string_view, 6> kind_names{"report", "order", "labels", "question", "answer", "forgotten"};
+constexpr std::array<std::string_view, 7> kind_names{"report", "order",     "labels", "question",
+                                                     "answer", "forgotten", "upgrade"};
 constexpr std::array<std::string_view, 6> state_names{"none", "waiting", "trial", "applied", "refused", "reverted"};
+constexpr std::array<std::string_view, 7> upgrade_state_names{"none",    "downloading", "waiting", "trial",
+                                                              "applied", "refused",     "reverted"};
 constexpr std::size_t name_bytes_max = 64, sentence_bytes_max = 400;
 
 std::string short_name(std::string_view name) { return json::quoted(cut_to(name, name_bytes_max)); }
@@ -55,6 +59,50 @@ OrderStatus status_in(const json::Object& fields) {
           fields.integer("messages")};
 }
 
+// A site that has not consented pays for few bytes.
+std::string upgrade_json(const UpgradeStatus& status) {
+  json::Builder out;
+  const auto name = [&](std::string_view field, const std::string& value) {
+    if (!value.empty()) out.raw(field, short_name(value));
+  };
+  const auto number = [&](std::string_view field, std::int64_t value) {
+    if (value != 0) out.integer(field, value);
+  };
+  name("processor", status.processor);
+  name("key", status.key);
+  if (!status.obstacle.empty()) out.raw("obstacle", short_sentence(status.obstacle));
+  if (status.metered) out.boolean("metered", true);
+  name("running", status.running.number);
+  number("built", status.running.built);
+  name("base", status.base);
+  name("received", status.received);
+  number("serial", status.serial);
+  name("version", status.version);
+  if (status.state != UpgradeState::none) out.text("state", name_of(status.state));
+  if (!status.reason.empty()) out.raw("reason", short_sentence(status.reason));
+  number("percent", status.percent);
+  number("events", status.events);
+  return out.json();
+}
+
+UpgradeStatus upgrade_in(const json::Object& fields) {
+  const auto* const state = std::ranges::find(upgrade_state_names, fields.text("state"));
+  return {fields.text("processor"),
+          fields.text("key"),
+          fields.text("obstacle"),
+          fields.is_true("metered"),
+          {fields.text("running"), fields.integer("built")},
+          fields.text("base"),
+          fields.text("received"),
+          fields.integer("serial"),
+          fields.text("version"),
+          state == upgrade_state_names.end() ? UpgradeState::none
+                                             : static_cast<UpgradeState>(state - upgrade_state_names.begin()),
+          fields.text("reason"),
+          fields.integer("percent"),
+          fields.integer("events")};
+}
+
 }  // namespace
 
 std::string key_of(Kind kind, std::string_view agent) {
@@ -69,6 +117,8 @@ std::optional<Key> parse_key(std::string_view key) {
 
 std::string_view name_of(OrderState state) { return state_names.at(static_cast<std::size_t>(state)); }
 
+std::string_view name_of(UpgradeState state) { return upgrade_state_names.at(static_cast<std::size_t>(state)); }
+
 std::string encode(const Report& report) {
   constexpr std::size_t closing_bytes = 16;
   std::string out =
@@ -79,6 +129,7 @@ std::string encode(const Report& report) {
   if (report.flash) out += R"(,"flash":true)";
   append_status(out, "running", report.running);
   append_status(out, "last", report.last);
+  if (!report.upgrade.processor.empty()) out += R"(,"upgrade":)" + upgrade_json(report.upgrade);
   append_remarks(out, "problems", report.problems, report_bytes_max - closing_bytes);
   append_remarks(out, "notes", report.notes, report_bytes_max - closing_bytes);
   return out + '}';
@@ -97,7 +148,8 @@ std::optional<Report> decode_report(std::string_view json) {
                 status_in(fields->object("running")),
                 status_in(fields->object("last")),
                 fields->integer("written_bytes_per_day"),
-                fields->is_true("flash")};
+                fields->is_true("flash"),
+                upgrade_in(fields->object("upgrade"))};
 }
 
 std::string encode_report_record(std::string_view report_json, std::int64_t received_ms, bool twin) {

@@ -3,6 +3,7 @@
 //
 //   report/AGENT   written by gateways           how the site is, in its own words
 //   order/AGENT    written by `edgelog fleet`    its settings, signed (order.h)
+//   upgrade/AGENT  written by `edgelog fleet`    the release that it is to run, signed (upgrade.h)
 //   labels/AGENT   written by `edgelog fleet`    its columns in sites.csv
 //   forgotten/AGENT   written by `edgelog agent forget`; a gateway empties it when the site connects again
 //
@@ -14,6 +15,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/fleet/upgrade.h"
+
 namespace edgelog::fleet {
 
 inline constexpr std::string_view sites_topic = "edgelog.sites";
@@ -22,7 +25,7 @@ inline constexpr std::string_view forgotten_mark = R"({"v":1,"forgotten":true})"
 inline constexpr std::size_t report_bytes_max = 8 << 10;
 
 // Questions and answers are in edgelog.questions.
-enum class Kind : std::uint8_t { report, order, labels, question, answer, forgotten };
+enum class Kind : std::uint8_t { report, order, labels, question, answer, forgotten, upgrade };
 
 struct Key {
   Kind kind;
@@ -50,6 +53,29 @@ struct OrderStatus {
   bool operator==(const OrderStatus&) const = default;
 };
 
+enum class UpgradeState : std::uint8_t { none, downloading, waiting, trial, applied, refused, reverted };
+std::string_view name_of(UpgradeState state);
+
+// What a site can take, and how far it is with its newest upgrade order.
+struct UpgradeStatus {
+  std::string processor = {};  // empty: the agent is of 0.5 or earlier
+  std::string key = {};        // the fingerprint of the release key that it trusts, in hexadecimal; empty: no consent
+  std::string obstacle = {};   // why it can take no upgrade although it has consented
+  bool metered = false;
+  Version running = {};       // the one that it keeps; a version on trial is not that yet
+  std::string base = {};      // the digest of that version's files; empty: it can use no difference
+  std::string received = {};  // the hash of the last upgrade order that came, whatever became of it
+
+  // The rest is about that order. One that the site ignores is refused, and keeps the serial of the last valid one.
+  std::int64_t serial = 0;
+  std::string version = {};
+  UpgradeState state = UpgradeState::none;
+  std::string reason = {};   // why it waits, or was refused or reverted
+  std::int64_t percent = 0;  // of the download, in coarse steps, since each change costs a report
+  std::int64_t events = 0;   // that the log acknowledged during the trial
+  bool operator==(const UpgradeStatus&) const = default;
+};
+
 // All of its text comes from the site, so it is escaped wherever it is shown.
 struct Report {
   std::string version, site, host;
@@ -61,6 +87,7 @@ struct Report {
   OrderStatus last;                        // the newest order that it has received
   std::int64_t written_bytes_per_day = 0;  // to its disk, roughly; 0: not measured
   bool flash = false;                      // it spares that disk by fewer commits
+  UpgradeStatus upgrade = {};
   bool operator==(const Report&) const = default;
 };
 // As JSON of at most report_bytes_max: long texts are cut, and the last remarks left out.

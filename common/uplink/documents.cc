@@ -20,7 +20,7 @@ Buffer encode(Carried document) {
 std::optional<Carried> document_in(Bytes payload) {
   if (payload.empty()) return std::nullopt;
   const auto kind = static_cast<Document>(payload[0]);
-  if (kind < Document::report_request || kind > Document::answer) return std::nullopt;
+  if (kind < Document::report_request || kind > Document::upgrade) return std::nullopt;
   return Carried{kind, as_text(payload.subspan(1))};
 }
 

@@ -3,7 +3,7 @@
 // its kind, and then the document, which gateways only carry.
 //
 //   edgelog/1/hb/<agent>   agent    a report with its Stamp, or an answer; only when a gateway has asked for it
-//   edgelog/1/ack/<agent>  gateway  a request for the report, an order, or a question
+//   edgelog/1/ack/<agent>  gateway  a request for the report, an order, a question, or an upgrade order
 //
 // A heartbeat carries the Stamp when the gateway may not know it. The gateway compares it with the log, and asks for
 // the report or sends the order until they agree. Agents and gateways up to 0.3 ignore all of this.
@@ -19,7 +19,7 @@ inline constexpr std::size_t answer_bytes_max = 256 << 10;
 inline constexpr std::size_t signed_bytes_max = 65 << 10;  // of an order or a question, with its signature
 
 // The numbers go on from those of site_list.h.
-enum class Document : std::uint8_t { report_request = 4, report, order, question, answer };
+enum class Document : std::uint8_t { report_request = 4, report, order, question, answer, upgrade };
 
 struct Carried {
   Document kind;
