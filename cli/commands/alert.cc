@@ -142,10 +142,10 @@ Status alert_ack(Call& call) {
         Code::not_found,
         fmt::format("no open alarm has the id, site, device or title \"{}\"; `edgelog alert list` shows all", name)};
   TableWriter writer(call.cluster(), alerts_topic);
-  const std::string value = encode(Acknowledgement{author_name(), call.text("note")});
+  const Acknowledgement acknowledgement{author_name(), call.text("note")};
   call.concerned_sites.assign(sites.begin(), sites.end());
   call.concerned = "alarm " + some_of({ids.begin(), ids.end()}, std::ssize(ids));
-  for (const std::string& id : ids) writer.put(std::string(ack_prefix) + id, value);
+  for (const std::string& id : ids) writer.put(acknowledgement_key(id, acknowledgement), encode(acknowledgement));
   TRY(writer.flush());
   TRY(await_ends(call, ids));
   if (still_on > 0) tell(left);

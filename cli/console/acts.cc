@@ -6,6 +6,7 @@
 #include "cli/model/format.h"
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::cli {
 namespace {
@@ -111,8 +112,8 @@ Result<Act> plan_acknowledgement(Visit& visit, const Object& form) {
   if (alarm.is_still_on())
     return Error{Code::locked, "This alarm is still on. It ends when its device or query says that it is over."};
   const bool watched = !visit.snapshot.watch.stopped(visit.snapshot.at_ms);
-  return Act{alerts_topic, std::string(ack_prefix) + alarm.cause,
-             encode(Acknowledgement{visit.visitor.name, *note, true}),
+  const Acknowledgement acknowledgement{visit.visitor.name, *note, true};
+  return Act{alerts_topic, acknowledgement_key(alarm.cause, acknowledgement), encode(acknowledgement),
              fmt::format("{}, alarm {}", alarm.subject, alarm.cause),
              watched ? "Acknowledged. The alarm ends in a moment."
                      : "Your acknowledgement is stored, but takes effect only when edgelog watch runs again."};

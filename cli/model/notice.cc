@@ -50,6 +50,8 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
   flag("ends_itself", facts.ends_itself);
   flag("old", facts.old);
   flag("stranger", facts.stranger);
+  flag("borrowed_labels", facts.borrowed_labels);
+  flag("stuck", facts.stuck);
 }
 
 }  // namespace
@@ -135,6 +137,16 @@ bool Mute::has_title(const std::string& title) const {
 bool Mute::covers(const Notice& notice) const {
   if (notice.site != site || of_site()) return notice.site == site && alarms;
   return has_title(notice.subject) && std::ranges::count(keys, notice.alarm.source_hash()) > 0;
+}
+
+std::string acknowledgement_key(std::string_view id, const Acknowledgement& acknowledgement) {
+  if (acknowledgement.note.empty() && !acknowledgement.unless_on) return fmt::format("{}{}", ack_prefix, id);
+  return fmt::format("{}{}/{:016x}", ack_prefix, id, fnv1a(encode(acknowledgement)));
+}
+
+std::string_view acknowledged_id(std::string_view key) {
+  key.remove_prefix(ack_prefix.size());
+  return key.substr(0, key.find('/'));
 }
 
 std::string encode(const Acknowledgement& acknowledgement) {

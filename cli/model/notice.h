@@ -47,6 +47,8 @@ struct AlarmFacts {
   std::int64_t channel = 0;              // a hash of its field and rule; 0 or unknown: the event model's own field
   std::int64_t detector_hash = unknown;  // of its detector's key, if that is not its event's
   bool stranger = false;                 // Its agent was not recorded for its site, so it is not sent for that site.
+  bool borrowed_labels = false;          // Nobody served its site, so it has the labels of its agent's recorded site.
+  bool stuck = false;                    // It repeats an alarm that its detector has not ended for a day.
 
   std::int64_t source_hash() const { return detector_hash < 0 ? key_hash : detector_hash; }
 };
@@ -91,11 +93,14 @@ void describe(Document& out, const Notice& notice);
 // Identifies the key of an event in 47 bits. The alarms of a door may have a key of their own, "DOOR/alarm".
 std::int64_t alarm_key_hash(std::string_view key);
 
-// The value of the record ack_prefix + ID.
+// The value of the record acknowledgement_key().
 struct Acknowledgement {
   std::string by, note = {};
   bool unless_on = false;  // It is void if the alarm is on when `watch` reads it.
 };
+// It replaces none that says more. Version 0.5 reads only the key of an operator's acknowledgement without a note.
+std::string acknowledgement_key(std::string_view id, const Acknowledgement& acknowledgement);
+std::string_view acknowledged_id(std::string_view key);
 std::string encode(const Acknowledgement& acknowledgement);
 Acknowledgement decode_acknowledgement(json::Reader& reader, std::string_view value);
 

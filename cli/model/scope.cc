@@ -69,6 +69,14 @@ void add_agents(View& view, const Snapshot& all) {
       own.losses.push_back(loss);
 }
 
+// A notice from before a move was confirmed has the labels of the building that its agent has left.
+std::shared_ptr<const Notice> with_labels_of(const Building& building, const std::shared_ptr<const Notice>& notice) {
+  if (building.labels ? *building.labels == notice->labels : notice->labels.empty()) return notice;
+  auto copy = std::make_shared<Notice>(*notice);
+  copy->labels = building.labels ? *building.labels : fleet::Labels{};
+  return copy;
+}
+
 // An alarm that no agent sent, such as a query's, belongs to its site alone. A fault belongs to the agent that is its
 // subject, unless it concerns the devices of a site.
 Notices own_notices(const Notices& all, const View& view) {
@@ -82,7 +90,7 @@ Notices own_notices(const Notices& all, const View& view) {
   };
   Notices own;
   for (const auto& notice : all)
-    if (is_own(*notice)) own.push_back(notice);
+    if (is_own(*notice)) own.push_back(with_labels_of(*find_named(view.snapshot.buildings, notice->site), notice));
   return own;
 }
 

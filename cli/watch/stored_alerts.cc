@@ -67,10 +67,10 @@ void StoredAlerts::fetch_events() {
 void StoredAlerts::take_command(const EventView& record) {
   mutes_.add(json_, record);
   if (!record.key().starts_with(ack_prefix)) return;
-  const std::string id(record.key().substr(ack_prefix.size()));
-  acknowledgements_.erase(id);
+  const std::string key(record.key());
+  acknowledgements_.erase(key);
   if (record.record.value && acknowledgements_.size() < Journal::notices_max)
-    acknowledgements_[id] = decode_acknowledgement(json_, record.value());
+    acknowledgements_[key] = decode_acknowledgement(json_, record.value());
 }
 
 Status StoredAlerts::read_commands() {
@@ -84,9 +84,9 @@ Status StoredAlerts::read_commands() {
     return true;
   }));
   alarms_->apply_changed_rules(alerts_now());
-  for (const auto& [id, acknowledgement] : std::exchange(acknowledgements_, {})) {
-    alarms_->acknowledge(id, acknowledgement, alerts_now());
-    writer_.put(std::string(ack_prefix) + id, std::nullopt);
+  for (const auto& [key, acknowledgement] : std::exchange(acknowledgements_, {})) {
+    alarms_->acknowledge(acknowledged_id(key), acknowledgement, alerts_now());
+    writer_.put(key, std::nullopt);
   }
   return Ok{};
 }

@@ -45,7 +45,7 @@ class StoredAlerts {
   std::optional<Alarms> alarms_;  // once the journal is loaded
   EventFeed feed_;
   Mutes mutes_;
-  std::map<std::string, Acknowledgement> acknowledgements_;  // who wrote each, by the alarm's id
+  std::map<std::string, Acknowledgement> acknowledgements_;  // by the key of their record
   std::int64_t since_ms_ = unknown;                          // when alarms were first watched
   bool alarms_changed_ = false;
   Instant places_due_{}, current_at_ = io::boottime_now();

@@ -47,6 +47,15 @@ bool is_orphaned(const Notice& alarm, ProducerId producer, const Presences& site
   return alarm.alarm.sender > 0 && (sender == site->second.senders.end() || !sender->connected);
 }
 
+// Some detectors never send their all-clear, and Zigbee2MQTT repeats their last state. An alarm that stayed open would
+// hide the next fire. A leak may well last for days.
+bool is_stuck(const Notice& alarm, const EventView& event, Now now) {
+  constexpr std::int64_t stuck_after_ms = 86'400'000;
+  const bool is_in_air = alarm.subject == "Smoke" || alarm.subject == "Gas" || alarm.subject == "Carbon monoxide";
+  return is_in_air && alarm.is_still_on() && !alarm.alarm.from_query &&
+         std::min(event.time_ms, now.wall_ms) - alarm.alarm.raised_ms >= stuck_after_ms;
+}
+
 std::string_view source_key_of(const EventView& event, const Signal& signal) {
   return signal.key.empty() ? event.key() : signal.key;
 }
@@ -71,6 +80,9 @@ void place_alarm(Notice& alarm, const Presences& sites) {
   alarm.alarm.stranger = alarm.alarm.stranger || found.stranger;
   const bool is_unknown = found.site.empty() && alarm.alarm.sender > 0;
   alarm.labels = labels_of(sites, is_unknown ? site_served_by(sites, alarm.alarm.sender) : alarm.site);
+  const auto site = sites.find(alarm.site);
+  const bool is_claimed = site != sites.end() && std::ranges::count(site->second.senders, 0, &Presence::Sender::id) > 0;
+  alarm.alarm.borrowed_labels = is_unknown || is_claimed;
 }
 
 }  // namespace
@@ -215,9 +227,11 @@ void Alarms::switch_on(Source& source, const Step& step) {
   const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
   // Nothing says that the last happening is over, so a state that follows it is news too.
   const bool follows_happening = !step.signal.from_query && step.signal.ends_itself && !newest->alarm.ends_itself;
-  if ((happened || follows_happening || is_orphaned(*newest, step.event.producer, step.sites)) && !untold && !rattles) {
+  const bool stuck = !happened && is_stuck(*newest, step.event, step.now);
+  const bool is_news = happened || follows_happening || stuck || is_orphaned(*newest, step.event.producer, step.sites);
+  if (is_news && !untold && !rattles) {
     end(source, step.event.time_ms, "repeat", step.now);
-    return raise(source, step);
+    return raise(source, step, stuck);
   }
   // It belongs to the newest alarm.
   const bool again = happened || follows_happening || !newest->open || newest->alarm.off_ms >= 0;
@@ -254,11 +268,11 @@ void Alarms::switch_off(Source& source, const Step& step) {
     alarm->alarm.off_ms = step.now.wall_ms;
     store(source);
   } else {
-    end(source, step.event.time_ms, "", step.now);
+    end(source, step.signal.since_ms < 0 ? step.event.time_ms : step.signal.since_ms, "", step.now);
   }
 }
 
-void Alarms::raise(Source& source, const Step& step) {
+void Alarms::raise(Source& source, const Step& step, bool stuck) {
   const auto& [event, origin, signal, sites, now] = step;
   const std::string site(site_of_alarm(event, sites));
   // Doors, limits and queries must leave room for the detectors.
@@ -295,6 +309,7 @@ void Alarms::raise(Source& source, const Step& step) {
                   origin.old};
   notice.alarm.channel = signal.channel;
   notice.alarm.stranger = origin.stranger;
+  notice.alarm.stuck = stuck;
   notice.device = names_.text_for(site, event.key());
   if (source_key_of(event, signal) != event.key()) notice.alarm.detector_hash = alarm_key_hash(signal.key);
   notice.event = std::make_shared<const Event>(copy_event(event, event_bytes_kept));
@@ -327,13 +342,37 @@ void Alarms::store(const Source& source) {
 
 void Alarms::acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now) {
   Notice* notice = journal_.find(std::string(alarm_prefix).append(id));
-  if (!notice || !notice->open || (acknowledgement.unless_on && notice->is_still_on())) return;
+  if (!notice || !notice->open) return add_note(id, acknowledgement, now);
+  if (acknowledgement.unless_on && notice->is_still_on()) return;
   Source& source = sources_[source_name_of(*notice)];
   source.newest = std::string(alarm_prefix).append(id);
   notice->acknowledged_by = acknowledgement.by;
   notice->note = acknowledgement.note;
   source.in_a_row = 0;
   end(source, now.wall_ms, "ack", now);
+}
+
+// Those who have heard of the first acknowledgement hear of this one too. After a crash, the same note may come twice.
+void Alarms::add_note(std::string_view id, const Acknowledgement& acknowledgement, Now now) {
+  constexpr std::size_t notes_bytes_max = 4000;
+  const auto& [by, note, unless_on] = acknowledgement;
+  if (note.empty()) return;
+  const std::string key = std::string(alarm_prefix).append(id);
+  const bool is_listed = journal_.find(key) != nullptr;
+  Notice* alarm = is_listed ? journal_.find(key) : journal_.recall(id);
+  if (!alarm) return;
+  const std::string added = alarm->acknowledged_by.empty() ? note : fmt::format("{} adds: {}", by, note);
+  const bool is_known = (alarm->acknowledged_by == by && alarm->note.find(note) != std::string::npos) ||
+                        (!alarm->acknowledged_by.empty() && alarm->note.find(added) != std::string::npos);
+  if (!is_known && alarm->note.size() + added.size() <= notes_bytes_max) {
+    if (alarm->acknowledged_by.empty()) alarm->acknowledged_by = by;
+    alarm->note += (alarm->note.empty() ? "" : "; ") + added;
+    if (alarm->id > 0 && alarm->ended_by == "ack") alarm->id = journal_.next_id(now.wall_ms);
+    if (alarm->id > 0 || !is_listed) journal_.archive(*alarm);
+  }
+  // One that was muted has only its place in the history.
+  if (alarm->id == 0 && !is_listed) return journal_.erase(key);
+  journal_.store(key);
 }
 
 void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {

@@ -28,7 +28,7 @@ class Alarms {
 
   // Events that were added before a restart may come again.
   void add(const EventView& event, const Origin& origin, const Presences& sites, Now now);
-  // Ends the alarm with this id, if it is open.
+  // Ends the alarm with this id. If somebody or something was quicker, it only adds the note.
   void acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now);
   // Lets the destinations hear of the alarms that need not be held back, and ends those that have calmed down.
   void update(const SiteFacts& facts, const CaughtUp& caught_up, Now now);
@@ -70,8 +70,9 @@ class Alarms {
   void take_older_window(Source& source, const Step& step);
   void switch_on(Source& source, const Step& step);
   void switch_off(Source& source, const Step& step);
-  void raise(Source& source, const Step& step);
+  void raise(Source& source, const Step& step, bool stuck = false);
   void end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now);
+  void add_note(std::string_view id, const Acknowledgement& acknowledgement, Now now);
   void store(const Source& source);
   // Takes the alarms out of `due` whose site may be known after the next survey.
   void hold_for_survey(std::vector<std::string>& due, const Presences& sites, Now now);

@@ -30,6 +30,13 @@ std::int64_t newest_surplus_id(const Journal::ByKey& notices) {
   return *oldest_kept - 1;  // the faults of one message share an id
 }
 
+// Borrowed labels describe another building than the one after whose name this destination asks.
+Notice shown_to(const Audience& audience, Notice notice) {
+  if (notice.alarm.borrowed_labels && !audience.labels.empty() && audience.covers(notice.site, {}))
+    notice.labels.clear();
+  return notice;
+}
+
 }  // namespace
 
 bool Audience::covers(const std::string& site, const fleet::Labels& its_labels) const {
@@ -60,7 +67,10 @@ void Journal::load(const EventView& record) {
       last_id_ = std::max({last_id_, cursors_[name].sent, cursors_[name].introduced});
   } else if (key.starts_with(std::string(past_prefix).append(prefix()))) {
     history_.erase(key);
+    last_ended_.erase(key);
     if (record.record.value) history_.insert(key);
+    if (sort_ != Sort::alarms) return;
+    if (auto ended = decode_notice(reader_, record.value())) keep_ended(key, std::move(*ended));
   } else if (key.starts_with(prefix())) {
     notices_.erase(key);
     auto notice = decode_notice(reader_, record.value());
@@ -87,6 +97,20 @@ void Journal::archive(const Notice& notice) {
   const std::string key = fmt::format("{}/{:016x}", history_key(prefix(), notice.ended_ms), hash);
   history_.insert(key);
   write_(key, encode(notice));
+  keep_ended(key, notice);
+}
+
+void Journal::keep_ended(const std::string& key, Notice notice) {
+  constexpr std::size_t last_ended_max = 1000;
+  if (!notice.is_alarm() || notice.open) return;
+  last_ended_[key] = std::move(notice);
+  if (last_ended_.size() > last_ended_max) last_ended_.erase(last_ended_.begin());
+}
+
+Notice* Journal::recall(std::string_view id) {
+  for (const auto& [key, ended] : last_ended_)
+    if (ended.cause == id) return &(notices_[std::string(alarm_prefix).append(id)] = ended);
+  return nullptr;
 }
 
 std::string Journal::cursor_name(const Audience& audience) const {
@@ -114,7 +138,7 @@ News Journal::news_for(const Audience& audience) const {
   if (told.sent >= last_id_) return news;
   for (const auto& [key, notice] : notices_) {
     if (notice.id <= told.sent || (!notice.open && notice.id <= told.introduced) || !audience.wants(notice)) continue;
-    (notice.open ? news.opened : notice.opened_id > told.sent ? news.missed : news.resolved).push_back(notice);
+    (notice.open ? news.opened : notice.opened_id > told.sent ? news.missed : news.resolved).push_back(shown_to(audience, notice));
     news.id = std::max(news.id, notice.id);
   }
   return news;
@@ -123,7 +147,7 @@ News Journal::news_for(const Audience& audience) const {
 std::vector<Notice> Journal::open_for(const Audience& audience) const {
   std::vector<Notice> open;
   for (const auto& [key, notice] : notices_)
-    if (notice.open && notice.id > 0 && audience.wants(notice)) open.push_back(notice);
+    if (notice.open && notice.id > 0 && audience.wants(notice)) open.push_back(shown_to(audience, notice));
   return open;
 }
 

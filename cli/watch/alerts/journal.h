@@ -58,6 +58,8 @@ class Journal {
   void erase(const std::string& key);
   // Copies an ended notice to the history.
   void archive(const Notice& notice);
+  // Puts one of the alarms that have ended last among the notices again. Returns null if it is not among those.
+  Notice* recall(std::string_view id);
   std::int64_t next_id(std::int64_t wall_ms) { return last_id_ = std::max(last_id_ + 1, wall_ms); }
   std::int64_t last_id() const { return last_id_; }
 
@@ -85,12 +87,14 @@ class Journal {
   std::string cursor_name(const Audience& audience) const;
   Cursor cursor(const std::string& name) const;
   void set_cursor(const std::string& name, Cursor cursor);
+  void keep_ended(const std::string& key, Notice notice);
 
   const Sort sort_;
   const Write write_;
   ByKey notices_;
   std::map<std::string, Cursor, std::less<>> cursors_;
   std::set<std::string, std::less<>> history_;  // its keys, which sort by time
+  ByKey last_ended_;                            // the newest alarms of the history
   std::int64_t last_id_ = 0;
   json::Reader reader_;
 };

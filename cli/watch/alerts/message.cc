@@ -144,6 +144,10 @@ std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const
                         alarm.note.empty() ? "." : ": " + inert_text(alarm.note));
   if (alarm.alarm.stranger)
     text += "  Its agent is not recorded for this site, so it may be from elsewhere. See `edgelog status`.\n";
+  if (alarm.open && alarm.alarm.stuck)
+    text +=
+        "  Its detector has not ended the last alarm for a day. This is a new one, or the detector or its hub is stuck "
+        "and would hide a new one. Check the room, and then reset the detector.\n";
   if (alarm.open && alarm.alarm.in_a_row >= 3)
     text += "  It keeps coming back. Until it calms down, repeats are only counted.\n";
   if (alarm.open && !alarm.alarm.ends_itself)

@@ -24,6 +24,70 @@ class AlarmsTest : public testing::Test, protected Watchtower {
   }
 };
 
+class Acknowledged : public AlarmsTest {
+ protected:
+  void acknowledge(const std::string& by, const std::string& note) {
+    alarms->acknowledge(id, {by, note, true}, {now_ms, now_ms});
+  }
+  void raise_door() {
+    say("ams/back", forced);
+    id = alarm_journal->notices().begin()->second.cause;
+  }
+  std::vector<std::string> notes_in_history() {
+    std::vector<std::string> notes;
+    json::Reader reader;
+    for (const auto& [key, value] : records)
+      if (key.starts_with(past_prefix)) notes.push_back(decode_notice(reader, value)->note);
+    return notes;
+  }
+  std::string id;
+};
+
+TEST_F(Acknowledged, NotesThatComeTogetherShareOneMessage) {
+  raise_door();
+  acknowledge("ada", "the wind");
+  acknowledge("bo", "it is shut");
+  turn();
+  EXPECT_EQ(titles().size(), 2U);
+  EXPECT_THAT(last().body, HasSubstr("ada has acknowledged it: the wind; bo adds: it is shut"));
+  EXPECT_THAT(notes_in_history(), ElementsAre("the wind; bo adds: it is shut"));
+}
+
+TEST_F(Acknowledged, ANoteAfterTheEndIsKeptAndToldOnceAlsoAfterARestart) {
+  raise_door();
+  acknowledge("ada", "the wind");
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    turn();
+    restart();
+    acknowledge("ada", "the wind");
+    acknowledge("bo", "it is shut");
+  }
+  turn();
+  EXPECT_EQ(titles().size(), 3U);
+  EXPECT_THAT(last().body, HasSubstr("bo adds: it is shut"));
+  EXPECT_THAT(notes_in_history(), ElementsAre("the wind; bo adds: it is shut"));
+  EXPECT_TRUE(alarm_journal->notices().empty());
+}
+
+TEST_F(Acknowledged, ASecondNoteSendsNoMutedAlarm) {
+  mute("ams", 60'000, true);
+  raise_door();
+  acknowledge("ada", "a drill");
+  turn();
+  acknowledge("bo", "it is shut");
+  pass(120'000);
+  EXPECT_TRUE(titles().empty());
+  EXPECT_THAT(notes_in_history(), ElementsAre(testing::EndsWith("muted; bo adds: it is shut")));
+}
+
+TEST(AcknowledgementKeys, NoNoteAndNoCaretakerReplacesAnother) {
+  std::set<std::string> keys;
+  for (const Acknowledgement& one : {Acknowledgement{"root"}, {"ada", "", true}, {"ada", "a", true}, {"bo", "a", true}})
+    EXPECT_EQ(acknowledged_id(*keys.insert(acknowledgement_key("17", one)).first), "17");
+  EXPECT_EQ(keys.size(), 4U);
+  EXPECT_TRUE(keys.contains("ack/17"));
+}
+
 TEST_F(AlarmsTest, SmokeIsToldAtOnceAndEndsOnlyWhenTheDeviceSaysSo) {
   say("ams/kitchen", smoke_on);
   EXPECT_THAT(last().body, HasSubstr("Site ams: region=north\n  smoke=true"));

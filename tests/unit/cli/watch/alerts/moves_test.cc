@@ -98,6 +98,31 @@ TEST_F(Moves, WithoutOperatorsAnUnservedSiteReachesTheAgentsOwnDestinations) {
   EXPECT_TRUE(tower.titles(3).empty());
 }
 
+TEST_F(Moves, AnAlarmBeforeTheMoveShowsTheNewSiteNothingOfTheOldOne) {
+  tower.listeners.push_back({{"new", {{"site", {"new"}}}}});
+  tower.listeners[2].audience.is_last_resort = true;
+  tower.sites = presence_of(estate.survey());
+  tower.producer = Estate::producer("a1");
+  tower.publish("new/attic", R"({"smoke":true})");  // before the agent's report
+  tower.pass(20'000);
+  estate.connect("a1", "new");
+  tower.sites = presence_of(estate.survey());
+  tower.publish("new/hall", R"({"smoke":true})");
+  tower.turn();
+  EXPECT_NE(tower.last().body.find("north"), std::string::npos) << "the operators see where the agent was";
+  ASSERT_EQ(tower.titles(2).size(), 2U);
+  for (const Message& message : tower.listeners[2].messages) EXPECT_TRUE(message.news.opened.at(0).labels.empty());
+
+  estate.move("a1", "new");
+  estate.label("a1", "south");
+  Snapshot all = estate.survey();
+  for (const auto& [key, notice] : tower.alarm_journal->notices())
+    all.alarms.push_back(std::make_shared<const Notice>(notice));
+  const Notices seen = view_of(all, Estate::scope("new")).snapshot.alarms;
+  ASSERT_EQ(seen.size(), 2U);
+  for (const auto& alarm : seen) EXPECT_EQ(labels_text(alarm->labels), "region=south");
+}
+
 TEST_F(Moves, WithoutOperatorsEachDestinationHearsOfAWrongSite) {
   const Notice fault{"misplaced", "a1"};
   Audience& audience = tower.listeners[1].audience;
@@ -199,6 +224,10 @@ TEST_F(Moves, ASiteWithALongerNameHidesNoAlarmOfAnother) {
   EXPECT_TRUE(tower.alarm_journal->open_for({"any"}).empty());
 }
 
+bool is_among(const Notices& seen, const Notice& alarm) {
+  return std::ranges::count(seen, alarm.cause, &Notice::cause) == 1;
+}
+
 // Keeps its own account of who has served what, without the register.
 class RandomEstate {
  public:
@@ -249,7 +278,7 @@ class RandomEstate {
           std::ranges::find(tower_.listeners, alarm->site, [](const auto& one) { return one.audience.id; });
       const Notices seen = view_of(all, Estate::scope(alarm->site)).snapshot.alarms;
       const bool is_sent = alarm->id > 0 && listener->audience.wants(*alarm);  // Without an id it waits for a survey.
-      EXPECT_TRUE(!is_sent || std::ranges::count(seen, alarm) == 1) << "sent, but not shown";
+      EXPECT_TRUE(!is_sent || is_among(seen, *alarm)) << "sent, but not shown";
       EXPECT_TRUE(tower_.listeners[0].audience.wants(*alarm));
     }
   }
@@ -359,7 +388,7 @@ class RandomEstate {
           << sent.first << " at " << sent.second << " for " << *scope.agents.begin();
       for (const auto& alarm : all.alarms) {
         if (alarm->site != sent.second || alarm->alarm.sender != sender_named(sent.first)) continue;
-        EXPECT_EQ(std::ranges::count(view.snapshot.alarms, alarm) == 1, own);
+        EXPECT_EQ(is_among(view.snapshot.alarms, *alarm), own);
       }
     }
   }
