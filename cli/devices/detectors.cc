@@ -26,6 +26,12 @@ void visit_detector_numbers(auto& detector, auto number) {
   number("last_place", detector.last_place);
   number("last_offset", detector.last_offset);
   number("last_ms", detector.last_ms);
+  number("test_ms", detector.test_ms);
+  number("newest_ms", detector.stopwatch.newest_ms);
+  number("overrules_until_ms", detector.stopwatch.overrules_until_ms);
+  number("began_ms", detector.stopwatch.began_ms);
+  number("began_arrival_ms", detector.stopwatch.began_arrival_ms);
+  number("elapsed_ms", detector.stopwatch.elapsed_ms);
 }
 
 Detector decode_detector(const Object& told) {
@@ -36,6 +42,11 @@ Detector decode_detector(const Object& told) {
   detector.unusable = told.is_true("unusable");
   detector.topic = told.text("topic");
   visit_detector_numbers(detector, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
+  Stopwatch& stopwatch = detector.stopwatch;
+  stopwatch.behind_ms =
+      std::max<std::int64_t>(0, told.count("behind_ms")) - std::max<std::int64_t>(0, told.count("ahead_ms"));
+  if (detector.state == Detector::State::waiting && detector.rule != 0 && stopwatch.began_ms < 0)
+    stopwatch.began_ms = stopwatch.began_arrival_ms = detector.since_ms;
   return detector;
 }
 
@@ -76,6 +87,8 @@ std::string detectors_row(const std::vector<Detector>& detectors) {
       if (detector.reading) out.put("reading", true);
       if (detector.unusable) out.put("unusable", true);
       out.put("topic", detector.topic);
+      if (const std::int64_t behind_ms = detector.stopwatch.behind_ms; behind_ms != 0)
+        out.put(behind_ms > 0 ? "behind_ms" : "ahead_ms", std::abs(behind_ms));
       visit_detector_numbers(detector, [&](std::string_view name, std::int64_t number) {
         if (number >= 0) out.put(name, number);
       });

@@ -2,6 +2,7 @@
 // What `edgelog watch` remembers of each field that raises alarms, or looks as if it should. It keeps these beside the
 // rules in edgelog.devices (docs/internals/formats.md, "Watch"). They name devices, but hold no value of an event.
 #include "cli/devices/rules.h"
+#include "cli/devices/stopwatch.h"
 #include "cli/model/log.h"
 
 namespace edgelog::cli {
@@ -13,7 +14,7 @@ struct Detector {
   enum class State : std::uint8_t {
     none,  // It has had no value that could be used.
     quiet,
-    waiting,  // Its value is alarming, and its rule's time has not elapsed.
+    waiting,  // Its value is alarming, and its rule's time or that of a self-test has not elapsed.
     on
   };
 
@@ -31,6 +32,9 @@ struct Detector {
   std::int64_t since_ms = unknown;  // its time, but no later than it was read
   // The newest event that was taken into account. A change of these alone is not written.
   std::int64_t last_place = 0, last_offset = unknown, last_ms = unknown;
+
+  Stopwatch stopwatch = {};        // only of a rule with a time
+  std::int64_t test_ms = unknown;  // since when its device has said that it is testing itself
 
   // A gas meter is remembered, but is no detector.
   bool is_listed() const { return state != State::none || unusable; }

@@ -23,6 +23,8 @@ KINDS = {'Smoke': 'smoke', 'Gas': 'gas', 'Carbon monoxide': 'carbon.monoxide|^co
 NO_DETECTION = 'silenced|leakage_breaker'  # the second is about an electric current
 ON, OFF = ('alarm', 'water_leakage_yes', 'water_leakage'), ('normal', 'none', 'water_leakage_no', 'normal_state')
 DETECTOR = r'(?i)(smoke|gas|monoxide|leak(age)?|flood)(/lack)? (alarm|sensor|detector)'
+# What a detector says while it tests itself, and otherwise.
+TESTS = {'test': (True, False), 'self_test': (True, False), 'test_mode': ('ON', 'OFF')}
 UNNAMED = r'alarm(_\d|_status)?'
 # For each topic of the mapping, a message that goes only there.
 TOPICS = {'zigbee': {}, 'doors': {'contact': True}, 'locks': {'lock_state': 'locked'}, 'motion': {'occupancy': False},
@@ -70,6 +72,16 @@ class Model:
         """A value for each property that is no detector."""
         return {name: values[min(choice, len(values) - 1)]
                 for name, values in self.values.items() if values and name not in self.detectors}
+
+    def testing(self, on):
+        """Its fields that tell of a self-test."""
+        words = {name: ('checking', 'success') for name in self.values if name.startswith('self_test')}
+        return {name: pair[0 if on else 1] for name, pair in [*words.items(), *TESTS.items()]
+                if pair[0] in map(lower_word, self.values.get(name, []))}
+
+
+def lower_word(value):
+    return 'checking' if value == 'Checking' else value
 
 
 def name_of(devices, row):
@@ -131,7 +143,8 @@ class Models(harness.TestCase):
         devices, expected = [], {}
         for model in self.models:
             for name, (kind, on, off) in model.detectors.items():
-                devices.append(((model.name, name), model, [[model.others() | {name: value}] for value in (on, off, on)]))
+                rest = model.others() | model.testing(False)
+                devices.append(((model.name, name), model, [[rest | {name: value}] for value in (on, off, on)]))
                 expected[model.name, name] = {kind: 2}
         print(f'{len(expected)} detectors of {len({model for model, _ in expected})} among {len(self.models)} models')
         self.assertGreater(len(expected), 200)
@@ -166,6 +179,13 @@ class Models(harness.TestCase):
             payloads += [{name: value} for name in model.detectors
                          for value in set(model.values[name]) & {'detecting', 'unknown', 'water_shortage'}]
             devices.append((model.name, model, [payloads]))
+        self.assertEqual(dict(self.alarms(devices)), {})
+
+    def test_no_detector_that_goes_off_during_its_self_test_raises_one(self):
+        devices = [((model.name, name), model, [[model.testing(True) | {name: on}, model.testing(False) | {name: off}]])
+                   for model in self.models if model.testing(True) for name, (_, on, off) in model.detectors.items()]
+        print(f'{len(devices)} detectors tell of their self-test')
+        self.assertGreater(len(devices), 20)
         self.assertEqual(dict(self.alarms(devices)), {})
 
     def test_every_model_that_is_called_a_detector_declares_one(self):

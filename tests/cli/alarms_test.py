@@ -96,6 +96,23 @@ class Alarms(unittest.TestCase):
         until(lambda: alarm in self.told('resolved'), 'its alarm ends with it')
         world.run(*limit, '--remove', code=1)
 
+    def test_a_limit_judges_stored_readings_by_their_own_times(self):
+        limit = 'device', 'set', 'ams/logger', '--field', 'c'
+        world.run(*limit, '--above', '8', '--for', '10m')
+        self.addCleanup(world.run, *limit, '--remove')
+
+        def stored(degrees, time_ms):
+            record = event('ams/logger', now_ms(), c=degrees)
+            return record | {'headers': record['headers'] | {'edgelog.time': str(time_ms), 'edgelog.clock': 'ok'}}
+
+        began = now_ms() - 3_600_000
+        until(lambda: world.produce('safety', [stored(4, began - 1)]) and 'ams/logger' in self.detectors().stdout,
+              'the watcher knows the limit')
+        world.produce('safety', [stored(12, began), stored(4, began + 1_200_000)])
+        told = until(lambda: [one for post in self.west.posts for one in post['resolved'] if one['key'] == 'ams/logger'],
+                     'the excursion is told')
+        self.assertEqual(told[0]['ended_ms'] - told[0]['since_ms'], 1_200_000)
+
     def test_an_unusable_field_is_named_until_a_rule_explains_it(self):
         self.say('ams/sump/85', decoded={'leakage_status': 'normal'})
         until(lambda: 'the field decoded.leakage_status of ams/sump/85' in self.status(), 'the status names it')

@@ -138,7 +138,10 @@ News Journal::news_for(const Audience& audience) const {
   if (told.sent >= last_id_) return news;
   for (const auto& [key, notice] : notices_) {
     if (notice.id <= told.sent || (!notice.open && notice.id <= told.introduced) || !audience.wants(notice)) continue;
-    (notice.open ? news.opened : notice.opened_id > told.sent ? news.missed : news.resolved).push_back(shown_to(audience, notice));
+    (notice.open                    ? news.opened
+     : notice.opened_id > told.sent ? news.missed
+                                    : news.resolved)
+        .push_back(shown_to(audience, notice));
     news.id = std::max(news.id, notice.id);
   }
   return news;

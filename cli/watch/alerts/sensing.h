@@ -1,7 +1,7 @@
 #pragma once
 // Reads the fields of devices' events by the event model and by people's rules, and keeps the state of each detector.
 //
-//   quiet --> waiting (for its rule's time) --> on --> quiet
+//   quiet --> waiting (for its rule's time, or the end of a self-test) --> on --> quiet
 //
 // Signals may be repeated, and after a restart events come again; Alarms drops what it knows. One thread.
 #include <set>
@@ -18,6 +18,9 @@ using RuleMatches = std::vector<const Rules::Entry*>;
 
 class Sensing {
  public:
+  // A hub may repeat an old test flag beside a real fire, so an alarm waits only until the test has this age.
+  static constexpr std::int64_t self_test_ms = 60'000;
+
   using Emit = std::function<void(const EventView& cause, const Origin& origin, const Signal& signal)>;
   using Retired = std::function<void(std::string_view key, const Signal& signal)>;
 
@@ -28,7 +31,8 @@ class Sensing {
   void apply_changed_rules(const Retired& retired);
 
   void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit);
-  // Lets the rules' times elapse at the sites that deliver. Call it only when all events have been read.
+  // Lets self-tests elapse, and the rules' times at the sites that deliver. Call it only when all events have been
+  // read.
   void pass(const Presences& sites, Now now, const Emit& emit);
 
   // The log must have the alarms first: the events before a written state raise nothing again.
@@ -55,21 +59,29 @@ class Sensing {
   };
   // Of a key that has a detector in the state `waiting`.
   struct Wait {
-    std::map<std::int64_t, std::string> values;  // by rule: the JSON that a message shows; a restart loses it
-    std::int64_t due_since_ms = unknown;         // by the steady clock
+    // By rule and field: the JSON that a message shows. A restart loses it.
+    std::map<std::pair<std::int64_t, std::string>, std::string> values;
+    std::int64_t due_since_ms = unknown;  // by the steady clock
   };
 
   void read_names(const Sighting& seen, const RuleMatches& rules);
   void read_similar(const Sighting& seen, const RuleMatches& rules, const std::vector<json::Field>& fields,
                     const std::string& path);
   void read_flag(const Sighting& seen, const json::Field& field, const AlarmKind& kind, bool has_rule);
+  void follow_flag(const Sighting& seen, std::string_view key, Detector& detector, const json::Value& value,
+                   const AlarmKind& kind);
+  bool says_self_test();
   void suspect(const Sighting& seen, const std::string& field, const json::Value& value, const AlarmKind& kind);
   bool has_working(std::string_view key, const AlarmKind& kind) const;
   void withdraw_suspicion_of_channel(std::string_view key);
   void apply(const Sighting& seen, const Rules::Entry& entry);
+  std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
+                                             bool alarming);
   void follow_verdict(const Sighting& seen, Detector& detector, const DeviceRule& rule, DeviceRule::Verdict verdict);
-  void raise_waiting(const std::string& key, Detector& detector, bool old, const Emit& emit);
-  std::vector<Detector*> overdue(const std::string& key, Now now);
+  void keep_waiting_value(const Sighting& seen, std::string_view key, const Detector& detector,
+                          const json::Value& value);
+  void raise_waiting(const std::string& key, Detector& detector, std::int64_t began_ms, bool old, const Emit& emit);
+  std::vector<Detector*> overdue(const std::string& key, const Presences& sites, Now now);
 
   // Of an object, or the first elements of a list under the names "0", "1" and so on.
   std::vector<json::Field> members_of(const json::Value& nested);

@@ -12,6 +12,17 @@ bool is_pulse(const std::vector<json::Field>& fields, const AlarmKind& kind) {
   });
 }
 
+// The names and words are those of Zigbee2MQTT's converters.
+bool is_test_flag(const json::Field& field) {
+  const auto& [name, value] = field;
+  if (name != "test" && name != "self_test" && name != "self_test_result" && name != "test_mode") return false;
+  return value.text == "checking" || value.text == "Checking" ||
+         (name != "self_test_result" && meaning_of(value) == Meaning::on);
+}
+
+// A test does not excuse an opened case or a call for help.
+bool has_self_test(const AlarmKind& kind) { return kind.field != "tamper" && kind.field != "duress"; }
+
 constexpr std::string_view extra_path = "extra.";
 
 bool is_flag(const json::Value& value) { return meaning_of(value) == Meaning::on || meaning_of(value) == Meaning::off; }
@@ -98,14 +109,42 @@ void Sensing::read_flag(const Sighting& seen, const json::Field& field, const Al
     detector.state = State::none;
     return note_change(key, detector);
   }
-  const bool on = meaning == Meaning::on, pulse = on && is_pulse(fields_, kind);
-  seen.emit(seen.event, seen.origin,
-            signal_of(key, detector,
-                      pulse ? Signal::Says::happened
-                      : on  ? Signal::Says::on
-                            : Signal::Says::off));
-  if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) return;
+  follow_flag(seen, key, detector, field.value, kind);
+}
+
+bool Sensing::says_self_test() {
+  return std::ranges::any_of(fields_, [this](const json::Field& field) {
+    const bool may_hold_it = field.name == "extra" && field.value.raw.find("test") != std::string_view::npos;
+    return is_test_flag(field) || (may_hold_it && std::ranges::any_of(members_of(field.value), is_test_flag));
+  });
+}
+
+void Sensing::follow_flag(const Sighting& seen, std::string_view key, Detector& detector, const json::Value& value,
+                          const AlarmKind& kind) {
+  using State = Detector::State;
+  const bool on = meaning_of(value) == Meaning::on, pulse = on && is_pulse(fields_, kind);
+  const bool testing = has_self_test(kind) && !pulse && &detector != &unremembered_ && says_self_test();
+  const Signal signal = signal_of(key, detector,
+                                  pulse ? Signal::Says::happened
+                                  : on  ? Signal::Says::on
+                                        : Signal::Says::off);
+  if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
+    if (!on || !testing) seen.emit(seen.event, seen.origin, signal);
+    return;
+  }
+  const bool test_is_over = detector.test_ms >= 0 && detector.last_ms - detector.test_ms >= self_test_ms;
+  if (testing != (detector.test_ms >= 0)) {
+    detector.test_ms = testing ? detector.last_ms : unknown;
+    note_change(key, detector);
+  }
   if (detector.state == State::none && !seen.origin.stranger) withdraw_suspicion_of_channel(key);
+  if (on && testing && !test_is_over && detector.state != State::on) {
+    change_state(seen, key, detector, State::waiting);
+    return keep_waiting_value(seen, key, detector, value);
+  }
+  if (!on && test_is_over && detector.state == State::waiting)
+    raise_waiting(std::string(key), detector, detector.since_ms, seen.origin.old, seen.emit);
+  seen.emit(seen.event, seen.origin, signal);
   if (on && detector.state != State::on) detector.went_off_ms = detector.last_ms;
   change_state(seen, key, detector, on ? State::on : State::quiet);
   if (pulse) change_state(seen, key, detector, State::quiet);

@@ -3,6 +3,7 @@
 
 #include "cli/watch/alerts/sensing.h"
 #include "common/json/writer.h"
+#include "common/text/event_columns.h"
 
 namespace edgelog::cli {
 namespace {
@@ -11,6 +12,23 @@ namespace {
 constexpr std::int64_t near_limit_ms = 3'600'000;
 // A site that has just returned counts as delivering a moment before its last events are in the log.
 constexpr std::int64_t last_events_wait_ms = 3000;
+
+// Nothing if the event has no other time than its record's.
+std::optional<std::int64_t> own_time_of(const EventView& event) {
+  text::TimeHeaders given;
+  record::HeaderReader headers(event.record);
+  for (record::HeaderView header; headers.next(header);)
+    given.note(header.key, as_text(header.value.value_or(Bytes{})));
+  const auto own_ms = text::event_times(event.time_ms, given).event_time;
+  return own_ms == event.time_ms ? std::nullopt : own_ms;
+}
+
+// By the agent's clock. The age of a single reading may be the error of its device's clock, so it does not count.
+std::int64_t start_of_wait(const Detector& detector) {
+  const Stopwatch& stopwatch = detector.stopwatch;
+  if (stopwatch.began_ms < 0) return detector.since_ms;
+  return std::min(stopwatch.began_arrival_ms, detector.last_ms - stopwatch.held_ms);
+}
 
 }  // namespace
 
@@ -54,12 +72,33 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
   if (std::exchange(detector.unusable, unusable) != unusable) note_change(key, detector);
   if (verdict == Verdict::unusable) return;
   follow_verdict(seen, detector, rule, verdict);
-  if (const auto wait = waiting_.find(key); wait != waiting_.end() && detector.state == Detector::State::waiting) {
-    constexpr std::size_t value_bytes_max = 256;
+  keep_waiting_value(seen, key, detector, *value);
+}
+
+void Sensing::keep_waiting_value(const Sighting& seen, std::string_view key, const Detector& detector,
+                                 const json::Value& value) {
+  constexpr std::size_t value_bytes_max = 256;
+  const auto wait = waiting_.find(key);
+  if (wait == waiting_.end() || detector.state != Detector::State::waiting) return;
+  if (detector.offset == seen.event.offset && value.raw.size() <= value_bytes_max)
+    wait->second.values[{detector.rule, detector.field}] =
+        fmt::format("{{{}:{}}}", json::quoted(detector.field), value.raw);
+}
+
+std::optional<Stopwatch::Lap> Sensing::time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
+                                                    bool alarming) {
+  // A stranger's detector is not remembered, so its wait would never end.
+  if (rule.for_ms == 0 || seen.origin.stranger) return Stopwatch::Lap{detector.last_ms, detector.last_ms, alarming};
+  Stopwatch& stopwatch = detector.stopwatch;
+  const Stopwatch before = stopwatch;
+  const std::int64_t arrival_ms = std::max<std::int64_t>(0, detector.last_ms);
+  const auto lap = stopwatch.take({own_time_of(seen.event).value_or(arrival_ms), arrival_ms, alarming}, rule.for_ms);
+  if (stopwatch.began_ms != before.began_ms || stopwatch.behind_ms > before.behind_ms)
+    note_change(seen.event.key(), detector);
+  // As long as the readings make progress, they tell better than our clock when the time has elapsed.
+  if (const auto wait = waiting_.find(seen.event.key()); wait != waiting_.end() && stopwatch.held_ms > before.held_ms)
     wait->second.due_since_ms = unknown;
-    if (detector.offset == seen.event.offset && value->raw.size() <= value_bytes_max)
-      wait->second.values[entry.id] = fmt::format("{{{}:{}}}", json::quoted(field), value->raw);
-  }
+  return lap;
 }
 
 // A value holds until the next one comes, so a backlog raises the alarms that its events would have raised one by one.
@@ -68,15 +107,14 @@ void Sensing::follow_verdict(const Sighting& seen, Detector& detector, const Dev
   using State = Detector::State;
   const std::string_view key = seen.event.key();
   const bool alarming = verdict == DeviceRule::Verdict::alarming;
+  const auto lap = time_reading(seen, detector, rule, alarming);
+  if (!lap) return;
   if (alarming && detector.state < State::waiting) change_state(seen, key, detector, State::waiting);
-  // A stranger's detector is not remembered, so its wait would never end.
-  const bool at_once = rule.for_ms == 0 || seen.origin.stranger;
-  const bool elapsed =
-      detector.state == State::waiting && (at_once || detector.last_ms - detector.since_ms >= rule.for_ms);
-  if (elapsed && !alarming) raise_waiting(std::string(key), detector, seen.origin.old, seen.emit);
+  const bool elapsed = detector.state == State::waiting && lap->elapsed;
+  if (elapsed && !alarming) raise_waiting(std::string(key), detector, lap->began_ms, seen.origin.old, seen.emit);
   if (alarming && (elapsed || detector.state == State::on)) {
     Signal signal = signal_of(key, detector, Signal::Says::on);
-    if (elapsed) signal.since_ms = detector.went_off_ms = detector.since_ms;
+    if (elapsed) signal.since_ms = detector.went_off_ms = lap->began_ms;
     seen.emit(seen.event, seen.origin, signal);
     change_state(seen, key, detector, State::on);
     if (std::exchange(detector.near_ms, unknown) >= 0) note_change(key, detector);
@@ -89,13 +127,16 @@ void Sensing::follow_verdict(const Sighting& seen, Detector& detector, const Dev
     }
     if (detector.last_ms - detector.near_ms < near_limit_ms) return;
   }
-  seen.emit(seen.event, seen.origin, signal_of(key, detector, Signal::Says::off));
+  Signal signal = signal_of(key, detector, Signal::Says::off);
+  signal.since_ms = lap->at_ms;
+  seen.emit(seen.event, seen.origin, signal);
   change_state(seen, key, detector, State::quiet);
 }
 
 // The alarm points to the event with which the wait began.
-void Sensing::raise_waiting(const std::string& key, Detector& detector, bool old, const Emit& emit) {
-  const std::string value = waiting_[key].values[detector.rule];
+void Sensing::raise_waiting(const std::string& key, Detector& detector, std::int64_t began_ms, bool old,
+                            const Emit& emit) {
+  const std::string value = waiting_[key].values[{detector.rule, detector.field}];
   const EventView cause{PartitionIndex{static_cast<std::int32_t>(detector.partition)},
                         detector.offset,
                         detector.event_ms,
@@ -103,19 +144,24 @@ void Sensing::raise_waiting(const std::string& key, Detector& detector, bool old
                         true,
                         ProducerId{detector.sender > 0 ? detector.sender << 32 : -1}};
   Signal signal = signal_of(key, detector, Signal::Says::on);
-  signal.since_ms = detector.since_ms;
+  signal.since_ms = detector.went_off_ms = began_ms;
   emit(cause, {detector.topic, detector.place, old}, signal);
   detector.state = Detector::State::on;
-  detector.went_off_ms = detector.since_ms;
   note_change(key);
 }
 
-std::vector<Detector*> Sensing::overdue(const std::string& key, Now now) {
+// A fire may have cut the site's link, so a self-test elapses without it.
+std::vector<Detector*> Sensing::overdue(const std::string& key, const Presences& sites, Now now) {
+  const auto site = sites.find(known_site_of(sites, key));
+  const bool delivers = site != sites.end() && site->second.present;
   std::vector<Detector*> all;
   for (Detector& detector : table_.by_key.at(key)) {
     if (detector.state != Detector::State::waiting) continue;
+    if (detector.rule == 0 && now.wall_ms - detector.test_ms >= self_test_ms) all.push_back(&detector);
+    if (detector.rule == 0 || !delivers) continue;
     for (const Rules::Entry* entry : table_.rules.matching(key, detector.topic))
-      if (entry->id == detector.rule && now.wall_ms - detector.since_ms >= entry->rule.for_ms) all.push_back(&detector);
+      if (entry->id == detector.rule && now.wall_ms - start_of_wait(detector) >= entry->rule.for_ms)
+        all.push_back(&detector);
   }
   return all;
 }
@@ -125,8 +171,7 @@ void Sensing::pass(const Presences& sites, Now now, const Emit& emit) {
   next_pass_ms_ = now.steady_ms + 1000;
   std::vector<std::string> due;
   for (auto& [key, wait] : waiting_) {
-    const auto site = sites.find(known_site_of(sites, key));
-    if (site == sites.end() || !site->second.present || overdue(key, now).empty())
+    if (overdue(key, sites, now).empty())
       wait.due_since_ms = unknown;
     else if (wait.due_since_ms < 0)
       wait.due_since_ms = now.steady_ms;
@@ -134,7 +179,8 @@ void Sensing::pass(const Presences& sites, Now now, const Emit& emit) {
       due.push_back(key);
   }
   for (const std::string& key : due)
-    for (Detector* detector : overdue(key, now)) raise_waiting(key, *detector, false, emit);
+    for (Detector* detector : overdue(key, sites, now))
+      raise_waiting(key, *detector, start_of_wait(*detector), false, emit);
 }
 
 }  // namespace edgelog::cli

@@ -35,7 +35,7 @@ struct Signal {
   std::int64_t window_ms = unknown;  // of a query's result
   std::string_view key = {};         // of its detector; empty: the event's
   std::int64_t channel = 0;          // tells apart the fields and rules of one key that have the same title
-  std::int64_t since_ms = unknown;   // if it began before its event
+  std::int64_t since_ms = unknown;   // if it began or ended before its event arrived
 };
 
 class SignalReader {

@@ -175,6 +175,58 @@ TEST_F(SensingTest, EachPulseAndEachDuressIsTold) {
                                     "Duress at ams/door", "Duress at ams/door", "Duress at ams/door"));
 }
 
+TEST_F(SensingTest, ASelfTestRaisesNothing) {
+  for (const char* flag : {R"("test":true)", R"("extra":{"test":true})", R"("extra":{"self_test":"checking"})"}) {
+    say("ams/hall", fmt::format(R"({{"smoke":true,{}}})", flag));
+    EXPECT_THAT(listed("ams/hall"), ElementsAre("Smoke waiting")) << flag;
+    restart();
+    pass(30'000);
+    say("ams/hall", R"({"smoke":false})");
+    pass(2 * minute_ms);
+  }
+  EXPECT_THAT(titles(), IsEmpty());
+}
+
+TEST_F(SensingTest, AFireDuringATestIsToldAfterAMinuteAlsoIfItsSiteHasGone) {
+  say("ams/hall", R"({"smoke":true,"carbon_monoxide":true,"test":true})");
+  sites["ams"].present = false;
+  pass(minute_ms + 10'000);
+  EXPECT_THAT(last().body, testing::AllOf(HasSubstr("smoke=true"), HasSubstr("carbon_monoxide=true")));
+  say("ams/hall", R"({"smoke":true,"carbon_monoxide":false,"test":true})");
+  EXPECT_EQ(open_alarms(), 1U);
+}
+
+TEST_F(SensingTest, ATestThatIsOverOrOldDelaysNothing) {
+  say("ams/hall", R"({"smoke":true,"test":true})");
+  say("ams/hall", R"({"smoke":true,"test":false})");
+  say("ams/attic", R"({"smoke":false,"test":true})");
+  pass(minute_ms);
+  restart();
+  say("ams/attic", R"({"smoke":true,"test":true})");
+  say("ams/door", R"({"tamper":true,"test":true})");
+  EXPECT_THAT(titles(), ElementsAre("Smoke at ams/hall", "Smoke at ams/attic", "Tampering at ams/door"));
+}
+
+TEST_F(SensingTest, ABacklogTellsTheFireThatOutlastedItsTest) {
+  for (const auto& [smoke, age_s] : {std::pair(true, 900), {false, 890}, {true, 600}, {false, 300}})
+    publish("ams/hall", fmt::format(R"({{"smoke":{0},"test":{0}}})", smoke), age_s * std::int64_t{1000});
+  turn();
+  EXPECT_THAT(titles(), ElementsAre("Over by now: Smoke at ams/hall, 10 min ago"));
+  EXPECT_THAT(last().body, Not(HasSubstr("It was raised")));
+}
+
+TEST_F(SensingTest, SmokeThatNeverEndsIsToldAgainEachDayAndALeakIsNot) {
+  for (int hour = 0; hour < 50; ++hour) {
+    say("ams/hall", R"({"smoke":true})");
+    say("ams/cellar", R"({"water_leak":true})");
+    turn(60 * minute_ms);
+  }
+  EXPECT_THAT(titles(),
+              ElementsAre("Smoke at ams/hall", "Water leak at ams/cellar", "Smoke at ams/hall", "Smoke at ams/hall"));
+  EXPECT_THAT(last().body, HasSubstr("has not ended the last alarm for a day"));
+  EXPECT_EQ(open_alarms(), 2U);
+}
+
 TEST_F(SensingTest, AMutedTamperLeavesItsSmokeAndOtherDevicesAlone) {
   mute({"ams", "stuck", "me", now_ms + minute_ms, false, "Tampering", {alarm_key_hash("ams/hall")}});
   say("ams/hall", R"({"tamper":true,"smoke":true})");

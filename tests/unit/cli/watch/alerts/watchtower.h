@@ -25,6 +25,11 @@ class Watchtower {
     std::vector<record::HeaderView> headers;
     if (!query.empty()) headers.push_back({"edgelog.alarm", as_bytes(query)});
     if (personal) headers.push_back({"edgelog.personal", as_bytes("1")});
+    const std::string device_time = std::to_string(device_ms.value_or(0));
+    if (device_ms) {
+      headers.push_back({"edgelog.time", as_bytes(device_time)});
+      headers.push_back({"edgelog.clock", as_bytes("ok")});
+    }
     record::BatchBuilder builder;
     builder.append(now_ms - age_ms, as_bytes(key), as_bytes(value), headers);
     events_.push_back(
@@ -100,7 +105,8 @@ class Watchtower {
   const Message& last() const { return listeners.at(0).messages.back(); }
 
   std::int64_t now_ms = first_ms;
-  ProducerId producer{-1};  // of the next events
+  ProducerId producer{-1};                // of the next events
+  std::optional<std::int64_t> device_ms;  // their own time
   std::vector<Listener> listeners{{{"ops"}}};
   Presences sites{{"ams", {.labels = std::make_shared<fleet::Labels>(fleet::Labels{{"region", "north"}})}},
                   {"rtm", {}}};
