@@ -14,6 +14,30 @@ namespace edgelog::cli {
 namespace {
 
 constexpr Duration service_bucket_wait = milliseconds(300);
+// Enough for an election, and short enough for `edgelog status` to name an outage soon.
+constexpr Duration leader_wait_max = seconds(5);
+
+bool is_loss_topic(const std::string& name) { return name == uplink::gaps_topic || is_dead_letter_topic(name); }
+
+bool is_surveyed(const std::string& name, const SurveyParts& parts) {
+  return name == uplink::fleet_topic || name == watch_topic || name == fleet::sites_topic || name == alerts_topic ||
+         (parts.losses && is_loss_topic(name));
+}
+
+// A topic has no leader for a moment when another program has just created it, or when a broker has just stopped.
+Status await_surveyed_leaders(Cluster& cluster, const SurveyParts& parts) {
+  const Instant deadline = io::boottime_now() + std::min(cluster.options().timeout, leader_wait_max);
+  while (true) {
+    std::vector<Topic> topics;
+    for (const Topic& topic : cluster.topics())
+      if (is_surveyed(topic.name, parts)) topics.push_back(topic);
+    add_offsets(cluster, topics);
+    const bool led = std::ranges::all_of(topics, [](const Topic& each) { return each.sum(&Partition::offline) == 0; });
+    if (led || io::boottime_now() >= deadline) return Ok{};
+    cluster.pause(milliseconds(100));
+    TRY(cluster.refresh());
+  }
+}
 
 // Brokers leave out of their listings what a login may not see. That must not pass for an empty fleet.
 Status check_visible(Cluster& cluster, const std::string& topic) {
@@ -35,6 +59,7 @@ Survey::Survey(Cluster& cluster, SurveyParts parts, Progress progress)
 
 Result<Snapshot> Survey::take() {
   TRY(cluster_.refresh());
+  if (parts_.fleet && parts_.waits) TRY(await_surveyed_leaders(cluster_, parts_));
   if (parts_.fleet) TRY(check_visible(cluster_, std::string(uplink::fleet_topic)));
   Snapshot snapshot{.cluster_id = cluster_.id(), .topics = cluster_.topics()};
   if (parts_.groups)
@@ -69,10 +94,10 @@ void Survey::read_fleet(Snapshot& snapshot) {
   // pairs the new site with the old labels.
   for (auto next = snapshot.topics.rbegin(); next != snapshot.topics.rend(); ++next) {
     const Topic& topic = *next;
+    if (!is_surveyed(topic.name, parts_)) continue;
     const bool fleet = topic.name == uplink::fleet_topic, watch = topic.name == watch_topic;
     const bool sites = topic.name == fleet::sites_topic, alerts = topic.name == alerts_topic;
-    const bool losses = parts_.losses && (topic.name == uplink::gaps_topic || is_dead_letter_topic(topic.name));
-    if (!fleet && !watch && !sites && !alerts && !losses) continue;
+    const bool losses = is_loss_topic(topic.name);
     const Status read = read_on(topic, [&](const EventView& record) {
       if (watch) site_register_.add(json_, record);
       if (sites) note_declaration(record);

@@ -376,6 +376,13 @@ class Leaderless(Probes):
             status, answer = self.ask(path)
             self.assertTrue(status >= 500 or answer.get('unreadable'), (path, status, answer))
 
+    @pytest.mark.full
+    def test_a_command_waits_for_the_election_in_an_own_topic(self):
+        self.must('topic create edgelog.fleet --compact --partitions 1')
+        self.produce('edgelog.fleet', [report('ams', seen=now_ms())])
+        self.cluster.processes[self.cluster.leader('edgelog.fleet') - 1].kill()
+        self.assertEqual(self.must('agent list --names').split(), ['ams'])
+
     def test_a_partition_without_a_leader_is_named(self):
         cluster = self.cluster
         self.furnish('--replicas 1', 3)
