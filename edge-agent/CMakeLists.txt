@@ -21,13 +21,15 @@ add_library(edge-agent_mappings STATIC ${CMAKE_CURRENT_BINARY_DIR}/shipped.cc)
 target_link_libraries(edge-agent_mappings PUBLIC edgelog_flags)
 
 edgelog_library(edge-agent/proxy HOT DEPENDS common_mqtt edge-agent_agent)
-edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_sqlite PkgConfig::SQLITE)
+edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_fleet common_sqlite PkgConfig::SQLITE)
 edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent edge-agent_proxy common_http common_mqtt_io common_sasl
   nlohmann_json::nlohmann_json)
 edgelog_library(edge-agent/adapters/enrolment DEPENDS edge-agent_agent common_enrol common_mqtt_io common_sasl)
 edgelog_library(edge-agent/commands DEPENDS common_fleet)
 edgelog_library(edge-agent/adapters DEPENDS edge-agent_commands edge-agent_adapters_log edge-agent_adapters_inputs edge-agent_mappings edge-agent_adapters_enrolment
   simdjson::simdjson)
-edgelog_library(edge-agent/manage DEPENDS edge-agent_adapters common_fleet)
+edgelog_library(edge-agent/upgrade DEPENDS common_fleet)
+edgelog_library(edge-agent/upgrade/adapters DEPENDS edge-agent_upgrade edge-agent_adapters_enrolment common_release)
+edgelog_library(edge-agent/manage DEPENDS edge-agent_adapters edge-agent_upgrade_adapters common_fleet)
 edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_manage)
 target_compile_definitions(edgelog-agent PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")

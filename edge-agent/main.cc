@@ -26,11 +26,14 @@
 #include "edge-agent/adapters/storage.h"
 #include "edge-agent/adapters/try_command.h"
 #include "edge-agent/manage/liaison.h"
+#include "edge-agent/upgrade/adapters/launcher.h"
+#include "edge-agent/upgrade/adapters/program.h"
+#include "edge-agent/upgrade/adapters/upgrades_command.h"
 
 namespace edgelog::agent {
 namespace {
 
-constexpr const char* version = EDGELOG_VERSION;
+constexpr const char* compiled_version = EDGELOG_VERSION;
 constexpr int exit_log_failed = 70;  // the log could not be read or written: what is on disk decides, after a restart
 constexpr int exit_in_use = 75;      // EX_TEMPFAIL: another process has the data folder
 constexpr std::int64_t log_reserve_bytes = std::int64_t{8} << 20;  // more than the WAL and a round take
@@ -47,7 +50,7 @@ void keep_memory_small() {
 
 class AgentProcess {
  public:
-  explicit AgentProcess(AgentConfig config) : config_(std::move(config)) {}
+  AgentProcess(AgentConfig config, Program program) : config_(std::move(config)), program_(std::move(program)) {}
 
   int run() {
     if (auto status = open(); !status) {
@@ -81,6 +84,9 @@ class AgentProcess {
     if (config_.compression == "zstd") options.codec = record::Codec::zstd;
     options.writes_sectors = true;
     options.reserve_bytes = log_reserve_bytes;
+    options.program = program_.version;
+    options.on_trial = program_.launch.role == upgrade::Role::trial;
+    options.takes_over = program_.launch.role == upgrade::Role::good;
     auto opened = SqliteLog::open(
         options, [this](std::function<void()> work) { loop_.post(std::move(work)); },
         [](const Error& error) {
@@ -112,6 +118,7 @@ class AgentProcess {
     Plan plan = liaison_.first_plan();
     Config core = config_.core;
     core.streams = std::move(plan.streams);
+    limit_linger(core, config_.data, program_.launch);
     const Medium medium = medium_of(config_.data);
     core.flash = config_.flash == "auto" ? medium == Medium::flash : config_.flash == "true";
     if (core.flash)
@@ -120,6 +127,7 @@ class AgentProcess {
     opened->persisted.acknowledgements = acknowledgements_->read();
     const DriverPorts ports{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); },
                             [this](const std::vector<Acknowledgement>& all) { acknowledgements_->write(all); }};
+    const std::string& version = program_.version.number;
     driver_ =
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version, ports);
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
@@ -140,7 +148,7 @@ class AgentProcess {
     inputs_->open(std::move(inputs), rows);
     if (const StdinInput* lines = inputs_->stdin_input(); lines != nullptr && config_.inputs.size() == 1)
       drain_ = std::make_unique<Drain>(loop_, *driver_, *uplink_, *lines, config_.drain, [this] { stop(); });
-    liaison_.start({*inputs_, *driver_, *board_});
+    liaison_.start({*inputs_, *driver_, *board_, loop_, [this] { stop(); }});
   }
 
   void open_commands(const InputRows& rows) {
@@ -195,6 +203,7 @@ class AgentProcess {
   }
 
   AgentConfig config_;
+  const Program program_;
   io::Loop loop_;
   std::unique_ptr<DataFolder> folder_;
   std::unique_ptr<SqliteLog> log_;
@@ -207,7 +216,7 @@ class AgentProcess {
   std::unique_ptr<Drain> drain_;
   io::Alarm commands_due_{loop_, [this] { commands_->tick(); }};
   std::unique_ptr<SiteCommands> commands_;
-  Liaison liaison_{config_, version};
+  Liaison liaison_{config_, program_};
   std::unique_ptr<StatusBoard> board_;  // its thread reads the counters of all above: it goes first
   io::Alarm ticker_{loop_, [this] { tick(); }};
   Instant give_up_ = never;
@@ -223,21 +232,28 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "enrol") return agent::run_enrol_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "manage") return agent::run_manage_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "listen") return agent::run_listen_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "upgrades")
+    return upgrade::run_upgrades_command(argc - 1, argv + 1, agent::compiled_version);
   agent::keep_memory_small();
+  const fleet::Version version = upgrade::own_version(agent::compiled_version);
+  const auto launched = upgrade::launch(argv, version);
+  if (const int* code = std::get_if<int>(&launched)) return *code;
   agent::AgentConfig config;
   config::Settings settings(
       {"edgelog-agent",
        "Takes events from devices, keeps them in a durable log, and carries them to the cloud's log "
        "exactly once.",
        {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent listen", "sudo edgelog-agent manage on",
-        "edgelog-agent --config agent.toml", "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
+        "sudo edgelog-agent upgrades on --key release.pub", "edgelog-agent --config agent.toml",
+        "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
   if (const auto no_file = config::Document::empty("flags"); config.manage.enabled)
     config.printed = settings.sample(&no_file);
   agent::hide_proxy_variables();
-  const int code = agent::AgentProcess(std::move(config)).run();
-  if (agent::Renewal::has_thread()) std::_Exit(code);  // exit() would take OpenSSL away from it
+  const int code = agent::AgentProcess(std::move(config), {version, std::get<upgrade::Launch>(launched)}).run();
+  // exit() would take OpenSSL away from a thread that renews or unpacks.
+  if (agent::Renewal::has_thread() || !std::get<upgrade::Launch>(launched).key.empty()) std::_Exit(code);
   return code;
 }

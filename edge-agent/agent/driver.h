@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/uplink/documents.h"
+#include "common/uplink/download.h"
 #include "edge-agent/agent/alarm_changes.h"
 #include "edge-agent/agent/heartbeat.h"
 #include "edge-agent/agent/link_meter.h"
@@ -105,7 +106,8 @@ class Driver {
     std::function<bool(Bytes)> offered;  // false: the message is no offer
   };
   void on_commands(CommandHandlers handlers) { commands_ = std::move(handlers); }
-  // Of common/uplink/commands.h. False: the uplink cannot take it now.
+  void on_download(std::function<void(const uplink::DownloadPart&)> handler) { download_handler_ = std::move(handler); }
+  // Of common/uplink/commands.h or download.h. False: the uplink cannot take it now.
   bool publish_poll(Bytes poll);
   // About once a second: sends a heartbeat if one is due, and asks the log whether it has space (again).
   void tend();
@@ -115,6 +117,7 @@ class Driver {
   bool disk_full() const { return disk_full_ || short_of_space_; }
   const LinkMeter& link() const { return link_; }
   // As in SendQueue.
+  bool waits_for_link() const { return queue_.is_waiting(); }
   std::int64_t bytes_before_urgent() const {
     return queue_.bytes_before_urgent(pulse_.awaits_urgent_answer(now().now));
   }
@@ -188,6 +191,7 @@ class Driver {
   std::int32_t stamped_question_ = 0;  // the last heartbeat that carried the present stamp; 0: one is due
   bool stamp_heard_ = false, report_requested_ = false;
   std::function<void(uplink::Carried)> document_handler_;
+  std::function<void(const uplink::DownloadPart&)> download_handler_;
   CommandHandlers commands_;
   std::optional<Rank> new_stream_;  // the highest of those that have had their first event since the last settle()
   Effects effects_, performing_;

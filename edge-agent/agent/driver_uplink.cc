@@ -222,6 +222,8 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
   } else if (const auto document = uplink::document_in(payload); document && document_handler_) {
     report_requested_ = report_requested_ || document->kind == uplink::Document::report_request;
     document_handler_(*document);
+  } else if (const auto part = uplink::download_part_in(payload); part && download_handler_) {
+    download_handler_(*part);
   } else {
     return commands_.offered && commands_.offered(payload);
   }

@@ -30,7 +30,7 @@ Remarks remarks_of(const http::Readiness& readiness, const AgentConfig& own) {
 
 }  // namespace
 
-Liaison::Liaison(AgentConfig& own, std::string version) : own_(own), version_(std::move(version)) {
+Liaison::Liaison(AgentConfig& own, const Program& program) : own_(own), program_(program) {
   if (!own.manage.enabled) return;
   log::keep_recent_lines();
   auto authority = read_authority(own);
@@ -49,9 +49,14 @@ Plan Liaison::first_plan() {
   return plan;
 }
 
-void Liaison::start(Ports ports) {
+void Liaison::start(const Ports& ports) {
   ports_.emplace(ports);
-  reporter_.emplace(ports.driver, version_, own_.site, io::random_seed());
+  reporter_.emplace(ports.driver, program_.version.number, own_.site, io::random_seed());
+  std::optional<enrol::Key> of_upgrades;
+  if (!program_.launch.key.empty())
+    if (auto authority = read_authority(own_)) of_upgrades = std::move(*authority);
+  upgrades_.emplace(own_, program_, std::move(of_upgrades), Upgrades::Ports{ports.loop, ports.driver, ports.stop});
+  reporter_->show(upgrades_->status());
   ports.driver.on_document([this](uplink::Carried document) { document_came(document); });
   if (!orders_ || !authority_) return;
   questions_.emplace(Questions::Sources{own_, *orders_, ports.inputs}, *authority_, reporter_->run());
@@ -59,9 +64,13 @@ void Liaison::start(Ports ports) {
 }
 
 void Liaison::document_came(uplink::Carried document) {
+  upgrades_->document_came(document);
+  reporter_->show(upgrades_->status());
   if (document.kind == uplink::Document::report_request) return reporter_->send();
   if (!orders_ || !questions_ || document.text.size() > uplink::signed_bytes_max) return;
-  if (document.kind == uplink::Document::order) return orders_->receive(document.text);
+  // The former version might not load what a new one has accepted. The gateway sends the order again.
+  if (document.kind == uplink::Document::order && !upgrades_->is_between_versions())
+    return orders_->receive(document.text);
   if (document.kind != uplink::Document::question) return;
   if (const auto answer = questions_->answer(document.text))
     ports_->driver.publish_document({uplink::Document::answer, *answer});
@@ -71,6 +80,8 @@ void Liaison::tend(bool connected) {
   ports_->board.show_orders(orders_ ? orders_->problem() : problem_, orders_ ? orders_->ignored() : "");
   const Remarks remarks = remarks_of(ports_->board.readiness(), own_);
   if (orders_) orders_->tend(remarks.problems, connected);
+  upgrades_->tend(remarks.problems);
+  reporter_->show(upgrades_->status());
   reporter_->show_writes(ports_->board.writes().steady_bytes_per_day());
   reporter_->observe(remarks, connected);
 }

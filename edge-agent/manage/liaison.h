@@ -1,19 +1,20 @@
 #pragma once
-// All that the agent has to do with its operators: its report, and at a managed site their orders and questions.
-// Loop thread.
+// All that the agent has to do with its operators: its report, upgrades, and at a managed site their orders and
+// questions. Loop thread.
 #include <optional>
 #include <string>
 
 #include "edge-agent/manage/orders.h"
 #include "edge-agent/manage/questions.h"
 #include "edge-agent/manage/reporter.h"
+#include "edge-agent/manage/upgrades.h"
 
 namespace edgelog::agent {
 
 class Liaison {
  public:
-  // `own` outlives this object. Nothing that it finds in the data folder keeps the agent from starting.
-  Liaison(AgentConfig& own, std::string version);
+  // Both arguments outlive this object. Nothing that it finds in the data folder keeps the agent from starting.
+  Liaison(AgentConfig& own, const Program& program);
 
   // What the agent starts with. Call it once.
   Plan first_plan();
@@ -21,9 +22,11 @@ class Liaison {
     SiteInputs& inputs;
     Driver& driver;
     StatusBoard& board;
+    io::Loop& loop;
+    std::function<void()> stop;  // The launcher asks for it.
   };
   // The inputs are open, and not started yet.
-  void start(Ports ports);
+  void start(const Ports& ports);
   // About once a second, after the board has been refreshed.
   void tend(bool connected);
 
@@ -31,13 +34,14 @@ class Liaison {
   void document_came(uplink::Carried document);
 
   AgentConfig& own_;
-  const std::string version_;
+  const Program& program_;
   std::string problem_;  // why a managed site can check no signature
   std::optional<enrol::Key> authority_;
   std::optional<Ports> ports_;
   std::optional<Reporter> reporter_;
   std::optional<Orders> orders_;
   std::optional<Questions> questions_;
+  std::optional<Upgrades> upgrades_;
 };
 
 }  // namespace edgelog::agent

@@ -46,6 +46,10 @@ void Reporter::show(const OrdersShown& orders) {
   update();
 }
 
+void Reporter::show(const fleet::UpgradeStatus& upgrade) {
+  if (std::exchange(report_.upgrade, upgrade) != upgrade) update();
+}
+
 void Reporter::update() {
   if (health_.known()) text_ = fleet::encode(report_);
   driver_.set_stamp({report_.run, text_.empty() ? "" : fleet::short_hash(text_), order_});

@@ -23,6 +23,7 @@ class Reporter {
   void show_writes(std::int64_t bytes_per_day);
   // Only a managed site calls this. The change is told at once, since a wave waits for it.
   void show(const OrdersShown& orders);
+  void show(const fleet::UpgradeStatus& upgrade);
   // The gateway has asked for the report.
   void send();
 

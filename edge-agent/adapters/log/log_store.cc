@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/uplink/names.h"
+#include "edge-agent/adapters/log/log_floor.h"
 #include "edge-agent/adapters/log/log_input_tables.h"
 #include "edge-agent/adapters/log/log_rows.h"
 #include "edge-agent/adapters/log/log_sql.h"
@@ -100,9 +101,9 @@ Status LogStore::initialise() {
   TRY(database_.execute(fmt::format("PRAGMA journal_size_limit = {}", wal_file_bytes_max).c_str()));
   auto version = database_.pragma("PRAGMA user_version");
   if (!version) return std::move(version).error();
-  if (*version > log_schema_version)
+  if (*version > log_schema_version_max)
     return Error{Code::unsupported, fmt::format("{}: format {} is newer than this version's {}", options_.path,
-                                                *version, log_schema_version)};
+                                                *version, log_schema_version_max)};
   if (*version != 0 && *version < log_schema_version_min)
     return Error{Code::unsupported,
                  fmt::format("{}: format {} is older than this version's {}; let the version that wrote it forward all "
@@ -112,7 +113,8 @@ Status LogStore::initialise() {
     return damaged(options_.path, "the database is empty, but it was not before");
   if (*version == 0) TRY(create_schema());
   TRY(read_page_size());
-  return check_identity();
+  TRY(check_identity());
+  return check_floor(*this);
 }
 
 Status LogStore::read_page_size() {
@@ -142,7 +144,9 @@ Status LogStore::use_small_pages() {
 // under a rollback journal, which would copy the free pages too; so a first VACUUM removes those.
 Status LogStore::rewrite_on_small_pages() {
   TRY(database_.execute("VACUUM"));
-  TRY(database_.execute(fmt::format("PRAGMA user_version = {}", log_schema_version)));
+  const auto version = database_.pragma("PRAGMA user_version");
+  TRY(version);
+  TRY(database_.execute(fmt::format("PRAGMA user_version = {}", std::max(*version, log_schema_version))));
   TRY(database_.execute("PRAGMA synchronous = EXTRA"));
   TRY(database_.execute("PRAGMA journal_mode = DELETE"));
   TRY(database_.execute(fmt::format("PRAGMA page_size = {}", log_page_bytes)));

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "common/fleet/upgrade.h"
 #include "common/record/compress.h"
 #include "edge-agent/adapters/log/sqlite.h"
 #include "edge-agent/core/rows.h"
@@ -13,6 +14,7 @@ namespace edgelog::agent {
 
 inline constexpr std::int64_t log_schema_version = 3;      // 2 has the same tables, always on pages of 4 KiB
 inline constexpr std::int64_t log_schema_version_min = 2;  // 1 had no checksums
+inline constexpr std::int64_t log_schema_version_max = 4;  // 3 with the oldest program that may open it (log_floor.h)
 // A commit writes each changed page whole, and a lone event changes only a few bytes of each.
 inline constexpr std::int64_t log_page_bytes = 1024;
 
@@ -26,6 +28,9 @@ struct LogOptions {
   std::int64_t reserve_bytes = 0;             // kept on the disk for when it is full: SQLite needs room to delete in
   bool made_before = false;                   // there was a log: an empty database is damage, and not a first start
   record::Codec codec = record::Codec::gzip;  // of batches that are sealed from now on
+  fleet::Version program = {};                // that opens the log
+  bool on_trial = false;                      // That program may neither rewrite the log nor set it aside.
+  bool takes_over = false;                    // It has passed its trial, so no older one may open the log again.
 };
 
 // The key of runs and batches: stream << 48 | index of the first event.

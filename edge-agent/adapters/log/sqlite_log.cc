@@ -18,6 +18,7 @@
 #include "edge-agent/adapters/log/disk_reserve.h"
 #include "edge-agent/adapters/log/log_apply.h"
 #include "edge-agent/adapters/log/log_check.h"
+#include "edge-agent/adapters/log/log_floor.h"
 #include "edge-agent/adapters/log/log_remains.h"
 
 namespace edgelog::agent {
@@ -118,8 +119,8 @@ Status SqliteLog::State::apply(CommitWork& job, CommitDone& result) {
 // The next start goes on from what is done here: damaged batches are known by name then, other damage sets the log
 // aside. A batch that is whole when it is read again is none.
 void SqliteLog::State::fail(const Error& error) {
-  if (error.code == Code::corrupt) {
-    if (reserve) reserve->give_back();  // a disk that is full must not end each start here
+  if (error.code == Code::corrupt && !store->options().on_trial) {  // the former version judges for itself
+    if (reserve) reserve->give_back();                              // a disk that is full must not end each start here
     const auto batches = store->set_damaged_aside();
     if (batches && *batches > 0)
       LOG(error, "{}: {} damaged batches set aside", store->options().path, *batches);
@@ -167,7 +168,8 @@ Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
   if (!rows) return std::move(rows).error();
   if (const char* what = contradiction(*rows)) return Error{Code::corrupt, what};
   const std::int64_t free = free_bytes(options.path);
-  if (free < 0 || free >= migration_room_bytes) TRY((*opened)->use_small_pages());
+  if (options.takes_over) TRY(raise_floor(**opened));
+  if (!options.on_trial && (free < 0 || free >= migration_room_bytes)) TRY((*opened)->use_small_pages());
   auto statements = LogApply::create(**opened);  // here too damage of the schema shows
   if (!statements) return std::move(statements).error();
   store = std::move(*opened);
@@ -234,7 +236,7 @@ Result<SqliteLog::Opened> SqliteLog::open(const LogOptions& options, Post post, 
   auto status = DamageMark(options.path).stands() ? Status(Error{Code::corrupt, "damage was met before"})
                                                   : keep_wal_of_empty_log(options.path);
   if (status) status = state->read(known, opened.persisted);
-  if (!status && status.error().code == Code::corrupt) {
+  if (!status && status.error().code == Code::corrupt && !options.on_trial) {
     LOG(error, "local log damaged ({}); setting it aside and starting a new one", status.error().what);
     opened.lost = true;
     status = state->begin_again(options, status.error().what, opened.persisted);

@@ -1,0 +1,56 @@
+#pragma once
+// Joins the site's half of `edgelog fleet upgrade` (edge-agent/upgrade) to the driver and the report. Loop thread.
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "common/io/loop.h"
+#include "edge-agent/adapters/agent_config.h"
+#include "edge-agent/agent/driver.h"
+#include "edge-agent/upgrade/adapters/fetcher.h"
+#include "edge-agent/upgrade/adapters/launcher_link.h"
+#include "edge-agent/upgrade/delivery.h"
+
+namespace edgelog::agent {
+
+struct Program {
+  fleet::Version version;
+  upgrade::Launch launch;
+};
+
+// On trial, shortens each linger so that the trial sees events arrive.
+void limit_linger(Config& core, const std::string& data, const upgrade::Launch& launch);
+
+class Upgrades {
+ public:
+  struct Ports {
+    io::Loop& loop;
+    Driver& driver;
+    std::function<void()> stop;  // The launcher asks for it.
+  };
+  Upgrades(const AgentConfig& own, const Program& program, std::optional<enrol::Key> authority, Ports ports);
+
+  // Any document; each shows that a gateway answers.
+  void document_came(uplink::Carried document);
+  // About once a second, with the reasons of /readyz.
+  void tend(const std::vector<fleet::Remark>& problems);
+
+  fleet::UpgradeStatus status() const;
+  bool is_between_versions() const { return fetcher_.is_between_versions(); }
+
+ private:
+  upgrade::Fetcher::Ports fetcher_ports(const std::string& data);
+  void observe(const std::vector<fleet::Remark>& problems);
+  void ask();
+
+  const Ports ports_;
+  const bool metered_;
+  const upgrade::LauncherLink launcher_;
+  upgrade::Delivery delivery_;
+  upgrade::Delivery::Seen seen_;
+  upgrade::Fetcher fetcher_;
+  io::Alarm next_request_;
+  Instant link_was_free_at_{};
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,24 @@
+#include "edge-agent/upgrade/adapters/folder.h"
+
+#include <filesystem>
+
+#include "common/io/files.h"
+
+namespace edgelog::upgrade {
+
+void Folder::remove(const std::string& name) const {
+  std::error_code ignored;
+  std::filesystem::remove_all(at(name), ignored);
+}
+
+std::optional<Offer> Folder::offer() const {
+  const auto text = io::read_file(at("offer"));
+  return text ? decode_offer(*text) : std::nullopt;
+}
+
+State Folder::state() const {
+  const auto text = io::read_file(at("state"));
+  return (text ? decode_state(*text) : std::nullopt).value_or(State{});
+}
+
+}  // namespace edgelog::upgrade

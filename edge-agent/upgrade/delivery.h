@@ -1,0 +1,54 @@
+#pragma once
+// Whether this run of the agent delivers, which is what its launcher judges it by. Pure.
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/fleet/records.h"
+#include "edge-agent/upgrade/protocol.h"
+
+namespace edgelog::upgrade {
+
+class Delivery {
+ public:
+  struct Stream {
+    std::string topic;
+    bool has_backlog = false, awaits_answer = false;
+  };
+  struct Seen {
+    bool answered = false;                     // A gateway has sent something to this run.
+    std::int64_t taken = 0, acknowledged = 0;  // events, since the start
+    std::vector<fleet::Remark> problems = {};  // the reasons of /readyz
+    std::vector<Stream> streams = {};
+  };
+
+  // `offer`: the one that is undecided, if any. Either this run is on trial for it, or it is the former version.
+  Delivery(std::optional<Offer> offer, bool on_trial)
+      : expects_events_(offer && offer->expects_events), trial_(on_trial ? std::move(offer) : std::nullopt) {}
+  // About once a second. Returns why it does not deliver; empty: it does.
+  std::string trouble(Instant now, const Seen& seen);
+
+  // Whether events have come so steadily that a trial of this length without any shows a fault.
+  bool is_steady(Instant now, Duration trial) const;
+
+  // Events wait no longer than this on trial, so that the trial sees them arrive.
+  static Duration linger_max(Duration trial) { return Duration{trial.value() / 4}; }
+
+ private:
+  bool is_new(const std::string& subject) const;
+  bool is_due(const Stream& stream) const;
+  void note_events(Instant now);
+
+  const bool expects_events_;
+  const std::optional<Offer> trial_;
+  // The pauses between events that no later one has matched, as their ends by their lengths in seconds.
+  std::map<std::int64_t, Instant> pauses_;
+  std::optional<Instant> taken_at_;
+  std::int64_t taken_ = 0, acknowledged_ = 0;
+  Instant progressed_at_{};
+};
+
+}  // namespace edgelog::upgrade

@@ -1,0 +1,137 @@
+#include "edge-agent/upgrade/protocol.h"
+
+#include <algorithm>
+#include <array>
+
+#include "common/fleet/json_fields.h"
+#include "common/json/builder.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+
+namespace edgelog::upgrade {
+namespace {
+
+constexpr std::array<std::string_view, 3> role_names{"installed", "trial", "good"};
+constexpr std::array<std::string_view, 9> phase_names{"none",    "trial",   "doubt",   "postponed", "passed",
+                                                      "retreat", "applied", "refused", "reverted"};
+constexpr std::size_t trouble_bytes_max = 400;  // Escaped, it still fits a message.
+constexpr std::int64_t trial_ms_max = 86'400'000;
+
+template <class Enum, std::size_t N>
+std::optional<Enum> named(const std::array<std::string_view, N>& names, std::string_view name) {
+  const auto found = std::ranges::find(names, name);
+  return found == names.end() ? std::nullopt : std::optional(static_cast<Enum>(found - names.begin()));
+}
+
+// A version names a folder, so nothing else may pass for one.
+fleet::Version version_in(const json::Object& fields, std::string_view name) {
+  return version_named(fields.text(name)).value_or(fleet::Version{});
+}
+
+json::Builder first_version() { return json::Builder().integer("v", 1); }
+
+std::optional<json::Object> fields_of(std::string_view json) {
+  auto fields = json::Object::parse(json);
+  return fields && fields->integer("v") == 1 ? fields : std::nullopt;
+}
+
+}  // namespace
+
+std::string name_of(const fleet::Version& version) {
+  return version.number.empty() ? "" : version.number + '-' + std::to_string(version.built);
+}
+
+std::optional<fleet::Version> version_named(std::string_view name) {
+  const std::string_view number = text::take_until(name, '-');
+  const auto built = text::to_number<std::int64_t>(name);
+  if (!built || !fleet::is_version_number(number)) return std::nullopt;
+  return fleet::Version{std::string(number), *built};
+}
+
+std::string encode(const Launch& launch) {
+  return first_version()
+      .text("role", role_names.at(static_cast<std::size_t>(launch.role)))
+      .integer("socket", launch.socket)
+      .text("key", launch.key)
+      .text("kept", name_of(launch.kept))
+      .text("digest", launch.digest)
+      .text("obstacle", launch.obstacle)
+      .json();
+}
+
+std::optional<Launch> decode_launch(std::string_view json) {
+  const auto fields = fields_of(json);
+  const auto role = fields ? named<Role>(role_names, fields->text("role")) : std::nullopt;
+  if (!role) return std::nullopt;
+  return Launch{*role,
+                static_cast<int>(fields->integer("socket")),
+                fields->text("key"),
+                version_in(*fields, "kept"),
+                fields->text("digest"),
+                fields->text("obstacle")};
+}
+
+std::string encode(const Offer& offer) {
+  std::string problems;
+  for (const std::string& subject : offer.problems) problems.append(subject).append(1, '\n');
+  return first_version()
+      .integer("serial", offer.serial)
+      .text("version", name_of(offer.version))
+      .text("release", offer.release)
+      .integer("trial_ms", to_millis(offer.trial))
+      .text("problems", problems)
+      .boolean("expects_events", offer.expects_events)
+      .json();
+}
+
+std::optional<Offer> decode_offer(std::string_view json) {
+  const auto fields = fields_of(json);
+  if (!fields || !version_named(fields->text("version"))) return std::nullopt;
+  return Offer{fields->integer("serial"),
+               version_in(*fields, "version"),
+               fields->text("release"),
+               milliseconds(std::clamp<std::int64_t>(fields->integer("trial_ms"), 0, trial_ms_max)),
+               text::split(fields->text("problems"), '\n'),
+               fields->is_true("expects_events")};
+}
+
+std::string encode(const State& state) {
+  return first_version()
+      .text("good", name_of(state.good))
+      .text("good_release", state.good_release)
+      .integer("serial", state.serial)
+      .text("version", name_of(state.version))
+      .text("release", state.release)
+      .text("phase", phase_names.at(static_cast<std::size_t>(state.phase)))
+      .text("reason", state.reason)
+      .integer("starts", state.starts)
+      .integer("postponements", state.postponements)
+      .integer("events", state.events)
+      .json();
+}
+
+std::optional<State> decode_state(std::string_view json) {
+  const auto fields = fields_of(json);
+  const auto phase = fields ? named<Phase>(phase_names, fields->text("phase")) : std::nullopt;
+  if (!phase) return std::nullopt;
+  return State{version_in(*fields, "good"),    fields->text("good_release"), fields->integer("serial"),
+               version_in(*fields, "version"), fields->text("release"),      *phase,
+               fields->text("reason"),         fields->integer("starts"),    fields->integer("postponements"),
+               fields->integer("events")};
+}
+
+std::string encode(const Vitals& vitals) {
+  return first_version()
+      .text("trouble", fleet::cut_to(vitals.trouble, trouble_bytes_max))
+      .integer("events", vitals.events)
+      .boolean("offers", vitals.offers)
+      .json();
+}
+
+std::optional<Vitals> decode_vitals(std::string_view json) {
+  const auto fields = fields_of(json);
+  if (!fields || !fields->has("trouble")) return std::nullopt;
+  return Vitals{fields->text("trouble"), fields->integer("events"), fields->is_true("offers")};
+}
+
+}  // namespace edgelog::upgrade

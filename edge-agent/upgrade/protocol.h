@@ -1,0 +1,101 @@
+#pragma once
+// What the launcher and the agent tell each other (docs/internals/formats.md, "The launcher"). The launcher is part of
+// the installed program, so it may be years older than the agent: fields may be added, but none may change. Pure.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/fleet/upgrade.h"
+
+namespace edgelog::upgrade {
+
+// NUMBER-BUILT, which also names the version's folder. It is empty for an empty version.
+std::string name_of(const fleet::Version& version);
+std::optional<fleet::Version> version_named(std::string_view name);
+inline bool is_newer(const fleet::Version& one, const fleet::Version& than) { return fleet::compare(one, than) > 0; }
+
+enum class Role : std::uint8_t {
+  installed,
+  trial,  // It must leave all stored data as the former version can read it.
+  good,   // It was downloaded and has passed its trial, so it may migrate.
+};
+
+// How the agent was started. A downloaded version finds it in the environment variable `launch_variable`.
+struct Launch {
+  Role role = Role::installed;
+  int socket = -1;            // to the launcher; -1: nobody supervises this process
+  std::string key = {};       // the public key that the site trusts, as PEM; empty: it takes no upgrades
+  fleet::Version kept = {};   // on trial: the version to which the site would go back
+  std::string digest = {};    // of this version's files; empty: it is not from an archive
+  std::string obstacle = {};  // why a site that has consented cannot upgrade
+  bool operator==(const Launch&) const = default;
+};
+inline constexpr const char* launch_variable = "EDGELOG_LAUNCH";
+std::string encode(const Launch& launch);
+std::optional<Launch> decode_launch(std::string_view json);
+
+// The file `offer`: the agent has unpacked a version, and wants it tried. Removing the file takes that back.
+struct Offer {
+  std::int64_t serial = 0;  // of the order
+  fleet::Version version = {};
+  std::string release = {};  // signed
+  Duration trial{0};
+  std::vector<std::string> problems = {};  // the subjects of /readyz that the former version had
+  bool expects_events = false;             // The former version took events without a pause.
+  bool operator==(const Offer&) const = default;
+};
+std::string encode(const Offer& offer);
+std::optional<Offer> decode_offer(std::string_view json);
+
+enum class Phase : std::uint8_t {
+  none,
+  trial,
+  doubt,      // The new version has not delivered. The former one runs, to show whether the link is at fault.
+  postponed,  // The former version has not delivered either.
+  passed,     // The new version starts once more, and migrates the log.
+  retreat,    // That start has failed. The former version runs, unless the log was migrated and refuses it.
+  applied,
+  refused,
+  reverted,
+};
+constexpr bool is_undecided(Phase phase) {
+  return phase == Phase::trial || phase == Phase::doubt || phase == Phase::postponed;
+}
+// Only the log knows whether the former version can still run.
+constexpr bool is_switching(Phase phase) { return phase == Phase::passed || phase == Phase::retreat; }
+
+// The file `state`, which only the launcher writes.
+struct State {
+  fleet::Version good = {};       // the last version that was applied
+  std::string good_release = {};  // signed
+  std::int64_t serial = 0;        // This and the rest are of the last offer.
+  fleet::Version version = {};
+  std::string release = {};
+  Phase phase = Phase::none;
+  std::string reason = {};
+  std::int64_t starts = 0;         // within the present trial
+  std::int64_t postponements = 0;  // of trials
+  std::int64_t events = 0;         // that were acknowledged in the trial that passed
+  bool operator==(const State&) const = default;
+};
+std::string encode(const State& state);
+std::optional<State> decode_state(std::string_view json);
+
+// The agent sends one each second, once it has opened its log.
+struct Vitals {
+  std::string trouble = {};  // why it does not deliver; empty: it does
+  std::int64_t events = 0;   // acknowledged since its start
+  bool offers = false;       // The file `offer` has a serial that `state` has not.
+  bool operator==(const Vitals&) const = default;
+};
+std::string encode(const Vitals& vitals);
+std::optional<Vitals> decode_vitals(std::string_view json);
+
+// The launcher's only message. It is no signal, because systemd signals both processes, and a second signal would end
+// the agent at once.
+inline constexpr std::string_view stop_message = "stop";
+inline constexpr std::size_t message_bytes_max = 4096;
+
+}  // namespace edgelog::upgrade

@@ -1,0 +1,91 @@
+#pragma once
+// Decides which version runs, and what becomes of one on trial. README.md has the states. It touches the world only
+// through its ports, and the launcher performs what it returns:
+//
+//   do {
+//     start the version that next_start() names;
+//     while it runs: tick(), heard(), and do what verdict() says;
+//   } while (ended(how));
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "common/base/result.h"
+#include "edge-agent/upgrade/protocol.h"
+
+namespace edgelog::upgrade {
+
+struct Start {
+  Role role = Role::installed;
+  fleet::Version version = {};
+  std::string digest = {};  // of a downloaded version's files
+};
+
+struct Ending {
+  bool interrupted = false;  // Somebody else has ended it, so the program may not be at fault.
+  std::string how = {};      // such as "exited with code 1"
+};
+
+enum class Verdict : std::uint8_t { run, stop, kill };
+
+class Supervisor {
+ public:
+  static constexpr std::int64_t starts_max = 3, postponements_max = 10;
+
+  struct Ports {
+    std::function<std::optional<Offer>()> offer;
+    // Checks signature, processor and files of a downloaded version, and returns their digest.
+    std::function<Result<std::string>(Role role, const fleet::Version&, const std::string& release)> check;
+    std::function<Status(const State&)> save;  // atomically and durably
+  };
+  // Without `consents` no trial begins or goes on.
+  Supervisor(State state, fleet::Version installed, bool consents, Ports ports);
+
+  // An error: the good version is damaged, and no older one may run.
+  Result<Start> next_start(Instant now);
+  // The same for a command that runs once. It neither begins a trial nor writes.
+  Result<Start> settled_start() const;
+  // At least once a second, and before heard().
+  void tick(Instant now);
+  void heard(const Vitals& vitals);
+  Verdict verdict() const { return run_.verdict; }
+  // True: start again. False: the agent has ended for reasons of its own, and so does the launcher.
+  bool ended(const Ending& ending);
+
+  const State& state() const { return state_; }
+  // The good version, unless the installed one is as new.
+  const fleet::Version& kept() const;
+  // Whether the folder of a downloaded version is still needed.
+  bool needs(const fleet::Version& version) const;
+
+ private:
+  struct Run {
+    bool on_trial = false, migrates = false;
+    Instant ticked{};
+    // These three are on a clock that begins with the run, and leaves out the time that the machine has slept.
+    Instant age{}, heard_at{}, troubled_at{};
+    std::optional<Vitals> vitals = {};  // the last
+    Verdict verdict = Verdict::run;
+  };
+
+  bool take_offer();
+  bool keep_offer();
+  std::optional<Start> begin_trial();
+  std::optional<Start> begin_migration();
+  void tick_on_trial();
+  void pass(std::int64_t events);
+  void apply();
+  void postpone(const std::string& why);
+  void repeat_trial();
+  void enter(Phase phase, std::string reason);
+  bool commit(const State& next);
+
+  State state_;
+  const fleet::Version installed_;
+  const bool consents_;
+  const Ports ports_;
+  Offer offer_;  // It is valid while the phase is undecided.
+  Run run_;
+};
+
+}  // namespace edgelog::upgrade
