@@ -2,9 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
-#include "common/base/bytes.h"
 #include "common/json/builder.h"
 #include "common/json/object.h"
 #include "common/text/strings.h"
@@ -16,13 +13,6 @@ namespace edgelog::fleet {
 namespace {
 
 constexpr std::string_view declaration_prefix = "commands/";
-
-bool read_id(const json::Object& fields, std::string_view name, Uuid& id) {
-  const std::string bytes = text::from_hex(fields.text(name)).value_or("");
-  if (bytes.size() != id.size()) return false;
-  std::ranges::copy(as_bytes(bytes), id.begin());
-  return true;
-}
 
 }  // namespace
 
@@ -37,25 +27,38 @@ std::optional<std::string> declared_topic(std::string_view key) {
 std::string encode(const Declaration& declaration) {
   return json::Builder()
       .integer("v", 1)
-      .text("topic_id", text::hex(as_text(Bytes(declaration.topic_id))))
-      .text("handovers_id", text::hex(as_text(Bytes(declaration.handovers_id))))
+      .text("topic_id", topic_id_text(declaration.topic_id))
+      .text("handovers_id", topic_id_text(declaration.handovers_id))
       .integer("wait_ms", to_millis(declaration.wait))
       .integer("since_ms", declaration.since.value())
+      .integer("end_epoch", declaration.end.epoch.value())
+      .integer("end_offset", declaration.end.offset.value())
+      .boolean("again", declaration.again)
       .json();
 }
 
 std::optional<Declaration> decode_declaration(std::string_view value) {
   const auto fields = json::Object::parse(value);
-  Declaration read;
-  if (!fields || fields->integer("v") != 1 || !read_id(*fields, "topic_id", read.topic_id) ||
-      !read_id(*fields, "handovers_id", read.handovers_id))
+  if (!fields || fields->integer("v") != 1) return std::nullopt;
+  const auto topic_id = read_topic_id(fields->text("topic_id"));
+  const auto handovers_id = read_topic_id(fields->text("handovers_id"));
+  const std::int64_t wait_ms = fields->integer("wait_ms"), since_ms = fields->integer("since_ms");
+  if (!topic_id || !handovers_id || wait_ms < to_millis(command_wait_min) || wait_ms > to_millis(command_wait_max) ||
+      since_ms <= 0)
     return std::nullopt;
-  const std::int64_t wait_ms = fields->integer("wait_ms");
-  read.since = WallMillis{fields->integer("since_ms")};
-  if (wait_ms < to_millis(command_wait_min) || wait_ms > to_millis(command_wait_max) || read.since.value() <= 0)
-    return std::nullopt;
-  read.wait = milliseconds(wait_ms);
-  return read;
+  const LogPosition end{LeaderEpoch{static_cast<std::int32_t>(fields->integer("end_epoch"))},
+                        Offset{fields->integer("end_offset")}};
+  return Declaration{*topic_id, *handovers_id,           milliseconds(wait_ms), WallMillis{since_ms},
+                     end,       fields->is_true("again")};
+}
+
+std::string encode_command_secret(std::string_view secret) {
+  return json::Builder().integer("v", 1).text("secret", text::hex(secret)).json();
+}
+
+std::string decode_command_secret(std::string_view value) {
+  const auto fields = json::Object::parse(value);
+  return fields && fields->integer("v") == 1 ? text::from_hex(fields->text("secret")).value_or("") : "";
 }
 
 // With `early`, the final result replaces the early ones, and is the command.

@@ -8,6 +8,7 @@
 
 #include "common/base/ids.h"
 #include "common/base/time.h"
+#include "common/fleet/bookmark.h"
 #include "common/fleet/outcome.h"
 
 namespace edgelog::fleet {
@@ -18,8 +19,10 @@ inline constexpr Duration command_wait_min = seconds(1), command_wait_max = seco
 // It holds only while both topics have these ids. A topic that was undeleted, copied or mirrored has another.
 struct Declaration {
   Uuid topic_id{}, handovers_id{};
-  Duration wait{0};     // from a command's timestamp to its deadline
-  WallMillis since{0};  // Older commands are history.
+  Duration wait{0};      // from a command's timestamp to its deadline
+  WallMillis since{0};   // Older commands are history.
+  LogPosition end = {};  // So is what the topic held then, whatever the clocks said.
+  bool again = false;    // An earlier declaration may have let some of that be carried out.
   bool operator==(const Declaration&) const = default;
 };
 
@@ -28,6 +31,12 @@ std::string declaration_key(std::string_view topic);
 std::optional<std::string> declared_topic(std::string_view key);
 std::string encode(const Declaration& declaration);
 std::optional<Declaration> decode_declaration(std::string_view value);
+
+// The record of edgelog.sites with the secret from which gateways compute the proofs of their offers.
+inline constexpr std::string_view command_secret_key = "secret/commands";
+std::string encode_command_secret(std::string_view secret);
+// Empty if the value has none.
+std::string decode_command_secret(std::string_view value);
 
 // Returns the value without the members that a query adds to a window's result. A query's corrections and retractions,
 // and its early and repeated results, are no commands.

@@ -20,6 +20,8 @@
 namespace edgelog::uplink {
 
 inline constexpr std::string_view outcomes_topic = "edgelog.outcomes";
+// On each outcome of a site: Command::proof, in decimal.
+inline constexpr std::string_view header_proof = "edgelog.proof";
 
 inline constexpr std::size_t command_bytes_max = 2 << 10, command_device_bytes_max = 200;
 inline constexpr std::size_t correlation_name_bytes_max = 64, correlation_bytes_max = 128;
@@ -64,10 +66,11 @@ struct Command {
   WallMillis timestamp{0};     // the record's
   std::int64_t age_ms = 0;     // by the gateway's clock, when it sent the offer
   bool history = false;        // it is from before the topic's declaration or the log's last restore
-  bool handed_before = false;  // it was first handed to another run
+  bool handed_before = false;  // it was first handed to another run, or may have been
   bool superseded = false;     // the topic has a later command with this key
   std::string device, value;
   Correlation correlation = {};
+  std::int64_t proof = 0;  // Gateways take no outcome without it.
   bool operator==(const Command&) const = default;
   template <class V>
   static void describe(V& v, auto& m) {
@@ -80,6 +83,7 @@ struct Command {
     v.field(m.device);
     v.field(m.value);
     v.field(m.correlation);
+    v.field(m.proof);
   }
 };
 

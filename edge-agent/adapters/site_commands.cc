@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <utility>
 
 namespace edgelog::agent {
@@ -78,8 +79,11 @@ bool SiteCommands::store(const commands::Entry& entry) {
 
 bool SiteCommands::store_outcome(const commands::Entry& entry, const std::string& notes) {
   const std::string value = fleet::outcome_json(*entry.outcome);
-  const EventHeader correlation{entry.correlation.name, entry.correlation.value};
-  const Content content{uplink::outcomes_topic, entry.key, value, {&correlation, correlation.name.empty() ? 0u : 1u}};
+  const std::string proof = std::to_string(entry.proof);
+  const std::array headers{EventHeader{uplink::header_proof, proof},
+                           EventHeader{entry.correlation.name, entry.correlation.value}};
+  const Content content{
+      uplink::outcomes_topic, entry.key, value, {headers.data(), entry.correlation.name.empty() ? 1u : 2u}};
   Taken message;
   message.source.input = commands_name;
   message.notes = notes;

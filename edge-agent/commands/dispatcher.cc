@@ -68,7 +68,7 @@ void Dispatcher::offered(Instant now, const uplink::CommandOffer& offer) {
 
 // False: the command is left for the next offer.
 bool Dispatcher::take(Instant now, const uplink::CommandOffer& offer, const uplink::Command& command, Poller& poller) {
-  Pending pending{{offer.topic, command}};
+  Pending pending{{offer.topic, command, settings_.site}};
   const auto decide = [&](Fate fate, std::string reason) {
     finish(pending, fate, std::move(reason));
     return true;
@@ -132,12 +132,12 @@ void Dispatcher::finish(const Pending& pending, Fate fate, std::string reason) {
     fate = Fate::unknown;
     reason = "it may have been published before a restart or a lost connection, and " + reason;
   }
-  const auto& [topic, command] = pending.received;
+  const auto& [topic, command, site] = pending.received;
   const bool spent = fate == Fate::published || fate == Fate::unknown;
   const fleet::CommandId id{topic, command.position.epoch, command.position.offset, command.timestamp};
   unstored_.push_back({ledger_.put(pending.received, spent ? Ledger::Mark::spent : Ledger::Mark::dropped),
                        fleet::CommandOutcome{id, fate, std::move(reason), settings_.agent, command.value},
-                       settings_.site + '/' + command.device, command.correlation});
+                       site + '/' + command.device, command.correlation, command.proof});
 }
 
 void Dispatcher::durable(Instant now, std::uint64_t entries) {

@@ -30,9 +30,10 @@ struct Settings {
 // What goes into the agent's log in one transaction.
 struct Entry {
   NoteChanges notes;
-  std::optional<fleet::CommandOutcome> outcome = {};  // an event of edgelog.outcomes, with the next two
+  std::optional<fleet::CommandOutcome> outcome = {};  // an event of edgelog.outcomes, with the next three
   std::string key = {};
   uplink::Correlation correlation = {};
+  std::int64_t proof = 0;
 };
 
 // How a publish ended.

@@ -49,6 +49,7 @@ NoteChanges Ledger::put(const Received& received, Mark mark) {
   if (mark == Mark::publishing) {
     row.topic = received.topic;
     row.command = received.command;
+    row.site = received.site;
   }
   Buffer bytes(1, std::byte{row_version});
   wire::Encoder encoder(bytes, 0, false);
@@ -70,7 +71,7 @@ NoteChanges Ledger::put(const Received& received, Mark mark) {
 std::vector<Received> Ledger::interrupted() const {
   std::vector<Received> all;
   for (const auto& [number, key] : keys_)
-    if (const Row& row = rows_.at(key); row.command) all.push_back({row.topic, *row.command});
+    if (const Row& row = rows_.at(key); row.command) all.push_back({row.topic, *row.command, row.site});
   return all;
 }
 

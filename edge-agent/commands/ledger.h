@@ -15,10 +15,11 @@ namespace edgelog::commands {
 using Notes = std::map<std::string, std::string, std::less<>>;
 using NoteChanges = std::vector<std::pair<std::string, std::string>>;  // an empty value deletes its key
 
-// A command with its Kafka topic.
+// A command with its Kafka topic, and the name that the site had when it came.
 struct Received {
   std::string topic;
   uplink::Command command;
+  std::string site = {};
 };
 
 class Ledger {
@@ -50,8 +51,9 @@ class Ledger {
     std::int64_t number = 0;  // counts up
     WallMillis timestamp{0};
     std::int64_t device_hash = 0, value_hash = 0;
-    std::string topic = {};  // this and the next only with `publishing`
+    std::string topic = {};  // this and the next two only with `publishing`
     std::optional<uplink::Command> command = {};
+    std::string site = {};
     template <class V>
     static void describe(V& v, auto& m) {
       v.field(m.mark);
@@ -61,6 +63,7 @@ class Ledger {
       v.field(m.value_hash);
       v.field(m.topic);
       v.field(m.command);
+      v.field(m.site);
     }
   };
   static Row row_of(const Received& received);

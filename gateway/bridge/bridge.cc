@@ -399,6 +399,8 @@ void Bridge::batch_came(const uplink::UpAddress& address, std::optional<Partitio
   const Ticket ticket{++last_ticket_};
   BatchArrived arrived{ticket, address.agent, address.topic, partition, read_facts(payload, scratch_)};
   arrived.in_former_log = former_ && former_->has_producer(arrived.facts.producer_id);
+  if (address.topic == uplink::outcomes_topic && arrived.facts.crc_ok)
+    arrived.content_error = wire::code(commands_.check_outcomes(address.agent, payload));
   payloads_.emplace(ticket, Payload{std::make_shared<const Buffer>(std::move(payload)), ports_.timer.now()});
   feed(arrived);
 }

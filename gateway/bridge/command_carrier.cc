@@ -11,6 +11,7 @@
 #include "common/fleet/records.h"
 #include "gateway/bridge/command_records.h"
 #include "gateway/bridge/obstacles.h"
+#include "gateway/bridge/outcome_check.h"
 #include "gateway/core/errors.h"
 
 namespace edgelog::gateway {
@@ -19,13 +20,11 @@ namespace {
 // Both keep a batch below any max.message.bytes that Kafka has by default.
 constexpr std::size_t handovers_at_once = 1000, outcomes_at_once = 200;
 constexpr Duration command_write_timeout = seconds(10), command_write_pause = milliseconds(500);
-constexpr Duration clock_allowance = seconds(3600);  // between the producers of commands and of outcomes
-
-WallMillis before(WallMillis wall, Duration time) { return WallMillis{wall.value() - to_millis(time)}; }
+constexpr Duration bookmarks_pause = seconds(1);
 
 }  // namespace
 
-CommandCarrier::CommandCarrier(Courier::Ports ports, const Courier& courier, Events events)
+CommandCarrier::CommandCarrier(Courier::Ports ports, Courier& courier, Events events)
     : ports_(std::move(ports)),
       courier_(courier),
       events_(std::move(events)),
@@ -73,7 +72,7 @@ std::string CommandCarrier::fault_of(const std::string& topic, const fleet::Decl
     if (find_topic(needed)->partitions.size() > 1)
       return fmt::format("topic {} has more than one partition: delete it, and declare {} again", needed, topic);
   }
-  return "";
+  return courier_.command_secret().empty() ? "the secret for commands is missing in edgelog.sites: run " + declare : "";
 }
 
 void CommandCarrier::review_declarations() {
@@ -94,7 +93,8 @@ void CommandCarrier::review_declarations() {
     if (!fault.empty() && ports_.client.metadata().at() > declarations_changed_at_)
       fault_ = fmt::format("the commands of {} reach no site, because {}", name, fault);
     if (fault.empty())
-      topics[name] = {declaration.wait, declaration.since, find_topic(name)->partitions[0].leader_epoch};
+      topics[name] = {declaration.wait, declaration.since, find_topic(name)->partitions[0].leader_epoch,
+                      declaration.end, declaration.again};
   }
   if (topics_ == topics) return;
   topics_ = std::move(topics);
@@ -104,25 +104,56 @@ void CommandCarrier::review_declarations() {
 void CommandCarrier::read_again() {
   for (const std::string& topic : std::exchange(followed_, {})) tail_.drop(topic);
   core_.declare(*topics_);
-  register_marked_ = false;
+  bookmarkers_.clear();
+  register_marked_ = misses_handovers_ = false;
   if (topics_->empty()) return;
-  tail_.follow(followed_.emplace_back(register_), WallMillis{0});
-  WallMillis earliest = ports_.wall();
+  tail_.follow(followed_.emplace_back(register_), {});
+  std::optional<fleet::LogPlace> handovers, outcomes;
   for (const auto& [name, topic] : *topics_) {
-    const WallMillis from = before(before(ports_.wall(), topic.wait), command_catch_up);
-    earliest = std::min(earliest, from);
-    tail_.follow(followed_.emplace_back(name), from);
-    LOG(info, "reading the commands of topic {}", name);
+    const Uuid id = declarations_->at(name).topic_id;
+    fleet::Bookmark from = courier_.bookmark(name);
+    if (from.commands.topic_id != id) from = {};
+    core_.begin_at(name, from.commands.in(id, 0));
+    tail_.follow(followed_.emplace_back(name), from.commands);
+    bookmarkers_.try_emplace(name);
+    handovers = fleet::earliest_of(handovers.value_or(from.handovers), from.handovers);
+    outcomes = fleet::earliest_of(outcomes.value_or(from.outcomes), from.outcomes);
+    LOG(info, "reading the commands of topic {} from offset {}", name, from.commands.in(id, 0).offset.value());
   }
-  for (const std::string& own : {handovers_.topic, outcomes_.topic})
-    tail_.follow(followed_.emplace_back(own), before(earliest, clock_allowance));
+  tail_.follow(followed_.emplace_back(handovers_.topic), *handovers);
+  tail_.follow(followed_.emplace_back(outcomes_.topic), *outcomes);
 }
 
-// No command is read, and so none is offered, before the register has been read to its end.
+// No command is read, and so none is offered, before the register and the handovers have been read to their ends.
 bool CommandCarrier::must_hold(const std::string& topic) const {
   if (topic == handovers_.topic || topic == register_) return false;
   if (topic == outcomes_.topic) return !core_.log().has_room_for_outcomes();
-  return !register_marked_ || !tail_.read_until(register_) || !core_.log().has_room_for_commands();
+  return !register_marked_ || !tail_.read_until(register_) || !tail_.read_until(handovers_.topic) ||
+         !core_.log().has_room_for_commands();
+}
+
+void CommandCarrier::note_ends() {
+  if (tail_.has_missed_records(handovers_.topic) && !std::exchange(misses_handovers_, true)) {
+    LOG(warning,
+        "records of {} were deleted, so the commands that wait now may have been published; they become "
+        "`unknown` unless their table has `latest`",
+        handovers_.topic);
+    core_.miss_handovers();
+  }
+  for (const std::string& topic : followed_)
+    if (const auto until = tail_.read_until(topic)) core_.caught_up(topic, *until);
+}
+
+// Without the secret the site must keep its outcomes, so that error is one that may pass.
+wire::ErrorCode CommandCarrier::check_outcomes(const std::string& agent, Bytes batch) {
+  if (!courier_.declarations() || courier_.command_secret().empty()) return ErrorCode::leader_not_available;
+  if (has_only_proven_outcomes(batch, agent, courier_.command_secret(), scratch_)) return ErrorCode::none;
+  if (std::uint64_t suppressed = 0; unproven_log_.pass(ports_.timer.now(), suppressed))
+    LOG(warning,
+        "refusing outcomes of agent {}, which cannot prove that it was offered those commands; unless {} was "
+        "lost since, somebody misuses that agent's key",
+        agent, fleet::sites_topic);
+  return ErrorCode::invalid_record;
 }
 
 void CommandCarrier::take(const Tail::Record& record) {
@@ -145,8 +176,8 @@ void CommandCarrier::tick() {
   due_ = false;
   if (const auto* declared = known_declarations(); declared && declarations_ != *declared) review_declarations();
   if (!std::ranges::all_of(followed_, [this](const std::string& topic) { return tail_.follows(topic); })) read_again();
-  for (const std::string& topic : followed_)
-    if (const auto until = tail_.read_until(topic)) core_.caught_up(topic, *until);
+  if (!courier_.command_secret().empty()) core_.prove_with(courier_.command_secret());
+  note_ends();
   for (const std::string& topic : followed_) tail_.hold(topic, must_hold(topic));
   tail_.tick();
   core_.offer(ports_.timer.now(), ports_.wall(), [this](const std::string& agent, const uplink::CommandOffer& offer) {
@@ -155,6 +186,7 @@ void CommandCarrier::tick() {
   if (followed_.empty()) return;
   if (ports_.timer.now() >= handovers_.from) write_handovers();
   if (ports_.timer.now() >= outcomes_.from) write_outcomes();
+  if (ports_.timer.now() >= bookmarks_at_) write_bookmarks();
 }
 
 // Writes need no deadline of their own: the end of a write or of a fetch brings a tick at least twice a second.
@@ -163,6 +195,19 @@ Instant CommandCarrier::deadline() const {
   const auto* const declared = known_declarations();
   if (due_ || (declared && declarations_ != *declared)) return now;
   return std::min(tail_.deadline(), core_.deadline(now, ports_.wall()));
+}
+
+void CommandCarrier::write_bookmarks() {
+  const Instant now = ports_.timer.now();
+  bookmarks_at_ = now + bookmarks_pause;
+  if (!tail_.read_until(handovers_.topic) || !tail_.read_until(outcomes_.topic)) return;
+  for (auto& [topic, bookmarker] : bookmarkers_) {
+    const auto until = tail_.read_until(topic);
+    if (!until) continue;
+    const fleet::Bookmark places{tail_.place(topic), tail_.place(handovers_.topic), tail_.place(outcomes_.topic)};
+    if (const auto next = bookmarker.step(now, {places, *until, core_.log().first_open(topic)}))
+      courier_.write_bookmark(topic, *next);
+  }
 }
 
 void CommandCarrier::write_handovers() {

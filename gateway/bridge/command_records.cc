@@ -40,7 +40,7 @@ std::optional<LoggedCommand> read_command(const Tail::Record& record) {
 std::optional<LoggedOutcome> read_logged_outcome(const Tail::Record& record) {
   auto outcome = fleet::read_outcome(text_of(record.view.value));
   if (!outcome || !fleet::is_said_by(*outcome, record.batch.producer_id)) return std::nullopt;
-  return LoggedOutcome{std::move(outcome->id), std::string(text_of(record.view.key)), std::move(outcome->agent)};
+  return LoggedOutcome{std::move(outcome->id)};
 }
 
 std::optional<SiteAssignment> read_assignment(std::string_view key, std::string_view value) {

@@ -13,7 +13,7 @@ namespace {
 // A thousand documents a second leave the MQTT server's one thread to the events.
 constexpr std::size_t documents_at_once = 50, document_bytes_at_once = 512 << 10;
 constexpr Duration documents_pause = milliseconds(50), failed_fetch_pause = seconds(1);
-constexpr std::size_t outgoing_bytes_max = 4 << 20, declarations_max = 1000;
+constexpr std::size_t outgoing_bytes_max = 4 << 20, declarations_max = 1000, bookmarks_max = 10 * declarations_max;
 constexpr int unanswered_max = 8;
 
 }  // namespace
@@ -35,6 +35,8 @@ OwnTopic::Events Courier::site_events() {
           [this] {
             caught_up_ = false;
             declarations_.clear();
+            bookmarks_.clear();
+            command_secret_.clear();
             stamps_.forget_log(ports_.timer.now());
           },
           events_.changed};
@@ -46,8 +48,25 @@ void Courier::declaration_record(const std::string& topic, const OwnTopic::Recor
   if (declaration && declarations_.size() < declarations_max) declarations_.emplace(topic, *declaration);
 }
 
+void Courier::bookmark_record(const std::string& topic, const OwnTopic::Record& record) {
+  bookmarks_.erase(topic);
+  const auto read = record.value ? fleet::decode_bookmark(*record.value) : std::nullopt;
+  if (read && bookmarks_.size() < bookmarks_max) bookmarks_.emplace(topic, *read);
+}
+
+fleet::Bookmark Courier::bookmark(const std::string& topic) const {
+  return bookmarks_.contains(topic) ? bookmarks_.at(topic) : fleet::Bookmark{};
+}
+
+void Courier::write_bookmark(const std::string& topic, const fleet::Bookmark& next) {
+  if (next != bookmark(topic)) sites_.write(fleet::bookmark_key(topic), fleet::encode(next));
+}
+
 void Courier::site_record(const OwnTopic::Record& record) {
   if (const auto topic = fleet::declared_topic(record.key)) return declaration_record(*topic, record);
+  if (const auto topic = fleet::bookmarked_topic(record.key)) return bookmark_record(*topic, record);
+  if (record.key == fleet::command_secret_key)
+    command_secret_ = fleet::decode_command_secret(record.value.value_or(""));
   const auto key = fleet::parse_key(record.key);
   if (!key) return;
   const Instant now = ports_.timer.now();

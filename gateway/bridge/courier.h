@@ -56,6 +56,12 @@ class Courier {
   // The topics that are declared for commands. Null until edgelog.sites has been read to its end.
   using Declarations = std::map<std::string, fleet::Declaration>;
   const Declarations* declarations() const { return caught_up_ ? &declarations_ : nullptr; }
+  // The empty one if the log has none.
+  fleet::Bookmark bookmark(const std::string& topic) const;
+  // Tries once.
+  void write_bookmark(const std::string& topic, const fleet::Bookmark& next);
+  // Empty until it has been read.
+  const std::string& command_secret() const { return command_secret_; }
   const CourierMetrics& metrics() const { return metrics_; }
   const OwnTopic& sites_topic() const { return sites_; }
 
@@ -63,6 +69,7 @@ class Courier {
   OwnTopic::Events site_events();
   void site_record(const OwnTopic::Record& record);
   void declaration_record(const std::string& topic, const OwnTopic::Record& record);
+  void bookmark_record(const std::string& topic, const OwnTopic::Record& record);
   void question_record(const OwnTopic::Record& record);
   bool report_came(const std::string& agent, std::string_view report, const UserProperties& properties);
   bool answer_came(const std::string& agent, std::string_view answer);
@@ -78,6 +85,8 @@ class Courier {
   OwnTopic sites_, questions_;
   bool caught_up_ = false;
   Declarations declarations_;
+  std::map<std::string, fleet::Bookmark> bookmarks_;
+  std::string command_secret_;
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;
   std::map<std::string, int> unanswered_;  // how many questions each site was sent and has not answered

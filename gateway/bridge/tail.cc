@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/client/aborted_transactions.h"
 #include "common/record/check.h"
+#include "common/wire/offset_for_leader_epoch.h"
 #include "gateway/core/errors.h"
 
 namespace edgelog::gateway {
@@ -29,13 +30,13 @@ const wire::FetchResponse::Topic::Partition* part_for(const wire::FetchResponse&
 
 }  // namespace
 
-void Tail::follow(const std::string& topic, WallMillis from) {
+void Tail::follow(const std::string& topic, const fleet::LogPlace& from) {
   topics_.erase(topic);
   const auto known = client_.metadata().topics().find(topic);
   if (known == client_.metadata().topics().end() || known->second.partitions.empty()) return;
-  Followed& followed = topics_[topic] = {known->second.id, std::max(from, WallMillis{0}), ++turns_};
+  Followed& followed = topics_[topic] = {known->second.id, ++turns_};
   for (const client::PartitionState& partition : known->second.partitions)
-    followed.partitions.push_back({partition.leader_epoch});
+    followed.partitions.push_back({partition.leader_epoch, from.in(followed.id, followed.partitions.size())});
 }
 
 void Tail::hold(const std::string& topic, bool held) {
@@ -58,6 +59,15 @@ std::optional<Instant> Tail::read_until(const std::string& topic) const {
   if (!follows(topic)) return std::nullopt;
   return std::ranges::min(topics_.at(topic).partitions, {}, &Partition::read_until).read_until;
 }
+
+fleet::LogPlace Tail::place(const std::string& topic) const {
+  fleet::LogPlace next{topics_.at(topic).id};
+  for (const Partition& partition : topics_.at(topic).partitions)
+    next.partitions.push_back({partition.epoch, partition.next});
+  return next;
+}
+
+bool Tail::has_missed_records(const std::string& topic) const { return follows(topic) && topics_.at(topic).missed; }
 
 bool Tail::is_denied(const std::string& topic) const { return follows(topic) && topics_.at(topic).denied; }
 
@@ -94,7 +104,7 @@ void Tail::tick() {
         client_.refresh_metadata();
       } else if (partition.next.value() < 0) {
         partition.due = never;
-        locate({name, index_of(i)}, topic.turn, std::nullopt);
+        locate({name, index_of(i)}, topic.turn, leader);
       } else if (!fetching_.contains(leader)) {
         partition.due = never;
         by_leader[leader][{name, index_of(i)}] = topic.turn;
@@ -103,21 +113,48 @@ void Tail::tick() {
   for (const auto& [leader, asked] : by_leader) fetch(leader, asked);
 }
 
-// It asks for the end before it asks by time, so that it misses no record that comes between the two answers.
-void Tail::locate(const client::TopicPartitionName& name, std::uint64_t turn, std::optional<Offset> end) {
-  const std::int64_t at = end ? topics_.at(name.topic).from.value() : client::latest_offset;
-  client_.list_offsets({name}, at, [this, name, turn, end](const client::Client::Offsets& offsets) {
-    Followed* const topic = find(name.topic, turn);
-    if (!topic) return events_.changed();
-    const client::OffsetResult& found = offsets.at(name);
-    const bool answered = found.error == wire::ErrorCode::none;
-    if (answered && !end) return locate(name, turn, found.offset);
-    Partition& partition = topic->partitions.at(static_cast<std::size_t>(name.partition.value()));
-    topic->denied = gateway::is_denied(found.error);
-    if (answered) partition.next = found.offset.value() < 0 ? *end : std::min(found.offset, *end);
-    partition.due = partition.next.value() < 0 ? timer_.now() + tail_failure_pause : timer_.now();
-    events_.changed();
-  });
+// What lies beyond the end of the position's epoch was written later, whatever its offset is (KIP-320).
+void Tail::locate(const client::TopicPartitionName& name, std::uint64_t turn, NodeId leader) {
+  const Partition& partition = topics_.at(name.topic).partitions.at(static_cast<std::size_t>(name.partition.value()));
+  const fleet::LogPosition from = partition.from;
+  if (from.offset == Offset{0}) return begin_at(name, turn, from.offset);
+  wire::OffsetForLeaderEpochRequest request;
+  request.replica_id = NodeId{-1};
+  request.topics.push_back({name.topic, {{name.partition, partition.epoch, from.epoch}}});
+  client_.ask<wire::OffsetForLeaderEpochResponse>(
+      leader, client::Way::control, std::move(request), tail_timeout,
+      [this, name, turn, from](wire::ErrorCode error, wire::OffsetForLeaderEpochResponse& response) {
+        Followed* const topic = find(name.topic, turn);
+        if (!topic) return events_.changed();
+        if (error != wire::ErrorCode::none || response.topics.empty() || response.topics[0].partitions.empty())
+          return locate_later(*topic, name.partition, error);
+        const auto& answer = response.topics[0].partitions[0];
+        if (answer.error_code != wire::ErrorCode::none) return locate_later(*topic, name.partition, answer.error_code);
+        begin_at(name, turn, std::clamp(answer.end_offset, Offset{0}, from.offset));
+      });
+}
+
+void Tail::begin_at(const client::TopicPartitionName& name, std::uint64_t turn, Offset wanted) {
+  client_.list_offsets({name}, client::earliest_offset,
+                       [this, name, turn, wanted](const client::Client::Offsets& starts) {
+                         Followed* const topic = find(name.topic, turn);
+                         if (!topic) return events_.changed();
+                         const client::OffsetResult& start = starts.at(name);
+                         if (start.error != wire::ErrorCode::none || start.offset.value() < 0)
+                           return locate_later(*topic, name.partition, start.error);
+                         Partition& partition = topic->partitions.at(static_cast<std::size_t>(name.partition.value()));
+                         topic->missed = topic->missed || wanted < start.offset;
+                         partition.next = std::max(wanted, start.offset);
+                         partition.due = timer_.now();
+                         events_.changed();
+                       });
+}
+
+void Tail::locate_later(Followed& topic, PartitionIndex partition, wire::ErrorCode error) {
+  topic.denied = gateway::is_denied(error);
+  topic.partitions.at(static_cast<std::size_t>(partition.value())).due = timer_.now() + tail_failure_pause;
+  if (!topic.denied) client_.refresh_metadata();
+  events_.changed();
 }
 
 void Tail::fetch(NodeId leader, const Turns& asked) {

@@ -57,19 +57,13 @@ std::optional<Instant> CommandLog::known_until(const std::string& topic) const {
 // The outcomes wait only for commands that are being read, so the two readers never wait for each other.
 bool CommandLog::has_room_for_outcomes() const {
   const auto is_awaited = [](const auto& topic) { return !topic.second.read_until && !topic.second.early.empty(); };
-  if (!handovers_until_) return false;
   return early_count_ < limits_.early_outcomes_max / 2 || !has_room_for_commands() ||
          std::ranges::none_of(topics_, is_awaited);
 }
 
-bool CommandLog::had_early_outcome(Topic& topic, const Open& open) {
-  const fleet::CommandId& id = open.logged.id;
-  bool had = false;
-  for (; !topic.early.empty(); topic.early.erase(topic.early.begin()), --early_count_) {
-    const auto& [epoch, offset, sent, site] = *topic.early.begin();
-    if (std::tie(epoch, offset) > std::tie(id.epoch, id.offset)) break;
-    had = had || (fleet::CommandId{id.topic, epoch, offset, sent} == id && (site == open.site || open.site.empty()));
-  }
+bool CommandLog::had_early_outcome(Topic& topic, const fleet::CommandId& id) {
+  const bool had = topic.early.contains(id);
+  for (; !topic.early.empty() && *topic.early.begin() <= id; --early_count_) topic.early.erase(topic.early.begin());
   return had;
 }
 
@@ -97,14 +91,14 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
   Open open{std::move(command), "", "", std::min(id.sent, wall) + topic.declared.wait};
   open.refusal = refusal_of(open.logged);
   if (open.refusal.empty()) open.site = fleet::site_of_command(open.logged.key);
-  open.history = id.sent < topic.declared.declared || is_before_restore(topic.declared, id.epoch);  // K1
+  const bool was_there = topic.declared.end.is_beyond(id);
+  open.history = was_there || id.sent < topic.declared.declared || is_before_restore(topic.declared, id.epoch);  // K1
+  open.may_lack_handover = (was_there && topic.declared.again) || (misses_handovers_ && !topic.read_until);      // K8
   if (age.value() < -uplink::command_ahead_max.value()) open.age_when_ahead = age;
 
   const CommandChannel channel{id.topic, open.site};
   if (!open.history) supersede(channel, open.logged.key);
-  // The outcomes of such old commands lie before the point from which outcomes are read.
-  const bool is_ancient = !topic.read_until && open.deadline + command_catch_up < wall;
-  if (had_early_outcome(topic, open) || is_ancient) return channel;
+  if (had_early_outcome(topic, id)) return channel;
 
   if (!open.refusal.empty()) {
     open.logged.key.resize(std::min(open.logged.key.size(), kept_key_bytes_max));
@@ -137,38 +131,32 @@ void CommandLog::stop_waiting(const Open& open) {
   if (line.waiting.empty() && line.holders.empty()) channels_.erase(channel);
 }
 
-void CommandLog::settle(const fleet::CommandId& id, const std::string& site) {
-  if (Topic& topic = topics_.at(id.topic); position_of(id) > topic.read) {
-    if (early_count_ < limits_.early_outcomes_max && topic.early.emplace(id.epoch, id.offset, id.sent, site).second)
+std::optional<CommandChannel> CommandLog::add(const LoggedOutcome& outcome) {
+  const fleet::CommandId& id = outcome.id;
+  const auto known = topics_.find(id.topic);
+  if (known == topics_.end()) return std::nullopt;
+  if (Topic& topic = known->second; position_of(id) > topic.read) {
+    if (!topic.begin.is_beyond(id) && early_count_ < limits_.early_outcomes_max && topic.early.insert(id).second)
       ++early_count_;
-    return;
+    return std::nullopt;
   }
   const auto found = open_.find({id.topic, id.offset});
-  if (found == open_.end()) return;
+  if (found == open_.end() || found->second.logged.id != id) return std::nullopt;
   const Open& open = found->second;
-  if (open.logged.id != id || (open.site != site && !open.site.empty())) return;
+  CommandChannel channel{id.topic, open.site};
   if (open.overdue_since)
     overdue_.erase({*open.overdue_since, found->first});
   else
     stop_waiting(open);
   held_bytes_ -= bytes_held_by(open.logged);
   open_.erase(found);
+  return channel;
 }
 
-// An agent chooses its keys, so its word counts only for a command that it was handed (K5).
-std::optional<CommandChannel> CommandLog::add(const LoggedOutcome& outcome) {
-  if (!topics_.contains(outcome.id.topic)) return std::nullopt;
-  const std::string key = outcome.key.substr(0, kept_key_bytes_max);
-  const CommandChannel channel{outcome.id.topic, std::string(fleet::site_of_command(key))};
-  const CommandHolder* const holder = holder_at(channel, position_of(outcome.id));
-  if (outcome.agent.empty() || (holder && holder->agent == outcome.agent)) {
-    settle(outcome.id, channel.site);
-    return channel;
-  }
-  if (!holder && unproven_.size() < limits_.early_outcomes_max &&
-      unproven_.count(channel) < limits_.channel_commands_max)
-    unproven_.emplace(channel, LoggedOutcome{outcome.id, key, outcome.agent});
-  return std::nullopt;
+std::optional<Offset> CommandLog::first_open(const std::string& topic) const {
+  const auto first = open_.lower_bound({topic, Offset{0}});
+  if (first == open_.end() || first->first.first != topic) return std::nullopt;
+  return first->first.second;
 }
 
 // Dropping the oldest holder gives its commands to one that is not the last, so they stay `handed_before`.
@@ -186,22 +174,14 @@ std::optional<CommandChannel> CommandLog::add(const Handover& handover) {
   }
   holders.emplace(through, handover.holder);
   if (holders.size() > channel_holders_max) holders.erase(holders.begin());
-
-  std::vector<LoggedOutcome> unproven;
-  while (auto one = unproven_.extract(handover.channel)) unproven.push_back(std::move(one.mapped()));
-  for (const LoggedOutcome& outcome : unproven) add(outcome);
   return handover.channel;
 }
 
-const CommandHolder* CommandLog::holder_at(const CommandChannel& channel, uplink::CommandPosition position) const {
-  const auto found = channels_.find(channel);
-  if (found == channels_.end()) return nullptr;
-  const auto covering = found->second.holders.lower_bound(position);
-  return covering == found->second.holders.end() ? nullptr : &covering->second;
-}
-
 const CommandHolder* CommandLog::holder_of(const Open& open) const {
-  return holder_at({open.logged.id.topic, open.site}, position_of(open.logged.id));
+  const auto found = channels_.find({open.logged.id.topic, open.site});
+  if (found == channels_.end()) return nullptr;
+  const auto covering = found->second.holders.lower_bound(position_of(open.logged.id));
+  return covering == found->second.holders.end() ? nullptr : &covering->second;
 }
 
 uplink::Command CommandLog::to_offer(WallMillis wall, const Open& open) const {
@@ -233,7 +213,8 @@ CommandLog::Selection CommandLog::select(WallMillis wall, const CommandChannel& 
     if (position <= taken || wall >= open.deadline || (holder && holder->agent != asker.agent)) continue;
     if (holder) {
       chosen.commands.push_back(to_offer(wall, open));
-      chosen.commands.back().handed_before = *holder != asker || holder != &holders.rbegin()->second;  // K2
+      chosen.commands.back().handed_before =
+          open.may_lack_handover || *holder != asker || holder != &holders.rbegin()->second;  // K2
     } else if (chosen.commands.empty()) {
       chosen.first = chosen.first.value_or(position);
       chosen.last = position;

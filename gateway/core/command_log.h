@@ -8,10 +8,10 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "common/fleet/bookmark.h"
 #include "common/fleet/outcome.h"
 #include "common/uplink/commands.h"
 #include "gateway/core/site_agents.h"
@@ -22,7 +22,9 @@ namespace edgelog::gateway {
 struct CommandTopic {
   Duration wait{0};
   WallMillis declared{0};
-  LeaderEpoch epoch{0};  // its present one
+  LeaderEpoch epoch{0};         // its present one
+  fleet::LogPosition end = {};  // this and the next are the declaration's
+  bool again = false;
   bool operator==(const CommandTopic&) const = default;
 };
 using CommandTopics = std::map<std::string, CommandTopic>;
@@ -33,10 +35,8 @@ struct LoggedCommand {
   uplink::Correlation correlation = {};
 };
 
-// The driver has checked that the record is the agent's own, or without an agent, that no site wrote it.
 struct LoggedOutcome {
   fleet::CommandId id;
-  std::string key, agent;
 };
 
 // One site's commands in one topic.
@@ -62,12 +62,9 @@ struct Handover {
 struct CommandLimits {
   std::size_t channel_commands_max = 1000;
   std::size_t waiting_bytes_max = 64 << 20;
-  std::size_t early_outcomes_max = 200'000;  // that were read before their commands, or their handovers
+  std::size_t early_outcomes_max = 200'000;  // that were read before their commands
   std::size_t polls_max = 200'000, agent_polls_max = 64;
 };
-
-// A gateway that starts reads back so far beyond the deadlines, to give an outcome to what ran out while none ran.
-inline constexpr Duration command_catch_up = seconds(86'400);
 
 class CommandLog {
  public:
@@ -78,6 +75,7 @@ class CommandLog {
     WallMillis deadline;
     std::optional<Duration> age_when_ahead = {};  // It was read when it lay in the future, and must not ripen.
     bool history = false, superseded = false, crowded_out = false;
+    bool may_lack_handover = false;  // It may have been handed over, although no record says so.
     std::optional<Instant> overdue_since = {};
   };
   // What a run may be offered next.
@@ -96,6 +94,10 @@ class CommandLog {
   std::optional<CommandChannel> add(const Handover& handover);
   // The register is read before the first command.
   void add(SiteAssignment assignment) { sites_.add(std::move(assignment)); }
+  // The topic is read from this bookmark on, so earlier commands need no outcome.
+  void begin_at(const std::string& topic, fleet::LogPosition position) { topics_.at(topic).begin = position; }
+  // Handovers that should have been read are deleted. The driver says so before it reads the first command.
+  void miss_handovers() { misses_handovers_ = true; }
   // Everything in this topic, of any of the three kinds, that was committed before `as_of` has been added.
   void caught_up(const std::string& topic, Instant as_of);
 
@@ -120,16 +122,18 @@ class CommandLog {
   // next_overdue() returns that command again only once the outcomes have been read to `until`.
   void postpone(const Open& open, Instant until);
 
+  // The topic's oldest command that has been read and has no outcome.
+  std::optional<Offset> first_open(const std::string& topic) const;
   std::size_t size() const { return open_.size(); }
 
  private:
   using Place = std::pair<std::string, Offset>;  // with the topic
   struct Topic {
     CommandTopic declared;
+    fleet::LogPosition begin = {};
     uplink::CommandPosition read = {};  // of the last command
     std::optional<Instant> read_until = {};
-    // Outcomes of commands beyond `read`, with their sites.
-    std::set<std::tuple<LeaderEpoch, Offset, WallMillis, std::string>> early = {};
+    std::set<fleet::CommandId> early = {};  // of outcomes whose commands lie beyond `read`
   };
   struct Channel {
     std::set<Offset> waiting;
@@ -140,9 +144,7 @@ class CommandLog {
   uplink::CommandPosition position_of(const fleet::CommandId& id) const;
   std::string refusal_of(const LoggedCommand& command) const;
   uplink::Command to_offer(WallMillis wall, const Open& open) const;
-  const CommandHolder* holder_at(const CommandChannel& channel, uplink::CommandPosition position) const;
-  bool had_early_outcome(Topic& topic, const Open& open);
-  void settle(const fleet::CommandId& id, const std::string& site);
+  bool had_early_outcome(Topic& topic, const fleet::CommandId& id);
   void supersede(const CommandChannel& channel, const std::string& key);
   void stop_waiting(const Open& open);
   void make_overdue(Instant now, Open& open);
@@ -154,11 +156,11 @@ class CommandLog {
   std::optional<Instant> outcomes_until_, handovers_until_;
   std::map<Place, Open> open_;
   std::map<CommandChannel, Channel> channels_;
-  std::multimap<CommandChannel, LoggedOutcome> unproven_;  // by sites, read before their handovers
   std::set<CommandChannel> crowded_;
   std::set<std::pair<WallMillis, Place>> waiting_;
   std::set<std::pair<Instant, Place>> overdue_;
   std::size_t waiting_bytes_ = 0, held_bytes_ = 0, early_count_ = 0;
+  bool misses_handovers_ = false;
 };
 
 }  // namespace edgelog::gateway

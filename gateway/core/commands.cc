@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/backoff.h"
+#include "gateway/core/proof.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -162,6 +163,13 @@ void Commands::age_by_log_clock(Instant now, WallMillis wall, std::vector<uplink
     if (behind_ms > 0 && command.age_ms >= -to_millis(uplink::command_ahead_max)) command.age_ms += behind_ms;
 }
 
+void Commands::add_proofs(const PollKey& key, const Poll& poll, std::vector<uplink::Command>& commands) const {
+  for (uplink::Command& command : commands) {
+    const fleet::CommandId id{key.second, command.position.epoch, command.position.offset, command.timestamp};
+    command.proof = proof_of(secret_, {key.first, poll.asked.site + '/' + command.device, id, command.correlation});
+  }
+}
+
 std::optional<uplink::CommandOffer> Commands::next_offer(Instant now, WallMillis wall, const PollKey& key, Poll& poll) {
   set_due(key, poll, never);
   if (!declared_ || poll.offline_since || !owned_[uplink::shard_of(key.first)]) return std::nullopt;
@@ -188,6 +196,7 @@ std::optional<uplink::CommandOffer> Commands::next_offer(Instant now, WallMillis
     } else {
       offer.commands = std::move(selection.commands);
       age_by_log_clock(now, wall, offer.commands);
+      add_proofs(key, poll, offer.commands);
     }
   }
   if (offer.commands.empty() && poll.told == offer.state) return std::nullopt;
@@ -269,6 +278,7 @@ std::string Commands::why_unanswered(WallMillis wall, const CommandLog::Open& op
     return reason;
   }
   if (open.history) return reason + "it is from before the topic's declaration or the log's last restore";
+  if (open.may_lack_handover) return reason + "no site has answered, and records of edgelog.handovers were deleted";
   return reason + why_not_handed(wall, {topic, open.site});
 }
 

@@ -36,7 +36,11 @@ class Commands {
 
   // Forgets all that was read, so the driver reads again. No poll is answered before the first call.
   void declare(const CommandTopics& topics);
-  // These five are described in CommandLog.
+  // The secret of proof.h. It is set before a topic is declared.
+  void prove_with(const std::string& secret) { secret_ = secret; }
+  // These seven are described in CommandLog.
+  void begin_at(const std::string& topic, fleet::LogPosition position) { log_.begin_at(topic, position); }
+  void miss_handovers() { log_.miss_handovers(); }
   void logged(WallMillis wall, LoggedCommand command) { changed(log_.add(wall, std::move(command))); }
   void logged(const Handover& handover) { changed(log_.add(handover)); }
   void logged(const LoggedOutcome& outcome) { changed(log_.add(outcome)); }
@@ -92,6 +96,7 @@ class Commands {
   std::optional<uplink::CommandOffer> next_offer(Instant now, WallMillis wall, const PollKey& key, Poll& poll);
   void hand_over(Instant now, const PollKey& key, Poll& poll, const CommandLog::Selection& selection);
   void age_by_log_clock(Instant now, WallMillis wall, std::vector<uplink::Command>& commands) const;
+  void add_proofs(const PollKey& key, const Poll& poll, std::vector<uplink::Command>& commands) const;
   void sent(Instant now, const PollKey& key, Poll& poll, const uplink::CommandOffer& offer);
   std::string why_unanswered(WallMillis wall, const CommandLog::Open& open) const;
   std::string why_not_handed(WallMillis wall, const CommandChannel& channel) const;
@@ -99,6 +104,7 @@ class Commands {
   const CommandLimits limits_;
   CommandLog log_{limits_, {}};
   bool declared_ = false;
+  std::string secret_;
   std::set<std::string> declared_topics_;
   std::set<std::string> unread_;  // topics whose polls wait for the log
   Shards owned_;

@@ -102,7 +102,7 @@ std::int16_t Core::refusal(const BatchArrived& in) const {
   if (facts.bytes > config_.batch_bytes_max) return code(ErrorCode::message_too_large);
   if (!shape_is_right(facts)) return code(ErrorCode::invalid_record);
   if (in.in_former_log && !is_fence(facts)) return code(ErrorCode::invalid_producer_epoch);
-  return 0;
+  return in.content_error;
 }
 
 std::int16_t Core::place_refusal(const std::string& topic, std::int32_t partition) const {

@@ -42,7 +42,8 @@ struct BatchArrived {
   std::string agent, topic;                 // from the MQTT topic
   std::optional<PartitionIndex> partition;  // user property `p`; nothing: absent or no number
   BatchFacts facts;
-  bool in_former_log = false;  // its producer id has written to the log that the fleet has moved away from
+  bool in_former_log = false;      // its producer id has written to the log that the fleet has moved away from
+  std::int16_t content_error = 0;  // The driver has read its records, and objects to them.
 };
 struct LookArrived {
   std::string agent, topic;

@@ -72,12 +72,13 @@ class Site(orders.Site):
         position, sent_ms = fields.take(POSITION.size), fields.number(8)
         fields.take(11)  # its age and three marks
         device, value, _, _ = (fields.text() for _ in range(4))
+        proof = fields.number(8)
         if POSITION.unpack(position) <= POSITION.unpack(self.taken):
             return
         self.taken, (_, epoch, offset) = position, POSITION.unpack(position)
         outcome = {'outcome': 'published', 'by': 'site', 'agent': self.name, 'topic': 'setpoints', 'epoch': epoch,
                    'offset': offset, 'sent_ms': sent_ms, 'command': json.loads(value)}
         sealed = batch([json.dumps(outcome).encode()], self.producer, 0, self.sequence, [int(time.time() * 1000)],
-                       [f'{self.name}/{device}'.encode()])
+                       [f'{self.name}/{device}'.encode()], headers=[(b'edgelog.proof', str(proof).encode())])
         self.socket.sendall(packet(0x30, text(self.up) + sized(b'\x26' + text('p') + text('0')) + sealed))
         self.sequence += 1

@@ -24,14 +24,15 @@ def blob(data): return varint(-1) if data is None else varint(len(data)) + data
 
 
 def batch(values, producer=-1, epoch=-1, sequence=-1, timestamps=None, keys=None, attributes=0, count=None, last_delta=None,
-          crc=None, compress=None, deltas=None):
+          crc=None, compress=None, deltas=None, headers=()):
     """One batch of `values`; the rest bends single fields."""
     timestamps = timestamps or [1_700_000_000_000 + i for i in range(len(values))]
     records = b''
     for i, value in enumerate(values):
         key = keys[i] if keys else b'key'
         delta = deltas[i] if deltas else i
-        body = b'\0' + varint(timestamps[i] - timestamps[0]) + varint(delta) + blob(key) + blob(value) + varint(0)
+        body = b'\0' + varint(timestamps[i] - timestamps[0]) + varint(delta) + blob(key) + blob(value) + varint(len(headers))
+        body += b''.join(blob(name) + blob(text) for name, text in headers)
         records += varint(len(body)) + body
     if callable(compress): records = compress(records)
     if compress == 'gzip': records, attributes = gzip.compress(records, mtime=0), attributes | 1

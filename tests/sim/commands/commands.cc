@@ -92,7 +92,6 @@ class Building {
         {"correlation-id", number}};
     stage_.say("a service sends {} {} at offset {}", command.key, command.value, command.id.offset.value());
     witness_.sent(command, level >= 12 && level <= 24 && std::ranges::count(device_names, device) > 0, must_arrive);
-    stage_.keys.emplace(command.value, command.key);
     log.commands.push_back(command);
     log_changed();
   }
@@ -138,6 +137,10 @@ class Building {
       const auto owners = stage_.random.between(1, 3);
       relays_[0].own(owners != 2);
       relays_[1].own(owners != 1);
+    });
+    every(seconds(40), Fault::handovers_deleted, [this] {
+      stage_.log.handovers_start = stage_.log.handovers.size();
+      stage_.say("the first {} handovers are deleted", stage_.log.handovers_start);
     });
     every(seconds(60), [this] { backup_ = stage_.log; });
     every(seconds(250), Fault::log_restored, [this] {
@@ -213,11 +216,27 @@ class Building {
 }  // namespace
 
 const std::vector<std::string>& fault_names() {
-  static const std::vector<std::string> names{
-      "message lost",         "message repeated",   "message delayed", "link reset",   "agent crashed", "agent stopped",
-      "older image restored", "box replaced",       "twins",           "slow disk",    "full disk",     "device away",
-      "publish failed",       "gateway crashed",    "shard moved",     "gateway lags", "write failed",  "log restored",
-      "sender's clock wrong", "command not allowed"};
+  static const std::vector<std::string> names{"message lost",
+                                              "message repeated",
+                                              "message delayed",
+                                              "link reset",
+                                              "agent crashed",
+                                              "agent stopped",
+                                              "older image restored",
+                                              "box replaced",
+                                              "twins",
+                                              "slow disk",
+                                              "full disk",
+                                              "device away",
+                                              "publish failed",
+                                              "gateway crashed",
+                                              "shard moved",
+                                              "gateway lags",
+                                              "write failed",
+                                              "log restored",
+                                              "sender's clock wrong",
+                                              "command not allowed",
+                                              "handovers deleted"};
   return names;
 }
 

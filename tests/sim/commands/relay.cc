@@ -25,14 +25,35 @@ void Relay::start() {
 }
 
 void Relay::declare() {
-  core_->declare({{command_topic, stage_.log.topic}});
-  epoch_ = stage_.log.topic.epoch;
-  read_ = {};
+  const Log& log = stage_.log;
+  core_->declare({{command_topic, log.topic}});
+  epoch_ = log.topic.epoch;
+  const auto index_of = [](const fleet::LogPlace& place) {
+    return static_cast<std::size_t>(place.in({}, 0).offset.value());
+  };
+  read_ = {index_of(log.bookmark.commands), index_of(log.bookmark.handovers), index_of(log.bookmark.outcomes)};
+  stage_.say("gateway {} reads from command {}, handover {} and outcome {}", index_, read_[0], read_[1], read_[2]);
+  core_->begin_at(command_topic, log.bookmark.commands.in({}, 0));
+  if (read_[1] < log.handovers_start) core_->miss_handovers();
+  read_[1] = std::max(read_[1], log.handovers_start);
+  read_until_ = {};
+  bookmarker_ = gateway::Bookmarker(seconds(15));
+}
+
+void Relay::write_bookmark() {
+  if (!read_until_[0] || !read_until_[1] || !read_until_[2]) return;
+  const auto place = [this](std::size_t which) {
+    return fleet::LogPlace{{}, {{epoch_, Offset{static_cast<std::int64_t>(read_[which])}}}};
+  };
+  const auto next = bookmarker_.step(
+      stage_.now, {{place(0), place(1), place(2)}, *read_until_[0], core_->log().first_open(command_topic)});
+  if (next) stage_.log.bookmark = *next;
 }
 
 void Relay::every_second() {
   later(seconds(1), [this] {
     if (epoch_ != stage_.log.topic.epoch) declare();
+    write_bookmark();
     log_changed();
     every_second();
   });
@@ -69,7 +90,10 @@ void Relay::read(std::size_t which) {
   if (epoch_ != log.topic.epoch || stage_.now < stalled_until_[which]) return;
   if (stage_.strikes(Fault::gateway_lags, 5))
     stalled_until_[which] = stage_.now + seconds(stage_.random.between(1, 30));
+  if (which == 0 && !read_until_[1]) return;
+  if (which == 1 && read_[1] < log.handovers_start) return declare();
   std::size_t& at = read_[which];
+  read_until_[which] = stage_.now;
   if (which == 0) {
     for (; at < log.commands.size(); ++at) core_->logged(stage_.wall(), log.commands[at]);
     core_->caught_up(command_topic, stage_.now);
@@ -77,9 +101,7 @@ void Relay::read(std::size_t which) {
     for (; at < log.handovers.size(); ++at) core_->logged(log.handovers[at]);
     core_->caught_up(std::string(fleet::handovers_topic), stage_.now);
   } else {
-    for (; at < log.outcomes.size(); ++at)
-      core_->logged(gateway::LoggedOutcome{log.outcomes[at].id, stage_.keys.at(log.outcomes[at].command),
-                                           log.outcomes[at].agent});
+    for (; at < log.outcomes.size(); ++at) core_->logged(gateway::LoggedOutcome{log.outcomes[at].id});
     core_->caught_up(std::string(uplink::outcomes_topic), stage_.now);
   }
 }

@@ -2,6 +2,7 @@
 // One gateway process: the real core, which reads each of its three topics with a lag of its own.
 #include <array>
 
+#include "gateway/core/bookmarker.h"
 #include "gateway/core/commands.h"
 #include "tests/sim/commands/stage.h"
 
@@ -31,6 +32,7 @@ class Relay {
   void settle();
   void every_second();
   void declare();
+  void write_bookmark();
   void read(std::size_t which);
 
   Stage& stage_;
@@ -40,6 +42,8 @@ class Relay {
   std::uint64_t life_ = 0;
   LeaderEpoch epoch_{-1};
   std::array<std::size_t, 3> read_{};  // commands, handovers, outcomes
+  std::array<std::optional<Instant>, 3> read_until_{};
+  gateway::Bookmarker bookmarker_;
   std::array<Instant, 3> stalled_until_{};
   Instant armed_ = never;
   bool owns_ = false, twins_ = false;

@@ -2,6 +2,7 @@
 // What all parts of a run share: the edge simulator's clock and chance, the seed's plan, and the cloud's log.
 #include <optional>
 
+#include "common/fleet/bookmark.h"
 #include "gateway/core/command_log.h"
 #include "tests/sim/edge/base.h"
 
@@ -28,6 +29,7 @@ enum class Fault : std::uint8_t {
   log_restored,
   sender_clock,
   not_allowed,
+  handovers_deleted,
   count
 };
 enum class Check : std::uint8_t {
@@ -57,6 +59,8 @@ struct Log {
   std::vector<gateway::LoggedCommand> commands = {};
   std::vector<gateway::Handover> handovers = {};
   std::vector<fleet::CommandOutcome> outcomes = {};
+  std::size_t handovers_start = 0;  // Those before it are deleted.
+  fleet::Bookmark bookmark = {};
 };
 
 class Stage : public edge::Base {
@@ -74,7 +78,6 @@ class Stage : public edge::Base {
   const Duration latency = random.chance(1, 3) ? milliseconds(random.between(200, 900)) : milliseconds(2);
   bool healed = false;
   Log log;
-  std::map<std::string, std::string> keys;  // of all commands, by their values
 
   Duration lifetime() const { return std::min(expires, log.topic.wait); }
   // Whether the fault happens now; if so, it is counted.

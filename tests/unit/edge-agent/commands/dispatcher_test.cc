@@ -25,7 +25,7 @@ class Dispatching : public testing::Test {
 
   void SetUp() override { start(); }
   void start() {
-    Settings settings{"agent-1", "ams", {}, per_second};
+    Settings settings{"agent-1", site, {}, per_second};
     settings.rules.push_back({"t", {"state-*"}, "{device}", {{"n", NumberField{0, 9999}}}, seconds(60), true});
     settings.rules.push_back({"t", {"*"}, "{device}", {{"n", NumberField{0, 9999}}}});
     unsynced.clear();
@@ -83,6 +83,7 @@ class Dispatching : public testing::Test {
   Instant now = Instant{} + seconds(100);
   std::int64_t runs = 0, next_offset = 0, per_second = 100;
   WallMillis declared{500};
+  std::string site = "ams";
   bool full = false;
   std::set<std::string> away;
   Notes disk;
@@ -137,6 +138,18 @@ TEST_F(Dispatching, AfterACrashOnlyTheLatestStateIsPublishedAgain) {
   EXPECT_EQ(published.size(), 4u);
   EXPECT_EQ(published.back().topic, "state-1");
   EXPECT_THAT(outcomes, ElementsAre("0 unknown", "2 unknown", "1 published"));
+}
+
+TEST_F(Dispatching, AnOutcomeHasTheKeyAndProofOfItsOfferAlsoAfterACrashAndUnderAnotherName) {
+  uplink::Command one = command("door");
+  one.proof = -7;
+  offer({one});
+  site = "rtm";
+  start();
+  sync();
+  EXPECT_THAT(outcomes, ElementsAre("0 unknown"));
+  EXPECT_EQ(last.key, "ams/door");
+  EXPECT_EQ(last.proof, -7);
 }
 
 TEST_F(Dispatching, WhatAnotherRunGotIsInDoubtAndHistoryExpires) {

@@ -1,10 +1,12 @@
 #include "gateway/bridge/tail.h"
 
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "common/record/builder.h"
 #include "common/record/transaction_marker.h"
 #include "common/uplink/names.h"
+#include "common/wire/offset_for_leader_epoch.h"
 #include "gateway/bridge/command_records.h"
 #include "tests/unit/gateway/bridge/fake_log.h"
 
@@ -19,13 +21,18 @@ class TailTest : public ::testing::Test {
     log.on<wire::ListOffsetsRequest>([this](LinkId link, const client::Asked&) {
       wire::ListOffsetsResponse response;
       response.topics.emplace_back().name = "setpoints";
-      response.topics[0].partitions.emplace_back().offset = Offset{0};
+      response.topics[0].partitions.emplace_back().offset = start;
+      log.links.answer(link, response);
+    });
+    log.on<wire::OffsetForLeaderEpochRequest>([this](LinkId link, const client::Asked&) {
+      wire::OffsetForLeaderEpochResponse response;
+      response.topics.emplace_back().partitions.emplace_back().end_offset = epoch_end;
       log.links.answer(link, response);
     });
     log.on<wire::FetchRequest>([this](LinkId link, const client::Asked& asked) { serve(link, asked); });
     log.client.start();
     log.run();
-    tail.follow("setpoints", WallMillis{0});
+    tail.follow("setpoints", {});
   }
   void serve(LinkId link, const client::Asked& asked) {
     const auto request = asked.as<wire::FetchRequest>();
@@ -55,6 +62,13 @@ class TailTest : public ::testing::Test {
         if (tail.deadline() <= log.timer.now()) tail.tick();
       });
   }
+  // Returns the keys of the commands.
+  std::string read_from(Offset offset, Uuid topic_id = {}) {
+    keys.clear();
+    tail.follow("setpoints", {topic_id, {{LeaderEpoch{1}, offset}}});
+    run();
+    return fmt::format("{}", fmt::join(keys, ""));
+  }
   void take(const Tail::Record& record) {
     if (const auto command = read_command(record)) keys.push_back(command->key);
   }
@@ -63,7 +77,7 @@ class TailTest : public ::testing::Test {
   Tail tail{log.client, log.timer, {[this](const Tail::Record& record) { take(record); }, [] {}}};
   record::Compressor compressor;
   Buffer batches;
-  Offset end{0};
+  Offset start{0}, end{0}, epoch_end{0};
   wire::ErrorCode error = wire::ErrorCode::none;
   std::vector<wire::FetchResponse::Topic::Partition::Aborted> aborted;
   std::vector<std::string> keys;
@@ -95,6 +109,36 @@ TEST_F(TailTest, APositionDoesNotOutliveItsLeaderEpoch) {
   EXPECT_FALSE(tail.follows("setpoints"));
   EXPECT_FALSE(tail.read_until("setpoints"));
   EXPECT_TRUE(keys.empty());
+}
+
+class TailPlaceTest : public TailTest {
+ protected:
+  TailPlaceTest() {
+    for (const char* key : {"a", "b", "c", "d"}) add(key);
+    epoch_end = end;
+  }
+};
+
+TEST_F(TailPlaceTest, ReadingBeginsAtThePlace) {
+  start = Offset{2};
+  EXPECT_EQ(read_from(Offset{2}), "cd");
+  EXPECT_FALSE(tail.has_missed_records("setpoints"));
+  EXPECT_EQ(tail.place("setpoints"), (fleet::LogPlace{{}, {{LeaderEpoch{1}, end}}}));
+}
+
+TEST_F(TailPlaceTest, WhatFollowsARestoreIsReadAlthoughItLiesBeforeThePlace) {
+  epoch_end = Offset{1};
+  EXPECT_EQ(read_from(Offset{3}), "bcd");
+}
+
+TEST_F(TailPlaceTest, APlaceInAnotherTopicMeansTheBeginning) {
+  EXPECT_EQ(read_from(Offset{3}, Uuid{std::byte{1}}), "abcd");
+}
+
+TEST_F(TailPlaceTest, DeletedRecordsBehindThePlaceAreNoticed) {
+  start = Offset{3};
+  EXPECT_EQ(read_from(Offset{2}), "d");
+  EXPECT_TRUE(tail.has_missed_records("setpoints"));
 }
 
 TEST_F(TailTest, ARefusedReadIsNotTakenForTheEnd) {

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "common/fleet/declaration.h"
+#include "gateway/core/proof.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -79,9 +80,11 @@ class CommandsTest : public ::testing::Test {
 };
 
 TEST_F(CommandsTest, NothingIsOfferedBeforeItsHandoverWasReadBack) {
+  core.prove_with("secret");
   catch_up();
   poll();
-  command();
+  const LoggedCommand made = command();
+  const std::int64_t proof = proof_of("secret", {"ams", made.key, made.id, made.correlation});
   EXPECT_TRUE(offers().empty());
   const auto lost = core.take_handovers(100);
   ASSERT_EQ(lost.size(), 1U);
@@ -97,7 +100,8 @@ TEST_F(CommandsTest, NothingIsOfferedBeforeItsHandoverWasReadBack) {
                                                              .age_ms = 2000,
                                                              .device = "office",
                                                              .value = R"({"t":18})",
-                                                             .correlation = {"correlation", "7"}}}));
+                                                             .correlation = {"correlation", "7"},
+                                                             .proof = proof}}));
 }
 
 TEST_F(CommandsTest, APollWaitsUntilAllThreeTopicsWereRead) {
@@ -174,7 +178,7 @@ TEST_F(CommandsTest, AGatewayThatLagsBehindAHandoverOffersNothing) {
 TEST_F(CommandsTest, AnOutcomeClosesACommandInWhicheverOrderTheTopicsAreRead) {
   const LoggedCommand made{{"setpoints", first_epoch, Offset{0}, wall}, "ams/office", "{}"};
   const std::function<void()> reads[] = {
-      [&] { core.logged(wall, made); }, [&] { core.logged(LoggedOutcome{made.id, made.key, "ams"}); },
+      [&] { core.logged(wall, made); }, [&] { core.logged(LoggedOutcome{made.id}); },
       [&] { core.logged(Handover{{"setpoints", "ams"}, {"ams", RunId{9}}, {declared_at, first_epoch, Offset{0}}}); }};
   std::array order{0U, 1U, 2U};
   do {
@@ -184,14 +188,43 @@ TEST_F(CommandsTest, AnOutcomeClosesACommandInWhicheverOrderTheTopicsAreRead) {
   } while (std::ranges::next_permutation(order).found);
 }
 
-TEST_F(CommandsTest, ASiteCannotCloseTheCommandsOfAnother) {
-  const LoggedCommand made = command();
+TEST_F(CommandsTest, AfterDeletedHandoversWhatWaitedIsNotFreshAndWhatFollowsIs) {
+  core.miss_handovers();
+  command();
+  catch_up();
+  command();
   poll();
-  ASSERT_EQ(offered().size(), 1U);
-  core.logged(Handover{{"setpoints", "rtm"}, {"rtm", RunId{5}}, {declared_at, first_epoch, Offset{0}}});
-  core.logged(LoggedOutcome{made.id, made.key, "rtm"});
-  core.logged(LoggedOutcome{made.id, "rtm/office", "rtm"});
-  EXPECT_EQ(core.log().size(), 1U);
+  const auto both = offered();
+  ASSERT_EQ(both.size(), 2U);
+  EXPECT_TRUE(both[0].handed_before);
+  EXPECT_FALSE(both[1].handed_before);
+}
+
+TEST_F(CommandsTest, WhatTheTopicHeldAtItsDeclarationIsHistoryWhateverItsTimestamp) {
+  for (const bool again : {false, true}) {
+    core.declare({{"setpoints", {seconds(3600), declared_at, first_epoch, {first_epoch, Offset{end + 1}}, again}}});
+    command();
+    command();
+    poll();
+    const auto both = offered();
+    ASSERT_EQ(both.size(), 2U);
+    EXPECT_TRUE(both[0].history);
+    EXPECT_EQ(both[0].handed_before, again);
+    EXPECT_FALSE(both[1].history || both[1].handed_before);
+  }
+}
+
+TEST_F(CommandsTest, ACommandGetsItsOutcomeAfterAnyTimeWithoutAGateway) {
+  const WallMillis sent = wall;
+  pass(seconds(400 * 86'400));
+  const LoggedCommand answered = command("ams/a", sent), forgotten = command("ams/b", sent);
+  core.logged(LoggedOutcome{answered.id});
+  EXPECT_EQ(core.log().first_open("setpoints"), forgotten.id.offset);
+  const auto said = outcomes();
+  ASSERT_EQ(said.size(), 1U);
+  EXPECT_EQ(said[0].outcome.id, forgotten.id);
+  core.logged(LoggedOutcome{forgotten.id});
+  EXPECT_FALSE(core.log().first_open("setpoints"));
 }
 
 TEST_F(CommandsTest, WhatIsOlderThanTheDeclarationOrARestoreIsHistory) {
@@ -271,7 +304,7 @@ TEST_F(CommandsTest, CommandsFollowAMove) {
   core.logged(SiteAssignment{"box", "ams", false, {3, 0}});
   const LoggedCommand made = command();
   ASSERT_EQ(offered().size(), 1U);
-  core.logged(LoggedOutcome{made.id, made.key, "box"});
+  core.logged(LoggedOutcome{made.id});
   EXPECT_EQ(core.log().size(), 0U);
 }
 
@@ -330,7 +363,7 @@ TEST_F(CommandsTest, AtTheDeadlineTheServerSaysUnknownUntilItReadsThat) {
   EXPECT_TRUE(outcomes().empty());
   pass(seconds(30));
   EXPECT_EQ(outcomes().size(), 1U);
-  core.logged(LoggedOutcome{made.id, made.key, ""});
+  core.logged(LoggedOutcome{made.id});
   EXPECT_EQ(core.log().size(), 0U);
 }
 
@@ -354,7 +387,7 @@ TEST_F(CommandsTest, WhatNoSiteCanBeGivenIsRefusedAtOnce) {
   ASSERT_EQ(said.size(), 6U);
   for (const ServerOutcome& one : said) {
     EXPECT_EQ(one.outcome.fate, fleet::Fate::refused);
-    core.logged(LoggedOutcome{one.outcome.id, one.key, ""});
+    core.logged(LoggedOutcome{one.outcome.id});
   }
   EXPECT_EQ(core.log().size(), 0U);
 }
@@ -377,7 +410,9 @@ TEST_F(CommandsTest, AnOfferWithoutRoomIsKept) {
 
 class FewCommandsTest : public CommandsTest {
  protected:
-  FewCommandsTest() : CommandsTest({.channel_commands_max = 3, .waiting_bytes_max = 4000, .agent_polls_max = 2}) {}
+  FewCommandsTest()
+      : CommandsTest(
+            {.channel_commands_max = 3, .waiting_bytes_max = 4000, .early_outcomes_max = 2, .agent_polls_max = 2}) {}
 };
 
 TEST_F(FewCommandsTest, ALoopingServiceCrowdsOutOnlyTheOldestOfItsOwnSite) {
@@ -393,9 +428,17 @@ TEST_F(FewCommandsTest, ALoopingServiceCrowdsOutOnlyTheOldestOfItsOwnSite) {
 
 TEST_F(FewCommandsTest, ReadingPausesUntilTheOutcomesOfTheExcessAreInTheLog) {
   while (core.log().has_room_for_commands()) command("site" + std::to_string(end) + "/office");
-  for (const ServerOutcome& one : outcomes()) core.logged(LoggedOutcome{one.outcome.id, one.key, ""});
+  for (const ServerOutcome& one : outcomes()) core.logged(LoggedOutcome{one.outcome.id});
   EXPECT_TRUE(core.log().has_room_for_commands());
   EXPECT_EQ(core.log().size(), 7U);
+}
+
+TEST_F(FewCommandsTest, OutcomesOfCommandsBeforeTheBookmarkTakeNoRoom) {
+  core.begin_at("setpoints", {first_epoch, Offset{end = 5}});
+  for (std::int64_t offset = 0; offset <= end; ++offset)
+    core.logged(LoggedOutcome{{"setpoints", first_epoch, Offset{offset}, wall}});
+  command();
+  EXPECT_EQ(core.log().size(), 0U);
 }
 
 TEST_F(FewCommandsTest, AnAgentHasFewPolls) {

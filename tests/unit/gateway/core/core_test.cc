@@ -137,6 +137,9 @@ TEST_F(CoreTest, RefusesByKafkasCodes) {
   in.facts.crc_ok = false;
   EXPECT_EQ(refusal_of(in), 2);
   in = batch(0);
+  in.content_error = 87;
+  EXPECT_EQ(refusal_of(in), 87);
+  in = batch(0);
   in.topic = "unlisted";
   EXPECT_EQ(refusal_of(in), 29);
   in = batch(0);

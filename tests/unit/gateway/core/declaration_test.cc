@@ -12,8 +12,11 @@ namespace {
 TEST(Declaration, IsStoredAsDocumented) {
   constexpr std::string_view stored =
       R"({"v":1,"topic_id":"01000000000000000000000000000000","handovers_id":"000000000000000000000000000000ff",)"
-      R"("wait_ms":43200000,"since_ms":1798500000000})";
-  Declaration declaration{.wait = seconds(43'200), .since = WallMillis{1'798'500'000'000}};
+      R"("wait_ms":43200000,"since_ms":1798500000000,"end_epoch":2,"end_offset":9,"again":true})";
+  Declaration declaration{.wait = seconds(43'200),
+                          .since = WallMillis{1'798'500'000'000},
+                          .end = {LeaderEpoch{2}, Offset{9}},
+                          .again = true};
   declaration.topic_id.front() = std::byte{1};
   declaration.handovers_id.back() = std::byte{0xff};
   EXPECT_EQ(encode(declaration), stored);
@@ -21,6 +24,13 @@ TEST(Declaration, IsStoredAsDocumented) {
   declaration.wait = seconds(8 * 86'400);
   EXPECT_FALSE(decode_declaration(encode(declaration)));
   for (const char* other : {"", "{}", R"({"v":2})"}) EXPECT_FALSE(decode_declaration(other));
+}
+
+TEST(Declaration, TheSecretIsStoredAsDocumented) {
+  EXPECT_EQ(encode_command_secret("\x01\xff"), R"({"v":1,"secret":"01ff"})");
+  EXPECT_EQ(decode_command_secret(R"({"v":1,"secret":"01ff"})"), "\x01\xff");
+  for (const char* other : {"", R"({"v":1,"secret":"x"})", R"({"v":2,"secret":"01"})"})
+    EXPECT_EQ(decode_command_secret(other), "");
 }
 
 TEST(Declaration, NamesNoTopicOfOurOwn) {
