@@ -9,9 +9,6 @@ namespace {
 // A window in the far future would stay open, and every restart would read the log from its first record.
 constexpr Millis future_max = 24 * 3'600'000;
 
-// With `early`, one of these ends each result.
-constexpr std::string_view early_ending = R"(,"final":false})", final_ending = R"(,"final":true})";
-
 bool has_column(Select& select, std::string_view name) {
   const std::vector<std::string>& columns = select.previous().fields;
   return std::ranges::find(columns, name) != columns.end();

@@ -29,7 +29,7 @@ struct Event {
   Revision revision = {};
   const char* time_fault = nullptr;                     // why the field that should have the time gives none
   Millis event_time = no_time, arrival_time = no_time;  // as in the lake
-  bool corrects = false;                                // It is another query's correction.
+  bool corrects = false;                                // It is or stems from a correction or an early result.
 
   // Needed only if Query::reads_time_headers().
   void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers);

@@ -15,10 +15,11 @@ constexpr Duration probe_interval_for_merge = milliseconds(20), poll_for_merge =
 // The log may be a restored one, so the task begins again from its commit there.
 Error back_from_outage() { return {Code::io, "the brokers are back"}; }
 
-bool reads_another_query(const Assignment& task) {
-  const auto links = task.environment.links();
-  return std::ranges::any_of(
-      task.query.sources, [&](const Source& source) { return !links->writers(task.query.name, source.topic).empty(); });
+// The final result replaces the early ones, and is the only one that may become a command.
+bool is_correction_or_early(const KafkaReader& reader, const Record& record, const Event& event) {
+  static const std::string correction = correction_header;  // It is too long to be built for each record.
+  if (event.revision.retracted || !reader.header(record, correction).empty()) return true;
+  return event.revision && event.value->ends_with(early_ending) && !reader.header(record, early_header).empty();
 }
 
 }  // namespace
@@ -72,19 +73,16 @@ Status Feed::take_records(const std::function<Status()>& between) {
     return between();
   };
   // What another query has computed again must raise no alarm here or further on, and neither that nor a correction may
-  // become a command. Looking costs time on each record.
-  const bool passes_on = !records_.empty() && !task_.query.windows;
-  const bool is_chained = passes_on && reads_another_query(task_);
-  const bool looks_for_repeats =
-      is_chained || (passes_on && (!task_.query.alarm.empty() || task_.environment.links()->is_read(task_.query.name)));
+  // become a command. The queries before and behind this one may be in any directory.
+  const bool passes_on = !task_.query.windows;
   for (const Record& record : records_) {
     while (inputs_.size() <= record.place)
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
     Event event = event_of(task_.query, reader_, record);
-    if (is_chained && !event.corrects) event.corrects = !reader_.header(record, correction_header).empty();
+    event.corrects = passes_on && is_correction_or_early(reader_, record, event);
     if (event.revision && upstream_.note(input, record, event)) follow_upstream();
-    if (looks_for_repeats && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
+    if (passes_on && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
     if (merge_)
       merge_->add(input, event, now);
     else

@@ -77,10 +77,8 @@ Event event_of(const Query& query, const KafkaReader& reader, const Record& reco
     const std::string time = clock.empty() ? "" : reader.header(record, Names::time_name);
     event.use_time_headers(query.time_source, {clock, time, taken});
   }
-  if (event.looks_like_result()) {
+  if (event.looks_like_result())
     event.use_result_headers(reader.header(record, task_header), reader.header(record, row_header));
-    event.corrects = !reader.header(record, correction_header).empty();
-  }
   event.use_time_field(query);
   return event;
 }

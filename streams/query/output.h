@@ -21,6 +21,8 @@ inline constexpr const char* mark_header = "edgelog.mark";              // core/
 inline constexpr const char* again_header = "edgelog.again";            // core/replay.h
 inline constexpr std::size_t result_bytes_max = 900'000;                // fits a broker's default limit
 inline constexpr std::string_view window_member = R"({"window_start_ms":)";
+// With `early`, one of these ends each result.
+inline constexpr std::string_view early_ending = R"(,"final":false})", final_ending = R"(,"final":true})";
 
 struct Output {
   std::string key;  // empty: none

@@ -52,7 +52,8 @@ TEST(Mapping, NumbersStayAsTheyWereWritten) {
 // The gaps' rows are no events: an event there would stop the agent when it is sealed.
 TEST(Mapping, NoDeviceWritesTopicsThatAreOursOrTheLogs) {
   Fixture f("plain-json");
-  for (const char* stream : {"edgelog.gaps", "edgelog.dead-letters", "edgelog.fleet", "edgelog.outcomes", "__consumer_offsets"}) {
+  for (const char* stream :
+       {"edgelog.gaps", "edgelog.dead-letters", "edgelog.fleet", "edgelog.outcomes", "__consumer_offsets"}) {
     const auto& by_topic = f.deliver(std::string("events/") + stream + "/x", R"({"v":1})");
     EXPECT_EQ(by_topic.verdict, Mapped::Verdict::refused) << stream;
     EXPECT_EQ(by_topic.reason, "no valid stream");
