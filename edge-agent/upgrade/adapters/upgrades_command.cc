@@ -164,8 +164,7 @@ int run_upgrades_command(int argc, const char* const* argv, const char* compiled
   const bool restarts =
       config_file == agent::installed_config && given.text("no_start").empty() && agent::can_control_service();
   std::fflush(stdout);
-  if (restarts && !agent::start_service())
-    return upgrades_exit_code(Error{Code::io, "the service edgelog-agent does not start; its log says why"});
+  if (restarts && !agent::start_service()) return upgrades_exit_code(agent::service_failure());
   fmt::print("{}\n", restarts ? "Restarted the service edgelog-agent." : "Start or restart the agent to use that.");
   return 0;
 }

@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "edge-agent/adapters/log/log_apply.h"
+#include "edge-agent/adapters/log/log_floor.h"
 #include "edge-agent/agent/run.h"
 #include "tests/unit/edge-agent/adapters/dump_rows.h"
 #include "tests/unit/edge-agent/adapters/power_cut_vfs.h"
@@ -245,6 +246,35 @@ DiskImage log_of_format_2(std::string& rows) {
   EXPECT_TRUE((*store)->database().execute("PRAGMA user_version = 2"));
   rows = dump(**store);
   return vfs.cut();
+}
+
+TEST(PowerCut, AnUpgradeTakesTheLogOverInOneTransaction) {
+  std::string rows;
+  const DiskImage former = log_of_format_2(rows);
+  const auto open_as = [](PowerCutVfs& vfs, const char* number) {
+    LogOptions options = options_on(vfs);
+    options.program = {number, 1};
+    return LogStore::open(options);
+  };
+  std::vector<DiskImage> cuts;
+  {
+    PowerCutVfs vfs("power-cut", former, 1);
+    auto store = open_as(vfs, "0.10.0");
+    vfs.before_each([&] { cuts.push_back(vfs.cut()); });
+    ASSERT_TRUE(raise_floor(**store));
+    vfs.before_each(nullptr);
+    cuts.push_back(vfs.cut());
+  }
+  for (const DiskImage& image : cuts) {
+    PowerCutVfs of_older("power-cut-older", image, 0), of_newer("power-cut-newer", image, 0);
+    const auto older = open_as(of_older, "0.9.0"), newer = open_as(of_newer, "0.11.0");
+    ASSERT_TRUE(newer) << newer.error().what;
+    EXPECT_EQ(dump(**newer), rows);
+    EXPECT_EQ(*(*newer)->database().pragma("PRAGMA user_version"), older ? 2 : log_schema_version_max);
+    EXPECT_TRUE(older || older.error().code == Code::unsupported);
+    EXPECT_TRUE(older || &image != &cuts.front());
+    EXPECT_TRUE(!older || &image != &cuts.back());
+  }
 }
 
 // Also from each image that a cut leaves, the next start reaches small pages with the same rows.

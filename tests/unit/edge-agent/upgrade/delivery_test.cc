@@ -1,0 +1,120 @@
+#include "edge-agent/upgrade/delivery.h"
+
+#include <gmock/gmock.h>
+
+#include "edge-agent/upgrade/download_pace.h"
+
+namespace edgelog::upgrade {
+namespace {
+
+Instant second_at(std::int64_t second) { return Instant{} + seconds(second); }
+
+const Offer minute{.trial = seconds(60), .problems = {"input old", "stream blocked"}};
+
+TEST(Delivery, AnIdleSiteDeliversOnceAGatewayHasAnswered) {
+  Delivery delivery(minute, true);
+  EXPECT_EQ(delivery.trouble(second_at(1), {}), "no gateway has answered");
+  EXPECT_EQ(delivery.trouble(second_at(2), {.answered = true}), "");
+  EXPECT_EQ(delivery.trouble(second_at(3), {.answered = true, .problems = {{"uplink", "lost"}}}), "uplink: lost");
+}
+
+TEST(Delivery, OnlyProblemsThatTheFormerVersionHadNotCount) {
+  Delivery delivery(minute, true);
+  Delivery::Seen seen{true, 0, 0, {{"input old", "refused"}, {"link", "too thin"}}, {{"blocked", true, false}}};
+  EXPECT_EQ(delivery.trouble(second_at(1), seen), "");
+  seen.problems.push_back({"input new", "refused"});
+  EXPECT_EQ(delivery.trouble(second_at(2), seen), "input new: refused");
+  EXPECT_EQ(Delivery(minute, false).trouble(second_at(2), seen), "");
+}
+
+TEST(Delivery, AcknowledgementsMustBeginAndGoOn) {
+  Delivery delivery(minute, true);
+  Delivery::Seen seen{true, 9, 0, {}, {{"doors", true, false}}};
+  EXPECT_EQ(delivery.trouble(second_at(1), seen), "stream doors: its events are not acknowledged");
+  seen.acknowledged = 4;
+  EXPECT_EQ(delivery.trouble(second_at(2), seen), "");
+  EXPECT_EQ(delivery.trouble(second_at(31), seen), "");
+  EXPECT_NE(delivery.trouble(second_at(32), seen), "");
+}
+
+TEST(Delivery, EventsThatLingerAreNoFaultOfTheFormerVersion) {
+  Delivery former(minute, false);
+  EXPECT_EQ(former.trouble(second_at(1), {true, 9, 0, {}, {{"doors", true, false}}}), "");
+  EXPECT_NE(former.trouble(second_at(2), {true, 9, 0, {}, {{"doors", true, true}}}), "");
+}
+
+TEST(Delivery, AfterSteadyEventsBothVersionsMustTakeOne) {
+  Offer offer = minute;
+  offer.expects_events = true;
+  for (const bool on_trial : {true, false}) {
+    Delivery delivery(offer, on_trial);
+    EXPECT_THAT(delivery.trouble(second_at(1), {true, 0, 7}), testing::HasSubstr("taken no event"));
+    EXPECT_EQ(delivery.trouble(second_at(2), {true, 1, 8}), "");
+  }
+}
+
+TEST(Delivery, EventsAreSteadyWithoutALongPauseInTwoTrials) {
+  Delivery delivery(std::nullopt, false);
+  std::int64_t taken = 0;
+  const auto take = [&](std::int64_t from, std::int64_t to) {
+    for (std::int64_t second = from; second <= to; second += 10) delivery.trouble(second_at(second), {true, ++taken});
+    return delivery.is_steady(second_at(to), seconds(60));
+  };
+  EXPECT_FALSE(delivery.is_steady(second_at(0), seconds(60)));
+  EXPECT_FALSE(take(0, 110));
+  EXPECT_TRUE(take(120, 120));
+  EXPECT_FALSE(delivery.is_steady(second_at(135), seconds(60)));
+  EXPECT_FALSE(take(140, 250));
+  EXPECT_TRUE(take(260, 260));
+}
+
+struct Paced {
+  std::int32_t last_part = 0;
+  std::int64_t bytes_per_second = 0;
+};
+
+Paced download_over(std::int64_t bytes_per_second, Duration round_trip, bool events_wait = false) {
+  DownloadPace pace;
+  Paced paced;
+  std::int64_t bytes = 0;
+  Instant now{};
+  for (int i = 0; i < 200; ++i) {
+    now = std::max(now, pace.due(events_wait));
+    bytes += paced.last_part = pace.ask(now, events_wait);
+    pace.answered(now = now + round_trip + milliseconds(1000 * std::int64_t{paced.last_part} / bytes_per_second));
+  }
+  paced.bytes_per_second = 1000 * bytes / to_millis(now - Instant{});
+  return paced;
+}
+
+TEST(DownloadPace, APartHoldsTheLinkForASecondAtMost) {
+  for (const std::int64_t speed : {2'000, 10'000, 50'000}) {
+    const Paced paced = download_over(speed, milliseconds(100));
+    EXPECT_LE(paced.last_part, speed);
+    EXPECT_LE(paced.bytes_per_second, speed * 3 / 4);
+    EXPECT_GE(paced.bytes_per_second, speed / 4);
+  }
+}
+
+TEST(DownloadPace, ALongRoundTripIsNoThinLink) {
+  EXPECT_EQ(download_over(1'000'000, seconds(2)).last_part, DownloadPace::part_bytes_max);
+}
+
+TEST(DownloadPace, ItCrawlsWhileEventsWait) {
+  const Paced paced = download_over(1'000'000, milliseconds(10), true);
+  EXPECT_GT(paced.bytes_per_second, 0);
+  EXPECT_LT(paced.bytes_per_second, 110);
+}
+
+TEST(DownloadPace, RepeatsBackOffToALimit) {
+  DownloadPace pace;
+  std::vector<std::int64_t> pauses;
+  for (int i = 0; i < 10; ++i) {
+    pace.ask({}, false);
+    pauses.push_back(to_millis(pace.due(false) - Instant{}) / 1000);
+  }
+  EXPECT_THAT(pauses, testing::ElementsAre(5, 10, 20, 40, 80, 160, 320, 640, 640, 640));
+}
+
+}  // namespace
+}  // namespace edgelog::upgrade

@@ -1,0 +1,260 @@
+#include "edge-agent/upgrade/supervisor.h"
+
+#include <gmock/gmock.h>
+
+#include <set>
+
+namespace edgelog::upgrade {
+namespace {
+
+using testing::HasSubstr;
+
+const fleet::Version packaged{"0.6.0", 1}, earlier{"0.7.0", 1}, fresh{"0.10.0", 1};
+
+enum class Flaw { none, crashes, hangs_at_once, hangs_later, never_delivers, fails_to_migrate, fails_after_migrating };
+
+// A site with its disk, its link, its service manager and the launcher's loop. It runs `earlier`, and is offered
+// `fresh`.
+struct Machine {
+  explicit Machine(Flaw of_fresh = Flaw::none) : flaw(of_fresh) {}
+
+  Flaw flaw;
+  fleet::Version installed = packaged, log_floor = earlier;
+  std::string state_file = encode(State{earlier, "signed"});
+  std::optional<Offer> offer = Offer{5, fresh, "signed", seconds(60)};
+  std::set<std::string> folders{name_of(earlier), name_of(fresh)};
+  bool consents = true, disk_full = false;
+  std::function<bool(Instant)> link_works = [](Instant) { return true; };
+  std::set<int> cuts;  // the steps at which the power fails
+  int steps = 0, trial_starts = 0, starts = 0, failures_left = 3;
+  bool powered = true;
+  Instant now{};
+  std::optional<Start> running;  // It has opened the log.
+
+  State state() const { return *decode_state(state_file); }
+  bool step() { return powered = powered && !cuts.contains(steps++); }
+
+  Supervisor::Ports ports() {
+    return {[this] { return offer; },
+            [this](Role, const fleet::Version& version, const std::string&) -> Result<std::string> {
+              if (folders.contains(name_of(version))) return std::string("digest");
+              return Error{Code::corrupt, "its files are gone"};
+            },
+            [this](const State& next) -> Status {
+              if (disk_full) return Error{Code::full, "no space"};
+              if (step()) state_file = encode(next);
+              step();
+              return Ok{};
+            }};
+  }
+
+  void remove_unneeded(const Supervisor& supervisor) {
+    if (step())
+      std::erase_if(folders, [&](const std::string& name) { return !supervisor.needs(*version_named(name)); });
+  }
+
+  bool opens_log(const Start& start) {
+    const bool migrates = start.role == Role::good && start.version == fresh;
+    if (is_newer(log_floor, start.version) || (migrates && flaw == Flaw::fails_to_migrate)) return false;
+    if (start.role == Role::good && step()) log_floor = start.version;
+    return !(migrates && flaw == Flaw::fails_after_migrating && failures_left-- > 0);
+  }
+
+  Ending run_agent(Supervisor& supervisor, const Start& start, Instant end) {
+    const Flaw own = start.version == fresh ? flaw : Flaw::none;
+    if (!opens_log(start)) return {false, "exited with code 1"};
+    running = start;
+    for (int age = 1; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
+         ++age) {
+      supervisor.tick(now = now + seconds(1));
+      if (own == Flaw::crashes && age == 50) return {false, "crashed: Segmentation fault"};
+      if (own == Flaw::hangs_at_once || (own == Flaw::hangs_later && age > 10)) continue;
+      const bool delivers = link_works(now) && own != Flaw::never_delivers;
+      const Phase before = supervisor.state().phase;
+      supervisor.heard({delivers ? "" : "uplink: refused", age, offer && offer->serial > state().serial});
+      if (supervisor.state().phase != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
+    }
+    return {true};
+  }
+
+  Machine& run_for(std::int64_t length_s) {
+    for (const Instant end = now + seconds(length_s); now < end; now = now + seconds(1)) {
+      powered = true;
+      Supervisor supervisor(state(), installed, consents, ports());
+      for (bool again = true; again && now < end;) {
+        running.reset();
+        const auto start = supervisor.next_start(now);
+        if (!start) break;
+        remove_unneeded(supervisor);
+        if (!powered) break;
+        ++starts;
+        trial_starts += start->role == Role::trial ? 1 : 0;
+        const Ending ending = run_agent(supervisor, *start, end);
+        again = powered && now < end && supervisor.ended(ending);
+      }
+    }
+    return *this;
+  }
+
+  void expect_settled_on(const fleet::Version& version, Phase phase) const {
+    ASSERT_TRUE(running);
+    EXPECT_EQ(running->version, version);
+    EXPECT_NE(running->role, Role::trial);
+    EXPECT_EQ(log_floor, version);
+    EXPECT_EQ(state().phase, phase) << state().reason;
+    EXPECT_EQ(folders, std::set{name_of(version)});
+  }
+};
+
+TEST(Supervisor, AVersionThatDeliversIsAppliedAndMigratesOnlyAfterItsTrial) {
+  Machine machine;
+  machine.run_for(59);
+  EXPECT_EQ(machine.running->role, Role::trial);
+  EXPECT_EQ(machine.log_floor, earlier);
+  Machine whole;
+  whole.run_for(100).expect_settled_on(fresh, Phase::applied);
+  EXPECT_EQ(whole.starts, 2);
+  EXPECT_EQ(whole.state().events, 60);
+}
+
+TEST(Supervisor, EachFlawIsRevertedAfterOneTrialWithItsReason) {
+  const std::pair<Flaw, const char*> flaws[] = {
+      {Flaw::crashes, "it crashed: Segmentation fault"},
+      {Flaw::hangs_at_once, "it hung"},
+      {Flaw::hangs_later, "it hung"},
+      {Flaw::never_delivers, "it did not deliver within its trial: uplink: refused"},
+      {Flaw::fails_to_migrate, "it exited with code 1 at its first start after the trial"}};
+  for (const auto& [flaw, reason] : flaws) {
+    Machine machine(flaw);
+    machine.run_for(200).expect_settled_on(earlier, Phase::reverted);
+    EXPECT_THAT(machine.state().reason, HasSubstr(reason));
+    EXPECT_EQ(machine.trial_starts, 1) << reason;
+  }
+}
+
+TEST(Supervisor, ThereIsNoWayBackOnceTheLogIsMigrated) {
+  Machine(Flaw::fails_after_migrating).run_for(200).expect_settled_on(fresh, Phase::applied);
+}
+
+TEST(Supervisor, TwoPowerCutsAtAnyStepsChangeNoOutcome) {
+  for (const Flaw flaw : {Flaw::none, Flaw::crashes, Flaw::hangs_later, Flaw::never_delivers, Flaw::fails_to_migrate,
+                          Flaw::fails_after_migrating}) {
+    const bool works = flaw == Flaw::none || flaw == Flaw::fails_after_migrating;
+    const int steps = Machine(flaw).run_for(100).steps;
+    ASSERT_GT(steps, 8);
+    for (int first = 0; first < steps; ++first)
+      for (int second = first; second < first + 12; ++second) {
+        Machine machine(flaw);
+        machine.cuts = {first, second};
+        machine.run_for(330);
+        machine.cuts.clear();
+        machine.run_for(100).expect_settled_on(works ? fresh : earlier, works ? Phase::applied : Phase::reverted);
+        ASSERT_FALSE(HasFailure()) << "flaw " << static_cast<int>(flaw) << ", cuts at " << first << " and " << second;
+      }
+  }
+}
+
+TEST(Supervisor, AVersionThatTakesTheMachineDownIsStartedThreeTimes) {
+  Machine machine;
+  for (int life = 0; life < 6; ++life) machine.run_for(10);
+  machine.expect_settled_on(earlier, Phase::reverted);
+  EXPECT_EQ(machine.trial_starts, 3);
+}
+
+TEST(Supervisor, TheTrialIsRepeatedIfTheFormerVersionCannotConnectEither) {
+  Machine machine;
+  machine.link_works = [](Instant now) { return now > Instant{} + seconds(3000); };
+  machine.run_for(1000).run_for(1000);
+  EXPECT_EQ(machine.state().phase, Phase::postponed);
+  EXPECT_EQ(machine.running->version, earlier);
+  machine.run_for(1200).expect_settled_on(fresh, Phase::applied);
+  EXPECT_EQ(machine.trial_starts, 2);
+}
+
+TEST(Supervisor, ALinkThatFailsInEveryTrialEndsThem) {
+  Machine machine;
+  machine.link_works = [&](Instant) { return machine.state().phase == Phase::postponed; };
+  machine.run_for(3000).expect_settled_on(earlier, Phase::reverted);
+  EXPECT_EQ(machine.trial_starts, Supervisor::postponements_max + 1);
+}
+
+TEST(Supervisor, AFullDiskStartsNoTrialAndStopsNoAgent) {
+  Machine machine;
+  machine.disk_full = true;
+  machine.run_for(300);
+  EXPECT_EQ(machine.starts, 1);
+  EXPECT_EQ(machine.running->version, earlier);
+  machine.disk_full = false;
+  machine.run_for(100).expect_settled_on(fresh, Phase::applied);
+}
+
+TEST(Supervisor, GoingBackNeedsNoRoom) {
+  Machine machine(Flaw::never_delivers);
+  machine.link_works = [&](Instant) { return machine.disk_full = true; };
+  machine.run_for(200).run_for(200);
+  EXPECT_EQ(machine.running->version, earlier);
+  EXPECT_EQ(machine.trial_starts, 1);
+}
+
+TEST(Supervisor, ANewerInstalledVersionWinsOverTheGoodOneAndOverATrial) {
+  Machine machine;
+  machine.run_for(10).installed = fresh;
+  machine.run_for(10);
+  EXPECT_EQ(machine.running->role, Role::installed);
+  EXPECT_EQ(machine.state().phase, Phase::refused);
+  EXPECT_TRUE(machine.folders.empty());
+}
+
+TEST(Supervisor, AnOlderVersionIsNeverTried) {
+  Machine machine;
+  machine.offer->version = {"0.6.9", 9};
+  machine.folders.insert("0.6.9-9");
+  machine.run_for(10).expect_settled_on(earlier, Phase::refused);
+  EXPECT_EQ(machine.trial_starts, 0);
+}
+
+TEST(Supervisor, WithdrawnConsentEndsATrialAndKeepsTheGoodVersion) {
+  Machine machine;
+  machine.run_for(10).consents = false;
+  machine.run_for(10).expect_settled_on(earlier, Phase::reverted);
+}
+
+TEST(Supervisor, ADamagedGoodVersionIsNotReplacedByAnOlderOne) {
+  Machine machine;
+  machine.folders.clear();
+  Supervisor supervisor(machine.state(), packaged, true, machine.ports());
+  const auto start = supervisor.next_start({});
+  ASSERT_FALSE(start);
+  EXPECT_THAT(start.error().what, HasSubstr("install 0.7.0 or a later one by hand"));
+}
+
+TEST(Supervisor, AMachineThatHasSleptHasNeitherHungNorPassed) {
+  Machine machine;
+  Supervisor supervisor(machine.state(), packaged, true, machine.ports());
+  ASSERT_EQ(supervisor.next_start({})->role, Role::trial);
+  supervisor.tick(Instant{} + seconds(86'400));
+  supervisor.heard({});
+  EXPECT_EQ(supervisor.verdict(), Verdict::run);
+}
+
+// An installed launcher reads and writes these for years.
+TEST(Protocol, TheFirstVersionsBytesAreUnderstood) {
+  EXPECT_EQ(decode_launch(R"({"v":1,"role":"trial","socket":6,"key":"K","kept":"0.7.0-1","digest":"d","obstacle":""})"),
+            (Launch{Role::trial, 6, "K", earlier, "d"}));
+  EXPECT_EQ(encode(Offer{5, fresh, "R", seconds(2), {"input a", "link"}, true}),
+            R"({"v":1,"serial":5,"version":"0.10.0-1","release":"R","trial_ms":2000,"problems":"input a\nlink\n",)"
+            R"("expects_events":true})");
+  EXPECT_EQ(encode(Vitals{"why", 5'000'000'000, true}), R"({"v":1,"trouble":"why","events":5000000000,"offers":true})");
+  EXPECT_EQ(decode_state(R"({"v":1,"good":"0.7.0-1","good_release":"G","serial":5,"version":"0.10.0-1","release":"R",)"
+                         R"("phase":"postponed","reason":"r","starts":1,"postponements":2,"events":3,"later":0})"),
+            (State{earlier, "G", 5, fresh, "R", Phase::postponed, "r", 1, 2, 3}));
+}
+
+TEST(Protocol, AVersionCannotNameAnotherFolder) {
+  for (const char* name : {"", "..", "../0.7-1", "0.7-1/..", "0.7", "unpacking"})
+    EXPECT_FALSE(version_named(name)) << name;
+  EXPECT_FALSE(decode_offer(R"({"v":1,"serial":5,"version":"../../bin-1"})"));
+}
+
+}  // namespace
+}  // namespace edgelog::upgrade
