@@ -1,17 +1,17 @@
 // edgelog status, agent, losses.
 #include <fmt/core.h>
 
-#include <set>
-
 #include "cli/commands/alert.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/device.h"
 #include "cli/commands/site_change.h"
+#include "cli/commands/site_flags.h"
 #include "cli/kafka/options.h"
 #include "cli/kafka/table_writer.h"
 #include "cli/kafka/topics.h"
 #include "cli/model/alerts.h"
+#include "cli/model/upgrades.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -33,21 +33,8 @@ std::string health_text(const Agent& agent) {
   if (agent.misplaced()) lines.insert(lines.begin(), claim_text(agent));
   if (agent.twin()) lines.insert(lines.begin(), "two machines use this name");
   if (!agent.failed_order().empty()) lines.push_back(agent.failed_order());
+  if (std::string upgrade = upgrade_text(agent); !upgrade.empty()) lines.push_back(std::move(upgrade));
   return !lines.empty() ? joined(lines) : agent.health_name() == "ok" ? "OK" : "Unknown";
-}
-
-// A misspelt label must not look like a fleet without such sites.
-Status check_labels(const std::vector<std::string>& wanted, const std::vector<Agent>& agents) {
-  std::set<std::string> names;
-  for (const Agent& agent : agents)
-    if (agent.labels)
-      for (const auto& [name, value] : *agent.labels) names.insert(name);
-  for (const std::string& one : wanted)
-    if (const std::string name = one.substr(0, one.find('=')); !names.contains(name))
-      return Error{Code::invalid, fmt::format("--label: no site has a label \"{}\"; {}", name,
-                                              names.empty() ? "`edgelog fleet apply` takes them from sites.csv"
-                                                            : "there are " + joined({names.begin(), names.end()}))};
-  return Ok{};
 }
 
 std::string link_text(const Report& report) {
@@ -81,6 +68,7 @@ void print_agent(const Agent& agent) {
     table.push_back({"Settings", health.running.serial > 0 ? fmt::format("bundle {}, version {}", health.running.bundle,
                                                                          health.running.digest)
                                                            : "its own file"});
+    table.push_back({"Upgrades", upgrade_consent_text(agent)});
     for (const auto& [subject, text] : health.notes) table.push_back({"Note", fmt::format("{}: {}", subject, text)});
   }
   if (agent.labels)
@@ -232,7 +220,7 @@ Status agent_forget(Call& call) {
   TRY(writer.flush());
   TRY(ensure_table(call.cluster(), std::string(fleet::sites_topic)));
   Writer sites(call.cluster(), std::string(fleet::sites_topic));
-  for (const fleet::Kind kind : {fleet::Kind::report, fleet::Kind::order, fleet::Kind::labels})
+  for (const fleet::Kind kind : {fleet::Kind::report, fleet::Kind::order, fleet::Kind::upgrade, fleet::Kind::labels})
     TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(kind, name)), std::nullopt));
   TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::forgotten, name)),
                 as_bytes(fleet::forgotten_mark)));

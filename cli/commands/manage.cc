@@ -4,19 +4,14 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/site_change.h"
+#include "cli/commands/site_flags.h"
+#include "cli/commands/upgrade.h"
 #include "cli/fleet/rollout.h"
-#include "common/config/quantity.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::cli {
 namespace {
-
-Result<Duration> duration_flag(const Call& call, const std::string& flag, const std::string& fallback) {
-  const auto value = config::parse_duration(call.text(flag, fallback));
-  if (value && *value >= seconds(1) && *value <= seconds(86'400)) return *value;
-  return Error{Code::invalid, fmt::format("--{}: expected 1s to 1d, got \"{}\"", flag, call.text(flag))};
-}
 
 Result<fleet::Labels> chosen_labels(const Call& call) {
   fleet::Labels labels;
@@ -130,6 +125,18 @@ std::vector<Command> manage_commands() {
       {"allow-idle", "", "go on although no site has mapped a message with a bundle"},
       {"allow-loss", "", "apply a bundle although a site then stores less, such as when going back"}, authority_flag},
      {"fleet/ --dry-run", "fleet/ --label region=north"}},
+    {"fleet sign", "ARCHIVE [ARCHIVE...]", "Sign the agent's archives for `fleet upgrade`, on any machine", fleet_sign,
+     {{"key", "FILE", "the secret release key, whose public half the sites trust; required"}},
+     {"edgelog-agent-0.7.0-linux-*.tar.gz --key release.key"}},
+    {"fleet upgrade", "ARCHIVE [ARCHIVE...]", "Roll a signed version of the agent out in waves; exit code 3 if sites are left to finish", fleet_upgrade,
+     {{"label", "NAME=VALUE", "only the sites with this label; may be repeated"},
+      {"agent", "NAME", "only this agent; may be repeated"},
+      {"dry-run", "", "only say which sites can take it, and what they would download"},
+      {"trial", "DURATION", "how long a site tries the new version; default: 5m"},
+      {"wait", "DURATION", "how much longer to wait for a site that reports no progress; default: 10m"},
+      {"allow-idle", "", "go on although no site has delivered an event during its trial"},
+      {"yes", "", "do not ask"}, authority_flag},
+     {"edgelog-agent-0.7.0-linux-*.tar.gz --dry-run", "edgelog-agent-0.7.0-linux-*.tar.gz --label region=north"}},
   };
 }
 // clang-format on

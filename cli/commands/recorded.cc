@@ -30,7 +30,8 @@ constexpr RecordedCommand recorded_commands[] = {
     {"device forget", "forget", RecordedWords::keys},     {"backup", "backup", RecordedWords::left_out},
     {"device set", "change-device", RecordedWords::keys}, {"alert mute", "mute", RecordedWords::site},
     {"alert unmute", "unmute", RecordedWords::site},      {"alert ack", "acknowledge", RecordedWords::keys},
-    {"agent move", "change-site", RecordedWords::site},   {"send", "send-command", RecordedWords::keys}};
+    {"agent move", "change-site", RecordedWords::site},   {"send", "send-command", RecordedWords::keys},
+    {"fleet upgrade", "upgrade", RecordedWords::left_out}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);

@@ -33,11 +33,8 @@ bool has_open_order(const KnownSite& site) {
   return site.order->serial > last.serial || (site.order->serial == last.serial && !has_ended(last.state));
 }
 
-// By the clock, so that servers need not agree; above all that is known, in case a clock was wrong.
 std::int64_t next_serial(const KnownSite& site) {
-  const std::int64_t seen =
-      std::max(site.record ? site.record->report.last.serial : 0, site.order ? site.order->serial : 0);
-  return std::max(io::wall_now().value(), std::min(seen, serial_max) + 1);
+  return serial_after(std::max(site.record ? site.record->report.last.serial : 0, site.order ? site.order->serial : 0));
 }
 
 std::optional<SiteOutcome> outcome_of(const KnownSite& site, const std::string& digest) {
@@ -59,6 +56,20 @@ SiteOutcome overdue(const KnownSite& site) {
 
 }  // namespace
 
+std::int64_t serial_after(std::int64_t seen) {
+  return std::max(io::wall_now().value(), std::min(seen, serial_max) + 1);
+}
+
+Status write_signed(Cluster& cluster, const Signer& signer, const std::vector<std::string>& keys,
+                    const std::vector<std::string>& documents) {
+  Writer writer(cluster, std::string(fleet::sites_topic));
+  const auto signed_texts = signer.sign(documents);
+  TRY(signed_texts);
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    TRY(writer.add(PartitionIndex{0}, as_bytes(keys[i]), as_bytes((*signed_texts)[i])));
+  return writer.flush();
+}
+
 bool OrderSender::is_current(const PlannedSite& site) const {
   const KnownSite& known = log.site(site.row.agent);
   return known.record && known.record->report.running.digest == site.digest &&
@@ -72,7 +83,6 @@ bool OrderSender::is_under_way(const PlannedSite& site) const {
 }
 
 Status OrderSender::send(Sites sites) const {
-  Writer writer(cluster, std::string(fleet::sites_topic));
   const std::string author = author_name();
   while (!sites.empty()) {
     std::vector<std::string> keys, documents;
@@ -83,13 +93,9 @@ Status OrderSender::send(Sites sites) const {
       documents.push_back(fleet::encode(fleet::Order{site.row.agent, next_serial(log.site(site.row.agent)), author,
                                                      trial, *site.bundle, allow_loss}));
     }
-    const auto signed_texts = signer.sign(documents);
-    TRY(signed_texts);
-    for (std::size_t i = 0; i < keys.size(); ++i)
-      TRY(writer.add(PartitionIndex{0}, as_bytes(keys[i]), as_bytes((*signed_texts)[i])));
+    TRY(write_signed(cluster, signer, keys, documents));
     show_progress(fmt::format("Signing: {} left", plural(std::ssize(sites), "order")));
   }
-  TRY(writer.flush());
   return log.read_on();
 }
 

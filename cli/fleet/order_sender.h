@@ -18,6 +18,12 @@ struct SiteOutcome {
 };
 using Outcomes = std::map<std::string, SiteOutcome>;  // by agent
 
+// By the clock, so that servers need not agree; above all that is known, in case a clock was wrong.
+std::int64_t serial_after(std::int64_t seen);
+// Has each document signed, and writes it to edgelog.sites under its key.
+Status write_signed(Cluster& cluster, const Signer& signer, const std::vector<std::string>& keys,
+                    const std::vector<std::string>& documents);
+
 struct OrderSender {
   using Sites = std::span<const PlannedSite* const>;
 

@@ -16,6 +16,14 @@ bool show_reading(const std::string& topic, std::int64_t left) {
   return true;
 }
 
+std::optional<SentUpgrade> sent_upgrade(std::string_view signed_text) {
+  const auto order = fleet::decode_upgrade_order(enrol::unverified_document(signed_text));
+  const auto named = order ? fleet::decode_release(enrol::unverified_document(order->signed_release)) : std::nullopt;
+  if (!order || !named) return std::nullopt;
+  return SentUpgrade{order->serial, fleet::short_hash(signed_text), fleet::short_hash(fleet::encode(*named)),
+                     named->sha256, order->download.sha256,         order->download.base};
+}
+
 }  // namespace
 
 Result<std::int64_t> TopicFollower::offset_at(std::int64_t time) {
@@ -59,11 +67,18 @@ Status SiteLog::read_on() {
 }
 
 void SiteLog::add(const EventView& record) {
+  if (const auto sha256 = fleet::download_of_key(record.key())) {
+    downloads_.erase(*sha256);
+    if (auto entry = fleet::decode_stored_download(*sha256, record.value()))
+      downloads_.emplace(*sha256, std::move(*entry));
+    return;
+  }
   const auto key = fleet::parse_key(record.key());
   if (!key) return;
   KnownSite& site = sites_[key->agent];
   if (key->kind == fleet::Kind::report) site.record = fleet::decode_report_record(record.value());
   if (key->kind == fleet::Kind::labels) site.labels = fleet::decode_labels(record.value()).value_or(fleet::Labels{});
+  if (key->kind == fleet::Kind::upgrade) site.upgrade = sent_upgrade(record.value());
   if (key->kind != fleet::Kind::order) return;
   site.order.reset();
   if (const auto order = fleet::decode_order(enrol::unverified_document(record.value())))

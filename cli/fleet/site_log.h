@@ -8,6 +8,7 @@
 #include "cli/kafka/reader.h"
 #include "cli/kafka/survey.h"
 #include "common/fleet/records.h"
+#include "common/fleet/stored_download.h"
 
 namespace edgelog::cli {
 
@@ -34,10 +35,19 @@ struct SentOrder {
   bool allow_loss = false;
 };
 
+struct SentUpgrade {
+  std::int64_t serial = 0;
+  std::string hash;             // of the signed text
+  std::string release;          // the hash of the release that it names
+  std::string files, download;  // their SHA-256
+  std::string base = {};        // of that download
+};
+
 struct KnownSite {
   std::optional<fleet::ReportRecord> record;
   std::optional<SentOrder> order;
   fleet::Labels labels;
+  std::optional<SentUpgrade> upgrade = {};
 };
 
 class SiteLog {
@@ -49,6 +59,9 @@ class SiteLog {
   // Of the last refresh_online().
   const Snapshot& snapshot() const { return snapshot_; }
   const KnownSite& site(const std::string& agent) const;
+  const std::map<std::string, KnownSite>& sites() const { return sites_; }
+  // By their SHA-256.
+  const std::map<std::string, fleet::StoredDownload>& downloads() const { return downloads_; }
   bool is_online(const std::string& agent) const { return online_.contains(agent); }
   // Why the site can be sent nothing, whether it is online or not; empty: it can.
   std::string obstacle(const std::string& agent) const;
@@ -60,6 +73,7 @@ class SiteLog {
   TopicFollower follower_;
   Survey survey_;
   std::map<std::string, KnownSite> sites_;
+  std::map<std::string, fleet::StoredDownload> downloads_;
   std::set<std::string> online_;
   Snapshot snapshot_;
 };

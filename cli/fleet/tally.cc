@@ -64,13 +64,15 @@ int RolloutTally::finish() const {
   say("in all: " + counts_text(counts_));
   if (counts_.contains("queued"))
     say("Offline sites apply their orders when they return; repeat the command to check.");
-  const auto is_well = [](const auto& count) {
-    const std::string& state = count.first;
-    return state == "applied" || state == "unchanged" || state == "accepted" || state == "offline" ||
-           state == "queued" || state == "without a bundle";
-  };
-  if (!std::ranges::all_of(counts_, is_well)) return 1;
-  return counts_.contains("queued") || counts_.contains("offline") ? exit_sites_away : 0;
+  if (counts_.contains("under way")) say("Sites that are under way go on by themselves; repeat the command to check.");
+  int code = 0;
+  for (const auto& [state, count] : counts_) {
+    if (state == "queued" || state == "offline" || state == "under way" || state == "planned")
+      code = exit_sites_away;
+    else if (state != "applied" && state != "unchanged" && state != "accepted" && state != "without a bundle")
+      return 1;
+  }
+  return code;
 }
 
 }  // namespace edgelog::cli

@@ -26,7 +26,8 @@ std::vector<std::string> Waves::next() {
 std::string Waves::finish(Done applied, std::size_t failed) {
   done_.sites += applied.sites;
   done_.messages += applied.messages;
-  if (20 * failed > stage_sites_) return "more than 5 % of the wave failed";
+  failed_ = 20 * failed > stage_sites_;
+  if (failed_) return "more than 5 % of the wave failed";
   if (is_proven() || waiting_.empty()) return {};
   return "no site has mapped a message with it; repeat the command to try the next site, or add --allow-idle";
 }

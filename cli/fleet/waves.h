@@ -23,6 +23,7 @@ class Waves {
   std::string finish(Done applied, std::size_t failed);
   // Whether it has earned the trust for sites that nobody watches, such as those that are offline.
   bool is_proven() const { return done_.sites > 0 && (done_.messages > 0 || !needs_messages_); }
+  bool has_failed() const { return failed_; }  // too many of the last wave
   const std::deque<std::string>& waiting() const { return waiting_; }
 
  private:
@@ -30,6 +31,7 @@ class Waves {
   const std::size_t total_;
   const bool needs_messages_;
   Done done_;
+  bool failed_ = false;
   std::size_t stage_sites_ = 0;  // of the last wave, with those that an earlier command has served
 };
 

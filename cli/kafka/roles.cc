@@ -9,6 +9,7 @@
 #include "cli/model/watched.h"
 #include "common/audit/entry.h"
 #include "common/fleet/declaration.h"
+#include "common/fleet/stored_download.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "common/uplink/commands.h"
@@ -134,6 +135,7 @@ void Granting::gateway() {
     topics.emplace_back(own);
   for (const auto own : {uplink::outcomes_topic, fleet::handovers_topic}) topics.emplace_back(own);
   allow({read, write, create, describe_configs}, Resource::topic, topics);
+  allow({read}, Resource::topic, {std::string(fleet::releases_topic)});
   allow({read}, Resource::topic, {watch_topic});  // The register says who may take a site's commands.
   allow({read}, Resource::group, given("groups", {"edgelog-gateway"}));
   allow_on_cluster(describe_configs);

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cli/model/format.h"
+#include "cli/model/upgrades.h"
 #include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
 
@@ -80,6 +81,8 @@ constexpr Rule warning_rules[] = {
      "If it does not drain and no other alert says why, the site's link is too slow for its events."},
     {"order", "New settings failed at {}", "agent", "agents?show=attention",
      "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
+    {"upgrade", "An upgrade failed at {}", "agent", "agents?show=attention",
+     "The site runs its earlier version. Remove the cause, and run `edgelog fleet upgrade` again."},
     {"throttled", "{} held to the site rate", "agent", "agents?show=attention",
      "Its backlog waits at the site. Find the device that sends so much, or raise `site_rates` at the gateways."},
     {"limit", "Clients refused by a limit of {}", "broker", "",
@@ -192,6 +195,8 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
         {"unwell", agent.name, problem, agent.health->received_ms, problem.substr(0, problem.find(": "))});
   if (std::string failed = agent.failed_order(); !failed.empty())
     findings.push_back(finding_by_reason("order", agent.name, std::move(failed)));
+  if (std::string failed = failed_upgrade(agent); !failed.empty())
+    findings.push_back(finding_by_reason("upgrade", agent.name, std::move(failed)));
 }
 
 void examine_fleet(const Snapshot& snapshot, Findings& findings) {

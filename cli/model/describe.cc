@@ -4,6 +4,7 @@
 
 #include "cli/model/alerts.h"
 #include "cli/model/format.h"
+#include "cli/model/upgrades.h"
 #include "common/text/base64.h"
 #include "common/text/utf8.h"
 
@@ -122,6 +123,8 @@ void describe(Document& out, const Agent& agent) {
   out.put("health", agent.health_name());
   out.put_texts("problems", agent.problems());
   out.put("failed_order", agent.failed_order());
+  out.put("upgrade", upgrade_text(agent));
+  out.put("failed_upgrade", failed_upgrade(agent));
   out.put("bundle", agent.health ? agent.health->report.running.bundle : "");
   out.put("bundle_version", agent.health ? agent.health->report.running.digest : "");
   out.put("alarms", agent.alarms);

@@ -6,6 +6,7 @@
 
 #include "cli/model/alerts.h"
 #include "cli/model/search_text.h"
+#include "cli/model/upgrades.h"
 
 namespace edgelog::cli {
 namespace {
@@ -80,7 +81,8 @@ int urgency(const Agent& agent) {
                              agent.twin() || agent.unwell() || agent.misplaced() ? as_bad_as_blocked : 0);
   const bool devices_missed = agent.devices_silent || agent.silent_devices > 0;
   return (agent.alarms > 0 ? 1000 : 0) + 16 * state + (devices_missed ? 8 : 0) + (agent.gaps > 0 ? 4 : 0) +
-         (agent.clock_wrong() || !agent.failed_order().empty() ? 2 : 0) + (agent.low_batteries > 0 ? 1 : 0);
+         (agent.clock_wrong() || !agent.failed_order().empty() || !failed_upgrade(agent).empty() ? 2 : 0) +
+         (agent.low_batteries > 0 ? 1 : 0);
 }
 
 int urgency(const SiteSummary& site) {

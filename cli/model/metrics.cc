@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/model/format.h"
+#include "cli/model/upgrades.h"
 
 namespace edgelog::cli {
 namespace {
@@ -118,7 +119,8 @@ void expose(Exposition& out, const Agent& agent) {
   const auto problem = [&](std::string_view which) {
     out.labels(labelled("agent", agent.name) + "," + labelled("problem", which));
     out.add("edgelog_fleet_agent_problem", 1,
-            "Present while the agent has the problem: blocked, log_full, clock, unwell, twin, misplaced or order.");
+            "Present while the agent has the problem: blocked, log_full, clock, unwell, twin, misplaced, order or "
+            "upgrade.");
   };
   if (agent.state >= AgentState::blocked) problem(agent.state_name());
   if (current && agent.clock_wrong()) problem("clock");
@@ -126,6 +128,7 @@ void expose(Exposition& out, const Agent& agent) {
   if (agent.twin()) problem("twin");
   if (agent.misplaced()) problem("misplaced");
   if (!agent.failed_order().empty()) problem("order");
+  if (!failed_upgrade(agent).empty()) problem("upgrade");
 }
 
 // Sites choose these texts, so their number is limited.

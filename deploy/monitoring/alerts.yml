@@ -188,6 +188,15 @@ groups:
           cause: "It has refused or reverted its bundle."
           remedy: "Correct the bundle and run `edgelog fleet apply` again."
 
+      - alert: EdgelogSiteUpgradeFailed
+        expr: edgelog_fleet_agent_problem{problem="upgrade"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Site {{ $labels.agent }} does not run its newest version"
+          cause: "It has refused or reverted an upgrade."
+          remedy: "`edgelog agent list` names the cause. Remove it, and run `edgelog fleet upgrade` again."
+
       - alert: EdgelogSiteSilent
         expr: edgelog_site_problem{problem="silent"}
         for: 5m

@@ -101,6 +101,8 @@ void list_metrics(const Bridge& bridge, const client::Client& client, MetricList
   list.add("edgelog_gateway_reports_dropped_total", "Reports that did not reach the log; they are asked for again.",
            bridge.courier().sites_topic().dropped());
   list.add("edgelog_gateway_orders_total", "Orders sent to sites, including repeats.", courier.orders);
+  list.add("edgelog_gateway_download_bytes_total", "Bytes of new versions sent to sites.",
+           bridge.courier().downloads().bytes_sent());
   list.add("edgelog_gateway_questions_total", "Questions sent to sites.", courier.questions);
   const OutboxMetrics& outbox = bridge.outbox_metrics();
   list.add("edgelog_gateway_answer_messages_total", "MQTT messages with answers.", outbox.messages);

@@ -370,6 +370,8 @@ void Bridge::state_came(const std::string& agent, const UplinkMessage& message) 
 void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& message) {
   if (auto poll = uplink::command_poll_in(message.payload))
     return commands_.core().polled(ports_.timer.now(), agent, std::move(*poll));
+  if (auto request = uplink::download_request_in(message.payload))
+    return courier_.download_request(agent, std::move(*request));
   if (const auto document = uplink::document_in(message.payload)) {
     if (!courier_.document(agent, *document, message.properties)) metrics_.bad_messages.add();
     return;

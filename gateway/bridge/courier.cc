@@ -1,5 +1,7 @@
 #include "gateway/bridge/courier.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -14,7 +16,7 @@ namespace {
 constexpr std::size_t documents_at_once = 50, document_bytes_at_once = 512 << 10;
 constexpr Duration documents_pause = milliseconds(50), failed_fetch_pause = seconds(1);
 constexpr std::size_t outgoing_bytes_max = 4 << 20, declarations_max = 1000, bookmarks_max = 10 * declarations_max;
-constexpr int unanswered_max = 8;
+constexpr int unanswered_max = 8, failed_reads_max = 3;
 
 }  // namespace
 
@@ -23,14 +25,15 @@ Courier::Courier(Ports ports, Events events)
       events_(std::move(events)),
       sites_(fleet::sites_topic, OwnTopic::Start::beginning, ports_.client, ports_.timer, site_events()),
       questions_(fleet::questions_topic, OwnTopic::Start::end, ports_.client, ports_.timer,
-                 {[this](const OwnTopic::Record& record) { question_record(record); }, [] {}, [] {}, events_.changed}) {
-}
+                 {[this](const OwnTopic::Record& record) { question_record(record); }, [] {}, [] {}, events_.changed}),
+      releases_(fleet::releases_topic, OwnTopic::Start::end, ports_.client, ports_.timer, {}) {}
 
 OwnTopic::Events Courier::site_events() {
   return {[this](const OwnTopic::Record& record) { site_record(record); },
           [this] {
             caught_up_ = true;
             stamps_.caught_up(ports_.timer.now());
+            downloads_.caught_up(ports_.timer.now());
           },
           [this] {
             caught_up_ = false;
@@ -38,6 +41,7 @@ OwnTopic::Events Courier::site_events() {
             bookmarks_.clear();
             command_secret_.clear();
             stamps_.forget_log(ports_.timer.now());
+            downloads_.forget_log();
           },
           events_.changed};
 }
@@ -67,6 +71,10 @@ void Courier::site_record(const OwnTopic::Record& record) {
   if (const auto topic = fleet::bookmarked_topic(record.key)) return bookmark_record(*topic, record);
   if (record.key == fleet::command_secret_key)
     command_secret_ = fleet::decode_command_secret(record.value.value_or(""));
+  if (const auto sha256 = fleet::download_of_key(record.key)) {
+    if (!releases_.exists()) ports_.client.refresh_metadata();
+    return downloads_.stored(*sha256, fleet::decode_stored_download(*sha256, record.value.value_or("")));
+  }
   const auto key = fleet::parse_key(record.key);
   if (!key) return;
   const Instant now = ports_.timer.now();
@@ -79,12 +87,50 @@ void Courier::site_record(const OwnTopic::Record& record) {
     std::optional<LoggedReport> report;
     if (const auto read = record.value ? fleet::decode_report_record(*record.value) : std::nullopt) {
       report = LoggedReport{read->report.run, read->hash, read->twin};
+      if (!read->report.upgrade.key.empty()) report->upgrade = read->report.upgrade.received;
       events_.named(key->agent, {read->report.site, read->twin, !caught_up_});
     }
     stamps_.logged(now, key->agent, std::move(report));
+  } else if (key->kind == fleet::Kind::upgrade) {
+    upgrade_record(key->agent, record);
   } else if (key->kind == fleet::Kind::forgotten) {
     events_.forgotten(key->agent, record.value && *record.value == fleet::forgotten_mark);
   }
+}
+
+void Courier::upgrade_record(const std::string& agent, const OwnTopic::Record& record) {
+  std::optional<LoggedOrder> logged;
+  std::optional<Downloads::Ordered> ordered;
+  if (record.value && record.value->size() <= uplink::signed_bytes_max) {
+    logged = LoggedOrder{fleet::short_hash(*record.value), record.offset};
+    // The document follows the line with its signature, which only the site checks.
+    if (const auto order = fleet::decode_upgrade_order(record.value->substr(record.value->find('\n') + 1)))
+      ordered = Downloads::Ordered{logged->hash, order->download.sha256};
+  }
+  downloads_.ordered(agent, std::move(ordered));
+  stamps_.logged_upgrade(ports_.timer.now(), agent, std::move(logged));
+}
+
+void Courier::download_request(const std::string& agent, uplink::DownloadRequest request) {
+  if (caught_up_ && stamps_.serves(agent)) downloads_.requested(ports_.timer.now(), agent, std::move(request));
+}
+
+void Courier::send_parts() {
+  const auto from = downloads_.send(ports_.timer.now(), [this](const std::string& agent, Bytes payload) {
+    return ports_.uplink.answer(uplink::ack_topic(agent), payload);
+  });
+  if (!from) return;
+  releases_.read(
+      *from,
+      [this](const OwnTopic::Record& record) {
+        if (record.value) downloads_.block(record.key, *record.value);
+        return true;
+      },
+      [this, from](Offset next) {
+        failed_reads_ = next > *from ? 0 : std::min(failed_reads_ + 1, failed_reads_max);
+        downloads_.fetched(ports_.timer.now(), next > *from);
+        events_.changed();
+      });
 }
 
 void Courier::unforget(const std::string& agent) { sites_.write(fleet::key_of(fleet::Kind::forgotten, agent), "{}"); }
@@ -142,8 +188,7 @@ void Courier::fetch_orders() {
       [this, from](Offset next) {
         const Instant now = ports_.timer.now();
         // If it is still due, compaction has removed it, and a later record will say so.
-        if (const auto gone = stamps_.to_send().find(from); next > from && gone != stamps_.to_send().end())
-          stamps_.sent(now, gone->second);
+        if (next > from && stamps_.to_send().contains(from)) stamps_.sent(now, from);
         fetch_at_ = next > from ? now : now + failed_fetch_pause;
         events_.changed();
       });
@@ -154,9 +199,10 @@ bool Courier::take_order(const OwnTopic::Record& record) {
   const auto due = stamps_.to_send().find(record.offset);
   if (due == stamps_.to_send().end() || !record.value) return true;
   const std::string agent = due->second;
-  if (record.key != fleet::key_of(fleet::Kind::order, agent)) return true;  // the topic has been replaced
-  queue(agent, {uplink::Document::order, *record.value});
-  stamps_.sent(ports_.timer.now(), agent);
+  const bool is_upgrade = record.key == fleet::key_of(fleet::Kind::upgrade, agent);
+  if (!is_upgrade && record.key != fleet::key_of(fleet::Kind::order, agent)) return true;  // the topic was replaced
+  queue(agent, {is_upgrade ? uplink::Document::upgrade : uplink::Document::order, *record.value});
+  stamps_.sent(ports_.timer.now(), record.offset);
   metrics_.orders.add();
   return true;
 }
@@ -193,17 +239,24 @@ void Courier::tick() {
   if (!ports_.uplink.connected()) return;
   if (now >= publish_at_ && (!outgoing_.empty() || !stamps_.to_ask().empty())) publish();
   if (now >= fetch_at_ && can_fetch_orders()) fetch_orders();
+  if (now >= downloads_.send_due()) send_parts();
 }
 
 Instant Courier::deadline() const {
   Instant at = std::min({sites_.deadline(), questions_.deadline(), stamps_.deadline()});
   if (!ports_.uplink.connected()) return at;
+  at = std::min(at, downloads_.send_due());
   if (!outgoing_.empty() || !stamps_.to_ask().empty()) at = std::min(at, publish_at_);
   return can_fetch_orders() ? std::min(at, fetch_at_) : at;
 }
 
 std::string Courier::problem() const {
   if (sites_.denied()) return denial_text("read and write", fleet::sites_topic);
+  if (failed_reads_ == failed_reads_max && !downloads_.is_idle(ports_.timer.now()))
+    return fmt::format(
+        "sites wait for their upgrade: this gateway cannot read topic {}; check its rights, and repeat "
+        "`edgelog fleet upgrade`",
+        fleet::releases_topic);
   return questions_.denied() ? denial_text("read and write", fleet::questions_topic) : "";
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// Carries reports and answers from the sites to the log, and orders and questions from the log to the sites. It reads
-// none of them but the reports, and can neither sign nor change an order. gateway/core/stamps.h decides what is due.
+// Carries reports and answers from the sites to the log, and orders, questions and downloads from the log to the sites.
+// It can neither sign nor change any of them. gateway/core/stamps.h and downloads.h decide what is due.
 // Owner's thread only.
 #include <deque>
 #include <functional>
@@ -10,6 +10,7 @@
 #include "common/fleet/declaration.h"
 #include "gateway/bridge/own_topic.h"
 #include "gateway/bridge/uplink.h"
+#include "gateway/core/downloads.h"
 #include "gateway/core/stamps.h"
 
 namespace edgelog::gateway {
@@ -48,10 +49,11 @@ class Courier {
   void unforget(const std::string& agent);
   // False: it is malformed, or of a kind that sites do not send.
   bool document(const std::string& agent, uplink::Carried document, const UserProperties& properties);
+  void download_request(const std::string& agent, uplink::DownloadRequest request);
 
   void tick();
   Instant deadline() const;
-  // What the log's rights keep it from doing; empty: nothing.
+  // What the log keeps it from doing; empty: nothing.
   std::string problem() const;
   // The topics that are declared for commands. Null until edgelog.sites has been read to its end.
   using Declarations = std::map<std::string, fleet::Declaration>;
@@ -63,6 +65,7 @@ class Courier {
   // Empty until it has been read.
   const std::string& command_secret() const { return command_secret_; }
   const CourierMetrics& metrics() const { return metrics_; }
+  const Downloads& downloads() const { return downloads_; }
   const OwnTopic& sites_topic() const { return sites_; }
 
  private:
@@ -70,6 +73,7 @@ class Courier {
   void site_record(const OwnTopic::Record& record);
   void declaration_record(const std::string& topic, const OwnTopic::Record& record);
   void bookmark_record(const std::string& topic, const OwnTopic::Record& record);
+  void upgrade_record(const std::string& agent, const OwnTopic::Record& record);
   void question_record(const OwnTopic::Record& record);
   bool report_came(const std::string& agent, std::string_view report, const UserProperties& properties);
   bool answer_came(const std::string& agent, std::string_view answer);
@@ -78,11 +82,15 @@ class Courier {
   bool take_order(const OwnTopic::Record& record);
   void queue(const std::string& agent, uplink::Carried document);
   void publish();
+  void send_parts();
 
   const Ports ports_;
   const Events events_;
   Stamps stamps_;
+  Downloads downloads_;
   OwnTopic sites_, questions_;
+  OwnTopic releases_;     // It is never followed, only read where a site needs it.
+  int failed_reads_ = 0;  // of that topic, in a row
   bool caught_up_ = false;
   Declarations declarations_;
   std::map<std::string, fleet::Bookmark> bookmarks_;

@@ -25,6 +25,10 @@ bool Stamps::Site::lacks_order(Instant now) const {
   return order && stamp && stamp->order && *stamp->order != order->hash && now >= twin_until();
 }
 
+bool Stamps::Site::lacks_upgrade(Instant now) const {
+  return upgrade && stamp && report && report->upgrade && *report->upgrade != upgrade->hash && now >= twin_until();
+}
+
 Stamps::Site* Stamps::find_or_add(const std::string& agent) {
   if (const auto found = sites_.find(agent); found != sites_.end()) return &found->second;
   if (sites_.size() >= stamped_sites_max || !uplink::valid_agent_id(agent)) return nullptr;
@@ -37,6 +41,7 @@ void Stamps::review(Instant now, const std::string& agent, Site& site) {
   timers_.erase({std::exchange(site.timer, never), agent});
   to_ask_.erase(agent);
   if (site.order) to_send_.erase(site.order->offset);
+  if (site.upgrade) to_send_.erase(site.upgrade->offset);
   if (!caught_up_ || !site.online || !owned_[site.shard]) return;
   const auto is_due = [&](Instant at) {
     if (at > now) site.timer = std::min(site.timer, at);
@@ -46,6 +51,7 @@ void Stamps::review(Instant now, const std::string& agent, Site& site) {
   is_due(site.by_stamps.until());
   if (site.lacks_report(now) && is_due(site.ask.at)) to_ask_.insert(agent);
   if (site.order && site.lacks_order(now) && is_due(site.send.at)) to_send_[site.order->offset] = agent;
+  if (site.upgrade && site.lacks_upgrade(now) && is_due(site.send_upgrade.at)) to_send_[site.upgrade->offset] = agent;
   if (site.timer != never) timers_.emplace(site.timer, agent);
 }
 
@@ -64,7 +70,7 @@ void Stamps::heard(Instant now, const std::string& agent, const std::optional<up
   site->online = true;
   if (stamp && stamp != site->stamp) {
     if (!site->stamp || stamp->report != site->stamp->report) site->ask = {};
-    if (!site->stamp || stamp->run != site->stamp->run) site->send = {};
+    if (!site->stamp || stamp->run != site->stamp->run) site->send = site->send_upgrade = {};
     site->by_stamps.heard(now, stamp->run);
     site->stamp = stamp;
   }
@@ -102,6 +108,15 @@ void Stamps::logged(Instant now, const std::string& agent, std::optional<LoggedO
   review(now, agent, *site);
 }
 
+void Stamps::logged_upgrade(Instant now, const std::string& agent, std::optional<LoggedOrder> order) {
+  Site* const site = find_or_add(agent);
+  if (site == nullptr) return;
+  if (site->upgrade) to_send_.erase(site->upgrade->offset);
+  site->upgrade = std::move(order);
+  site->send_upgrade = {};
+  review(now, agent, *site);
+}
+
 void Stamps::caught_up(Instant now) {
   if (!std::exchange(caught_up_, true)) review_all(now);
 }
@@ -112,6 +127,7 @@ void Stamps::forget_log(Instant now) {
   for (auto& [agent, site] : sites_) {
     site.report.reset();
     site.order.reset();
+    site.upgrade.reset();
     site.ask = {};
   }
 }
@@ -130,9 +146,10 @@ void Stamps::asked(Instant now, const std::string& agent) {
   review(now, name, site);
 }
 
-void Stamps::sent(Instant now, const std::string& agent) {
-  auto& [name, site] = *sites_.find(agent);
-  site.send = {now + pause_after(site.send.count), site.send.count + 1};
+void Stamps::sent(Instant now, Offset order) {
+  auto& [name, site] = *sites_.find(to_send_.at(order));
+  Retry& retry = site.upgrade && site.upgrade->offset == order ? site.send_upgrade : site.send;
+  retry = {now + pause_after(retry.count), retry.count + 1};
   review(now, name, site);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // Compares what each site says of itself with what edgelog.sites holds. Until they agree, it asks the site for its
-// report or has its order sent, with growing pauses. It keeps hashes and offsets only, and nothing that must survive:
+// report or has its orders sent, with growing pauses. It keeps hashes and offsets only, and nothing that must survive:
 // a gateway that starts reads the topic, and calls its sites. Pure.
 #include <map>
 #include <optional>
@@ -17,6 +17,8 @@ namespace edgelog::gateway {
 struct LoggedReport {
   std::string run, hash;
   bool twin = false;
+  // The hash of the last upgrade order that came, if any; nothing: the site takes no upgrades.
+  std::optional<std::string> upgrade = {};
 };
 
 struct LoggedOrder {
@@ -35,6 +37,7 @@ class Stamps {
   // Records of the topic; nothing for one that removes its key.
   void logged(Instant now, const std::string& agent, std::optional<LoggedReport> report);
   void logged(Instant now, const std::string& agent, std::optional<LoggedOrder> order);
+  void logged_upgrade(Instant now, const std::string& agent, std::optional<LoggedOrder> order);
   // Nothing is decided before the topic has been read to its end.
   void caught_up(Instant now);
   void forget_log(Instant now);
@@ -47,7 +50,7 @@ class Stamps {
   const std::set<std::string>& to_ask() const { return to_ask_; }
   const std::map<Offset, std::string>& to_send() const { return to_send_; }
   void asked(Instant now, const std::string& agent);
-  void sent(Instant now, const std::string& agent);
+  void sent(Instant now, Offset order);
 
   // Whether a report that has come is to be written. True once for each request.
   bool takes_report(Instant now, const std::string& agent);
@@ -63,8 +66,8 @@ class Stamps {
     bool online = false, awaits_report = false;
     std::optional<uplink::Stamp> stamp;
     std::optional<LoggedReport> report;
-    std::optional<LoggedOrder> order;
-    Retry ask, send;
+    std::optional<LoggedOrder> order, upgrade;
+    Retry ask, send, send_upgrade;
     // Twins at one MQTT server push each other out. At two servers they overwrite each other's report.
     Twins by_stamps, by_log;
     Instant was_twin_until{};  // the log said so when this gateway started
@@ -73,6 +76,7 @@ class Stamps {
     Instant twin_until() const { return std::max({by_stamps.until(), by_log.until(), was_twin_until}); }
     bool lacks_report(Instant now) const;
     bool lacks_order(Instant now) const;
+    bool lacks_upgrade(Instant now) const;
   };
 
   Site* find_or_add(const std::string& agent);

@@ -17,7 +17,7 @@ export async function load(route, api) {
 const levels = { online: 'ok', blocked: 'critical', log_full: 'critical' };
 const connection = (a) => status(levels[a.state] ?? 'warning', label(a.state));
 const state = (a) => (a.health === 'twin' ? status('critical', 'Cloned') : a.health === 'unwell' && a.state === 'online' ? status('critical', 'Trouble') : connection(a));
-const troubles = (a) => [a.health === 'twin' && 'Two machines use this name. Stop the copy and enrol it under a name of its own.', a.claim && `Wrong site: ${a.claim}`, ...a.problems, a.failed_order].filter(Boolean);
+const troubles = (a) => [a.health === 'twin' && 'Two machines use this name. Stop the copy and enrol it under a name of its own.', a.claim && `Wrong site: ${a.claim}`, ...a.problems, a.failed_order, a.failed_upgrade].filter(Boolean);
 const labels = (a) => Object.entries(a.labels).filter(([, value]) => value).map(([name, value], i) =>
   [i > 0 && ', ', h('a', { href: `#/agents?${new URLSearchParams({ label: `${name}=${value}` })}` }, `${name}=${value}`)]);
 const clock = (a) => status(['ok', 'unknown'].includes(a.clock) ? 'ok' : 'warning', a.clock === 'ok' ? 'OK' : label(a.clock));
@@ -73,7 +73,7 @@ const details = (a, context, { now } = context) => h('div', {},
     a.written_bytes_per_day > 0 && ['Disk writes', `${size(a.written_bytes_per_day)} a day${a.flash ? ', on flash' : ''}`],
     a.link_bytes_per_s > 0 && ['Link rate', `${size(a.link_bytes_per_s)}/s`],
     Number.isFinite(a.link_round_trip_ms) && ['Round trip', `${a.link_round_trip_ms} ms`],
-    ['Clock', clock(a)], ['Version', a.software], ['Gateway', a.gateway], a.host ? ['Host', a.host] : ['Health', 'Unknown'],
+    ['Clock', clock(a)], ['Version', a.software], a.upgrade && !a.failed_upgrade && ['Upgrade', a.upgrade], ['Gateway', a.gateway], a.host ? ['Host', a.host] : ['Health', 'Unknown'],
     a.site && ['Site', link('sites', a.site)], a.bundle && ['Bundle', `${a.bundle}, version ${a.bundle_version}`], labels(a).length > 0 && ['Labels', labels(a)]]),
   section('Devices', a.listed.failure ? h('p', { class: 'muted' }, a.listed.failure) : deviceTable(a.listed, context, a.site)),
   section('Streams at the last heartbeat', streams(a)),

@@ -20,7 +20,7 @@ class StampsTest : public ::testing::Test {
     for (const Instant end = now + time; now < end; now = now + seconds(1)) {
       stamps.tick(now);
       for (; !stamps.to_ask().empty(); ++count.first) stamps.asked(now, *stamps.to_ask().begin());
-      for (; !stamps.to_send().empty(); ++count.second) stamps.sent(now, stamps.to_send().begin()->second);
+      for (; !stamps.to_send().empty(); ++count.second) stamps.sent(now, stamps.to_send().begin()->first);
     }
     return count;
   }
@@ -53,6 +53,18 @@ TEST_F(StampsTest, LostMessagesAreRepeatedMoreAndMoreRarelyUntilBothSidesAgree) 
   log_report("r", "h");
   hear("r", "h", "o");
   EXPECT_EQ(pass(seconds(3600)), std::pair(0, 0));
+}
+
+TEST_F(StampsTest, AnUpgradeGoesToASiteThatHasConsentedUntilItsReportNamesIt) {
+  stamps.caught_up(now);
+  hear("r", "h");
+  log_report("r", "h");
+  stamps.logged_upgrade(now, "a1", LoggedOrder{"u", Offset{5}});
+  EXPECT_EQ(pass(seconds(60)).second, 0);
+  stamps.logged(now, "a1", LoggedReport{"r", "h", false, ""});
+  EXPECT_EQ(pass(seconds(60)).second, 3);
+  stamps.logged(now, "a1", LoggedReport{"r", "h", false, "u"});
+  EXPECT_EQ(pass(seconds(3600)).second, 0);
 }
 
 TEST_F(StampsTest, AnOrderGoesOnlyToAManagedSiteThatIsOnlineAndOurs) {

@@ -1,0 +1,111 @@
+#include "cli/commands/upgrade.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "cli/commands/site_flags.h"
+#include "cli/fleet/site_table.h"
+#include "cli/fleet/upgrade_rollout.h"
+#include "common/io/files.h"
+
+namespace edgelog::cli {
+namespace {
+
+Result<enrol::Key> read_release_key(const Call& call) {
+  constexpr std::string_view how =
+      "`openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out release.key` makes one";
+  if (!call.has("key")) return Error{Code::invalid, fmt::format("--key is required: the secret release key; {}", how)};
+  const auto pem = read_given_file(call.text("key"));
+  TRY(pem);
+  if (auto key = enrol::Key::from_private_pem(*pem); key && key->is_p256()) return std::move(*key);
+  if (pem->find("ENCRYPTED") != std::string::npos)
+    return Error{Code::invalid, "--key: the key has a passphrase; pass it as --key <(openssl pkey -in FILE)"};
+  return Error{Code::invalid, fmt::format("--key: expected a secret key on the curve P-256, in PEM format; {}", how)};
+}
+
+Result<std::vector<std::string>> chosen_agents(const Call& call, const Snapshot& snapshot) {
+  const std::vector<std::string> names = call.texts("agent"), labels = call.texts("label");
+  TRY(check_labels(labels, snapshot.agents));
+  for (const std::string& name : names)
+    if (!find_named(snapshot.agents, name))
+      return Error{Code::invalid,
+                   fmt::format("--agent: there is no agent \"{}\"; `edgelog agent list` shows all", name)};
+  std::vector<std::string> chosen;
+  for (const Agent& agent : snapshot.agents)
+    if ((names.empty() || std::ranges::count(names, agent.name) > 0) &&
+        std::ranges::all_of(labels, [&](const std::string& one) { return agent.has_label(one); }))
+      chosen.push_back(agent.name);
+  if (chosen.empty())
+    return Error{Code::invalid, "no site is chosen, so nothing was sent; `edgelog agent list` shows all"};
+  return chosen;
+}
+
+Outcomes planned_outcomes(const UpgradePlan& plan) {
+  Outcomes outcomes;
+  for (const UpgradeSite& site : plan.sites) outcomes[site.agent] = {"planned"};
+  return outcomes;
+}
+
+}  // namespace
+
+Status fleet_sign(Call& call) {
+  const auto key = read_release_key(call);
+  TRY(key);
+  auto archives = read_archives(call.words);
+  TRY(archives);
+  for (Archive& archive : *archives) {
+    sign_archive(archive, *key);
+    const std::string path = archive.path + std::string(signature_suffix);
+    TRY(io::replace_file(path, archive.signed_release + '\n', 0644));
+    const fleet::Release& signed_one = archive.release;
+    if (call.has("json"))
+      TRY(print_json([&](Document& out) {
+        out.put("name", path);
+        out.put("version", signed_one.version.number);
+        out.put("processor", signed_one.processor);
+        out.put("key", signed_one.key);
+      }));
+    else
+      print_line(printable(fmt::format("Wrote {}: {} for {}, signed with the key {}", path, signed_one.version.number,
+                                       signed_one.processor, signed_one.key)));
+  }
+  return Ok{};
+}
+
+Status fleet_upgrade(Call& call) {
+  const auto trial = duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", "10m");
+  TRY(trial);
+  TRY(timeout);
+  const auto archives = read_upgrade_archives(call.words);
+  TRY(archives);
+  const std::string& version = archives->newest.front().release.version.number;
+  call.concerned = "version " + version;
+  TRY(call.connect());
+  SiteLog log(call.cluster());
+  const Signer signer(call.text("dir"));
+  if (!call.has("dry-run")) TRY(signer.sign({}));  // a missing sudo shows before the question
+  TRY(log.read_on());
+  TRY(log.refresh_online());
+  const auto agents = chosen_agents(call, log.snapshot());
+  TRY(agents);
+  const auto plan = plan_upgrade(*agents, *archives, {call.cluster(), log});
+  TRY(plan);
+
+  RolloutTally tally(call.has("json"));
+  tally.add("before", plan->settled);
+  if (!plan->sites.empty())
+    for (const std::string& line : upgrade_costs(*plan, log)) tally.say(line);
+  TRY(flush_output());
+  if (call.has("dry-run")) {
+    tally.add("dry run", planned_outcomes(*plan));
+  } else {
+    if (!plan->sites.empty() && !call.has("yes"))
+      TRY(confirm("A site that has passed its trial cannot return to an older version.", version));
+    TRY(roll_out_upgrade(*plan, {call.cluster(), log, signer, *trial, *timeout}, call.has("allow-idle"), tally));
+  }
+  call.exit_code = tally.finish();
+  return Ok{};
+}
+
+}  // namespace edgelog::cli

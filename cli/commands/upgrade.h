@@ -1,0 +1,10 @@
+#pragma once
+// `edgelog fleet sign` and `edgelog fleet upgrade`; cli/fleet does the work.
+#include "cli/commands/call.h"
+
+namespace edgelog::cli {
+
+Status fleet_sign(Call& call);
+Status fleet_upgrade(Call& call);
+
+}  // namespace edgelog::cli

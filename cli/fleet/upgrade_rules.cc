@@ -1,0 +1,112 @@
+#include "cli/fleet/upgrade_rules.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+namespace edgelog::cli {
+namespace {
+
+using fleet::UpgradeState;
+
+constexpr std::int64_t download_spared_ms = 86'400'000;
+
+bool has_received_upgrade(const KnownSite& site) {
+  return site.record && site.upgrade && site.record->report.upgrade.received == site.upgrade->hash;
+}
+
+bool is_failure(UpgradeState state) { return state == UpgradeState::refused || state == UpgradeState::reverted; }
+
+bool runs_release(const fleet::UpgradeStatus& status, const fleet::Release& release) {
+  if (!status.base.empty()) return status.base == release.sha256;
+  // A Debian package has other files than the archive of its version.
+  return status.running.number == release.version.number &&
+         std::is_gteq(fleet::compare(status.running, release.version));
+}
+
+std::string upgrade_obstacle(const KnownSite& site, const fleet::Release& release) {
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  const std::strong_ordering age = fleet::compare(status.running, release.version);
+  if (std::is_gt(age)) return fmt::format("it runs a later build, of {}, and no site goes back", status.running.number);
+  if (std::is_eq(age)) return "it runs other files under this very version";
+  if (site.record->twin) return "two machines use this name; enrol one of them under another";
+  if (!status.obstacle.empty()) return status.obstacle;
+  if (status.key.empty()) return "it has not consented; run `sudo edgelog-agent upgrades on --key FILE` there";
+  if (status.key != release.key)
+    return fmt::format("it trusts the key {}, but the archive is signed with {}", status.key, release.key);
+  if (status.state == UpgradeState::trial && status.version != release.version.number)
+    return fmt::format("it is trying {}; repeat the command when that has ended", status.version);
+  return "";
+}
+
+}  // namespace
+
+bool has_open_upgrade(const KnownSite& site) {
+  if (!site.upgrade || !site.record) return false;
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  if (!has_received_upgrade(site)) return true;
+  return status.state != UpgradeState::applied && !is_failure(status.state);
+}
+
+bool has_failed_with(const KnownSite& site, const fleet::Release& release) {
+  if (!site.record) return false;
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  return status.version == release.version.number && is_failure(status.state);
+}
+
+std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fleet::Release* release) {
+  if (!site.record || site.record->report.upgrade.processor.empty())
+    return SiteOutcome{"skipped", "its agent is of 0.5 or earlier, and needs one last upgrade by hand"};
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  if (release == nullptr)
+    return SiteOutcome{"skipped", fmt::format("no archive is for its processor, {}", status.processor)};
+  if (runs_release(status, *release)) {
+    const bool was_tried = status.state == UpgradeState::applied && status.version == release->version.number;
+    return SiteOutcome{"unchanged", "", was_tried ? status.events : 0};
+  }
+  std::string why = upgrade_obstacle(site, *release);
+  if (why.empty()) return std::nullopt;
+  return SiteOutcome{"skipped", std::move(why)};
+}
+
+std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::Release& release) {
+  if (!site.record) return SiteOutcome{"replaced", "another command has forgotten it"};
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  // Only what the site runs counts as success, whatever it says of its order.
+  if (runs_release(status, release) && status.state != UpgradeState::trial)
+    return SiteOutcome{"applied", "", status.version == release.version.number ? status.events : 0};
+  if (!site.upgrade || site.upgrade->files != release.sha256)
+    return SiteOutcome{"replaced", "another command has changed its order"};
+  if (!has_received_upgrade(site) || !is_failure(status.state)) return std::nullopt;
+  return SiteOutcome{std::string(fleet::name_of(status.state)), status.reason};
+}
+
+SiteOutcome overdue_upgrade(const KnownSite& site, bool online) {
+  // Its last report may be from before its trial, so it may be the new version's victim whatever that says.
+  if (!online) return {"silent", "it has gone offline"};
+  if (!has_received_upgrade(site)) return {"silent", "it has not confirmed the order"};
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  if (status.state == UpgradeState::downloading) return {"under way", "it is still downloading"};
+  if (status.state == UpgradeState::waiting) return {"under way", status.reason};
+  return {"silent", "its trial has not ended"};
+}
+
+std::vector<fleet::StoredDownload> unused_downloads(const std::map<std::string, fleet::StoredDownload>& downloads,
+                                                    const std::map<std::string, KnownSite>& sites, WallMillis now) {
+  std::set<std::string> ordered, bases;
+  for (const auto& [agent, site] : sites) {
+    if (site.record) bases.insert(site.record->report.upgrade.base);
+    if (!has_open_upgrade(site)) continue;
+    ordered.insert(site.upgrade->download);
+    bases.insert({site.upgrade->files, site.upgrade->base});
+  }
+  std::vector<fleet::StoredDownload> unused;
+  for (const auto& [sha256, entry] : downloads) {
+    const bool is_base = entry.download.base.empty() && bases.contains(entry.files);
+    if (!is_base && !ordered.contains(sha256) && entry.stored_ms < now.value() - download_spared_ms)
+      unused.push_back(entry);
+  }
+  return unused;
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,105 @@
+#include "cli/fleet/upgrade_sender.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "cli/adapters/terminal.h"
+#include "cli/fleet/upgrade_rules.h"
+#include "cli/kafka/writer.h"
+#include "cli/model/format.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::size_t upgrades_signed_at_once = 500;
+constexpr Duration upgrade_poll = milliseconds(250);
+
+struct AwaitedSite {
+  const UpgradeSite* site;
+  Instant give_up;
+  std::int64_t progress = 0;
+};
+
+// It never counts a repeated trial, so that no site can keep the command waiting.
+std::int64_t upgrade_progress(const KnownSite& site) {
+  if (!site.record || !site.upgrade || site.record->report.upgrade.received != site.upgrade->hash) return 0;
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  return status.state == fleet::UpgradeState::trial ? 102 : 1 + std::clamp<std::int64_t>(status.percent, 0, 100);
+}
+
+}  // namespace
+
+bool UpgradeSender::is_under_way(const UpgradeSite& site) const {
+  const KnownSite& known = log.site(site.agent);
+  return has_open_upgrade(known) && known.upgrade->download == site.download.sha256 &&
+         known.upgrade->release == fleet::short_hash(fleet::encode(site.archive->release));
+}
+
+Status UpgradeSender::send(Sites sites) const {
+  const std::string author = author_name();
+  while (!sites.empty()) {
+    std::vector<std::string> keys, documents;
+    for (; !sites.empty() && keys.size() < upgrades_signed_at_once; sites = sites.subspan(1)) {
+      const UpgradeSite& site = *sites.front();
+      const KnownSite& known = log.site(site.agent);
+      if (is_under_way(site)) continue;
+      const std::int64_t seen =
+          std::max(known.record ? known.record->report.upgrade.serial : 0, known.upgrade ? known.upgrade->serial : 0);
+      keys.push_back(fleet::key_of(fleet::Kind::upgrade, site.agent));
+      documents.push_back(fleet::encode(fleet::UpgradeOrder{site.agent, serial_after(seen), author, trial,
+                                                            site.archive->signed_release, site.download}));
+    }
+    TRY(write_signed(cluster, signer, keys, documents));
+    show_progress(fmt::format("Signing: {} left", plural(std::ssize(sites), "order")));
+  }
+  return log.read_on();
+}
+
+Result<Outcomes> UpgradeSender::await(Sites sites, const std::string& title) const {
+  std::vector<AwaitedSite> open;
+  open.reserve(sites.size());
+  for (const UpgradeSite* site : sites) open.push_back({site, io::boottime_now() + trial + timeout});
+  Outcomes outcomes;
+  while (true) {
+    const Instant now = io::boottime_now();
+    std::erase_if(open, [&](const AwaitedSite& one) {
+      auto outcome = upgrade_outcome(log.site(one.site->agent), one.site->archive->release);
+      if (outcome) outcomes[one.site->agent] = std::move(*outcome);
+      return outcome.has_value();
+    });
+    std::int64_t on_trial = 0;
+    for (AwaitedSite& one : open) {
+      const std::int64_t progress = upgrade_progress(log.site(one.site->agent));
+      if (progress > one.progress) one = {one.site, now + trial + timeout, progress};
+      if (one.progress > 101) ++on_trial;
+    }
+    if (std::ranges::all_of(open, [&](const AwaitedSite& one) { return now >= one.give_up; })) break;
+    show_progress(fmt::format("{}: {} downloading, {} on trial, {} done", title,
+                              count_text(std::ssize(open) - on_trial), count_text(on_trial),
+                              count_text(std::ssize(outcomes))));
+    cluster.pause(upgrade_poll);
+    // A broker that restarts meanwhile must not end a rollout.
+    if (const Status read = log.read_on(); !read && read.error().code != Code::timeout) return read.error();
+  }
+  if (open.empty()) return outcomes;
+  TRY(log.refresh_online());
+  TRY(log.read_on());
+  for (const AwaitedSite& one : open) {
+    const KnownSite& known = log.site(one.site->agent);
+    outcomes[one.site->agent] = upgrade_outcome(known, one.site->archive->release)
+                                    .value_or(overdue_upgrade(known, log.is_online(one.site->agent)));
+  }
+  return outcomes;
+}
+
+Result<std::int64_t> UpgradeSender::withdraw(const std::vector<std::string>& agents) const {
+  Writer writer(cluster, std::string(fleet::sites_topic));
+  for (const std::string& agent : agents)
+    if (has_open_upgrade(log.site(agent)))
+      TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::upgrade, agent)), std::nullopt));
+  TRY(writer.flush());
+  return std::int64_t{writer.stored().events};
+}
+
+}  // namespace edgelog::cli

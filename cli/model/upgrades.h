@@ -1,0 +1,16 @@
+#pragma once
+// What lists and alerts say about a site's upgrade from the server.
+#include <string>
+
+#include "cli/model/fleet.h"
+
+namespace edgelog::cli {
+
+// Why it does not run the version of its newest upgrade order; empty if it runs that or a later one, or may yet.
+std::string failed_upgrade(const Agent& agent);
+// That, or how far it is with an upgrade; empty: there is none.
+std::string upgrade_text(const Agent& agent);
+// Whether it takes upgrades, and with which key.
+std::string upgrade_consent_text(const Agent& agent);
+
+}  // namespace edgelog::cli
