@@ -66,21 +66,18 @@ Status replace_for_owner(const std::string& named, std::string_view content, con
   return Ok{};
 }
 
-// Whoever owns a folder on the way to a file can make it a link to any other file, so root must not write there.
-Status give_up_root_in(std::filesystem::path folder) {
-  for (; ::geteuid() == 0 && folder.has_relative_path(); folder = folder.parent_path()) {
-    struct stat found{};
-    if (::lstat(folder.c_str(), &found) == 0 && found.st_uid != 0) return io::become(found.st_uid, found.st_gid);
-    TRY(io::become_owner_of(folder));  // root's own link may lead to another user's folder
-  }
-  return Ok{};
+// Whoever owns the file's folder, or the data folder around it, can make it a link to any other file.
+Status give_up_root_in(const std::filesystem::path& folder, const std::filesystem::path& data) {
+  if ((folder / "").lexically_normal().string().starts_with((data / "").lexically_normal().string()))
+    TRY(io::become_owner_of(data));
+  return io::become_owner_of(folder);
 }
 
 Status store_device_password(const ListenPlan& plan) {
   TRY(io::make_folder(plan.data));
   std::error_code ignored;
   const std::filesystem::path folder = std::filesystem::absolute(plan.users_file, ignored).parent_path();
-  TRY(give_up_root_in(folder));
+  TRY(give_up_root_in(folder, plan.data));
   // Two commands at once must not overwrite each other's user.
   const io::OwnedDescriptor lock(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!lock || ::flock(lock.get(), LOCK_EX) != 0) return io::system_error("lock", folder);
