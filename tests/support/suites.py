@@ -58,7 +58,8 @@ class Writer:
             command.insert(0, ROOT / 'tests/alone.sh')
         if needs := arguments('needs', items):
             command[:0] = [sys.executable, '-m', 'tests.support.downloads', *needs, '--']
-        return command
+        # It ends a suite that hangs before ctest does, which would lose the output.
+        return [sys.executable, ROOT / 'tools/failures.py', 'first', MINUTES[suite.tier] * 60, *command]
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session):
@@ -74,7 +75,7 @@ class Writer:
         for suite, items in self.suites.items():
             properties = {
                 'LABELS': f'{suite.tier};{suite.name.partition(".")[0]}',
-                'TIMEOUT': MINUTES[suite.tier] * 60,
+                'TIMEOUT': (MINUTES[suite.tier] + 1) * 60,
                 'WORKING_DIRECTORY': ROOT,
                 'ENVIRONMENT': f'PYTHONPATH={PYTHONPATH}',
                 'RESOURCE_LOCK': ';'.join(arguments('lock', items)),
