@@ -292,6 +292,8 @@ class Demo:
             service.stop()
         for site in self.sites:
             site.stop()
+        if self.reader.is_alive():  # Python may crash if it exits while librdkafka's threads run.
+            self.reader.join(10)
         self.stack.stop()
         if self.brokers:
             self.brokers.stop()

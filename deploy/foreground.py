@@ -3,13 +3,24 @@ stop, and leaves nothing behind."""
 from __future__ import annotations
 
 import contextlib
+import os
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
 from procs import Stopped, Trouble, ignore_stops, raise_when_stopped, say
+
+
+def drop_unwritable_output() -> None:
+    """Python flushes once more when it exits, and exits with 120 if that fails."""
+    for stream in (sys.stdout, sys.stderr):
+        try:
+            stream.flush()
+        except OSError:
+            os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
 def run(name: str, work: Callable[[Path, contextlib.ExitStack], int], data: str | None = None,
@@ -20,8 +31,11 @@ def run(name: str, work: Callable[[Path, contextlib.ExitStack], int], data: str 
     raise_when_stopped()
     started, folder = contextlib.ExitStack(), data
     try:
-        folder = folder or tempfile.mkdtemp(prefix=f'edgelog-{name}-')
-        return work(Path(folder), started)
+        try:
+            folder = folder or tempfile.mkdtemp(prefix=f'edgelog-{name}-')
+            return work(Path(folder), started)
+        finally:
+            ignore_stops()  # A closed terminal fails a write and sends SIGHUP, in either order.
     except Stopped as stopped:
         say(f'{stopped}: stopping')
         return stopped_code
@@ -29,9 +43,9 @@ def run(name: str, work: Callable[[Path, contextlib.ExitStack], int], data: str 
         say(f'{name}: {trouble}')
         return 1
     finally:
-        ignore_stops()
         started.close()
         if folder and not data:
             shutil.rmtree(folder, ignore_errors=True)
         if farewell:
             say(farewell)
+        drop_unwritable_output()

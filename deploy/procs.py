@@ -5,6 +5,7 @@ gateway), on ports derived from one base: Kafka base, MQTT +100, broker's admin 
 Mosquitto of agent k +400+k, agent's admin +500+k, its devices' +600+k, the agent's port for devices +700+k. Nothing
 outlives this process: a child gets SIGKILL from the kernel when its parent is gone (PR_SET_PDEATHSIG).
 """
+import contextlib
 import ctypes
 import json
 import os
@@ -12,6 +13,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -23,6 +25,7 @@ import mosquitto  # noqa: E402  (beside this file)
 LIBC = ctypes.CDLL(None, use_errno=True)
 PR_SET_PDEATHSIG = 1
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+POSTPONED = threading.local()  # has `stops` while that thread is within stops_postponed()
 ROOT = Path(__file__).resolve().parent.parent
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # a proxy cannot reach our loopback
 
@@ -50,9 +53,25 @@ def raise_when_stopped() -> None:
     def stop(number, _):
         if not told:
             told.append(number)
-            raise Stopped(signal.Signals(number).name)
+            stopped = Stopped(signal.Signals(number).name)
+            if not hasattr(POSTPONED, 'stops'):
+                raise stopped
+            POSTPONED.stops.append(stopped)
     for number in STOP_SIGNALS:  # also where a shell started us in the background, with SIGINT ignored
         signal.signal(number, stop)
+
+
+@contextlib.contextmanager
+def stops_postponed():
+    """Raises Stopped only after the block. During a start it would lose the child, and Python discards what is raised in
+    its hooks around fork()."""
+    stops = POSTPONED.stops = []
+    try:
+        yield
+    finally:
+        del POSTPONED.stops
+        if stops:
+            raise stops[0]
 
 
 def ignore_stops() -> None:
@@ -103,7 +122,7 @@ class Process:
         self.log.parent.mkdir(parents=True, exist_ok=True)
         # Paho up to 1.3.13 would ask these proxies even for loopback, whatever no_proxy says.
         inherited = {name: value for name, value in os.environ.items() if name not in ('http_proxy', 'https_proxy')}
-        with open(self.log, 'ab') as log:
+        with open(self.log, 'ab') as log, stops_postponed():
             self.child = subprocess.Popen(self.command, stdin=self.stdin or subprocess.DEVNULL, stdout=log, stderr=log,
                                           preexec_fn=dies_with(os.getpid()), start_new_session=True,
                                           env={**inherited, **(self.environment or {})})

@@ -1,6 +1,7 @@
 """stack_test.py --bin DIR: what deploy/up.py and deploy/demo.py promise, as real processes: one line on stdout, two
 side by side, a directory that is continued, ports in use named, and nothing left behind, however they end. Exit code
 77 where the programs, Mosquitto or confluent_kafka are not there."""
+import contextlib
 import json
 import os
 import pty
@@ -35,15 +36,12 @@ def base_port():
 
 def children(pid):
     """All descendants that run."""
-    found = []
-    for task in Path(f'/proc/{pid}/task').glob('*/children'):
-        try:
-            listed = task.read_text()
-        except (FileNotFoundError, ProcessLookupError):  # the thread has ended
-            continue
-        for child in listed.split():
-            found += [int(child), *children(int(child))]
-    return found
+    ended, listed = contextlib.suppress(FileNotFoundError, ProcessLookupError), []
+    with ended:
+        for thread in os.listdir(f'/proc/{pid}/task'):
+            with ended:
+                listed += map(int, Path(f'/proc/{pid}/task/{thread}/children').read_text().split())
+    return [each for child in listed for each in (child, *children(child))]
 
 
 def runs(pid):
@@ -62,7 +60,7 @@ class Script:
         self.out, self.err = self.folder / 'stdout', self.folder / 'stderr'
         self.temporary = self.folder / 'tmp'
         self.temporary.mkdir()
-        environment = {**os.environ, 'TMPDIR': str(self.temporary), 'PATH': path + os.environ['PATH'], 'PYTHONUNBUFFERED': '1'}
+        environment = {**os.environ, 'TMPDIR': str(self.temporary), 'PATH': path + os.environ['PATH'], 'PYTHONUNBUFFERED': ''}
         with open(self.out, 'wb') as out, open(self.err, 'wb') as err:
             self.process = subprocess.Popen(
                 [sys.executable, ROOT / 'deploy' / name, '--bin', BIN, *map(str, flags)], stdin=subprocess.DEVNULL,
@@ -75,6 +73,17 @@ class Script:
         if text not in file.read_text():
             raise AssertionError(f'ended with {self.process.returncode}: {self.err.read_text()}')
         self.seen.update(children(self.process.pid))
+
+    def watch(self, terminal, text):
+        """Gives what the terminal has shown up to that text."""
+        shown, until = b'', time.monotonic() + 2 * SECONDS
+        while text not in shown:
+            assert self.process.poll() is None and time.monotonic() < until, f'no {text}: {self.err.read_text()}'
+            if select.select([terminal], [], [], 1)[0]:
+                with contextlib.suppress(OSError):  # it has ended
+                    shown += os.read(terminal, 4096)
+        self.seen.update(children(self.process.pid))
+        return shown
 
     def endpoints(self):
         self.wait_for(self.out, '\n')
@@ -312,16 +321,10 @@ class Demo(unittest.TestCase):
             self.skipTest(f'no terminal to be had: {none}')
         demo = self.demo(terminal=theirs)
         os.close(theirs)
-        shown, until = b'', time.monotonic() + SECONDS
-        while b'read by the consumer' not in shown:  # the live view
-            self.assertLess(time.monotonic(), until, shown)
-            if select.select([ours], [], [], 1)[0]:
-                shown += os.read(ours, 4096)
-        self.assertIn(b'\x1b[2J', shown)
-        demo.seen.update(children(demo.process.pid))
+        self.assertIn(b'\x1b[2J', demo.watch(ours, b'read by the consumer'))  # the live view
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGINT):  # as often as one likes
             demo.process.send_signal(number)
-        self.assertEqual(demo.process.wait(SECONDS), 130)
+        self.assertEqual(demo.process.wait(SECONDS), 130, demo.err.read_text())
         demo.end()
         os.close(ours)
         self.assertRegex(demo.err.read_text(), r'^SIG\w+: stopping\neverything is stopped, nothing is left behind\n$')
@@ -331,12 +334,40 @@ class Demo(unittest.TestCase):
         ours, theirs = pty.openpty()
         demo = self.demo(terminal=theirs)
         os.close(theirs)
-        self.assertTrue(os.read(ours, 1))
-        wait_until(lambda: len(demo.seen.update(children(demo.process.pid)) or demo.seen) >= 3, 'it starts', SECONDS)
+        demo.watch(ours, b'read by the consumer')
+        self.assertGreaterEqual(len(demo.seen), 3)
         os.close(ours)
-        self.assertEqual(demo.process.wait(SECONDS), 1)
-        self.assertIn('nothing is left behind', demo.err.read_text())
+        self.assertEqual(demo.process.wait(SECONDS), 1, demo.err.read_text())
+        self.assertRegex(demo.err.read_text(), r'demo: .*Input/output error\neverything is stopped, nothing is left behind\n$')
         self.assertEqual((demo.end(), demo.left_behind()), (1, []))
+
+
+class Foreground(unittest.TestCase):
+    """Signals at the worst moments. Each program sends its own, so the moment is exact."""
+
+    def run_work(self, *lines, **more):
+        program = ('import foreground, os, procs, signal, sys\ndef work(folder, started):\n    '
+                   + '\n    '.join(lines) + '\nsys.exit(foreground.run("test", work, farewell="clean"))')
+        done = subprocess.run([sys.executable, '-c', program], stderr=subprocess.PIPE, text=True, timeout=SECONDS,
+                              env={**os.environ, 'PYTHONUNBUFFERED': ''}, **more)
+        return done.returncode, done.stderr.splitlines()
+
+    def test_a_signal_during_a_start_stops_that_process_too(self):
+        self.assertEqual(self.run_work(
+            'child = procs.Process("child", ["sleep", "1000"], folder / "log")',
+            'started.callback(lambda: procs.say(f"child: {child.stop()}"))',
+            'os.register_at_fork(after_in_parent=lambda: signal.raise_signal(signal.SIGTERM))',
+            'child.start()'), (130, ['SIGTERM: stopping', 'child: -15', 'clean']))
+
+    def test_a_signal_while_trouble_is_told_changes_nothing(self):
+        self.assertEqual(self.run_work(
+            'class Gone(OSError): __str__ = lambda _: signal.raise_signal(signal.SIGHUP) or "gone"',
+            'raise Gone()'), (1, ['test: gone', 'clean']))
+
+    def test_output_that_cannot_be_written_keeps_the_exit_code(self):
+        with open('/dev/full', 'w') as full:
+            self.assertEqual(self.run_work('print("unsent")', 'signal.raise_signal(signal.SIGHUP)', stdout=full),
+                             (130, ['SIGHUP: stopping', 'clean']))
 
 
 def setup_module():
