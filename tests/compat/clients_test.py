@@ -6,12 +6,11 @@ from tests.support.harness import scenario
 PROGRAM = 'tests.compat.run'
 
 
-@pytest.mark.network
 def test_one_broker():
     scenario(PROGRAM)
 
 
-@pytest.mark.network
+@pytest.mark.needs('kafkajs')
 def test_three_brokers():
     scenario(PROGRAM, '--nodes', '3')
 

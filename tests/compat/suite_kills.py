@@ -15,11 +15,18 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from tests.compat import kafka, packages
 from tests.compat.cases import Case
 from tests.compat.raw import Connection
+from tests.support.harness import until
 
 PARTITIONS = 3
 ELECTION_NOT_NEEDED = 84
 PER_SECOND = 200
 JAVA = ['java', '-Xmx128m', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp']
+
+
+def knows_leaders(port, topic):
+    with Connection(port) as broker:
+        listed = broker.call('Metadata', 10, topics=None)['topics']
+    return any(each['name'] == topic and all(one['leader'] >= 0 for one in each['partitions']) for each in listed)
 
 
 class Client:
@@ -65,6 +72,11 @@ class Client:
                 assert known == int(told['value']), f'{self.name}: {known} and {told["value"]} at offset {told["offset"]}'
         return found
 
+    def await_first_record(self):
+        """Also returns if the client has failed, which its test then reports."""
+        until(lambda: self.records('read') or self.reader.poll() is not None or self.writer.poll(),
+              lambda: f'a first record; {self.errors("write")}; {self.errors("read")}', pause=0.05)
+
     def stop(self):
         for process in (self.writer, self.reader):
             process.kill()
@@ -87,6 +99,13 @@ class Kills(Case):
                 getattr(cls, f'start_{name}')(name)
             except kafka.Unavailable as why:
                 cls.missing[name] = why
+        # kafkajs gives up, with any broker, if a connection closes while it starts. On a busy machine that takes seconds.
+        try:
+            for client in cls.clients.values():
+                client.await_first_record()
+        except BaseException:
+            cls.tearDownClass()
+            raise
         cls.target.begin_kills()
 
     @classmethod
@@ -98,6 +117,9 @@ class Kills(Case):
     @classmethod
     def start_client(cls, name, write, read, environment=None, **more):
         cls.admin.create_topics([NewTopic(f'kills-{name}', PARTITIONS, 3)])[f'kills-{name}'].result(30)
+        # The reader of kcat ends if the broker that it asks has not yet heard of the topic.
+        for port in range(cls.target.brokers.base_port, cls.target.brokers.base_port + cls.target.nodes):
+            until(lambda port=port: knows_leaders(port, f'kills-{name}'), f'the broker at {port} knows the topic', pause=0.05)
         cls.clients[name] = Client(name, cls.folder, write, read, environment=environment or {}, **more)
 
     @classmethod
