@@ -3,7 +3,7 @@ import json
 import shutil
 import subprocess
 
-from procs import Process, ready, write_text
+from procs import Process, metrics, ready, write_text
 from sites import agent_config
 
 from tests.agent.mqtt_wire import Client
@@ -40,6 +40,10 @@ class CommandCase(harness.TestCase):
         self.cloud.produce('setpoints', [{'key': f'ams/{device}', 'value': json.dumps({'celsius': celsius})}],
                            headers={'correlation-id': name})
 
+    def await_offline(self):
+        """Until then the gateway hands commands to the run that has ended, and their outcome would be `unknown`."""
+        harness.until(lambda: metrics(self.stack.admins()[0]).get('edgelog_gateway_agents_online') == 0, 'the site is offline')
+
     def outcome(self, name, *devices):
         def find():
             for device in devices:
@@ -55,6 +59,7 @@ class ThroughMosquitto(CommandCase):
         self.send('unheard', 'office-1', 17)
         self.assertIn('no client', self.outcome('unheard')['reason'])
         site.agent.stop()
+        self.await_offline()
         image = shutil.copytree(site.data / 'log', self.folder / 'image')
         device = self.device(site.server_port)
         self.send('first', 'office-1', 18)
@@ -69,6 +74,7 @@ class ThroughMosquitto(CommandCase):
         self.assertEqual(self.device(site.server_port).settle(), [])
 
         site.agent.kill()
+        self.await_offline()
         shutil.rmtree(site.data / 'log')
         shutil.copytree(image, site.data / 'log')
         site.agent.start()

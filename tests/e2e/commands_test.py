@@ -28,6 +28,11 @@ def now_ms():
     return int(time.time() * 1000)
 
 
+def start_of_an_open_window():
+    """For windows of a second. An event that arrives after its window's end would be a correction."""
+    return (now_ms() // 1000 + 5) * 1000
+
+
 def until(probe, what):
     return harness.until(probe, what, SECONDS, pause=0.1)
 
@@ -188,7 +193,7 @@ class Daily(BuildingTest):
         query = world.start_query('wishes', 'sql = "SELECT key, max(c) AS setpoint FROM wishes GROUP BY key"\nto = "setpoints"\n'
                                             'from.wishes = { c = "number" }\nwindow = "1s"\nwait = "0s"\n')
         self.addCleanup(query.stop)
-        wished_ms = (now_ms() // 1000 + 1) * 1000
+        wished_ms = start_of_an_open_window()
         world.produce('wishes', [{'key': 'ams/office-8', 'value': '{"c":19}', 'timestamp': wished_ms}])
         outcome, = until(lambda: world.outcomes('office-8'), 'the outcome')
         self.assertEqual((outcome['outcome'], outcome['sent_ms'], outcome['command']), ('published', wished_ms, {'setpoint': 19}))
@@ -292,7 +297,7 @@ class History(BuildingTest):
                               self.folder / 'state', '--queries', self.folder / 'queries', '--admin', admin)
         self.addCleanup(queries.stop)
         until(lambda: queries.must_run() or ready(f'http://{admin}'), 'the queries run')
-        wished_ms = (now_ms() // 1000 + 1) * 1000
+        wished_ms = start_of_an_open_window()
         world.produce('wishes', [{'key': 'ams/office-5', 'value': '{"c":19}', 'timestamp': wished_ms}])
         until(lambda: world.thermostats.setpoints('office-5'), 'the first result is carried out')
         world.produce('wishes', [{'key': 'ams/office-5', 'value': '{"c":21}', 'timestamp': wished_ms}])
