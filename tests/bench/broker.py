@@ -15,7 +15,9 @@ producer    1 KiB records with acks=all into one partition; the broker syncs bef
             The other, `sealed`, sends one finished batch of 1 MB again and again, so that the broker is the limit.
             Before each round, the earlier ones are flushed and leave the page cache. Otherwise the cache grows into memory
             that was never used, which some virtual machines hand out more slowly than their disk writes.
-            `disk_mb_per_s` is the rate of one writer that appends as much to a plain file, and syncs every 4 MiB
+            `disk_mb_per_s` is the rate of one writer that appends as much to a plain file, and syncs every 4 MiB.
+            It is a baseline and not the disk's limit: it varies from minute to minute, and the broker can exceed it.
+            With --tls, librdkafka is the limit, since it writes two TLS records for most messages of 1 KiB
 
 Nothing here asserts: it prints figures.
 """

@@ -23,7 +23,8 @@ of the rounds after that. "x1.50" behind a peer's figure is ours divided by thei
 JRE, and mvn once; NATS needs Go once.
 
 All three replicas share one disk. After each of our loads, three writers append the same amount to plain files and sync every
-4 MiB. That is a baseline for the state of the disk, not its limit.
+4 MiB. That is a baseline for the state of the disk, not its limit. The disk takes each record three times, so it bounds
+our rate and sets our p99. On two cores the processor bounds Apache Kafka, whose three JVMs share them.
 
 Nothing here asserts: it prints figures, and one line of JSON for each part.
 """

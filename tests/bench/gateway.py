@@ -5,6 +5,9 @@ edgelog-agents also takes the place of Mosquitto; in `tls`, edgelog-sites connec
 agents. The gateway and the
 broker are the real programs. A gateway is judged by the processor time that a batch costs it, which other
 processes on the machine do not change.
+
+In `tls`, Mosquitto is the limit. It needs an open file for each site and has one thread, which TLS handshakes keep busy while
+the sites return, so more cores carry few more sites. The sites fill a small machine, and their delay then varies widely.
 """
 import contextlib
 import importlib.util

@@ -2,7 +2,8 @@
 
 The members are the newest confluent-kafka (group_members.py). Every partition gets four records a second. A partition
 counts as unread between two polls that return records of it, so 0.25 s is the least. The 99 joins and one whole round
-warm the brokers up. Rounds begin at random moments, since members hear of a change with their next heartbeat."""
+warm the brokers up. Rounds begin at random moments, since members hear of a change with their next heartbeat.
+Apache Kafka's default heartbeat is 5 s and ours is 2 s, which accounts for much of the difference."""
 import argparse
 import json
 import os

@@ -6,6 +6,12 @@
 
 All cases run side by side, each site in a network namespace of its own. Link figures are IP bytes in both directions on
 a veth without loss or delay. Months are projections to 30 days; the output says how each was made.
+On a metered link, pings must still come within the four minutes of many NATs, and make up most of an idle month.
+ext4 without a journal can add 4 KiB of metadata to the write of a lone event.
+
+With --thin, the link sets the figures and not the processor. Sites use the kernel's own TCP and congestion control. At 500 B/s,
+headers, acknowledgements, heartbeats and doors take a fifth of the bytes, and the link is idle for a fifth of the time: more
+bytes under way would raise the rate a little, but door events would miss their limit.
 """
 import datetime
 import itertools

@@ -7,6 +7,9 @@ all of them. Each system repeats rounds until it stops improving, and the rate i
 then measured at 1,000 messages a second. Processor time and memory are those of all of a system's programs, without
 the devices and the consumer.
 
+On two cores, the processor bounds edgelog's rate: the agent's loop takes most, nearly half of that in the kernel's TCP, and
+then the site's Mosquitto. The bridge's rate varies widely.
+
   ./run bench path
   ./run bench path --quick --only alone nats-mqtt
 """

@@ -1,4 +1,4 @@
-"""Every comparison with a peer that docs/benchmarks.md lists, one after the other.
+"""The comparisons with Apache Kafka, Kafka Connect and a bare Mosquitto, one after the other.
 
   ./run bench peers
 

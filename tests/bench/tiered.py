@@ -7,7 +7,8 @@ memory    the highest peak of a broker after tiering and reading, minus that aft
 start     seconds until all restarted brokers are ready, and until an emptied one is; at one and ten times the history
 
 Records are random bytes, which the tier cannot compress. Uploads are due every 2 s, so that each round has some.
-Maven Central has no S3 plugin for Apache Kafka, so the bucket itself is the peer. The last line is JSON.
+Maven Central has no S3 plugin for Apache Kafka, so the bucket itself is the peer.
+The untiered p99 follows the disk, so its multiples vary by half. The last line is JSON.
 """
 from __future__ import annotations
 

@@ -7,6 +7,8 @@ at the end all replicas hold the same bytes. `pauses_s` says how long a partitio
 median and the worst. Exit code 0: all held; 1: not; 77: this Python has no librdkafka, or the faults that
 need network namespaces were left out.
 
+A stop takes longest to notice: librdkafka looks for timeouts once a second, and may try the stopped broker again.
+
   ./run e2e cluster
   ./run e2e cluster --seconds 600 --seed 7
   ./run e2e cluster kill stop          only these faults

@@ -4,6 +4,7 @@
   ./run bench connect --rounds 1 --records 50000
 
 One Kafka Connect process runs all rounds, and is warmed until they stop improving.
+Its sink is a minimal one on PostgreSQL's JDBC driver, in tests/connect/java. A ratio is the median of the rounds' ratios.
 It is tuned: 5,000 records a poll and rewritten batches. Times run from the first row, or the first change of a row,
 to the last, so that no start is measured. Memory is the peak resident size of the worker. Needs a JRE and Maven."""
 import argparse

@@ -5,7 +5,12 @@ interval join that pairs each reading with the same device's readings of the 15 
 is slow at the last two, so they get a half and a tenth of the records.
 
 A round replays one partition of each input, and lasts from its first record until its last offset and result are
-committed. The results of each side's last round are checked.
+committed. The results of each side's last round are checked. Both commit every second, but we also commit as soon as we have
+caught up. In rounds of a few seconds that favours our rate, so compare processor time too. Kafka Streams keeps its stores in
+memory, except for the interval join, where its default RocksDB is far faster.
+
+librdkafka's work for each record bounds our filter. The join is bound by its one thread, which looks up the table and
+produces the result.
 
 `scale` gives us ten times the records: in the same five windows for the average, and over ten times as long for the
 interval join.
