@@ -109,6 +109,17 @@ def kafka_streams():
     return made(f'kafka-streams-{kafka.VERSION}', install) / 'lib/*'
 
 
+def mirror_maker():
+    """The class path of MirrorMaker 2, whose main class is org.apache.kafka.connect.mirror.MirrorMaker."""
+    def install(folder):
+        folder.mkdir()
+        mirror = ('<dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId>'
+                  f'<version>{kafka.VERSION}</version></dependency>')
+        (folder / 'pom.xml').write_text(kafka.POM.replace('</dependencies>', mirror + '</dependencies>'))
+        run('MirrorMaker', 'mvn', '-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib', cwd=folder)
+    return made(f'mirror-maker-{kafka.VERSION}', install) / 'lib/*'
+
+
 def from_pypi(requirement):
     """A folder from which this Python imports a package and what it requires."""
     def install(folder):

@@ -1,22 +1,28 @@
-"""Runs the commands of docs/kafka-tools.md against a secured broker. Neither program is in a package registry, so this
-is run by hand:
+"""Runs the recipes of docs/kafka-tools.md against a secured broker. Karapace and Kafdrop are in no package registry, so
+their tests skip unless you name them:
 
     ./run test tests/compat/recipes_test.py --karapace-python VENV/bin/python3 --kafdrop-jar kafdrop.jar"""
 import json
 import re
 import shlex
 import shutil
+import subprocess
+import time
 import urllib.error
 import urllib.request
 
 import pytest
+from procs import Stack
 
+from tests.compat import kafka, packages
 from tests.compat.secured import SecuredBroker
 from tests.support import harness
+from tests.support.agent import Agent
 
 pytestmark = pytest.mark.full
 
 PORT, REGISTRY, UI = 28_400, 'http://127.0.0.1:8081', 'http://127.0.0.1:9000'
+SECONDS = 600
 PAGE = (harness.ROOT / 'docs/kafka-tools.md').read_text()
 
 
@@ -38,20 +44,146 @@ def record_schema(*fields):
     return {'schema': json.dumps({'type': 'record', 'name': 'Bill', 'fields': typed})}
 
 
-class Recipes(harness.TestCase):
+def section(heading):
+    return PAGE.partition(f'## {heading}')[2].partition('\n## ')[0]
+
+
+def required(download):
+    try:
+        return download()
+    except kafka.Unavailable as why:
+        harness.skip(str(why))
+
+
+class Recipe(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.log = self.enterContext(SecuredBroker(self.bin, self.folder, PORT, nodes=1))
+        self.log = SecuredBroker(self.bin, self.folder, PORT, nodes=1)
+        self.log.cluster.processes[0].command += ['--remote-url', str(self.folder / 'bucket')]
+        self.enterContext(self.log)
         shutil.copy(self.log.authority.file, self.folder / 'kafka-ca.pem')
 
-    def follow(self, heading, program, installed):
+    def follow(self, heading, program, installed, changes=None):
         """Runs the section's edgelog commands, and starts its script with `installed` in place of `program`."""
-        section = PAGE.partition(f'## {heading}')[2].partition('\n## ')[0]
-        for command in re.findall(r'^sudo edgelog (.*)$', section, re.MULTILINE):
+        for command in re.findall(r'^sudo edgelog (.*)$', section(heading), re.MULTILINE):
             self.log.edgelog(*(self.folder / word if word.endswith('.password') else word for word in shlex.split(command)))
-        script = re.search(r'```sh\n(.*?)```', section, re.DOTALL)[1].replace('log.example.org:9093', self.log.brokers)
-        self.assertIn(program, script)
-        return self.start('program', 'bash', '-c', f'cd {self.folder}\n' + script.replace(program, f'exec {installed}'))
+        script = re.search(r'```sh\n(.*?)```', section(heading), re.DOTALL)[1]
+        for old, new in {'log.example.org:9093': self.log.brokers, program: f'exec {installed}', **(changes or {})}.items():
+            self.assertIn(old, script)
+            script = script.replace(old, new)
+        return self.start('program', 'bash', '-c', f'cd {self.folder}\n{script}')
+
+    def start_site(self):
+        """Returns a real agent of the site `ams`. Its gateway creates the topics."""
+        self.log.add_user('gateway', 'gateway')
+        stack = self.enterContext(Stack(self.bin, self.folder, PORT, ['ams'], ['doors', 'climate'], self.log.brokers,
+                                        gateway_args=['--kafka-config', self.log.config('gateway')])).start(SECONDS)
+        agent = Agent(self.bin, 'ams', self.folder / 'ams.log', '--id', 'ams', '--site', 'ams', '--data', self.folder / 'ams',
+                      '--uplink-port', stack.ports.mqtt, '--uplink-password-file', stack.passwords['ams'], lines='plain-json')
+        self.addCleanup(agent.start().close)
+        agent.await_ready(SECONDS)
+        return agent
+
+    def send(self, agent, events):
+        total = agent.acknowledged() + len(events)
+        agent.write(*events)
+        harness.wait_until(lambda: agent.acknowledged() == total, 'the log has the events', SECONDS, [agent])
+
+
+class Side:
+    """One of the two logs of a mirror, as kcat sees it."""
+
+    def __init__(self, brokers, login=None):
+        self.kcat = ['kcat', '-b', brokers, *(f'-X{key}={value}' for key, value in (login or {}).items())]
+
+    def write(self, topic, lines):
+        subprocess.run([*self.kcat, '-P', '-t', topic, '-K:', '-Hsource=test'], input='\n'.join(lines), text=True, check=True,
+                       timeout=SECONDS)
+
+    def read(self, topic):
+        """Its committed records by partition, without their offsets. A topic that does not exist has none."""
+        done = subprocess.run([*self.kcat, '-C', '-t', topic, '-o0', '-e', '-q', '-J', '-Xallow.auto.create.topics=false'],
+                              capture_output=True, timeout=SECONDS, check=False)
+        records = map(json.loads, done.stdout.decode('latin-1').split('\n')[:-1])  # headers are binary
+        return sorted(([record.get(name) for name in ('partition', 'key', 'payload', 'ts', 'headers')] for record in records),
+                      key=lambda record: record[0])
+
+
+@pytest.mark.needs('apache_kafka', 'mirror_maker')
+class MirrorMaker(Recipe):
+    # Added to the page's settings, so that offsets are copied sooner, and the tasks of a killed worker move at once.
+    HASTE = ('emit.checkpoints.interval.seconds = 5\nsync.group.offsets.interval.seconds = 5\n'
+             'buildings.scheduled.rebalance.max.delay.ms = 0\nkafka.scheduled.rebalance.max.delay.ms = 0\n')
+
+    def setUp(self):
+        self.jars = required(packages.mirror_maker)
+        required(kafka.jars)
+        super().setUp()
+        apache = kafka.ApacheKafka(PORT + 80, str(self.folder / 'apache'), **{'log.message.timestamp.after.max.ms': 3_600_000})
+        self.addCleanup(apache.stop)
+        apache.start()
+        self.address = f'127.0.0.1:{apache.port}'
+        self.ours, self.theirs = Side(self.log.brokers, self.log.login('admin')), Side(self.address)
+
+    def at_apache(self, *words):
+        done = self.call('edgelog', *words, '--brokers', self.address, '--timeout', '2m', seconds=SECONDS)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def write(self, agent, numbers):
+        self.send(agent, [{'stream': topic, 'device': f'room-{number % 7}', 'number': number}
+                          for number in numbers for topic in ('doors', 'climate')])
+        self.theirs.write('tariffs', (f'zone-{number % 7}:{number}' for number in numbers))
+
+    def await_copies(self, mirror):
+        for source, topic, target, copy in ((self.ours, 'doors', self.theirs, 'buildings.doors'),
+                                            (self.ours, 'climate', self.theirs, 'buildings.climate'),
+                                            (self.theirs, 'tariffs', self.ours, 'kafka.tariffs')):
+            records = source.read(topic)
+            self.assertTrue(records, topic)
+            harness.until(lambda target=target, copy=copy, records=records:
+                          mirror.must_run() or len(target.read(copy)) >= len(records), lambda: mirror.tail(40), SECONDS, 2)
+            self.assertEqual(target.read(copy), records, copy)
+
+    def write_odd_records(self):
+        """One from a site whose clock is a day ahead, and one of an aborted transaction."""
+        from confluent_kafka import Producer
+        producer = Producer({'bootstrap.servers': self.log.brokers, **self.log.login('admin'), 'transactional.id': 'odd'})
+        producer.init_transactions(SECONDS)
+        for value, end in (('"aborted"', producer.abort_transaction), ('"ahead"', producer.commit_transaction)):
+            producer.begin_transaction()
+            producer.produce('climate', value, 'ams/odd', timestamp=int(time.time() + 86_400) * 1000)
+            producer.flush(SECONDS)
+            end(SECONDS)
+
+    def test_each_record_is_copied_once_in_both_directions_although_it_is_killed(self):
+        agent = self.start_site()
+        self.at_apache('topic', 'create', 'tariffs', '--partitions', 2)
+        self.write(agent, range(500))
+        self.write_odd_records()
+        self.log.edgelog('topic', 'set', 'doors', 'remote.storage.enable=true', 'local.retention.ms=86400000', '--yes')
+        self.log.edgelog('group', 'seek', 'billing', '--topic', 'doors', '--to', 'end', '--yes')
+        self.at_apache('group', 'seek', 'pricing', '--topic', 'tariffs', '--to', 'end', '--yes')
+        java = shlex.join(['java', *kafka.ApacheKafka.jvm, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', str(self.jars),
+                           'org.apache.kafka.connect.mirror.MirrorMaker'])
+        mirror = self.follow('MirrorMaker 2', 'bin/connect-mirror-maker.sh', java,
+                             {'kafka.example.org:9092': self.address, '\nEOF\n': f'\n{self.HASTE}EOF\n'})
+        self.await_copies(mirror)
+        harness.until(lambda: 'billing' in self.at_apache('group', 'list') and 'pricing' in self.log.edgelog('group', 'list'),
+                      lambda: mirror.tail(40), SECONDS, 2)
+        self.assertIn('buildings.doors', self.at_apache('group', 'describe', 'billing'))
+        self.assertIn('kafka.tariffs', self.log.edgelog('group', 'describe', 'pricing'))
+        self.write(agent, range(500, 1000))
+        mirror.kill()
+        self.write(agent, range(1000, 1500))
+        self.await_copies(mirror.start())
+
+
+class NamedByHand(Recipe):
+    def setUp(self):
+        if not (self.args.karapace_python and self.args.kafdrop_jar):
+            harness.skip('needs --karapace-python and --kafdrop-jar')
+        super().setUp()
 
     def test_karapace_keeps_its_schemas_in_the_log(self):
         registry = self.follow('Karapace', 'python3 -m', f'{self.args.karapace_python} -m')
@@ -82,8 +214,3 @@ class Recipes(harness.TestCase):
             self.assertEqual((status, shown in page), (200, True), f'{path}: {page[-2000:]}')
         self.assertEqual(json.loads(http(f'{UI}/topic/doors/consumers')[1])[0]['topics'][0]['lag'], 2)
         self.assertNotIn('first of salaries', http(f'{UI}/topic/salaries/{messages}', accept='text/html')[1])
-
-
-def setup_module():
-    if not (harness.options.karapace_python and harness.options.kafdrop_jar):
-        harness.skip('needs --karapace-python and --kafdrop-jar')
