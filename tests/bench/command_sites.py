@@ -26,6 +26,15 @@ def murmur2(key: bytes) -> int:
     return (value ^ value >> 15) & 0x7fffffff
 
 
+def outcomes_packet(agent: str, sequence: int, key: str, outcome: dict[str, object], headers: dict[str, str]) -> bytes:
+    """The MQTT packet with an agent's batch of one outcome."""
+    producer = 1 << 62 | int.from_bytes(hashlib.sha256(agent.encode()).digest()[:8], 'big') >> 34 << 32
+    sealed = batch([json.dumps(outcome).encode()], producer, 0, sequence, [int(time.time() * 1000)], [key.encode()],
+                   headers=[(name.encode(), value.encode()) for name, value in headers.items()])
+    topic = f'edgelog/1/up/{murmur2(agent.encode()) % SHARDS}/{agent}/edgelog.outcomes'
+    return packet(0x30, text(topic) + sized(b'\x26' + text('p') + text('0')) + sealed)
+
+
 class Fields:
     """Reads the fields of a message in turn."""
 
@@ -46,8 +55,6 @@ class Fields:
 class Site(orders.Site):
     def __init__(self, name: str, port: int) -> None:
         self.taken, self.sequence, self.is_open = POSITION.pack(0, -1, -1), 0, False
-        self.producer = 1 << 62 | int.from_bytes(hashlib.sha256(name.encode()).digest()[:8], 'big') >> 34 << 32
-        self.up = f'edgelog/1/up/{murmur2(name.encode()) % SHARDS}/{name}/edgelog.outcomes'
         super().__init__(name, port)
         self.poll()
 
@@ -78,7 +85,6 @@ class Site(orders.Site):
         self.taken, (_, epoch, offset) = position, POSITION.unpack(position)
         outcome = {'outcome': 'published', 'by': 'site', 'agent': self.name, 'topic': 'setpoints', 'epoch': epoch,
                    'offset': offset, 'sent_ms': sent_ms, 'command': json.loads(value)}
-        sealed = batch([json.dumps(outcome).encode()], self.producer, 0, self.sequence, [int(time.time() * 1000)],
-                       [f'{self.name}/{device}'.encode()], headers=[(b'edgelog.proof', str(proof).encode())])
-        self.socket.sendall(packet(0x30, text(self.up) + sized(b'\x26' + text('p') + text('0')) + sealed))
+        self.socket.sendall(outcomes_packet(self.name, self.sequence, f'{self.name}/{device}', outcome,
+                                            {'edgelog.proof': str(proof)}))
         self.sequence += 1

@@ -15,6 +15,10 @@ from confluent_kafka.admin import AdminClient
 from procs import Trouble, get, metrics, ready, write_text
 from sites import Site
 
+from tests.agent import mqtt_wire
+from tests.bench.command_sites import outcomes_packet
+from tests.compat import kafka, packages
+from tests.compat.raw import Connection
 from tests.e2e import logs
 from tests.support import harness
 from tests.support.installation import SECONDS, Installation, free_base_port
@@ -22,6 +26,24 @@ from tests.support.thermostat import Thermostats, command_table
 
 TABLES = (command_table('brief-*', expires='2s') + command_table('state-*', latest=True) + command_table('office-*')
           + command_table(topic='hurry'))
+MIRROR = '''clusters = origin, copy
+origin.bootstrap.servers = {origin}
+copy.bootstrap.servers = {copy}
+origin->copy.enabled = true
+origin->copy.topics = setpoints, edgelog.sites
+replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+sync.topic.acls.enabled = false
+sync.topic.configs.enabled = false
+emit.heartbeats.enabled = false
+emit.checkpoints.enabled = false
+offset.storage.partitions = 1
+status.storage.partitions = 1
+replication.factor = 1
+offset-syncs.topic.replication.factor = 1
+offset.storage.replication.factor = 1
+status.storage.replication.factor = 1
+config.storage.replication.factor = 1
+'''
 
 
 def now_ms():
@@ -82,8 +104,23 @@ class Building(Installation):
         finally:
             self.site.link.restore()
 
-    def start_query(self, name, text):
-        admin = f'127.0.0.1:{self.base + 811}'
+    @contextlib.contextmanager
+    def without_gateways(self):
+        for gateway in self.stack.gateways:
+            gateway.kill()
+        try:
+            yield
+        finally:
+            for gateway in self.stack.gateways:
+                gateway.start()
+
+    def bookmark(self, topic, place):
+        """The offset in `place` from which a gateway would now read for this topic."""
+        newest = [value for key, value, _ in self.read('edgelog.sites') if key == f'bookmark/{topic}'][-1]
+        return json.loads(newest)[place]['partitions'][0]['offset']
+
+    def start_query(self, name, text, number=0):
+        admin = f'127.0.0.1:{self.base + 811 + number}'
         query = self.start(name, self.bin / 'edgelog-streams', '--brokers', self.brokers, '--data', self.folder / name,
                            '--queries', write_text(self.folder / f'{name}.toml', text), '--admin', admin)
         until(lambda: query.must_run() or ready(f'http://{admin}'), 'the query runs')
@@ -166,6 +203,20 @@ class Daily(BuildingTest):
         world.pass_marker()
         self.assertNotIn('ams/office-7', [key for key, _, _ in world.read('setpoints')])
 
+    def test_a_site_cannot_give_an_outcome_to_the_command_of_another(self):
+        world = self.world
+        name = world.command('office-12', 99)
+        true = world.outcome(name)
+        proof, = {headers['edgelog.proof'] for _, _, headers in world.read('edgelog.outcomes') if name in headers.values()}
+        forged = outcomes_packet('rtm', 0, 'ams/office-12', {**true, 'outcome': 'published', 'agent': 'rtm'},
+                                 {'edgelog.proof': proof, 'kafka_correlationId': name})
+        with contextlib.closing(mqtt_wire.Client(world.stack.ports.mqtt, 5)) as rtm:
+            rtm.ask(rtm.hello('rtm', 'rtm', password=world.stack.passwords['rtm'].read_text().strip()))
+            until(lambda: rtm.send(forged) or any('refusing outcomes of agent rtm' in gateway.tail(50)
+                                                  for gateway in world.stack.gateways), 'a gateway refuses it')
+        world.pass_marker()
+        self.assertEqual(world.outcomes('office-12'), [true])
+
     def test_an_agent_that_claims_the_site_neither_stops_nor_takes_its_commands(self):
         world = self.world
         world.run('agent', 'move', 'ams', '--site', 'ams')
@@ -234,11 +285,6 @@ class Daily(BuildingTest):
 
 @pytest.mark.full
 class History(BuildingTest):
-    def restart_gateways(self):
-        for gateway in self.world.stack.gateways:
-            gateway.kill()
-            gateway.start()
-
     def test_new_gateways_and_an_old_disk_image_repeat_nothing(self):
         world, disk, image = self.world, self.world.site.data / 'log', self.folder / 'image'
         world.site.agent.stop()
@@ -247,13 +293,38 @@ class History(BuildingTest):
         self.assertEqual(world.outcome(world.command('office-1', 15))['outcome'], 'published')
         world.site.agent.kill()
         logs.copy(image, disk)
-        waiting = world.command('office-1', 16)
-        self.restart_gateways()
+        with world.without_gateways():
+            waiting = world.command('office-1', 16)
         world.site.agent.start()
-        # A gateway may have handed it to the run that was killed.
-        published = world.outcome(waiting)['outcome'] == 'published'
+        self.assertEqual(world.outcome(waiting)['outcome'], 'published')
         world.pass_marker()
-        self.assertEqual(world.thermostats.setpoints('office-1'), [15, 16] if published else [15])
+        self.assertEqual(world.thermostats.setpoints('office-1'), [15, 16])
+
+    def test_a_command_whose_deadline_passed_days_before_a_gateway_ran_gets_its_outcome(self):
+        world = self.world
+        with world.without_gateways():
+            old = world.command('office-7', 15, timestamp=now_ms() - 3 * 86_400_000)
+        outcome = world.outcome(old)
+        self.assertEqual((outcome['outcome'], outcome['by']), ('unknown', 'server'))
+        until(lambda: world.bookmark('setpoints', 'commands') > outcome['offset'], 'the bookmark passes it')
+        world.pass_marker()
+
+    def test_a_command_whose_handover_may_have_been_deleted_is_not_published(self):
+        world = self.world
+        with world.without_gateways():
+            waiting = [world.command(device, 15) for device in ('office-8', 'state-8')]
+            world.produce('edgelog.handovers', [('lost', 'Nobody can tell what this record has said.')])
+            with Connection(world.port) as client:
+                everything = [{'name': 'edgelog.handovers', 'partitions': [{'index': 0, 'offset': -1}]}]
+                deleted, = client.call('DeleteRecords', 1, topics=everything, timeout_ms=60_000)['topics'][0]['partitions']
+            self.assertEqual(deleted['error'], 0)
+        self.assertEqual([world.outcome(name)['outcome'] for name in waiting], ['unknown', 'published'])
+        until(lambda: min(world.bookmark(topic, 'handovers') for topic in ('setpoints', 'hurry')) >= deleted['low_watermark'],
+              'the bookmarks pass what was deleted')
+        with world.without_gateways():
+            later = world.command('office-8', 16)
+        self.assertEqual(world.outcome(later)['outcome'], 'published')
+        self.assertEqual(until(lambda: world.thermostats.setpoints('office-8'), 'the device has it'), [16])
 
     def test_a_restore_expires_what_waited(self):
         world, file = self.world, self.folder / 'backup'
@@ -305,6 +376,32 @@ class History(BuildingTest):
         world.pass_marker()
         self.assertEqual(world.thermostats.setpoints('office-5'), [19])
 
+    def test_only_a_first_final_result_is_a_command_behind_queries_of_other_folders(self):
+        world = self.world
+        for number, (source, target) in enumerate((('results', 'passed'), ('passed', 'setpoints'))):
+            world.topic(source)
+            text = (f'sql = "SELECT key, coalesce(setpoint, 12) AS setpoint FROM {source}"\nto = "{target}"\n'
+                    f'from.{source} = {{ setpoint = "number?" }}\n')
+            self.addCleanup(world.start_query(f'from-{source}', text, number).stop)
+
+        def write_result(members, *marks):
+            """As a query with `early` does. Returns when it has reached the topic for commands."""
+            before = sum(key == 'ams/office-9' for key, _, _ in world.read('setpoints'))
+            value = json.dumps({'window_start_ms': now_ms(), **members}, separators=(',', ':'))
+            headers = {f'edgelog.{name}': '1' for name in ('query', 'early', *marks)}
+            world.produce('results', [('ams/office-9', value)], headers=headers)
+            until(lambda: sum(key == 'ams/office-9' for key, _, _ in world.read('setpoints')) > before, f'{value} is passed on')
+
+        write_result({'setpoint': 17, 'final': False})
+        write_result({'retracted': True}, 'replaces')
+        write_result({'setpoint': 18, 'final': False})
+        write_result({'setpoint': 19, 'final': True}, 'replaces')
+        write_result({'setpoint': 20, 'final': True}, 'replaces', 'correction')
+        write_result({'setpoint': 21, 'final': True}, 'again')
+        world.pass_marker()
+        until(lambda: world.thermostats.setpoints('office-9') and world.outcomes('office-9'), 'the command is carried out')
+        self.assertEqual(world.thermostats.setpoints('office-9'), [19])
+
     def test_a_lost_register_stops_commands_until_it_is_rebuilt(self):
         world = self.world
         admin = AdminClient(world.kafka)
@@ -324,10 +421,37 @@ class History(BuildingTest):
                 until(lambda admin=admin: 'reach no site' in get(f'{admin}/readyz')[1], 'the gateway says so')
             for topic, age in (('setpoints', '12h'), ('hurry', '2s')):
                 world.run('topic', 'set', topic, '--commands', age, '--yes')
-        self.assertEqual(world.outcome(waiting)['outcome'], 'expired')
+        self.assertEqual(world.outcome(waiting)['outcome'], 'unknown')
         world.pass_marker()
         self.assertEqual(world.thermostats.setpoints('office-3'), [])
         until(lambda: all(map(ready, world.stack.admins())), 'the gateways are ready again')
+
+
+@pytest.mark.full
+@pytest.mark.needs('mirror_maker')
+class Mirror(BuildingTest):
+    def test_a_mirrored_topic_is_not_carried_out_even_with_its_declaration(self):
+        try:
+            world, jars = self.world, packages.mirror_maker()
+        except kafka.Unavailable as why:
+            harness.skip(str(why))
+        world.run('topic', 'delete', 'setpoints', '--yes')
+        origin = self.enterContext(Installation(self.bin))
+        origin.run('topic', 'create', 'setpoints', '--commands', '12h')
+        origin.produce('setpoints', [('ams/office-1', {'setpoint': 15})], headers={'correlation-id': 'mirrored'})
+        settings = write_text(self.folder / 'mirror.properties', MIRROR.format(origin=origin.brokers, copy=world.brokers))
+        mirror = world.start('mirror', 'java', '-Xmx512m', '-XX:TieredStopAtLevel=1', '-cp', jars,
+                             'org.apache.kafka.connect.mirror.MirrorMaker', settings)
+        harness.until(lambda: mirror.must_run() or all('topic setpoints was created again' in answer_of(admin)
+                                                       for admin in world.stack.admins()),
+                      'the gateways have the copies of the topic and its declaration', 5 * SECONDS, pause=1)
+        until(lambda: world.read('setpoints'), 'the command is copied')
+        mirror.kill()
+        self.assertEqual(world.outcomes('office-1'), [])
+        world.run('topic', 'set', 'setpoints', '--commands', '12h', '--yes')
+        self.assertEqual(world.outcome('mirrored')['outcome'], 'expired')
+        world.pass_marker()
+        self.assertEqual(world.thermostats.setpoints('office-1'), [])
 
 
 @pytest.mark.full
