@@ -106,7 +106,8 @@ void CommandCarrier::read_again() {
   core_.declare(*topics_);
   bookmarkers_.clear();
   register_marked_ = misses_handovers_ = false;
-  if (topics_->empty()) return;
+  awaits_bookmarks_ = !known_declarations();  // After a restore, edgelog.sites is read again too.
+  if (topics_->empty() || awaits_bookmarks_) return;
   tail_.follow(followed_.emplace_back(register_), {});
   std::optional<fleet::LogPlace> handovers, outcomes;
   for (const auto& [name, topic] : *topics_) {
@@ -175,7 +176,8 @@ void CommandCarrier::take(const Tail::Record& record) {
 void CommandCarrier::tick() {
   due_ = false;
   if (const auto* declared = known_declarations(); declared && declarations_ != *declared) review_declarations();
-  if (!std::ranges::all_of(followed_, [this](const std::string& topic) { return tail_.follows(topic); })) read_again();
+  const auto is_followed = [this](const std::string& topic) { return tail_.follows(topic); };
+  if (awaits_bookmarks_ ? known_declarations() != nullptr : !std::ranges::all_of(followed_, is_followed)) read_again();
   if (!courier_.command_secret().empty()) core_.prove_with(courier_.command_secret());
   note_ends();
   for (const std::string& topic : followed_) tail_.hold(topic, must_hold(topic));

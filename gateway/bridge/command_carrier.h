@@ -67,7 +67,7 @@ class CommandCarrier {
   std::string fault_;
   Writing handovers_, outcomes_;
   const std::string register_;
-  bool due_ = false, register_marked_ = false, misses_handovers_ = false;
+  bool due_ = false, register_marked_ = false, misses_handovers_ = false, awaits_bookmarks_ = false;
   log::RateLimit unproven_log_{1, seconds(60)};
   record::Scratch scratch_;
   record::Compressor compressor_;

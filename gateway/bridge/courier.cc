@@ -39,7 +39,6 @@ OwnTopic::Events Courier::site_events() {
             caught_up_ = false;
             declarations_.clear();
             bookmarks_.clear();
-            command_secret_.clear();
             stamps_.forget_log(ports_.timer.now());
             downloads_.forget_log();
           },
