@@ -105,7 +105,7 @@ TEST_F(OwnTimes, LateReadingsCountNoTimeUpToOtherReadings) {
 TEST_F(OwnTimes, AnOldAllClearEndsNeitherAWaitNorAnAlarm) {
   send({{warm, 0}, {cold, 30}});
   pass(11 * minute);
-  send({{cold, 30}});
+  send({{cold, 50}});  // With the same delay again, it would show a clock that was set back.
   EXPECT_THAT(titles(), ElementsAre(raised));
 }
 
