@@ -38,8 +38,6 @@ def systemd_unit() -> bytes:
         (r'^StateDirectory=.*\nStateDirectoryMode=.*', 'ReadWritePaths=@DATA@'),
         (r'^After=.*', r'\g<0>\nRequiresMountsFor=@DATA@'),
         (r'/var/lib/edgelog-agent', '@DATA@'),
-        # An older systemd refuses calls that it does not know, such as clone3. glibc falls back only after ENOSYS.
-        (r'^SystemCallErrorNumber=.*', 'SystemCallErrorNumber=ENOSYS'),
         # A kernel for arm64 runs both of ARM's archives, whatever systemd was built for.
         (r'^SystemCallArchitectures=.*\n', ''),
     ):

@@ -1,0 +1,204 @@
+"""The launcher with real processes and no server. The test plays the part of an agent that has downloaded a version."""
+import base64
+import hashlib
+import json
+import os
+import platform
+import shutil
+import signal
+import sqlite3
+import subprocess
+from pathlib import Path
+
+from tests.support import harness
+
+PROCESSOR = {'x86_64': 'amd64', 'aarch64': 'arm64'}.get(platform.machine(), 'armhf')
+USER = os.getuid() or 65534
+# No server runs, so on trial this script claims to deliver. Afterwards it is the real agent.
+PASSES = r'''
+case "$EDGELOG_LAUNCH" in *'"role":"trial"'*)
+  socket=${EDGELOG_LAUNCH#*'"socket":'}; socket=${socket%%,*}
+  until echo '{"v":1,"trouble":"","events":7}' >&$socket; read -r -t 0.2 -n 1 -u $socket; do :; done
+  exit 0
+esac
+echo "runs as $(id -u)"
+export EDGELOG_ARCHIVE=${0%/bin/*}
+exec "$EDGELOG_ARCHIVE/agent" "$@"
+'''
+
+
+def openssl(*words, stdin=b''):
+    return subprocess.run(['openssl', *map(str, words)], input=stdin, capture_output=True, check=True).stdout
+
+
+def is_alive(pid):
+    try:
+        return Path(f'/proc/{pid}/stat').read_text().rpartition(') ')[2][0] not in 'ZX'
+    except OSError:
+        return False
+
+
+class Launcher(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.folder.chmod(0o755)
+        self.data, self.config = self.folder / 'data', self.folder / 'agent.toml'
+        self.upgrade = self.data / 'upgrade'
+        self.upgrade.mkdir(parents=True)
+        self.give_to_agent()
+        self.config.write_text(f'id = "site-1"\ndata = "{self.data}"\n[uplink]\nport = {harness.free_port()}\n'
+                               f'[manage]\nca_file = "{self.folder}/ca.pem"\n'
+                               f'[[input]]\nname = "local"\nkind = "socket"\nmapping = "json"\npath = "{self.data}/socket"\n')
+        self.config.chmod(0o644)
+        for name in 'trusted', 'other':
+            openssl('genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256', '-out', self.folder / f'{name}.key')
+            openssl('pkey', '-in', self.folder / f'{name}.key', '-pubout', '-out', self.folder / f'{name}.pub')
+        self.assertIn('takes upgrades', self.upgrades('on', '--key', self.folder / 'trusted.pub').stdout)
+        self.serial = 0
+
+    def give_to_agent(self):
+        if os.getuid() == 0:
+            subprocess.run(['chown', '-R', f'{USER}:{USER}', self.data], check=True)
+
+    def upgrades(self, *words):
+        return self.call('edgelog-agent', 'upgrades', *words, '--config', self.config)
+
+    def offer(self, script, key='trusted', processor=PROCESSOR, trial_ms=1000):
+        """Returns the version's folder."""
+        self.serial += 1
+        folder = self.upgrade / f'99.0-{self.serial}'
+        (folder / 'bin').mkdir(parents=True)
+        (folder / 'release').write_text(f'version=99.0\nbuilt={self.serial}\n')
+        (folder / 'bin/edgelog-agent').write_text(f'#!/bin/bash\n{script}\n')
+        (folder / 'bin/edgelog-agent').chmod(0o755)
+        if script == PASSES:
+            shutil.copy(self.bin / 'edgelog-agent', folder / 'agent')
+        files = sorted(path for path in folder.rglob('*') if path.is_file())
+        listing = ''.join(f'{"x" if path.stat().st_mode & 0o100 else "r"} {hashlib.sha256(path.read_bytes()).hexdigest()} '
+                          f'{path.relative_to(folder)}\n' for path in files)
+        release = json.dumps({'v': 1, 'kind': 'release', 'version': '99.0', 'built': self.serial, 'processor': processor,
+                              'sha256': hashlib.sha256(listing.encode()).hexdigest(),
+                              'bytes': sum(path.stat().st_size for path in files)})
+        signature = openssl('dgst', '-sha256', '-sign', self.folder / f'{key}.key', stdin=f'edgelog signed 1 {release}'.encode())
+        (self.upgrade / 'offer').write_text(json.dumps({
+            'v': 1, 'serial': self.serial, 'version': folder.name, 'trial_ms': trial_ms,
+            'release': f'edgelog signed 1 {base64.b64encode(signature).decode()}\n{release}'}))
+        self.give_to_agent()
+        return folder
+
+    def launch(self):
+        (self.folder / 'site.log').unlink(missing_ok=True)
+        return self.start('site', self.bin / 'edgelog-agent', '--config', self.config)
+
+    def await_text(self, site, text):
+        harness.until(lambda: text in site.tail(99) or site.must_run(), f'the log says "{text}"', pause=0.05)
+
+    def state(self):
+        path = self.upgrade / 'state'
+        return json.loads(path.read_text()) if path.exists() else {}
+
+    def run_once(self):
+        """Returns the launcher's state once a real agent runs."""
+        site = self.launch()
+        self.await_text(site, 'is ready')
+        self.assertEqual(site.stop(60), 0, site.tail())
+        return self.state()
+
+    def apply(self):
+        folder = self.offer(PASSES)
+        site = self.launch()
+        harness.until(lambda: self.state().get('phase') == 'applied' or site.must_run(), 'the version is applied')
+        self.assertIn(f'runs as {USER}\n', site.tail(99))
+        self.assertEqual(site.stop(60), 0, site.tail())
+        return folder
+
+    def test_after_an_upgrade_no_older_program_starts(self):
+        self.run_once()
+        folder = self.apply()
+        self.assertEqual(self.state()['events'], 7)
+        self.assertIn('keeps the downloaded version 99.0', self.upgrades().stdout)
+        self.assertIn(f'runs as {USER}\n', self.call('edgelog-agent', '--config', self.config, '--check-config').stdout)
+        for words in ['off'], ['on', '--key', self.folder / 'other.pub']:
+            self.assertEqual(self.upgrades(*words).returncode, 0)
+            self.assertEqual(self.run_once()['good'], folder.name)
+
+        (folder / 'added').write_text('')
+        damaged = self.call('edgelog-agent', '--config', self.config)
+        self.assertEqual(damaged.returncode, 1)
+        self.assertIn('cannot start version 99.0: its files are not those that were signed', damaged.stderr)
+
+        (self.folder / 'agent.upgrades').unlink()
+        older = self.call('edgelog-agent', '--config', self.config)
+        self.assertEqual(older.returncode, 1)
+        self.assertIn('an upgrade has given this log to version 99.0', older.stderr)
+
+    def test_a_newer_installed_version_wins(self):
+        folder = self.apply()
+        (self.folder / 'installed').mkdir()
+        (self.folder / 'installed/release').write_text('version=99.1\nbuilt=1\n')
+        site = self.start('newer', 'env', f'EDGELOG_ARCHIVE={self.folder}/installed', self.bin / 'edgelog-agent',
+                          '--config', self.config)
+        self.await_text(site, 'is ready')
+        self.assertNotIn('runs as', site.tail(99))
+        self.assertFalse(folder.exists())
+
+    def test_a_version_that_ends_is_reverted_and_has_migrated_nothing(self):
+        for script, reason in ('exit 2', 'exited with code 2'), ('ulimit -c 0; kill -SEGV $$', 'crashed'), ('exit 0', '3 times'):
+            folder = self.offer(script, trial_ms=600_000)
+            state = self.run_once()
+            self.assertEqual((state['phase'], state['good']), ('reverted', ''))
+            self.assertIn(reason, state['reason'])
+            self.assertFalse(folder.exists())
+        log = sqlite3.connect(self.data / 'agent.db')
+        self.addCleanup(log.close)
+        self.assertEqual(log.execute('PRAGMA user_version').fetchone(), (3,))
+
+    def test_nothing_runs_that_fails_a_check(self):
+        mark = f'touch {self.data}/ran'
+        for reason, prepare in {'has not signed': lambda: self.offer(mark, key='other'),
+                                'it is for mips': lambda: self.offer(mark, processor='mips'),
+                                'not those that were signed': lambda: (self.offer(mark) / 'release').write_text('version=99'),
+                                'no release has such a file': lambda: (self.offer(mark) / 'link').symlink_to('release')}.items():
+            prepare()
+            state = self.run_once()
+            self.assertEqual(state['phase'], 'refused')
+            self.assertIn(reason, state['reason'])
+        self.assertFalse((self.data / 'ran').exists())
+
+    def test_a_killed_launcher_takes_its_agent_along_and_a_second_one_changes_nothing(self):
+        self.offer('echo "process $$ waits"; exec sleep 600', trial_ms=600_000)
+        for start in 1, 2, 3:
+            site = self.launch()
+            self.await_text(site, ' waits')
+            if start == 1:
+                self.assertEqual(self.call('edgelog-agent', '--config', self.config).returncode, 75)
+            self.assertEqual((self.state()['phase'], self.state()['starts']), ('trial', start))
+            agent = int(site.tail(1).split()[1])
+            site.signal(signal.SIGKILL)
+            harness.until(lambda agent=agent: not is_alive(agent), 'the agent has ended', pause=0.05)
+        self.assertIn('interrupted 3 times', self.run_once()['reason'])
+
+    def test_without_a_valid_consent_an_offer_is_not_tried(self):
+        self.offer(f'touch {self.data}/ran')
+        consent = self.folder / 'agent.upgrades'
+        consent.chmod(0o666)
+        self.assertEqual(self.run_once(), {})
+        self.assertIn('cannot take upgrades: others than root can write', (self.folder / 'site.log').read_text())
+        consent.chmod(0o644)
+        if os.getuid() == 0:
+            os.chown(self.data, 0, 0)
+            self.assertEqual(self.run_once(), {})
+            self.assertIn('neither may be root', (self.folder / 'site.log').read_text())
+            self.assertEqual(self.upgrades('on').returncode, 2)
+        self.give_to_agent()
+        self.assertIn('takes no upgrades', self.upgrades('off').stdout)
+        self.run_once()
+        self.assertFalse((self.data / 'ran').exists())
+
+    def test_the_command_takes_only_a_public_key(self):
+        before = (self.folder / 'agent.upgrades').read_text()
+        for name, remedy in ('trusted.key', 'name its public half'), ('agent.toml', 'expected a public key'), ('none', 'No such'):
+            refused = self.upgrades('on', '--key', self.folder / name)
+            self.assertEqual(refused.returncode, 2)
+            self.assertIn(remedy, refused.stderr)
+        self.assertEqual((self.folder / 'agent.upgrades').read_text(), before)
