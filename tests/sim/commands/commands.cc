@@ -32,7 +32,10 @@ class Building {
     pass(seconds(stage_.random.between(200, 600)));
     heal();
     pass(recovery_time);
-    for (const char* device : device_names) send(device, 18, Duration{0}, true);
+    for (const char* device : device_names) {
+      send(device, 18, Duration{0}, true);
+      pass(seconds(5));  // At the lowest rate, the last of four could expire while it waits for its turn.
+    }
     pass(stage_.log.topic.wait);
     pass(seconds(120));
     if (stage_.failure.empty()) witness_.finish();
