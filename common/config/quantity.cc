@@ -143,7 +143,7 @@ Result<std::string> read_secret(const std::string& path) {
   if (!line.fault.empty())
     return Error{Code::invalid, fmt::format("{}:1:{}: {}; save the file as UTF-8", path, line.column, line.fault)};
   const std::string_view secret = text::trim_end(line.text);
-  if (std::any_of(secret.begin(), secret.end(), [](char c) { return c >= 0 && c < ' '; }))
+  if (std::any_of(secret.begin(), secret.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; }))
     return Error{Code::invalid, fmt::format("{}:1: the password has a control character", path)};
   return std::string(secret);
 }

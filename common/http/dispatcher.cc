@@ -125,7 +125,7 @@ void Dispatcher::keep_a_thread_free() {
 
 void Dispatcher::set_timer(Time at) {
   const auto left = std::max<std::chrono::nanoseconds>(at - std::chrono::steady_clock::now(), expiry_step).count();
-  const itimerspec once{{}, {left / 1'000'000'000, left % 1'000'000'000}};
+  const itimerspec once{{}, {left / 1'000'000'000, static_cast<std::int32_t>(left % 1'000'000'000)}};
   ::timerfd_settime(timer_, 0, &once, nullptr);
   timer_at_ = at;
 }

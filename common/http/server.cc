@@ -402,7 +402,7 @@ void Server::Engine::respond(Answer answer, httplib::Response& response) const {
   response.body = std::move(answer.body);
   if (answer.stream_bytes > 0)
     response.set_content_provider(
-        answer.stream_bytes, answer.content_type,
+        static_cast<std::size_t>(answer.stream_bytes), answer.content_type,
         [this, stream = std::move(answer.stream)](std::size_t offset, std::size_t left, httplib::DataSink& sink) {
           const std::string piece = stream(offset);
           current_exchange->connection.allow_time(options_.client_timeout);

@@ -100,8 +100,8 @@ void SiteInputs::open_proxy(Input& input, const InputConfig& config) {
   options.store.bridged_path = config_.data + "/bridged-" + input.intake.options().identity + ".txt";
   options.server = server_of(input, config);
   const std::uint64_t files = io::raise_open_files_limit();
-  options.connections_max =
-      std::min(options.connections_max, (std::max(files, 2 * other_files) - other_files) / files_per_device);
+  const std::uint64_t devices = (std::max(files, 2 * other_files) - other_files) / files_per_device;
+  if (devices < options.connections_max) options.connections_max = static_cast<std::size_t>(devices);
   input.proxy = std::make_unique<MqttProxy>(ports_.loop, options, input.intake, ports_.driver);
   ports_.board.add(input.intake, *input.proxy);
 }

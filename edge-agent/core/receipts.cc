@@ -12,7 +12,7 @@ void Receipts::open(ReceiptRows& rows) {
 
 std::optional<std::uint32_t> Receipts::find(std::uint64_t key) const {
   if (entries_.empty()) return std::nullopt;
-  for (std::int64_t number = newest_[key % newest_.size()]; number >= first();) {
+  for (std::int64_t number = newest_[static_cast<std::size_t>(key % newest_.size())]; number >= first();) {
     const Entry& entry = entries_[static_cast<std::size_t>(number - first())];
     if (entry.key == key) return entry.content;
     number -= entry.older;
@@ -28,7 +28,7 @@ void Receipts::add(Receipt receipt) {
 void Receipts::index(Receipt receipt) {
   constexpr std::int64_t chain_length = 8;
   if (newest_.empty()) newest_.assign(static_cast<std::size_t>(capacity_ / chain_length + 1), end_ - 1);
-  const std::int64_t older = std::exchange(newest_[receipt.key % newest_.size()], end_);
+  const std::int64_t older = std::exchange(newest_[static_cast<std::size_t>(receipt.key % newest_.size())], end_);
   entries_.push_back({receipt.key, receipt.content, static_cast<std::uint32_t>(std::min(end_ - older, capacity_))});
   ++end_;
   if (std::ssize(entries_) > capacity_) entries_.pop_front();

@@ -12,7 +12,8 @@ namespace {
 std::optional<std::size_t> place_of_publish(const Stream& stream, PublishId id) {
   if (stream.lanes.empty()) return std::nullopt;
   const auto& batches = stream.lanes.front().batches;
-  const std::size_t count = std::min<std::size_t>(stream.window.end() - stream.window.begin(), batches.size());
+  const std::size_t count =
+      std::min(static_cast<std::size_t>(stream.window.end() - stream.window.begin()), batches.size());
   for (std::size_t i = 0; i < count; ++i)
     if (batches[i].last_publish == id.number) return i;
   return std::nullopt;

@@ -114,7 +114,7 @@ class SectorWal {
     const std::int64_t size = rounded_up(held_at_ + std::ssize(held_), sector_bytes) - from;
     const MutableBytes bytes = MutableBytes(sectors.bytes).first(static_cast<std::size_t>(size));
     if (!direct_->read(bytes, from)) return false;
-    std::ranges::copy(held_, bytes.begin() + (held_at_ - from));
+    std::ranges::copy(held_, bytes.subspan(static_cast<std::size_t>(held_at_ - from)).begin());
     return direct_->write(bytes, from);
   }
 
