@@ -8,7 +8,7 @@ cd "$(dirname "$(readlink -f "$0")")/.."
 version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
 out=build/releases/$version
 work=$out.untried
-steps=(packages-12 try-packages-12 packages-13 try-packages-13 image try-image)
+steps=(packages-12 try-packages-12 packages-13 try-packages-13 archives try-archives image try-image)
 python=(env "PYTHONPATH=$PWD:$PWD/deploy" /usr/bin/python3)
 refuse() { echo "./run release: $1" >&2; exit "$2"; }
 
@@ -28,8 +28,8 @@ need_free_ports() {
 # The trials come after hours of compiling, so what a step needs is checked before any step runs.
 check_needs() {
   case "$1" in
-    packages-*) [ "$(uname -m)" = x86_64 ] || refuse "it builds for amd64 and emulates arm64, which needs an x86-64 machine" 3 ;;
-    try-packages-*)
+    packages-* | archives) [ "$(uname -m)" = x86_64 ] || refuse "it builds for amd64 and emulates arm64, which needs an x86-64 machine" 3 ;;
+    try-packages-* | try-archives)
       "${python[@]}" -c 'from tests.debian import systems; exit(not systems.possible())' ||
         refuse "it boots Debians, which needs a writable cgroup2 hierarchy and network namespaces" 3
       ;;
@@ -39,7 +39,7 @@ check_needs() {
 }
 
 run_step() {
-  local debian=${1##*-} built=${1#try-} folder
+  local debian=${1##*-} built=${1#try-} folder processor
   [ "$built" = "$1" ] || is_done "$built" || refuse "the step $1 needs the step $built first" 2
   rm -f "$work/passed/$1" "$work/passed/try-$built"
   case "$1" in
@@ -54,6 +54,19 @@ run_step() {
       folder=$work/debian$debian
       "${python[@]}" -m tests.debian.packages quick-start --packages "$folder/amd64"
       "${python[@]}" -m tests.debian.packages arm64 --packages "$folder/amd64" --arm64 "$folder/arm64"
+      ;;
+    archives)
+      rm -rf "$work/archives"
+      folder=$(./run package --portable)
+      install -D -m 644 -t "$work/archives" "$folder"/edgelog-agent-"$version"-linux-{amd64,arm64,armhf}.tar.gz
+      ;;
+    try-archives)
+      ./run package --portable --arch armhf --test
+      ./run build release programs
+      for processor in amd64 arm64 armhf; do
+        "${python[@]}" -m tests.portable.archives "$processor" --archives "$work/archives"
+      done
+      "${python[@]}" -m tests.debian.packages archive --archives "$work/archives"
       ;;
     image)  # This step needs package sources, and its trial needs the engine's own networks.
       "${python[@]}" -m tests.support.downloads testcontainers
@@ -74,7 +87,7 @@ run_step() {
 gather() {
   local files=$work/files
   rm -rf "$files"
-  install -D -m 644 -t "$files" "$work"/debian*/*/*.deb
+  install -D -m 644 -t "$files" "$work"/debian*/*/*.deb "$work"/archives/*.tar.gz
   cp "$work/image.tar.gz" "$files/edgelog-$version-image.tar.gz"
   tools/apt_repository.sh "$files/apt" "$EDGELOG_SIGNING_KEY" "$files"/*.deb
   tar -C "$files" -czf "$files/edgelog-$version-apt.tar.gz" apt

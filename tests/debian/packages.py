@@ -5,6 +5,7 @@
   cluster      docs/cluster.md: a server with data grows to three; the first is lost and replaced
   upgrade      docs/upgrade.md: an installation from source of the last release, with data and a backlog
   arm64        the site's agent is the cross-compiled one, under qemu-user
+  archive      docs/install.md: the site's agent is that of the archive; it is upgraded, and then replaced by the package
   bacnet       docs/mappings.md: from a thermostat on BACnet to the log, with edgelog-bacnet as a service
 """
 import argparse
@@ -391,6 +392,37 @@ def arm64(base, packages, agent):
         events.check(server)
 
 
+def archive(base, packages, agent):
+    (_, commands), *_ = blocks('install.md', 'A site on any Linux')
+    with booted(base, SERVER, 'site-1') as (server, site):
+        server.receive(packages)
+        server.type(f'{INSTALL_SERVER}; sudo edgelog setup {SERVER}')
+        site.receive([agent, *packages])
+        site.type('sudo apt install mosquitto-clients')
+        code = re.search(r'EL1-\S+', server.type('sudo edgelog agent invite site-1'))[0]
+        told = site.type('\n'.join(commands).replace('EL1-...', code))
+        events = Events(login='-u devices -P ' + re.search(r'password +(\w+)', told)[1])
+
+        def send_and_check(expected):
+            await_ready(site, 9590)
+            assert program(site, 'agent') == expected
+            assert site.type('stat -c %U /proc/$(systemctl show --value -p MainPID edgelog-agent)') == 'edgelog-agent\n'
+            events.send(site)
+            events.check(server)
+
+        send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
+        assert site.type('systemd-analyze verify edgelog-agent.service 2>&1') == ''
+        site.power_off()
+        site.boot()
+        send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
+        assert 'Restarted the service' in site.type('sudo edgelog-agent/install')
+        send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
+        site.type('sudo apt install ./edgelog-agent_*.deb')
+        assert 'a package has installed' in site.refusal('sudo edgelog-agent/install')
+        site.type('sudo /opt/edgelog-agent/install --remove')
+        send_and_check('/usr/bin/edgelog-agent')
+
+
 def bacnet(base, packages):
     (_, install), (_, (discover, *_)), (_, (_, *settings)), (_, start) = blocks(
         'mappings.md', 'From a thermostat on BACnet to its chart')
@@ -434,14 +466,16 @@ def built_release():
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    scenarios = {'quick-start': quick_start, 'cluster': cluster, 'upgrade': upgrade, 'arm64': arm64, 'bacnet': bacnet}
+    scenarios = {'quick-start': quick_start, 'cluster': cluster, 'upgrade': upgrade, 'arm64': arm64, 'archive': archive,
+                 'bacnet': bacnet}
     parser.add_argument('scenario', choices=scenarios)
     parser.add_argument('--packages', type=Path, help='their folder (default: packages the preset release)')
     parser.add_argument('--arm64', type=Path, help="the folder of that agent's package (default: builds it)")
+    parser.add_argument('--archives', type=Path, help="the folder of the agent's archives (default: builds that for amd64)")
     parser.add_argument('--released', type=Path, help=f'a checkout of {RELEASE}, built (default: builds it)')
     parser.add_argument('--dir', type=Path, default=ROOT / 'build/debians', help='keeps the bare systems')
     args = parser.parse_args()
-    if not systems.possible() or (args.scenario == 'arm64' and platform.machine() != 'x86_64'):
+    if not systems.possible() or (args.scenario in ('arm64', 'archive') and platform.machine() != 'x86_64'):
         harness.skip('needs root, cgroup2, debootstrap and systemd-nspawn')
     packages = sorted((args.packages or packaged('--preset', 'release')).absolute().glob('*.deb'))
     release = re.search(r'\+deb(\d+)_', packages[0].name)[1]
@@ -453,6 +487,9 @@ def main():
     if args.scenario == 'arm64':
         more = [*(args.arm64 or packaged('--arch', 'arm64', '--debian', release)).absolute().glob('*.deb')]
         flags += ['--arm64', more[0].parent]
+    if args.scenario == 'archive':
+        more = [*(args.archives or packaged('--portable', '--arch', 'amd64')).absolute().glob('*-amd64.tar.gz')]
+        flags += ['--archives', more[0].parent]
     if not machines.entered():
         systems.prepare(base, release, packages, ['mosquitto-clients'])
         if args.scenario == 'arm64':

@@ -9,6 +9,10 @@ from tests.support import harness
 
 KEY = 'edgelog test key'
 FAKE_RUN = r'''[ "$1" = package ] || exit 0
+if [ "$2" = --portable ]; then
+  mkdir -p build/portable && touch build/portable/edgelog-agent-1.0-linux-{amd64,arm64,armhf}.tar.gz && echo build/portable
+  exit
+fi
 arch=${5:-amd64} && mkdir -p build/deb/DEBIAN build/packages/$3-$arch && echo "$3 $arch" >>build/calls
 printf 'Package: edgelog-agent\nVersion: 1.0+deb%s\nArchitecture: %s\nMaintainer: edgelog\nDescription: a test\n' \
   $3 $arch >build/deb/DEBIAN/control
@@ -75,7 +79,7 @@ class Release(harness.TestCase):
         self.trial('3 passed, 0 failed, 0 skipped')
         self.assertEqual(self.command('tools/release.sh').stdout, 'build/releases/1.0\n')
         self.assertEqual(self.builds(), 4)
-        self.assertEqual(self.command('sha256sum', '--check', 'SHA256SUMS', folder=self.out).stdout.count(': OK'), 6)
+        self.assertEqual(self.command('sha256sum', '--check', 'SHA256SUMS', folder=self.out).stdout.count(': OK'), 9)
         self.command('gpg', '--verify', 'SHA256SUMS.asc', folder=self.out)
 
     def test_a_step_runs_alone_and_what_it_builds_must_be_tried_again(self):
