@@ -1,0 +1,171 @@
+"""Real agents under traffic, upgraded from the server: `./run e2e upgrade [--log apache-kafka]`.
+
+Twenty sites (or $EDGELOG_SITES) get versions that crash, hang, deliver nothing or are forged, and go on with the one they
+have. Then they get a good one, while sites are killed at each step, and so are the gateway and the command. An old
+version cannot be replayed. Every event arrives once, and a killed site needs nothing but its service's restart.
+`./run e2e upgrade Choice` runs only the smaller test, of what the command says and pays for.
+"""
+import hashlib
+import json
+import os
+import re
+import time
+
+import pytest
+from procs import say
+
+from tests.cli.managed_world import PATIENCE
+from tests.e2e.fleet_upgrade_world import GOOD, INSTALLED, UpgradeWorld
+from tests.support import harness
+from tests.support.archives import make_key
+
+pytestmark = [pytest.mark.full, pytest.mark.again('apache_kafka', '--log', 'apache-kafka')]
+
+SITES = int(os.environ.get('EDGELOG_SITES', '20'))
+STEPS = ['idle', 'order', 'download', 'unpacking', 'offer', 'trial', 'passed', 'applied']
+
+
+def step_of(site, since_ns):
+    """How far the site's files have come with the good version."""
+    folder = site.data / 'upgrade'
+    state = (folder / 'state').read_text() if (folder / 'state').exists() else ''
+    if GOOD in state:
+        phase = json.loads(state)['phase']
+        return phase if phase in STEPS else 'trial'
+    for name in ('offer', 'unpacking', 'download', 'order'):
+        try:
+            if (folder / name).stat().st_mtime_ns > since_ns:
+                return name
+        except FileNotFoundError:
+            continue
+    return 'idle'
+
+
+def signature_of(archive):
+    return archive.with_name(archive.name + '.sig')
+
+
+class Twenty(UpgradeWorld):
+    def a_bad_version_stops_at_its_first_site(self, archive, outcome):
+        output = self.upgrade(1, archive, '--yes')
+        self.assertRegex(output, f'site-01: {outcome}')
+        self.assertIn(f'{SITES - 1} not sent', output)
+        self.assertEqual(list(self.orders()), ['site-01'])
+        self.assertRegex(self.edgelog('agent', 'list').stdout, f'site-01.*upgrade to [0-9.]+ {outcome}')
+        self.assertIn('An upgrade failed', self.edgelog('status').stdout)
+
+    def forged_release(self):
+        """Its signature is by another key, but names the right one, so only a site can tell."""
+        archive = self.release('10.4.0', f'touch {self.sites[0].data}/forged', make_key(self.folder, 'forger'))
+        trusted = self.statuses()['site-01']['key']
+        signature_of(archive).write_text(re.sub('"key":"[0-9a-f]+"', f'"key":"{trusted}"', signature_of(archive).read_text()))
+        return archive
+
+    def assert_refused(self, site, signed_order, reason):
+        self.write_order(site.name, signed_order)
+        received = hashlib.sha256(signed_order.encode()).hexdigest()[:12]
+
+        def refusal():
+            status = site.report()['upgrade']
+            return status.get('received') == received and status.get('state') == 'refused' and status['reason']
+
+        self.assertRegex(harness.until(refusal, f'{site.name} refuses the order', PATIENCE), reason)
+
+    def order_by_server(self, site, archive):
+        """What somebody with the server's key can make: a true release, with the download of the last order."""
+        last = json.loads(self.orders()[site.name].partition('\n')[2])
+        return self.signed_by_server(last | {'serial': last['serial'] + 1, 'release': signature_of(archive).read_text().strip()})
+
+    def cut_power(self, plan, since_ns, done):
+        """Kills each site once it has reached its next step. A step that passes unseen is told by what follows it."""
+        deadline = time.monotonic() + 5 * PATIENCE
+        while plan and not done():
+            self.assertLess(time.monotonic(), deadline, f'steps not reached: {[(site.name, step) for site, step in plan]}')
+            for site, step in list(plan):
+                if STEPS.index(step_of(site, since_ns)) >= STEPS.index(step):
+                    site.process.kill()
+                    say(f'{site.name}: killed for the step {step}, at the step {step_of(site, since_ns)}')
+                    site.process.start()
+                    plan.remove((site, step))
+                    break
+            time.sleep(0.005)
+
+    def a_good_version_reaches_all(self, archive):
+        *online, away = self.sites
+        away.process.stop()
+        self.until(lambda: not self.is_online(away.name), f'{away.name} is offline')
+        plan = [(online[-1 - number % len(online)], step) for number, step in enumerate(STEPS[1:])]
+        since_ns, sent = time.time_ns(), self.bytes_sent()
+        command = self.begin_upgrade(archive, self.installed, '--yes')
+        self.cut_power(plan, since_ns, lambda: self.bytes_sent() > sent or not command.running())
+        self.assertTrue(command.running(), command.tail())
+        for process in (command, self.server.gateway):
+            process.kill()
+            process.start()
+        self.cut_power(plan, since_ns, lambda: not command.running() and command.child.returncode != 3)
+        self.assertIn('queued', self.end_upgrade(command, 3))
+        away.process.start()
+        self.await_version(GOOD, self.sites)
+        self.assertIn(f'in all: {SITES} unchanged', self.upgrade(0, archive))
+        self.assertNotIn('An upgrade failed', self.edgelog('status').stdout)
+
+    def test_no_version_and_no_kill_loses_an_event_or_a_site(self):
+        for number in range(1, SITES + 1):
+            self.add_site(f'site-{number:02}', portable=number % 2 == 1)
+        first, good = self.sites[0], self.good_release()
+        mute = f'EDGELOG_ARCHIVE=${{0%/bin/*}} exec {self.program} "$@" --uplink-port 1'
+        with self.start_traffic() as traffic:
+            self.await_events('doors', SITES)
+            for version, script, outcome in (('10.1.0', 'kill -SEGV $$', 'reverted: it .*(signal|crash)'),
+                                             ('10.2.0', 'exec sleep 999', 'reverted: it hung'),
+                                             ('10.3.0', mute, 'reverted: it did not deliver')):
+                self.a_bad_version_stops_at_its_first_site(self.release(version, script), outcome)
+            self.a_bad_version_stops_at_its_first_site(self.forged_release(), 'refused: the release key .* has not signed')
+            self.assert_refused(first, self.order_by_server(first, good), 'files that were signed')
+            self.assertFalse((first.data / 'forged').exists())
+            old_order = self.orders()[first.name]
+            self.a_good_version_reaches_all(good)
+            self.assertIn(f'in all: {SITES} skipped', self.upgrade(1, self.installed, '--yes'))
+            self.assert_refused(first, self.order_by_server(first, self.installed), 'not newer')
+            self.assert_refused(first, old_order, 'has had a newer order')
+            self.await_version(GOOD, self.sites)
+        self.assert_each_event_once(traffic)
+
+
+class Choice(UpgradeWorld):
+    def test_the_command_says_who_cannot_take_it_and_what_the_others_pay(self):
+        make_key(self.folder, 'other')
+        metered = self.add_site('a1', settings='link = "metered"\n')
+        self.add_site('a2', key=None)
+        self.add_site('a3', key='other')
+        good = self.good_release()
+        with self.start_traffic() as traffic:
+            output = self.upgrade(1, good, '--dry-run')
+            self.assertRegex(output, 'a2: skipped: it has not consented(.|\n)*a3: skipped: it trusts the key')
+            self.assertRegex(output, '1 metered site will pay for [0-9.]+ MiB(.|\n)*also give the archives of 10.0.0')
+            self.assertIn('add --yes', self.upgrade(2, good, '--agent', 'a1'))
+            self.upgrade(2, good, '--label', 'region=north', '--yes')
+            self.assertEqual((self.orders(), self.downloads()), ({}, {}))
+
+            output = self.upgrade(1, good, self.installed, '--yes')
+            self.assertRegex(output, f'difference to {INSTALLED}: 19[5-9](.|\n)*in all: 1 applied, 2 skipped')
+            difference = next(entry['bytes'] for entry in self.downloads().values() if entry['base'])
+            self.assertLess(self.bytes_sent(), 2 * difference)
+
+            # The log has the version that the site now runs, so the next difference needs no older archive.
+            newer = self.release('12.0.0', (self.folder / f'source-{GOOD}/edgelog-agent').read_bytes())
+            metered.process.stop()
+            self.until(lambda: not self.is_online('a1'), 'a1 is offline')
+            self.assertIn('1 not sent', self.upgrade(1, newer, '--agent', 'a1', '--yes'))
+            self.assertIn(f'difference to {GOOD}', self.upgrade(3, newer, '--agent', 'a1', '--yes', '--allow-idle'))
+            self.assertIn('withdrew 1 open order', self.upgrade(0, good, '--agent', 'a1'))
+            self.assertEqual(self.orders(), {})
+
+            self.upgrade(3, newer, '--agent', 'a1', '--yes', '--allow-idle')
+            order = self.orders()
+            self.assertEqual(self.edgelog('topic', 'delete', 'edgelog.releases', '--yes').returncode, 0)
+            self.upgrade(3, newer, good, '--agent', 'a1', '--yes')
+            self.assertEqual(self.orders(), order)
+            metered.process.start()
+            self.await_version('12.0.0', [metered])
+        self.assert_each_event_once(traffic)
