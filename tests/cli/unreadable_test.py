@@ -378,9 +378,12 @@ class Leaderless(Probes):
 
     @pytest.mark.full
     def test_a_command_waits_for_the_election_in_an_own_topic(self):
-        self.must('topic create edgelog.fleet --compact --partitions 1')
+        admin = AdminClient({'bootstrap.servers': self.address, 'log_level': 0})
+        admin.create_topics([NewTopic('edgelog.fleet', 1, replica_assignment=[[3]])])['edgelog.fleet'].result(SECONDS)
         self.produce('edgelog.fleet', [report('ams', seen=now_ms())])
-        self.cluster.processes[self.cluster.leader('edgelog.fleet') - 1].kill()
+        self.cluster.processes[2].stop()
+        until(lambda: self.edgelog('topic list').returncode == 0, 'the others go on')
+        self.cluster.processes[2].start()
         self.assertEqual(self.must('agent list --names').split(), ['ams'])
 
     def test_a_partition_without_a_leader_is_named(self):
