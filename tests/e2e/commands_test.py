@@ -8,6 +8,7 @@ import json
 import shutil
 import sys
 import time
+from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
@@ -211,7 +212,7 @@ class Daily(BuildingTest):
         forged = outcomes_packet('rtm', 0, 'ams/office-12', {**true, 'outcome': 'published', 'agent': 'rtm'},
                                  {'edgelog.proof': proof, 'kafka_correlationId': name})
         with contextlib.closing(mqtt_wire.Client(world.stack.ports.mqtt, 5)) as rtm:
-            rtm.ask(rtm.hello('rtm', 'rtm', password=world.stack.passwords['rtm'].read_text().strip()))
+            rtm.ask(rtm.hello('rtm', 'rtm', password=Path(world.stack.passwords['rtm']).read_text().strip()))
             until(lambda: rtm.send(forged) or any('refusing outcomes of agent rtm' in gateway.tail(50)
                                                   for gateway in world.stack.gateways), 'a gateway refuses it')
         world.pass_marker()
