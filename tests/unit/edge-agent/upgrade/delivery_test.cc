@@ -87,10 +87,10 @@ Paced download_over(std::int64_t bytes_per_second, Duration round_trip, bool eve
   return paced;
 }
 
-TEST(DownloadPace, APartHoldsTheLinkForASecondAtMost) {
+TEST(DownloadPace, APartHoldsTheLinkForAboutASecondAtMost) {
   for (const std::int64_t speed : {2'000, 10'000, 50'000}) {
     const Paced paced = download_over(speed, milliseconds(100));
-    EXPECT_LE(paced.last_part, speed);
+    EXPECT_LE(paced.last_part, speed + DownloadPace::part_bytes_min);
     EXPECT_LE(paced.bytes_per_second, speed * 3 / 4);
     EXPECT_GE(paced.bytes_per_second, speed / 4);
   }

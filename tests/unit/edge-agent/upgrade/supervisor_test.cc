@@ -20,7 +20,7 @@ struct Machine {
 
   Flaw flaw;
   fleet::Version installed = packaged, log_floor = earlier;
-  std::string state_file = encode(State{earlier, "signed"});
+  State on_disk{earlier, "signed"};
   std::optional<Offer> offer = Offer{5, fresh, "signed", seconds(60)};
   std::set<std::string> folders{name_of(earlier), name_of(fresh)};
   bool consents = true, disk_full = false;
@@ -31,7 +31,7 @@ struct Machine {
   Instant now{};
   std::optional<Start> running;  // It has opened the log.
 
-  State state() const { return *decode_state(state_file); }
+  const State& state() const { return on_disk; }
   bool step() { return powered = powered && !cuts.contains(steps++); }
 
   Supervisor::Ports ports() {
@@ -42,7 +42,7 @@ struct Machine {
             },
             [this](const State& next) -> Status {
               if (disk_full) return Error{Code::full, "no space"};
-              if (step()) state_file = encode(next);
+              if (step()) on_disk = *decode_state(encode(next));
               step();
               return Ok{};
             }};
@@ -66,11 +66,11 @@ struct Machine {
     running = start;
     for (int age = 1; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
          ++age) {
+      const Phase before = supervisor.state().phase;
       supervisor.tick(now = now + seconds(1));
       if (own == Flaw::crashes && age == 50) return {false, "crashed: Segmentation fault"};
       if (own == Flaw::hangs_at_once || (own == Flaw::hangs_later && age > 10)) continue;
       const bool delivers = link_works(now) && own != Flaw::never_delivers;
-      const Phase before = supervisor.state().phase;
       supervisor.heard({delivers ? "" : "uplink: refused", age, offer && offer->serial > state().serial});
       if (supervisor.state().phase != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
     }
@@ -241,9 +241,10 @@ TEST(Supervisor, AMachineThatHasSleptHasNeitherHungNorPassed) {
 TEST(Protocol, TheFirstVersionsBytesAreUnderstood) {
   EXPECT_EQ(decode_launch(R"({"v":1,"role":"trial","socket":6,"key":"K","kept":"0.7.0-1","digest":"d","obstacle":""})"),
             (Launch{Role::trial, 6, "K", earlier, "d"}));
-  EXPECT_EQ(encode(Offer{5, fresh, "R", seconds(2), {"input a", "link"}, true}),
-            R"({"v":1,"serial":5,"version":"0.10.0-1","release":"R","trial_ms":2000,"problems":"input a\nlink\n",)"
-            R"("expects_events":true})");
+  EXPECT_EQ(
+      encode(Offer{5, fresh, "R", seconds(2), {"input a", "link"}, true}),
+      R"({"v":1,"serial":5,"version":"0.10.0-1","release":"R","trial_ms":2000,"problems":"input a\u000alink\u000a",)"
+      R"("expects_events":true})");
   EXPECT_EQ(encode(Vitals{"why", 5'000'000'000, true}), R"({"v":1,"trouble":"why","events":5000000000,"offers":true})");
   EXPECT_EQ(decode_state(R"({"v":1,"good":"0.7.0-1","good_release":"G","serial":5,"version":"0.10.0-1","release":"R",)"
                          R"("phase":"postponed","reason":"r","starts":1,"postponements":2,"events":3,"later":0})"),
