@@ -132,6 +132,19 @@ class Launcher(harness.TestCase):
         self.assertEqual(older.returncode, 1)
         self.assertIn('an upgrade has given this log to version 99.0', older.stderr)
 
+    def test_a_state_that_cannot_be_read_costs_neither_the_good_version_nor_the_site(self):
+        folder = self.apply()
+        (self.upgrade / 'offer').unlink()
+        (self.upgrade / 'state').write_bytes(bytes(100))
+        (self.upgrade / 'applied').chmod(0)
+        self.assertEqual(self.call('edgelog-agent', '--config', self.config).returncode, 1)
+        self.assertTrue(folder.exists())
+
+        (self.upgrade / 'applied').chmod(0o600)
+        site = self.launch()
+        self.await_text(site, 'is ready')
+        self.assertIn('starting version 99.0\n', site.tail(99))
+
     def test_a_newer_installed_version_wins(self):
         folder = self.apply()
         (self.folder / 'installed').mkdir()

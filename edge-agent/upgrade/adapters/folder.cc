@@ -17,8 +17,11 @@ std::optional<Offer> Folder::offer() const {
 }
 
 State Folder::state() const {
-  const auto text = io::read_file(at("state"));
-  return (text ? decode_state(*text) : std::nullopt).value_or(State{});
+  // Without the name and the signature of the good version, no program could open the log.
+  for (const char* name : {"state", "applied"})
+    if (const auto text = io::read_file(at(name)))
+      if (const auto found = decode_state(*text)) return *found;
+  return {};
 }
 
 }  // namespace edgelog::upgrade

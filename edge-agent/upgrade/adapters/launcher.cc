@@ -138,7 +138,9 @@ class Launcher {
 
   Status save(const State& state) const {
     log_change(state);
-    Status saved = io::replace_file(folder_.at("state"), encode(state));
+    Status saved = Ok{};
+    if (state.phase == Phase::applied) saved = io::replace_file(folder_.at("applied"), encode(state));
+    if (saved) saved = io::replace_file(folder_.at("state"), encode(state));
     if (!saved) LOG(warning, "{}", saved.error().what);
     return saved;
   }
@@ -148,6 +150,8 @@ class Launcher {
     std::error_code error;
     for (std::filesystem::directory_iterator at(folder_.path(), error), end; !error && at != end; at.increment(error))
       names.push_back(at->path().filename());
+    // A state that cannot be read is no proof that a version is not needed.
+    if (supervisor.state() == State{}) names.clear();
     for (const std::string& name : names)
       if (const auto version = version_named(name); version && !supervisor.needs(*version)) folder_.remove(name);
     if (!consent_.on)
