@@ -7,6 +7,7 @@
 #include "cli/commands/site_flags.h"
 #include "cli/fleet/site_table.h"
 #include "cli/fleet/upgrade_rollout.h"
+#include "cli/model/format.h"
 #include "common/io/files.h"
 
 namespace edgelog::cli {
@@ -96,6 +97,8 @@ Status fleet_upgrade(Call& call) {
   tally.add("before", plan->settled);
   if (!plan->sites.empty())
     for (const std::string& line : upgrade_costs(*plan, log)) tally.say(line);
+  if (!plan->called_off.empty())
+    tally.say(plural(std::ssize(plan->called_off), "open order") + " of earlier commands will be withdrawn.");
   TRY(flush_output());
   if (call.has("dry-run")) {
     tally.add("dry run", planned_outcomes(*plan));

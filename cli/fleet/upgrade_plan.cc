@@ -90,7 +90,9 @@ Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const U
   for (const std::string& agent : agents) {
     const KnownSite& known = store.log.site(agent);
     const Archive* const archive = archive_for(known, archives);
-    if (auto outcome = settled_without_order(known, archive != nullptr ? &archive->release : nullptr))
+    const fleet::Release* const wanted = archive != nullptr ? &archive->release : nullptr;
+    if (is_called_off(known, wanted)) plan.called_off.push_back(agent);
+    if (auto outcome = settled_without_order(known, wanted))
       plan.settled[agent] = std::move(*outcome);
     else
       plan.sites.push_back({agent, archive});

@@ -19,6 +19,7 @@ struct UpgradePlan {
   Outcomes settled;                         // the sites that get no order
   std::vector<UpgradeSite> sites;           // the others, in the order of their turns
   std::vector<PreparedDownload> downloads;  // with each whole release, from which later differences are computed
+  std::vector<std::string> called_off;      // the sites whose open orders are withdrawn first
 };
 
 // The plan refers to `archives`.

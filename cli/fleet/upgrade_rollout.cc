@@ -31,7 +31,7 @@ class UpgradeRollout {
     TRY(log_.read_on());  // the question may have been open for long
     TRY(log_.refresh_online());
     sort_out();
-    TRY(withdraw_other_orders());
+    TRY(withdraw(plan_.called_off));
     TRY(run_waves());
     TRY(log_.read_on());
     for (const fleet::StoredDownload& entry : unused_downloads(log_.downloads(), log_.sites(), io::wall_now()))
@@ -75,16 +75,6 @@ class UpgradeRollout {
   bool is_on_trial(const UpgradeSite& site) const {
     const KnownSite& known = log_.site(site.agent);
     return sender_.is_under_way(site) && known.record->report.upgrade.state == fleet::UpgradeState::trial;
-  }
-
-  // An order that waits from an earlier command may be for the very version that this one is to replace.
-  Status withdraw_other_orders() {
-    std::vector<std::string> agents;
-    for (const auto& [agent, outcome] : plan_.settled) agents.push_back(agent);
-    for (const UpgradeSite& site : plan_.sites)
-      if (const auto& order = log_.site(site.agent).upgrade; order && order->files != site.archive->release.sha256)
-        agents.push_back(site.agent);
-    return withdraw(agents);
   }
 
   Status withdraw(const std::vector<std::string>& agents) {

@@ -29,7 +29,6 @@ std::string upgrade_obstacle(const KnownSite& site, const fleet::Release& releas
   const std::strong_ordering age = fleet::compare(status.running, release.version);
   if (std::is_gt(age)) return fmt::format("it runs a later build, of {}, and no site goes back", status.running.number);
   if (std::is_eq(age)) return "it runs other files under this very version";
-  if (site.record->twin) return "two machines use this name; enrol one of them under another";
   if (!status.obstacle.empty()) return status.obstacle;
   if (status.key.empty()) return "it has not consented; run `sudo edgelog-agent upgrades on --key FILE` there";
   if (status.key != release.key)
@@ -60,13 +59,23 @@ std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fl
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
   if (release == nullptr)
     return SiteOutcome{"skipped", fmt::format("no archive is for its processor, {}", status.processor)};
+  // The report is that of only one of them.
+  if (site.record->twin) return SiteOutcome{"skipped", "two machines use this name; enrol one of them under another"};
   if (runs_release(status, *release)) {
     const bool was_tried = status.state == UpgradeState::applied && status.version == release->version.number;
-    return SiteOutcome{"unchanged", "", was_tried ? status.events : 0};
+    const bool is_same_build = !status.base.empty() || status.running == release->version;
+    return SiteOutcome{"unchanged",
+                       is_same_build ? "" : "it has another build of this number, which only a higher number replaces",
+                       was_tried ? status.events : 0};
   }
   std::string why = upgrade_obstacle(site, *release);
   if (why.empty()) return std::nullopt;
   return SiteOutcome{"skipped", std::move(why)};
+}
+
+bool is_called_off(const KnownSite& site, const fleet::Release* release) {
+  if (release == nullptr || !has_open_upgrade(site)) return false;
+  return site.upgrade->files != release->sha256 || settled_without_order(site, release).has_value();
 }
 
 std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::Release& release) {

@@ -18,6 +18,10 @@ bool has_failed_with(const KnownSite& site, const fleet::Release& release);
 // none.
 std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fleet::Release* release);
 
+// The site has an open order that a command with this release withdraws, because it may be for the very version that
+// is to be replaced. A command without an archive for the site's processor leaves its order alone.
+bool is_called_off(const KnownSite& site, const fleet::Release* release);
+
 // How the site's order for this release has ended; nothing while it is open.
 std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::Release& release);
 // For an open order for which the command waits no longer: `under way`, or `silent`, which is a failure.

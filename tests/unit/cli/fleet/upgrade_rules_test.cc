@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <limits>
+
 #include "cli/model/upgrades.h"
 
 namespace edgelog::cli {
@@ -41,6 +43,31 @@ TEST_F(UpgradeRules, EachObstacleIsNamed) {
   EXPECT_EQ(settled(), "unchanged: ");
   status() = {};
   EXPECT_TRUE(settled().starts_with("skipped: its agent is of 0.5 or earlier"));
+}
+
+TEST_F(UpgradeRules, OneOfTwoMachinesWithOneNameDoesNotMakeItUpgraded) {
+  status().base = "new files";
+  site.record->twin = true;
+  EXPECT_TRUE(settled().starts_with("skipped: two machines"));
+}
+
+TEST_F(UpgradeRules, APackageWithTheSameNumberIsNotTakenForTheSameBuild) {
+  status().base = "";
+  status().running = wanted.version;
+  EXPECT_EQ(settled(), "unchanged: ");
+  status().running.built = std::numeric_limits<std::int64_t>::max();
+  EXPECT_TRUE(settled().starts_with("unchanged: it has another build"));
+}
+
+TEST_F(UpgradeRules, OnlyACommandForItsProcessorCallsAnOrderOff) {
+  EXPECT_FALSE(is_called_off(site, &wanted));
+  order();
+  EXPECT_FALSE(is_called_off(site, &wanted));
+  site.upgrade->files = "other files";
+  EXPECT_TRUE(is_called_off(site, &wanted));
+  EXPECT_FALSE(is_called_off(site, nullptr));
+  status().base = "new files";
+  EXPECT_TRUE(is_called_off(site, &wanted));
 }
 
 TEST_F(UpgradeRules, TheFailureOfAnEarlierOrderDoesNotEndThisOne) {
