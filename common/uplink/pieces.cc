@@ -35,7 +35,7 @@ Buffer encode(const PieceReceipt& receipt) { return encode_behind(piece_receipt_
 std::optional<Piece> piece_in(Bytes payload) {
   Piece piece;
   const auto rest = decode_behind(piece_format, payload, piece);
-  if (!rest || piece.total <= 0 || piece.offset < 0 || piece.offset + std::ssize(*rest) > piece.total)
+  if (!rest || piece.total <= 0 || piece.offset < 0 || std::ssize(*rest) > piece.total - piece.offset)
     return std::nullopt;
   piece.bytes = *rest;
   return piece;
