@@ -39,8 +39,8 @@ Result<Start> Supervisor::settled_start() const {
                                           state_.good.number, digest.error().what, installed_.number)};
 }
 
-Result<Start> Supervisor::next_start(Instant now) {
-  run_ = Run{.ticked = now};
+Result<Start> Supervisor::next_start() {
+  run_ = Run{};
   if (is_switching(state_.phase) && !is_newer(state_.version, installed_))
     enter(Phase::refused, fmt::format("the site has version {} already", installed_.number));
   if (state_.phase == Phase::passed)
@@ -107,7 +107,8 @@ std::optional<Start> Supervisor::begin_migration() {
 }
 
 void Supervisor::tick(Instant now) {
-  run_.age = run_.age + std::min(now - std::exchange(run_.ticked, now), tick_step_max);
+  if (run_.ticked != never) run_.age = run_.age + std::min(now - run_.ticked, tick_step_max);
+  run_.ticked = now;
   if (run_.verdict != Verdict::run) return;
   if (run_.on_trial) return tick_on_trial();
   if (run_.migrates && !run_.vitals && run_.age >= Instant{} + migration_timeout) {

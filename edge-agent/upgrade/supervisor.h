@@ -42,10 +42,10 @@ class Supervisor {
   Supervisor(State state, fleet::Version installed, bool consents, Ports ports);
 
   // An error: the good version is damaged, and no older one may run.
-  Result<Start> next_start(Instant now);
+  Result<Start> next_start();
   // The same for a command that runs once. It neither begins a trial nor writes.
   Result<Start> settled_start() const;
-  // At least once a second, and before heard().
+  // At least once a second, and before heard(). A run begins with its first tick, so the checks before it do not count.
   void tick(Instant now);
   void heard(const Vitals& vitals);
   Verdict verdict() const { return run_.verdict; }
@@ -61,7 +61,7 @@ class Supervisor {
  private:
   struct Run {
     bool on_trial = false, migrates = false;
-    Instant ticked{};
+    Instant ticked = never;
     // These three are on a clock that begins with the run, and leaves out the time that the machine has slept.
     Instant age{}, heard_at{}, troubled_at{};
     std::optional<Vitals> vitals = {};  // the last

@@ -95,7 +95,7 @@ class Launcher {
                           {[this] { return folder_.offer(); }, std::bind_front(&Launcher::check, this),
                            std::bind_front(&Launcher::save, this)});
     while (true) {
-      const auto start = line_.runs_once ? supervisor.settled_start() : supervisor.next_start(io::boottime_now());
+      const auto start = line_.runs_once ? supervisor.settled_start() : supervisor.next_start();
       if (!start) return failure(start.error());
       if (line_.runs_once && start->role == Role::installed) return Launch{};
       if (!line_.runs_once) prepare(supervisor, *start);

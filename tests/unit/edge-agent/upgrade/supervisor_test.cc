@@ -64,6 +64,7 @@ struct Machine {
     const Flaw own = start.version == fresh ? flaw : Flaw::none;
     if (!opens_log(start)) return {false, "exited with code 1"};
     running = start;
+    supervisor.tick(now);
     for (int age = 1; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
          ++age) {
       const Phase before = supervisor.state().phase;
@@ -83,7 +84,7 @@ struct Machine {
       Supervisor supervisor(state(), installed, consents, ports());
       for (bool again = true; again && now < end;) {
         running.reset();
-        const auto start = supervisor.next_start(now);
+        const auto start = supervisor.next_start();
         if (!start) break;
         remove_unneeded(supervisor);
         if (!powered) break;
@@ -223,7 +224,7 @@ TEST(Supervisor, ADamagedGoodVersionIsNotReplacedByAnOlderOne) {
   Machine machine;
   machine.folders.clear();
   Supervisor supervisor(machine.state(), packaged, true, machine.ports());
-  const auto start = supervisor.next_start({});
+  const auto start = supervisor.next_start();
   ASSERT_FALSE(start);
   EXPECT_THAT(start.error().what, HasSubstr("install 0.7.0 or a later one by hand"));
 }
@@ -231,7 +232,8 @@ TEST(Supervisor, ADamagedGoodVersionIsNotReplacedByAnOlderOne) {
 TEST(Supervisor, AMachineThatHasSleptHasNeitherHungNorPassed) {
   Machine machine;
   Supervisor supervisor(machine.state(), packaged, true, machine.ports());
-  ASSERT_EQ(supervisor.next_start({})->role, Role::trial);
+  ASSERT_EQ(supervisor.next_start()->role, Role::trial);
+  supervisor.tick({});
   supervisor.tick(Instant{} + seconds(86'400));
   supervisor.heard({});
   EXPECT_EQ(supervisor.verdict(), Verdict::run);
