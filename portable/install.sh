@@ -144,7 +144,7 @@ append() {  # append FILE LINE; the file's last line may lack its end
 
 make_data() {
   mkdir -p "$data"
-  chown -hR "$user:$user" "$data/" && chmod 700 "$data" ||
+  chown "$user:$user" "$data/" && chmod 700 "$data" ||
     fail "$data cannot be given to the user $user. It needs a file system with owners, such as ext4, unlike FAT"
 }
 
@@ -178,6 +178,9 @@ install_agent() {
   write_config
   restart=false
   if should_run; then restart=true; stop_service; fi
+  # Only now: a running agent could swap a folder for a link, which BusyBox's chown would enter. A file that stays
+  # root's is named by chown, and is no reason to leave the service stopped.
+  chown -hR "$user:$user" "$data/" || true
   replace_program
   write_service
   sync

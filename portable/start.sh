@@ -1,6 +1,8 @@
 #!/bin/sh
 # Starts the agent of this archive with the archive's own C library, wherever the folder lies.
 self=$(readlink -f "$0") || exit 1
+# The launcher of an older archive has started this one, whose own CAs are newer.
+[ "${SSL_CERT_FILE:-}" != "${EDGELOG_ARCHIVE:-}/share/ca-certificates.crt" ] || SSL_CERT_FILE=
 EDGELOG_ARCHIVE=${self%/bin/*}
 GCONV_PATH=$EDGELOG_ARCHIVE/lib/gconv
 TZDIR=$EDGELOG_ARCHIVE/share/zoneinfo

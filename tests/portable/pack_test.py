@@ -35,3 +35,14 @@ class Pack(harness.TestCase):
         loaded = re.findall(r'calling init: (.*)', done.stderr)
         own = [path.startswith(f'{home.resolve()}/edgelog-agent/lib/') for path in loaded]
         self.assertEqual(set(own[own.index(True):]), {True}, loaded)  # The shell's libraries come first.
+
+    def test_a_downloaded_version_keeps_the_operators_cas_but_not_those_of_the_installed_archive(self):
+        start = (harness.ROOT / 'portable/start.sh').read_text()
+        for folder, text in ('bin', start), ('lib', '#!/bin/sh\nprintf %s "$SSL_CERT_FILE"\n'):
+            (self.folder / folder).mkdir()
+            (self.folder / folder / 'edgelog-agent').write_text(text)
+            (self.folder / folder / 'edgelog-agent').chmod(0o755)
+        for inherited, kept in ('/company.pem', True), ('/installed/share/ca-certificates.crt', False):
+            used = subprocess.check_output([self.folder / 'bin/edgelog-agent'], text=True,
+                                           env={**os.environ, 'EDGELOG_ARCHIVE': '/installed', 'SSL_CERT_FILE': inherited})
+            self.assertEqual(used == inherited, kept, used)
