@@ -51,8 +51,9 @@ class Twenty(UpgradeWorld):
         self.assertRegex(output, f'site-01: {outcome}')
         self.assertIn(f'{SITES - 1} not sent', output)
         self.assertEqual(list(self.orders()), ['site-01'])
-        self.assertRegex(self.edgelog('agent', 'list').stdout, f'site-01.*upgrade to [0-9.]+ {outcome}')
-        self.assertIn('An upgrade failed', self.edgelog('status').stdout)
+        listed = re.compile(f'site-01.*\t{INSTALLED}\t.*upgrade to [0-9.]+ {outcome}')
+        self.until(lambda: listed.search(self.edgelog('agent', 'list').stdout), 'the list shows the failure')
+        self.until(lambda: 'An upgrade failed' in self.edgelog('status').stdout, 'there is an alert')
 
     def forged_release(self):
         """Its signature is by another key, but names the right one, so only a site can tell."""
@@ -108,17 +109,20 @@ class Twenty(UpgradeWorld):
         self.await_version(GOOD, self.sites)
         self.assertIn(f'in all: {SITES} unchanged', self.upgrade(0, archive))
         self.assertNotIn('An upgrade failed', self.edgelog('status').stdout)
+        self.until(lambda: {json.loads(row)['software'] for row in self.edgelog('agent', 'list', '--json').stdout.splitlines()}
+                   == {GOOD}, 'the list shows the new version')
 
     def test_no_version_and_no_kill_loses_an_event_or_a_site(self):
         for number in range(1, SITES + 1):
             self.add_site(f'site-{number:02}', portable=number % 2 == 1)
         first, good = self.sites[0], self.good_release()
-        mute = f'EDGELOG_ARCHIVE=${{0%/bin/*}} exec {self.program} "$@" --uplink-port 1'
+        deaf = (f'sed "s/^port = .*/port = {self.next_port()}/" "$2" >{first.data}/deaf.toml\n'
+                f'EDGELOG_ARCHIVE=${{0%/bin/*}} exec {self.program} --config {first.data}/deaf.toml')
         with self.start_traffic() as traffic:
             self.await_events('doors', SITES)
             for version, script, outcome in (('10.1.0', 'kill -SEGV $$', 'reverted: it .*(signal|crash)'),
                                              ('10.2.0', 'exec sleep 999', 'reverted: it hung'),
-                                             ('10.3.0', mute, 'reverted: it did not deliver')):
+                                             ('10.3.0', deaf, 'reverted: it did not deliver')):
                 self.a_bad_version_stops_at_its_first_site(self.release(version, script), outcome)
             self.a_bad_version_stops_at_its_first_site(self.forged_release(), 'refused: the release key .* has not signed')
             self.assert_refused(first, self.order_by_server(first, good), 'files that were signed')
