@@ -97,7 +97,8 @@ class Twenty(UpgradeWorld):
         self.until(lambda: not self.is_online(away.name), f'{away.name} is offline')
         plan = [(online[-1 - number % len(online)], step) for number, step in enumerate(STEPS[1:])]
         since_ns, sent = time.time_ns(), self.bytes_sent()
-        command = self.begin_upgrade(archive, self.installed, '--yes')
+        # The trial is also the time for a start, and the last wave starts on one machine.
+        command = self.begin_upgrade(archive, self.installed, '--yes', trial='30s')
         self.cut_power(plan, since_ns, lambda: self.bytes_sent() > sent or not command.running())
         self.assertTrue(command.running(), command.tail())
         for process in (command, self.server.gateway):

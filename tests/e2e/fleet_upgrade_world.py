@@ -74,11 +74,11 @@ class UpgradeWorld(ManagedWorld):
         self.assert_nothing_lost()
         say(f'{len(events):,} events, each once, on {self.log.name}')
 
-    def begin_upgrade(self, *words):
+    def begin_upgrade(self, *words, trial='5s'):
         log = self.folder / 'upgrade.log'
         log.write_text('')
         return self.start('upgrade', self.bin / 'edgelog', 'fleet', 'upgrade', *words, '--brokers', self.log.brokers,
-                          *self.signing('--trial', '5s', '--timeout', '60s'))
+                          *self.signing('--trial', trial, '--timeout', '60s'))
 
     def end_upgrade(self, command, *codes):
         code = command.child.wait(5 * PATIENCE)
