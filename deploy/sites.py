@@ -58,7 +58,7 @@ class Link:
             near.close()
             return
         try:
-            far = socket.create_connection(('127.0.0.1', self.target), 1)
+            far = self._dial(near)
         except OSError:
             near.close()
             return
@@ -67,6 +67,9 @@ class Link:
             a.settimeout(5)
             self._peers[a] = b
             self._selector.register(a, selectors.EVENT_READ)
+
+    def _dial(self, _near):
+        return socket.create_connection(('127.0.0.1', self.target), 1)
 
     def _forward(self, peer):
         try:

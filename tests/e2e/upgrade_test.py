@@ -1,10 +1,11 @@
-"""Upgrades a whole installation of 0.3 or 0.4 to this version under traffic, one program at a time, as docs/upgrade.md says.
+"""Upgrades a whole installation of 0.3, 0.4 or 0.5 under traffic, one program at a time, as docs/upgrade.md says.
 
 Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
-lake and in the tier. One site is offline throughout, and is upgraded with its backlog.
+lake and in the tier. One site is offline throughout, and is upgraded with its backlog. From 0.4 the sites are enrolled, open
+alarms must stay open, and each viewer and token must see the same buildings and topics as before.
 
-  ./run test tests/e2e/upgrade_test.py -k From04               builds the release once, into build/released
-  ./run test tests/e2e/upgrade_test.py From03 --old DIR     takes its programs from DIR
+  ./run test tests/e2e/upgrade_test.py -k From05               builds the release once, into build/released
+  ./run test tests/e2e/upgrade_test.py -k From03 --old DIR     takes its programs from DIR
 """
 import collections
 import json
@@ -14,20 +15,24 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterable
+from pathlib import Path
 
 import pytest
-from procs import Process, ready, say, wait_until, write_text
+from procs import Process, metrics, ready, say, wait_until, write_text
 from sites import Site
 
 from tests.broker.tiered_test import remote_flags, tier_metric
 from tests.broker.upgrading import build_release, stop_for_upgrade
-from tests.e2e.upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation
+from tests.e2e.upgrade_estate import QUIET_TOPICS, EnrolledSite, Estate
+from tests.e2e.upgrade_sight import EVERYWHERE, PASSWORD, TOKENS, VIEWERS, Audience
+from tests.e2e.upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation, post
 from tests.support import buckets, harness, lake_readers
 
 pytestmark = pytest.mark.full
 
 PROGRAMS = ('edgelog', 'edgelog-agent', 'edgelog-broker', 'edgelog-connect', 'edgelog-gateway', 'edgelog-streams')
 PAGE = (harness.ROOT / 'docs/upgrade.md').read_text()
+SMOKE = [(building, 'Smoke') for building in EVERYWHERE]
 Event = tuple[str, int]  # a device's key and the event's number
 
 
@@ -53,14 +58,10 @@ def events_of(rows: Iterable[dict]) -> list[Event]:
 
 class Upgrade(harness.TestCase):
     commit: str
-    history: bool  # whether the release has a lake and a tier
 
-    def setUp(self) -> None:
-        super().setUp()
-        if self.history:
-            lake_readers.require()
-        old = self.args.old or build_release(self.commit, PROGRAMS) or harness.skip(f'needs {self.commit} in git, or --old')
-        self.world = self.enterContext(Installation(old.absolute(), self.folder, history=self.history))
+    def old_programs(self, *more: str) -> Path:
+        old = self.args.old or build_release(self.commit, (*PROGRAMS, *more))
+        return (old or harness.skip(f'needs {self.commit} in git, or --old')).absolute()
 
     def run_upgrade(self) -> None:
         try:
@@ -70,9 +71,7 @@ class Upgrade(harness.TestCase):
             self.upgrade_servers(offline)
             self.finish_servers()
             self.upgrade_sites(offline)
-            self.replace_table_of_results()
-            self.await_health()
-            self.check_events()
+            self.finish()
         except BaseException:
             kept = shutil.copytree(self.folder / 'logs', tempfile.mkdtemp(prefix='edgelog-upgrade-'), dirs_exist_ok=True)
             say(f'the logs are kept in {kept}')
@@ -90,8 +89,6 @@ class Upgrade(harness.TestCase):
         """Lets the release store events and corrections. Returns the site that is offline from now on."""
         self.world.await_flow()
         self.interrupt(self.world.sites[0])
-        if self.history:
-            harness.until(lambda: any(key.endswith('.batches') for key in self.world.store.objects('log')), 'an upload', TIMEOUT)
         self.world.sites[-1].link.cut()
         return self.world.sites[-1]
 
@@ -109,33 +106,35 @@ class Upgrade(harness.TestCase):
         follow('Upgrade the servers one at a time')
         world = self.world
         world.command = self.bin / 'edgelog'
-        world.stack.mosquitto.stop()
-        world.stack.mosquitto.start()
-        for index, broker in enumerate(world.brokers.processes):
-            services = [broker, world.connects[index], world.stack.gateways[index], world.streams[index]]
-            for process in services[index:] + services[:index]:  # apt promises no order
+        for index in range(3):
+            services = world.services(index)
+            first = index * len(services) // 3
+            for process in services[first:] + services[:first]:  # apt promises no order
                 self.upgrade(process)
-                world.await_flow(without=offline)
+                self.check_step(offline)
             follow("when the upgraded broker's `/readyz` returns 200")
             world.brokers.await_ready(index, TIMEOUT)
 
+    def check_step(self, offline: Site | None) -> None:
+        self.world.await_flow(without=offline)
+
     def finish_servers(self) -> None:
-        follow('Without setup, run `edgelog audit --enable`')
-        self.world.edgelog('audit', '--enable')
-        if self.history:
-            follow('give it the role again with the upgraded `edgelog user add`')
-            self.world.add_user('connect')
+        """What the page asks for between the servers and the sites."""
 
     def upgrade_sites(self, offline: Site) -> None:
         follow('Upgrade the sites')
         for site in self.world.sites:
-            self.world.await_flow(without=offline)
+            self.check_step(offline)
             self.upgrade(site.agent)
             for device in self.world.devices:
                 if device.site is site:  # The new agent must know a repeat of what the old one stored.
                     harness.until(lambda device=device: device.attempt(1), f'{device.key} repeats an event', TIMEOUT)
         offline.link.restore()
-        self.world.await_flow()
+        self.check_step(None)
+
+    def finish(self) -> None:
+        self.await_health()
+        self.check_events()
 
     def replace_table_of_results(self) -> None:
         world = self.world
@@ -191,7 +190,7 @@ class Upgrade(harness.TestCase):
         for topic in world.edgelog('topic', 'list', '--show', 'all', '--names').split():
             if topic.endswith(('.gaps', '.dead-letters')):
                 self.assertEqual(self.read(topic), [], topic)
-        if self.history:
+        if world.history:
             self.check_lake(sent)
             self.check_tier(stored)
 
@@ -204,8 +203,9 @@ class Upgrade(harness.TestCase):
             results[result['key'], result['window_start_ms']].append((result['events'], result['total']))
         self.assert_once('the results of counts', ((*window, *each[-1]) for window, each in results.items()), expected)
         self.assertEqual({window: each for window, each in results.items() if len(set(each)) < len(each)}, {}, 'written twice')
-        rows = self.world.database.sql('SELECT key, window_start_ms::bigint, events::bigint, total::bigint FROM current_counts')
-        self.assert_once('the table current_counts', ((key, *map(int, values)) for key, *values in rows), expected)
+        table = next(name for name, topic in self.world.sinks.items() if topic == 'counts')
+        rows = self.world.database.sql(f'SELECT key, window_start_ms::bigint, events::bigint, total::bigint FROM {table}')
+        self.assert_once(f'the table {table}', ((key, *map(int, values)) for key, *values in rows), expected)
 
     def check_lake(self, sent: list[Event]) -> None:
         table = lake_readers.Folder(self.world.lake / 'topics' / TOPIC)
@@ -236,27 +236,194 @@ class Upgrade(harness.TestCase):
         self.assert_once('the tier', events_of(records(address, TOPIC)), events_of(stored))
 
 
-class From04(Upgrade):
-    commit, history = '203ac82d', True
+class EstateUpgrade(Upgrade):
+    """A release with enrolment, a lake, a tier, the console and `edgelog watch`."""
 
-    def test_every_event_arrives_once(self) -> None:
+    audiences: tuple[Audience, ...] = TOKENS
+
+    def setUp(self) -> None:
+        super().setUp()
+        lake_readers.require()
+        self.world = self.enterContext(Estate(self.old_programs('edgelog-enrol'), self.folder))
+        self.alarms: dict[tuple[str, str], str] = {}  # those that are known to be open
+        self.reported: list[tuple[str, str]] = []  # the topic and the key of each event in the quiet topics
+
+    def report(self, site: EnrolledSite, topic: str, device: str, **event: object) -> None:
+        self.assertTrue(post(site, f'events/{topic}/{device}', event, f'report-{len(self.reported)}'))
+        self.reported.append((topic, f'{self.world.building(site)}/{device}'))
+
+    def await_alarms(self, *wanted: tuple[str, str]) -> None:
+        """Waits until exactly these are open and sent. Those that were open before must still have their ids."""
+        world = self.world
+        harness.until(lambda: set(world.open_alarms()) == set(wanted) <= set(world.told('opened')),
+                      lambda: f'{wanted}; open: {world.open_alarms()}; sent: {world.told("opened")}', TIMEOUT, 1)
+        before, self.alarms = self.alarms, world.open_alarms()
+        self.assertLessEqual(before.items(), self.alarms.items())
+
+    def check_sight(self, audience: Audience, console: str) -> None:
+        """No answer may show too much. One may show too little, since the console has just started or lost its broker."""
+        required, answers = {each for each in audience.may_see() if self.alarms or each[0] != 'alarms'}, []
+
+        def sees_all() -> bool:
+            try:
+                answers.append(sight := audience.sees(console))
+            except OSError as error:
+                answers.append(error)
+                return False
+            self.assertEqual(sight - audience.may_see(), set(), f'{audience.name} sees too much at {console}')
+            return required <= sight
+        harness.until(sees_all, lambda: f'{audience.name} sees {required} at {console}, not only {answers[-1]}', TIMEOUT, 1)
+
+    def check_step(self, offline: Site | None) -> None:
+        super().check_step(offline)
+        if self.alarms:
+            self.assertLessEqual(self.alarms.items(), self.world.open_alarms().items())
+
+    def check_console(self, index: int) -> None:
+        for audience in self.audiences:
+            self.check_sight(audience, self.world.consoles[index].url)
+
+    def upgrade(self, process: Process) -> None:
+        super().upgrade(process)
+        for index, (console, watch) in enumerate(zip(self.world.consoles, self.world.watchers, strict=True)):
+            if process is console.process:
+                self.check_console(index)
+            elif process is watch.process:
+                self.check_console((index + 1) % 3)  # Twice that is an old console beside a new watcher.
+
+    def furnish(self) -> None:
+        for site in self.world.sites:
+            self.report(site, 'climate', 'hall', temperature_c=21.5)
+            self.report(site, 'alarms', 'kitchen', smoke=True)
+
+    def make_history(self) -> Site:
+        world = self.world
+        self.furnish()
+        self.check_console(0)
+        harness.until(lambda: any(key.endswith('.batches') for key in world.store.objects('log')), 'an upload', TIMEOUT)
+        self.unused_code = world.invite('box-4')
+        stolen = world.make_site(4, 'stolen')
+        stolen.stop()
+        world.servers[0].run('revoke', 'stolen')
+        offline = super().make_history()
+        harness.until(lambda: metrics(offline.admin).get('edgelog_agent_uplink_connected') == 0, 'the link is down', TIMEOUT)
+        self.report(offline, 'alarms', 'cellar', water_leak=True)
+        return offline
+
+    def finish_servers(self) -> None:
+        self.await_alarms(*SMOKE)
+        for server in self.world.servers:
+            server.program = self.bin / 'edgelog-enrol'
+        certificate = self.world.sites[0].certificate
+        before = certificate.read_text()
+        harness.until(lambda: certificate.read_text() != before, 'an old agent renews at a new server', TIMEOUT)
+
+    def finish(self) -> None:
+        self.check_console(1)
+        self.end_alarms()
+        super().finish()
+        self.check_enrolment()
+        found = [(topic, record['key']) for topic in QUIET_TOPICS for record in self.read(topic)]
+        self.assert_once('the quiet topics', found, self.reported)
+
+    def end_alarms(self) -> None:
+        """The detectors end the alarms that they raised before the upgrade. Each was sent once, and so is its end."""
+        world, alarms = self.world, sorted([*SMOKE, ('east', 'Water leak')])
+        self.await_alarms(*alarms)
+        self.assertEqual(world.told('resolved'), [])
+        for site in world.sites:
+            self.report(site, 'alarms', 'kitchen', smoke=False)
+        self.report(world.sites[-1], 'alarms', 'cellar', water_leak=False)
+        harness.until(lambda: not world.open_alarms() and set(world.told('resolved')) == set(alarms),
+                      lambda: f'all alarms end; open: {world.open_alarms()}; sent: {world.told("resolved")}', TIMEOUT, 1)
+        self.assertEqual((world.told('opened'), world.told('resolved')), (alarms, alarms))
+        say(f'{len(alarms)} alarms were sent once, stayed open, and ended')
+
+    def check_enrolment(self) -> None:
+        """A code of the release still works, and the site that it has revoked stays revoked."""
+        world = self.world
+        late = EnrolledSite(self.bin, self.folder, 3, 'box-4')
+        self.addCleanup(late.stop)
+        late.enrol(self.unused_code)
+        late.start(TIMEOUT)
+        self.report(late, 'climate', 'hall', temperature_c=19.5)
+        harness.until(lambda: any(record['key'] == 'west/hall' for record in self.read('climate')), 'its event', TIMEOUT, 1)
+        states = {**dict.fromkeys((*world.names, 'box-4'), 'enrolled'), 'stolen': 'revoked'}
+        for index in range(3):
+            harness.until(lambda index=index: world.enrolled(index) == states, lambda index=index: world.enrolled(index), TIMEOUT)
+
+
+class From05(EstateUpgrade):
+    commit, audiences = '333ea10b', (*TOKENS, *VIEWERS)
+
+    def furnish(self) -> None:
+        self.world.use_logins()
+        password = write_text(self.folder / 'viewer.password', PASSWORD)
+        for viewer in VIEWERS:
+            self.world.edgelog('user', 'add', viewer.name, '--role', 'viewer', '--sites', viewer.sites, '--topics',
+                               ','.join(viewer.topics), '--password-file', password)
+        super().furnish()
+        self.await_alarms(*SMOKE)
+
+    def finish_servers(self) -> None:
+        follow('Check `edgelog site list`')
+        pairs = [(self.world.building(site), site.agent_id) for site in self.world.sites]
+        harness.until(lambda: all(re.search(rf'^{building}\s.*\s{agent}\s', self.world.edgelog('site', 'list'), re.M)
+                                  for building, agent in pairs), lambda: self.world.edgelog('site', 'list'), TIMEOUT, 1)
+        super().finish_servers()
+
+    def test_events_alarms_and_viewers_are_kept(self) -> None:
+        self.run_upgrade()
+
+
+class From04(EstateUpgrade):
+    """Its console has only tokens, and its watcher knows no alarms: the new one must raise those that are still on."""
+
+    commit = '203ac82d'
+
+    def finish_servers(self) -> None:
+        follow('starts the [audit trail](audit.md) and adds `logins = true` to `console.toml`')
+        self.world.use_logins()
+        follow('give it the role again with the upgraded `edgelog user add`')
+        self.world.add_user('connect')
+        follow('beginning with those that are still on')
+        super().finish_servers()
+
+    def finish(self) -> None:
+        self.replace_table_of_results()
+        super().finish()
+
+    def test_events_alarms_and_tokens_are_kept(self) -> None:
         self.run_upgrade()
 
 
 class From03(Upgrade):
-    commit, history = '79aa7bc', False
+    """Its sites have passwords at one Mosquitto, as in an installation that was set up by hand."""
+
+    commit = '79aa7bc'
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.world = self.enterContext(Installation(self.old_programs(), self.folder, history=False))
 
     def prepare(self) -> None:
         self.world.edgelog(*follow('sudo edgelog topic set doors segment.ms=604800000 segment.bytes=1073741824').split()[2:])
         super().prepare()
         follow('Look for `*` and `ANONYMOUS` in `edgelog user list`')
         self.assertFalse({'*', 'ANONYMOUS'} & set(self.world.edgelog('user', 'list', '--names').split()))
+        self.world.stack.mosquitto.stop()
+        self.world.stack.mosquitto.start()
 
     def finish_servers(self) -> None:
         follow('Repeat `edgelog user add` for a gateway that is limited by `--topics`')
         self.world.add_user('gateway')
         self.world.edgelog(*follow('edgelog topic expire').split()[1:], '--yes')
-        super().finish_servers()
+        follow('Without setup, run `edgelog audit --enable`')
+        self.world.edgelog('audit', '--enable')
+
+    def finish(self) -> None:
+        self.replace_table_of_results()
+        super().finish()
 
     def test_every_event_arrives_once(self) -> None:
         self.run_upgrade()

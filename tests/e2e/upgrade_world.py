@@ -25,7 +25,7 @@ from tests.connect.databases import Postgres
 from tests.support import buckets, harness
 
 BASE_PORT, TIMEOUT = 23_800, 300
-TOPIC, SITES = 'doors', ('site-1', 'site-2', 'site-3')
+TOPIC = 'doors'
 SECONDS_BETWEEN_EVENTS = 0.25
 QUERIES = {
     'copies': 'sql = "SELECT key, number FROM doors"\n',
@@ -38,9 +38,9 @@ WINDOW_MS = 2000
 class Device(threading.Thread):
     """Sends the numbers from 1 on. It repeats each until the agent acknowledges it, and never afterwards."""
 
-    def __init__(self, site: Site, name: str) -> None:
+    def __init__(self, site: Site, building: str, name: str) -> None:
         super().__init__(daemon=True)
-        self.site, self.topic, self.key = site, f'events/{TOPIC}/{name}', f'{site.agent_id}/{name}'
+        self.site, self.topic, self.key = site, f'events/{TOPIC}/{name}', f'{building}/{name}'
         self.acknowledged, self.over = 0, threading.Event()
 
     def send(self, number: int) -> bool:
@@ -76,18 +76,28 @@ class Terminal(Device):
     """A door terminal that posts. The agent knows a repeat by its Idempotency-Key."""
 
     def send(self, number: int) -> bool:
-        request = urllib.request.Request(f'http://127.0.0.1:{http_port(self.site.k)}/{self.topic}',
-                                         json.dumps({'number': number}).encode(), {'Idempotency-Key': str(number)})
-        with DIRECT.open(request, timeout=60) as reply:
-            return reply.status == 200
+        return post(self.site, self.topic, {'number': number}, str(number))
+
+
+def post(site: Site, path: str, event: dict, idempotency_key: str) -> bool:
+    request = urllib.request.Request(f'http://127.0.0.1:{http_port(site.k)}/{path}', json.dumps(event).encode(),
+                                     {'Idempotency-Key': idempotency_key})
+    with DIRECT.open(request, timeout=60) as reply:
+        return reply.status == 200
 
 
 def http_port(k: int) -> int:
     return BASE_PORT + 800 + k
 
 
+def http_input(k: int) -> str:
+    return f'[[input]]\nname = "http"\nkind = "http"\nmapping = "plain-json"\nlisten = "127.0.0.1:{http_port(k)}"\n'
+
+
 class Installation(contextlib.ExitStack):
     """`command` is the `edgelog` of the first server, on which the operator works."""
+
+    names = ('site-1', 'site-2', 'site-3')  # of the agents
 
     def __init__(self, bin_dir: Path, folder: Path, *, history: bool) -> None:
         super().__init__()
@@ -107,6 +117,7 @@ class Installation(contextlib.ExitStack):
     def start(self) -> None:
         self.database = self.enter_context(Postgres())
         self.start_log()
+        self.start_gateways()
         for name, text in QUERIES.items():
             write_text(self.folder / f'queries/{name}.toml', f'{text}from.{TOPIC} = {{ number = "integer" }}\nto = "{name}"\n')
         self.streams = [self.start_worker('streams', i, '--queries', self.folder / 'queries', '--data',
@@ -114,12 +125,11 @@ class Installation(contextlib.ExitStack):
         wait_until(lambda: set(QUERIES) <= set(self.edgelog('topic', 'list', '--names').split()), 'the topics of the results',
                    TIMEOUT, self.streams)
         self.connects = [self.start_worker('connect', i, '--config', self.write_connect_config()) for i in range(3)]
-        for k, name in enumerate(SITES):
-            inputs = f'[[input]]\nname = "http"\nkind = "http"\nmapping = "plain-json"\nlisten = "127.0.0.1:{http_port(k)}"\n'
-            self.sites.append(site := Site(self.stack, k, name, 'plain-json', name, inputs))
+        for k, name in enumerate(self.names):
+            self.sites.append(site := self.make_site(k, name))
             self.callback(site.stop)
             site.start(TIMEOUT)
-            self.devices += [Reader(site, 'reader'), Terminal(site, 'terminal')]
+            self.devices += [Reader(site, self.building(site), 'reader'), Terminal(site, self.building(site), 'terminal')]
         for device in self.devices:
             self.callback(device.over.set)
             device.start()
@@ -138,9 +148,27 @@ class Installation(contextlib.ExitStack):
         self.edgelog('topic', 'create', TOPIC, '--partitions', 3)
         if self.history:
             self.edgelog('topic', 'set', TOPIC, *TIERED, 'local.retention.ms=5000', '--yes')
-        self.stack = self.enter_context(Stack(self.bin, self.folder, BASE_PORT, SITES, brokers=self.brokers.bootstrap, gateways=3,
-                                              gateway_args=self.security.client_flags('gateway')))
+
+    def start_gateways(self) -> None:
+        self.stack = self.enter_context(Stack(self.bin, self.folder, BASE_PORT, self.names, brokers=self.brokers.bootstrap,
+                                              gateways=3, gateway_args=self.security.client_flags('gateway')))
         self.stack.start(TIMEOUT)
+
+    def make_site(self, k: int, name: str) -> Site:
+        return Site(self.stack, k, name, 'plain-json', name, http_input(k))
+
+    def building(self, site: Site) -> str:
+        return site.agent_id
+
+    def gateway_side(self, index: int) -> list[Process]:
+        """That server's programs beside its broker and workers."""
+        return [self.stack.gateways[index]]
+
+    def gateway_admins(self) -> list[str]:
+        return self.stack.admins()
+
+    def services(self, index: int) -> list[Process]:
+        return [self.brokers.processes[index], self.connects[index], *self.gateway_side(index), self.streams[index]]
 
     def start_worker(self, kind: str, index: int, *flags: object) -> Process:
         name = f'{kind}{index + 1}'
@@ -159,8 +187,7 @@ class Installation(contextlib.ExitStack):
 
     @property
     def processes(self) -> list[Process]:
-        return [*self.brokers.processes, *self.stack.processes, *self.streams, *self.connects,
-                *(site.agent for site in self.sites)]
+        return [*(process for index in range(3) for process in self.services(index)), *(site.agent for site in self.sites)]
 
     def attempt(self, *words: object) -> subprocess.CompletedProcess[str]:
         login = ['--brokers', self.brokers.bootstrap, *self.security.client_flags('admin'), '--timeout', '2m']
@@ -180,7 +207,7 @@ class Installation(contextlib.ExitStack):
 
     def unready(self) -> dict[str, str]:
         """What /readyz says of each program that is not ready."""
-        admins = [*self.brokers.admins(), *self.stack.admins(), *(f'http://{admin}' for admin in self.admins.values()),
+        admins = [*self.brokers.admins(), *self.gateway_admins(), *(f'http://{admin}' for admin in self.admins.values()),
                   *(site.admin for site in self.sites)]
         return {admin: get(f'{admin}/readyz')[1] for admin in admins if not ready(admin)}
 
