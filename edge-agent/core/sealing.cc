@@ -1,18 +1,12 @@
 #include "edge-agent/core/sealing.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "common/base/assert.h"
 #include "edge-agent/core/pace.h"
 
 namespace edgelog::agent {
 namespace {
-
-// Servers pay for each batch with syncs and requests. On a fast link, a stream with a thousand events a second or more
-// would send one for each round trip.
-constexpr std::size_t busy_batch_events = 40;
-constexpr Duration busy_batch_period = milliseconds(40);
 
 // Rules 6 and 8: timestamps of now for what was refused for its own, and for what grew old before its first publish.
 WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventIndex first, WallMillis oldest,
@@ -28,8 +22,7 @@ WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventI
 Instant gathering_end(const State& state, const Stream& stream, const Lane& lane) {
   if (stream.settings.linger != until_answered) return lane.linger_from + stream.settings.linger;
   // An expedited event has a commit anyway. Sealed after the answer, it would need a second one.
-  if (is_expedited(stream, lane)) return Instant{};
-  if (stream.window.empty()) return lane.busy_until;
+  if (stream.window.empty() || is_expedited(stream, lane)) return Instant{};
   return state.urgent_linger && stream.rank() > Rank{} ? lane.linger_from + *state.urgent_linger : never;
 }
 
@@ -71,7 +64,6 @@ Batch& seal_front(State& state, Moment moment, Stream& stream, Lane& lane) {
   lane.unsealed.erase(lane.unsealed.begin(), lane.unsealed.begin() + static_cast<std::ptrdiff_t>(run.events));
   lane.unsealed_bytes -= run.bytes;
   lane.linger_from = moment.now;
-  if (std::cmp_greater_equal(run.events, busy_batch_events)) lane.busy_until = moment.now + busy_batch_period;
   batch.sized_in = state.journal.open_id();
   close_gaps(stream, run.first, run.last);
   lane.batches.push_back(batch);

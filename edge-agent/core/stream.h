@@ -45,7 +45,6 @@ struct Lane {
   std::deque<Unsealed> unsealed;
   std::int64_t unsealed_bytes = 0;
   Instant linger_from{};        // when the first unsealed event was taken
-  Instant busy_until{};         // a large batch was just sealed, so the next one gathers until then
   bool is_current = false;      // of this opening: it takes
   EventIndex stamp_before{-1};  // events below get timestamps of now: theirs were refused
   // Why row.must_resolve is set. It is not stored, so after a restart the default stands.

@@ -124,6 +124,23 @@ TEST(Rule6, OutOfOrderWithAnOlderOneSendsTheOlderOneAgain) {
   EXPECT_TRUE(b.fences.empty());
 }
 
+TEST(Linger, ABatchGoesAtOnceAndTheNextGrowsUntilItsAnswer) {
+  Bench b;
+  b.config.defaults.linger = agent::until_answered;
+  b.open();
+  b.connect();
+  b.take("climate");
+  b.tick();
+  ASSERT_EQ(b.batches.size(), 1U);
+  for (int i = 0; i < 3; ++i) b.take("climate");
+  b.pass(milliseconds(900));
+  ASSERT_EQ(b.batches.size(), 1U);
+  b.answer(b.batches[0], 0, Offset{0});
+  b.tick();
+  ASSERT_EQ(b.batches.size(), 2U);
+  EXPECT_EQ(b.batches[1].batch.count(), 3);
+}
+
 struct Recovered : Bench {
   // A batch of three that the log answers with `fenced`: fence and look are out.
   void until_look() {
