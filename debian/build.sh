@@ -18,6 +18,9 @@ for library in libcli11-dev nlohmann-json3-dev; do
   { printf '\n==== %s ====\n\n' "$library"; cat "/usr/share/doc/$library/copyright"; } >>"$stage/edgelog/debian/copyright"
 done
 
+# `edgelog fleet upgrade` orders two builds of one number by this time.
+echo "built=$time" >"$stage/edgelog/agent.release"
+
 release=$(. /etc/os-release; echo "${VERSION_ID:-0}")
 version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' "$tree/CMakeLists.txt")+$(date -ud "@$time" +%Y%m%d.%H%M%S)
 cat >"$stage/edgelog/debian/changelog" <<E2

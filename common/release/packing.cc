@@ -185,7 +185,8 @@ Status unpack_to_folder(const UnpackPaths& paths, const TreeDigest& expected) {
     TRY(io::make_folder(*folders.insert(whole.substr(0, whole.rfind('/'))).first, 0755));
     return write_new_file(whole, file);
   };
-  TRY(with_content_of(paths.download, [&](std::string_view bytes) { return unpacker.run(bytes, expected.bytes); }));
+  const auto run = [&](std::string_view bytes) { return unpacker.run(bytes, expected.bytes); };
+  TRY(paths.download.empty() ? run(download_head) : with_content_of(paths.download, run));
   for (const std::string& folder : folders) TRY(sync_folder(folder));
   const auto found = digest_of_folder(paths.target);
   TRY(found);

@@ -15,9 +15,9 @@ std::string pack(const Tree& tree, const Tree& base = {});
 Result<Tree> unpack(std::string_view download, const Tree& base, const TreeDigest& expected);
 
 struct UnpackPaths {
-  std::string download;
-  std::string base;    // the folder that a difference is taken from; otherwise empty
-  std::string target;  // must not exist; after an error, the caller removes what is there
+  std::string download;  // empty: nothing differs, so the base is copied
+  std::string base;      // the folder that a difference is taken from; otherwise empty
+  std::string target;    // must not exist; after an error, the caller removes what is there
 };
 // The files are durable when it returns. It takes seconds, and holds at most two files in memory.
 Status unpack_to_folder(const UnpackPaths& paths, const TreeDigest& expected);

@@ -78,7 +78,8 @@ void Liaison::document_came(uplink::Carried document) {
 
 void Liaison::tend(bool connected) {
   ports_->board.show_orders(orders_ ? orders_->problem() : problem_, orders_ ? orders_->ignored() : "");
-  const Remarks remarks = remarks_of(ports_->board.readiness(), own_);
+  Remarks remarks = remarks_of(ports_->board.readiness(), own_);
+  if (!program_.launch.note.empty()) remarks.notes.push_back({"program", program_.launch.note});
   if (orders_) orders_->tend(remarks.problems, connected);
   upgrades_->tend(remarks.problems);
   reporter_->show(upgrades_->status());

@@ -32,11 +32,15 @@ Upgrades::Upgrades(const AgentConfig& own, const Program& program, std::optional
       metered_(own.link == "metered"),
       launcher_(program.launch.socket),
       delivery_(undecided_offer(own.data), program.launch.role == upgrade::Role::trial),
-      fetcher_({own.id, own.data, program.version, upgrade::own_archive(), program.launch, std::move(authority)},
+      fetcher_({own.id, own.data, program.version, upgrade::own_archive(), program.launch, authority},
                fetcher_ports(own.data)),
       next_request_(ports_.loop, [this] { ask(); }) {
+  if (const auto offer = program.launch.role == upgrade::Role::trial ? undecided_offer(own.data) : std::nullopt)
+    rehearsal_.emplace(
+        upgrade::Fetcher::Site{own.id, own.data, program.version, "", program.launch, std::move(authority)}, *offer,
+        fetcher_ports(own.data));
   ports_.driver.on_download([this](const uplink::DownloadPart& part) {
-    fetcher_.part_came(io::boottime_now(), part);
+    working_fetcher().part_came(io::boottime_now(), part);
     ask();
   });
 }
@@ -53,7 +57,7 @@ upgrade::Fetcher::Ports Upgrades::fetcher_ports(const std::string& data) {
 void Upgrades::document_came(uplink::Carried document) {
   seen_.answered = true;
   if (document.kind != uplink::Document::upgrade || document.text.size() > uplink::signed_bytes_max) return;
-  fetcher_.order_came(document.text);
+  working_fetcher().order_came(document.text);
   ask();
 }
 
@@ -71,19 +75,22 @@ void Upgrades::tend(const std::vector<fleet::Remark>& problems) {
   if (!launcher_) return;
   const Instant now = io::boottime_now();
   observe(problems);
-  const std::string trouble = delivery_.trouble(now, seen_);
+  std::string trouble = delivery_.trouble(now, seen_);
   if (!ports_.driver.waits_for_link()) link_was_free_at_ = now;
-  fetcher_.tend(now - link_was_free_at_ >= backlog_after);
+  working_fetcher().tend(now - link_was_free_at_ >= backlog_after);
   ask();
-  launcher_.tell({trouble, seen_.acknowledged, fetcher_.offers()});
+  if (trouble.empty() && rehearsal_) trouble = rehearsal_->trouble();
+  if (trouble.empty() && fetcher_.probes()) trouble = "no gateway has sent a part of the download";
+  launcher_.tell({trouble, seen_.acknowledged, working_fetcher().offers()});
   if (launcher_.is_asked_to_stop()) ports_.stop();
 }
 
-void Upgrades::ask() { next_request_.wake_at(fetcher_.ask(io::boottime_now())); }
+void Upgrades::ask() { next_request_.wake_at(working_fetcher().ask(io::boottime_now())); }
 
 fleet::UpgradeStatus Upgrades::status() const {
   fleet::UpgradeStatus status = fetcher_.status();
   status.metered = metered_;
+  if (rehearsal_) status.received = rehearsal_->received();
   return status;
 }
 

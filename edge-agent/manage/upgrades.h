@@ -9,6 +9,7 @@
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/upgrade/adapters/fetcher.h"
 #include "edge-agent/upgrade/adapters/launcher_link.h"
+#include "edge-agent/upgrade/adapters/rehearsal.h"
 #include "edge-agent/upgrade/delivery.h"
 
 namespace edgelog::agent {
@@ -40,6 +41,8 @@ class Upgrades {
 
  private:
   upgrade::Fetcher::Ports fetcher_ports(const std::string& data);
+  // A version on trial rehearses through the very calls that its next upgrade will need.
+  upgrade::Fetcher& working_fetcher() { return rehearsal_ ? rehearsal_->fetcher() : fetcher_; }
   void observe(const std::vector<fleet::Remark>& problems);
   void ask();
 
@@ -49,6 +52,7 @@ class Upgrades {
   upgrade::Delivery delivery_;
   upgrade::Delivery::Seen seen_;
   upgrade::Fetcher fetcher_;
+  std::optional<upgrade::Rehearsal> rehearsal_;
   io::Alarm next_request_;
   Instant link_was_free_at_{};
 };

@@ -56,6 +56,7 @@ std::string encode(const Launch& launch) {
       .text("kept", name_of(launch.kept))
       .text("digest", launch.digest)
       .text("obstacle", launch.obstacle)
+      .text("note", launch.note)
       .json();
 }
 
@@ -68,7 +69,8 @@ std::optional<Launch> decode_launch(std::string_view json) {
                 fields->text("key"),
                 version_in(*fields, "kept"),
                 fields->text("digest"),
-                fields->text("obstacle")};
+                fields->text("obstacle"),
+                fields->text("note")};
 }
 
 std::string encode(const Offer& offer) {
@@ -81,6 +83,8 @@ std::string encode(const Offer& offer) {
       .integer("trial_ms", to_millis(offer.trial))
       .text("problems", problems)
       .boolean("expects_events", offer.expects_events)
+      .text("former_folder", offer.former_folder)
+      .text("former_digest", offer.former_digest)
       .json();
 }
 
@@ -92,7 +96,9 @@ std::optional<Offer> decode_offer(std::string_view json) {
                fields->text("release"),
                milliseconds(std::clamp<std::int64_t>(fields->integer("trial_ms"), 0, trial_ms_max)),
                text::split(fields->text("problems"), '\n'),
-               fields->is_true("expects_events")};
+               fields->is_true("expects_events"),
+               fields->text("former_folder"),
+               fields->text("former_digest")};
 }
 
 std::string encode(const State& state) {

@@ -30,6 +30,7 @@ struct Launch {
   fleet::Version kept = {};   // on trial: the version to which the site would go back
   std::string digest = {};    // of this version's files; empty: it is not from an archive
   std::string obstacle = {};  // why a site that has consented cannot upgrade
+  std::string note = {};      // for the site's report
   bool operator==(const Launch&) const = default;
 };
 inline constexpr const char* launch_variable = "EDGELOG_LAUNCH";
@@ -44,6 +45,8 @@ struct Offer {
   Duration trial{0};
   std::vector<std::string> problems = {};  // the subjects of /readyz that the former version had
   bool expects_events = false;             // The former version took events without a pause.
+  std::string former_folder = {};          // This and the next are the base of a difference, for the rehearsal.
+  std::string former_digest = {};
   bool operator==(const Offer&) const = default;
 };
 std::string encode(const Offer& offer);
@@ -60,9 +63,9 @@ enum class Phase : std::uint8_t {
   refused,
   reverted,
 };
-constexpr bool is_undecided(Phase phase) {
-  return phase == Phase::trial || phase == Phase::doubt || phase == Phase::postponed;
-}
+// The former version runs, and the new one may get another trial.
+constexpr bool is_trial_paused(Phase phase) { return phase == Phase::doubt || phase == Phase::postponed; }
+constexpr bool is_undecided(Phase phase) { return phase == Phase::trial || is_trial_paused(phase); }
 // Only the log knows whether the former version can still run.
 constexpr bool is_switching(Phase phase) { return phase == Phase::passed || phase == Phase::retreat; }
 
@@ -87,7 +90,7 @@ std::optional<State> decode_state(std::string_view json);
 struct Vitals {
   std::string trouble = {};  // why it does not deliver; empty: it does
   std::int64_t events = 0;   // acknowledged since its start
-  bool offers = false;       // The file `offer` has a serial that `state` has not.
+  bool offers = false;       // The file `offer` has a serial that `state` has not. On trial: the rehearsal's.
   bool operator==(const Vitals&) const = default;
 };
 std::string encode(const Vitals& vitals);

@@ -32,11 +32,11 @@ bool Supervisor::needs(const fleet::Version& version) const {
 
 Result<Start> Supervisor::settled_start() const {
   if (!is_newer(state_.good, installed_)) return Start{Role::installed, installed_};
-  const auto digest = ports_.check(Role::good, state_.good, state_.good_release);
-  if (digest) return Start{Role::good, state_.good, *digest};
+  const auto files = ports_.check(Role::good, state_.good, state_.good_release);
+  if (files) return Start{Role::good, state_.good, *files};
   return Error{Code::corrupt, fmt::format("cannot start version {0}: {1}. The installed version {2} is too old for "
                                           "this site's log; install {0} or a later one by hand",
-                                          state_.good.number, digest.error().what, installed_.number)};
+                                          state_.good.number, files.error().what, installed_.number)};
 }
 
 Result<Start> Supervisor::next_start() {
@@ -50,6 +50,10 @@ Result<Start> Supervisor::next_start() {
     if (auto start = begin_trial()) return std::move(*start);
   auto start = settled_start();
   if (!start && state_.phase == Phase::retreat) enter(Phase::passed, "");
+  if (!start && is_trial_paused(state_.phase) && repeat_trial()) {
+    run_ = Run{};
+    if (auto again = begin_trial()) return std::move(*again);
+  }
   return start;
 }
 
@@ -81,9 +85,9 @@ std::optional<Start> Supervisor::begin_trial() {
     enter(Phase::reverted, fmt::format("its trial was interrupted {} times", starts_max));
     return std::nullopt;
   }
-  const auto digest = ports_.check(Role::trial, state_.version, state_.release);
-  if (!digest) {
-    enter(Phase::refused, digest.error().what);
+  const auto files = ports_.check(Role::trial, state_.version, state_.release);
+  if (!files) {
+    enter(Phase::refused, files.error().what);
     return std::nullopt;
   }
   State counted = state_;
@@ -93,17 +97,17 @@ std::optional<Start> Supervisor::begin_trial() {
     return std::nullopt;
   }
   run_.on_trial = true;
-  return Start{Role::trial, offer_.version, *digest};
+  return Start{Role::trial, offer_.version, *files};
 }
 
 std::optional<Start> Supervisor::begin_migration() {
-  const auto digest = ports_.check(Role::good, state_.version, state_.release);
-  if (!digest) {
-    enter(Phase::retreat, digest.error().what);
+  const auto files = ports_.check(Role::good, state_.version, state_.release);
+  if (!files) {
+    enter(Phase::retreat, files.error().what);
     return std::nullopt;
   }
   run_.migrates = true;
-  return Start{Role::good, state_.version, *digest};
+  return Start{Role::good, state_.version, *files};
 }
 
 void Supervisor::tick(Instant now) {
@@ -115,15 +119,23 @@ void Supervisor::tick(Instant now) {
     enter(Phase::retreat, "it hung at its first start after the trial");
     run_.verdict = Verdict::kill;
   }
-  if (state_.phase == Phase::doubt && run_.age >= Instant{} + silence_timeout(offer_.trial))
+  if (is_trial_paused(state_.phase)) tick_on_former();
+}
+
+Duration Supervisor::silence_max() const {
+  return run_.vitals ? silence_timeout(offer_.trial) : start_timeout(offer_.trial);
+}
+
+void Supervisor::tick_on_former() {
+  if (run_.age - run_.heard_at >= silence_max())
+    repeat_trial();  // U9
+  else if (state_.phase == Phase::doubt && run_.vitals && run_.age >= Instant{} + silence_timeout(offer_.trial))
     postpone(fmt::format("{}; version {} could not deliver either", state_.reason, kept().number));
 }
 
 void Supervisor::tick_on_trial() {
-  const Duration timeout = run_.vitals ? silence_timeout(offer_.trial) : start_timeout(offer_.trial);
-  const Duration silence = run_.age - run_.heard_at;
-  if (silence >= timeout) {
-    enter(Phase::reverted, fmt::format("it hung: no sign of life for {} s", to_millis(timeout) / 1000));
+  if (run_.age - run_.heard_at >= silence_max()) {
+    enter(Phase::reverted, fmt::format("it hung: no sign of life for {} s", to_millis(silence_max()) / 1000));
     run_.verdict = Verdict::kill;
   } else if (run_.age >= Instant{} + offer_.trial + grace && run_.vitals && !run_.vitals->trouble.empty()) {
     enter(Phase::doubt, "it did not deliver within its trial: " + run_.vitals->trouble);
@@ -138,7 +150,7 @@ void Supervisor::heard(const Vitals& vitals) {
   run_.heard_at = run_.age;
   run_.vitals = vitals;
   if (run_.on_trial) {
-    if (delivers && run_.age >= Instant{} + offer_.trial) pass(vitals.events);
+    if (delivers && run_.age >= Instant{} + offer_.trial) pass(vitals);
   } else if (state_.phase == Phase::passed) {
     apply();
   } else if (state_.phase == Phase::retreat) {
@@ -153,12 +165,15 @@ void Supervisor::heard(const Vitals& vitals) {
 }
 
 // The agent starts once more, because only a start outside a trial migrates (U4).
-void Supervisor::pass(std::int64_t events) {
+void Supervisor::pass(const Vitals& vitals) {
+  run_.verdict = Verdict::stop;
+  const Status rehearsed =
+      vitals.offers ? ports_.check_rehearsal(state_) : Status(Error{Code::invalid, "it has offered nothing"});
+  if (!rehearsed) return enter(Phase::reverted, "it could not rehearse an upgrade: " + rehearsed.error().what);
   State passed = state_;
   passed.phase = Phase::passed;
-  passed.events = events;
+  passed.events = vitals.events;
   if (!commit(passed)) postpone("the launcher could not write its state");
-  run_.verdict = Verdict::stop;
 }
 
 // If the write fails, the next vitals repeat it.
@@ -172,19 +187,23 @@ void Supervisor::postpone(const std::string& why) {
   enter(Phase::postponed, why);
 }
 
-void Supervisor::repeat_trial() {
-  if (!keep_offer()) return;
+bool Supervisor::repeat_trial() {
+  if (!keep_offer()) return false;
   State again = state_;
   again.phase = Phase::trial;
   again.reason.clear();
   again.starts = 0;
-  if (commit(again)) run_.verdict = Verdict::stop;
+  if (!commit(again)) return false;
+  run_.verdict = Verdict::stop;
+  return true;
 }
 
 bool Supervisor::ended(const Ending& ending) {
   if (run_.verdict != Verdict::run) return true;
   if (run_.on_trial && !ending.interrupted) enter(Phase::reverted, "it " + ending.how);
-  if (run_.on_trial || run_.vitals || ending.interrupted) return run_.on_trial;
+  if (run_.on_trial || ending.interrupted) return run_.on_trial;
+  if (is_trial_paused(state_.phase)) return repeat_trial();  // U9
+  if (run_.vitals) return false;
   // The two versions take turns until one opens the log. The service's pause lies between the rounds.
   if (run_.migrates)
     enter(Phase::retreat, fmt::format("it {} at its first start after the trial", ending.how));

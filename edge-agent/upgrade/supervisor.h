@@ -15,10 +15,16 @@
 
 namespace edgelog::upgrade {
 
+// A copy of a downloaded version that is as it was signed.
+struct Files {
+  std::string folder = {}, digest = {};
+  std::int64_t bytes = 0;
+};
+
 struct Start {
   Role role = Role::installed;
   fleet::Version version = {};
-  std::string digest = {};  // of a downloaded version's files
+  Files files = {};  // of a downloaded version
 };
 
 struct Ending {
@@ -34,14 +40,16 @@ class Supervisor {
 
   struct Ports {
     std::function<std::optional<Offer>()> offer;
-    // Checks signature, processor and files of a downloaded version, and returns their digest.
-    std::function<Result<std::string>(Role role, const fleet::Version&, const std::string& release)> check;
+    // Checks signature, processor and files of a downloaded version.
+    std::function<Result<Files>(Role role, const fleet::Version&, const std::string& release)> check;
+    // Whether the version on trial has downloaded, unpacked and offered itself (U7).
+    std::function<Status(const State&)> check_rehearsal;
     std::function<Status(const State&)> save;  // atomically and durably
   };
   // Without `consents` no trial begins or goes on.
   Supervisor(State state, fleet::Version installed, bool consents, Ports ports);
 
-  // An error: the good version is damaged, and no older one may run.
+  // An error: both copies of the good version are damaged, and no older one may run.
   Result<Start> next_start();
   // The same for a command that runs once. It neither begins a trial nor writes.
   Result<Start> settled_start() const;
@@ -72,11 +80,13 @@ class Supervisor {
   bool keep_offer();
   std::optional<Start> begin_trial();
   std::optional<Start> begin_migration();
+  Duration silence_max() const;
   void tick_on_trial();
-  void pass(std::int64_t events);
+  void tick_on_former();
+  void pass(const Vitals& vitals);
   void apply();
   void postpone(const std::string& why);
-  void repeat_trial();
+  bool repeat_trial();
   void enter(Phase phase, std::string reason);
   bool commit(const State& next);
 

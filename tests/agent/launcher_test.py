@@ -1,30 +1,36 @@
 """The launcher with real processes and no server. The test plays the part of an agent that has downloaded a version."""
 import base64
+import fcntl
 import hashlib
 import json
 import os
 import platform
+import re
 import shutil
-import signal
 import sqlite3
 import subprocess
 from pathlib import Path
+
+import pytest
 
 from tests.support import harness
 
 PROCESSOR = {'x86_64': 'amd64', 'aarch64': 'arm64'}.get(platform.machine(), 'armhf')
 USER = os.getuid() or 65534
-# No server runs, so on trial this script claims to deliver. Afterwards it is the real agent.
-PASSES = r'''
+# No server runs, so on trial these scripts claim to deliver and to have rehearsed. Afterwards they are the real agent.
+CLAIMS = r"""
 case "$EDGELOG_LAUNCH" in *'"role":"trial"'*)
   socket=${EDGELOG_LAUNCH#*'"socket":'}; socket=${socket%%,*}
-  until echo '{"v":1,"trouble":"","events":7}' >&$socket; read -r -t 0.2 -n 1 -u $socket; do :; done
+  until echo '{"v":1,"trouble":"","events":7,"offers":true}' >&$socket; read -r -t 0.2 -n 1 -u $socket; do :; done
   exit 0
 esac
 echo "runs as $(id -u)"
 export EDGELOG_ARCHIVE=${0%/bin/*}
-exec "$EDGELOG_ARCHIVE/agent" "$@"
-'''
+exec "${0%/data/upgrade*}/usr/bin/edgelog-agent" "$@"
+"""
+PASSES = r"""
+case "$EDGELOG_LAUNCH" in *'"role":"trial"'*) cp -r "${0%/bin/*}" "${0%/*/bin/*}/offer" "${0%/*/bin/*}-spare"; esac
+""" + CLAIMS
 
 
 def openssl(*words, stdin=b''):
@@ -38,12 +44,21 @@ def is_alive(pid):
         return False
 
 
+def is_free(lock):
+    with open(lock, 'rb') as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return False
+    return True
+
+
 class Launcher(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.folder.chmod(0o755)
         self.data, self.config = self.folder / 'data', self.folder / 'agent.toml'
-        self.upgrade = self.data / 'upgrade'
+        self.upgrade, self.spare = self.data / 'upgrade', self.data / 'upgrade-spare'
         self.upgrade.mkdir(parents=True)
         self.give_to_agent()
         self.config.write_text(f'id = "site-1"\ndata = "{self.data}"\n[uplink]\nport = {harness.free_port()}\n'
@@ -60,23 +75,26 @@ class Launcher(harness.TestCase):
         if os.getuid() == 0:
             subprocess.run(['chown', '-R', f'{USER}:{USER}', self.data], check=True)
 
+    def install(self):
+        """Puts the program where Debian's package does, and where the agent's user can read it."""
+        (self.folder / 'usr/bin').mkdir(parents=True)
+        return shutil.copy(self.bin / 'edgelog-agent', self.folder / 'usr/bin')
+
     def upgrades(self, *words):
         return self.call('edgelog-agent', 'upgrades', *words, '--config', self.config)
 
-    def offer(self, script, key='trusted', processor=PROCESSOR, trial_ms=1000):
+    def offer(self, script, key='trusted', processor=PROCESSOR, trial_ms=0, number='99.0'):
         """Returns the version's folder."""
         self.serial += 1
-        folder = self.upgrade / f'99.0-{self.serial}'
+        folder = self.upgrade / f'{number}-{self.serial}'
         (folder / 'bin').mkdir(parents=True)
-        (folder / 'release').write_text(f'version=99.0\nbuilt={self.serial}\n')
+        (folder / 'release').write_text(f'version={number}\nbuilt={self.serial}\n')
         (folder / 'bin/edgelog-agent').write_text(f'#!/bin/bash\n{script}\n')
         (folder / 'bin/edgelog-agent').chmod(0o755)
-        if script == PASSES:
-            shutil.copy(self.bin / 'edgelog-agent', folder / 'agent')
         files = sorted(path for path in folder.rglob('*') if path.is_file())
         listing = ''.join(f'{"x" if path.stat().st_mode & 0o100 else "r"} {hashlib.sha256(path.read_bytes()).hexdigest()} '
                           f'{path.relative_to(folder)}\n' for path in files)
-        release = json.dumps({'v': 1, 'kind': 'release', 'version': '99.0', 'built': self.serial, 'processor': processor,
+        release = json.dumps({'v': 1, 'kind': 'release', 'version': number, 'built': self.serial, 'processor': processor,
                               'sha256': hashlib.sha256(listing.encode()).hexdigest(),
                               'bytes': sum(path.stat().st_size for path in files)})
         signature = openssl('dgst', '-sha256', '-sign', self.folder / f'{key}.key', stdin=f'edgelog signed 1 {release}'.encode())
@@ -86,43 +104,52 @@ class Launcher(harness.TestCase):
         self.give_to_agent()
         return folder
 
-    def launch(self):
+    def launch(self, program=None):
         (self.folder / 'site.log').unlink(missing_ok=True)
-        return self.start('site', self.bin / 'edgelog-agent', '--config', self.config)
+        return self.start('site', program or self.bin / 'edgelog-agent', '--config', self.config)
 
     def await_text(self, site, text):
-        harness.until(lambda: text in site.tail(99) or site.must_run(), f'the log says "{text}"', pause=0.05)
+        harness.until(lambda: text in site.tail(99) or site.must_run(), f'the log says "{text}"', pause=0.02)
+
+    def cut_power(self, site):
+        site.kill()
+        harness.until(lambda: all(is_free(lock) for lock in self.data.glob('**/lock')), 'the agent has ended', pause=0.02)
 
     def state(self):
         path = self.upgrade / 'state'
         return json.loads(path.read_text()) if path.exists() else {}
 
-    def run_once(self):
+    def run_once(self, program=None):
         """Returns the launcher's state once a real agent runs."""
-        site = self.launch()
+        site = self.launch(program)
         self.await_text(site, 'is ready')
-        self.assertEqual(site.stop(60), 0, site.tail())
+        self.cut_power(site)
         return self.state()
 
+    def log_of_last_run(self):
+        return (self.folder / 'site.log').read_text()
+
     def apply(self):
+        self.install()
         folder = self.offer(PASSES)
         site = self.launch()
-        harness.until(lambda: self.state().get('phase') == 'applied' or site.must_run(), 'the version is applied')
+        harness.until(lambda: (self.spare / 'state').exists() or site.must_run(), 'the version is applied', pause=0.02)
         self.assertIn(f'runs as {USER}\n', site.tail(99))
-        self.assertEqual(site.stop(60), 0, site.tail())
+        self.cut_power(site)
         return folder
 
     def test_after_an_upgrade_no_older_program_starts(self):
         self.run_once()
         folder = self.apply()
-        self.assertEqual(self.state()['events'], 7)
+        self.assertEqual((self.state()['phase'], self.state()['events']), ('applied', 7))
         self.assertIn('keeps the downloaded version 99.0', self.upgrades().stdout)
         self.assertIn(f'runs as {USER}\n', self.call('edgelog-agent', '--config', self.config, '--check-config').stdout)
         for words in ['off'], ['on', '--key', self.folder / 'other.pub']:
             self.assertEqual(self.upgrades(*words).returncode, 0)
             self.assertEqual(self.run_once()['good'], folder.name)
 
-        (folder / 'added').write_text('')
+        for copy in folder, self.spare / folder.name:
+            (copy / 'added').write_text('')
         damaged = self.call('edgelog-agent', '--config', self.config)
         self.assertEqual(damaged.returncode, 1)
         self.assertIn('cannot start version 99.0: its files are not those that were signed', damaged.stderr)
@@ -132,18 +159,47 @@ class Launcher(harness.TestCase):
         self.assertEqual(older.returncode, 1)
         self.assertIn('an upgrade has given this log to version 99.0', older.stderr)
 
-    def test_a_state_that_cannot_be_read_costs_neither_the_good_version_nor_the_site(self):
+    def test_either_folder_is_repaired_from_the_other(self):
+        folder = self.apply()
+        signed = (folder / 'release').read_text()
+        for damage in (lambda: (folder / 'release').write_text('version=0.1'), lambda: shutil.rmtree(self.spare),
+                       lambda: shutil.rmtree(self.upgrade), lambda: (self.upgrade / 'state').write_bytes(bytes(100))):
+            damage()
+            self.assertIn('keeps the downloaded version 99.0', self.upgrades().stdout)
+            self.assertEqual(self.run_once()['good'], folder.name)
+            self.assertIn('starting version 99.0\n', self.log_of_last_run())
+            self.assertEqual([(copy / folder.name / 'release').read_text() for copy in (self.upgrade, self.spare)], [signed] * 2)
+
+    def test_a_state_that_cannot_be_read_costs_no_files(self):
         folder = self.apply()
         (self.upgrade / 'offer').unlink()
-        (self.upgrade / 'state').write_bytes(bytes(100))
-        (self.upgrade / 'applied').chmod(0)
+        for copy in self.upgrade, self.spare:
+            (copy / 'state').chmod(0)
         self.assertEqual(self.call('edgelog-agent', '--config', self.config).returncode, 1)
-        self.assertTrue(folder.exists())
+        (self.spare / 'state').chmod(0o600)
+        self.assertEqual(self.run_once()['good'], folder.name)
+        self.assertNotIn('repairing', self.log_of_last_run())
 
-        (self.upgrade / 'applied').chmod(0o600)
+    def test_a_version_that_only_claims_its_rehearsal_is_reverted(self):
+        self.offer(CLAIMS)
+        state = self.run_once()
+        self.assertEqual((state['phase'], state['good']), ('reverted', ''))
+        self.assertIn('could not rehearse an upgrade', state['reason'])
+
+    def test_a_package_is_replaced_by_a_later_build_of_its_number(self):
+        program, number = self.install(), self.call('edgelog-agent', '--version').stdout.split()[1]
+        (self.folder / 'usr/share/edgelog').mkdir(parents=True)
+        (self.folder / 'usr/share/edgelog/agent.release').write_text('built=2\n')
+        for reason in 'already', 'already', 'exited with code 3':  # of the builds 1, 2 and 3
+            self.offer('exit 3', number=number)
+            self.assertIn(reason, self.run_once(program)['reason'])
+
+    @pytest.mark.full  # The launcher kills an agent that a busy machine has held up for 12 s.
+    def test_a_stop_reaches_the_agent(self):
+        self.apply()
         site = self.launch()
         self.await_text(site, 'is ready')
-        self.assertIn('starting version 99.0\n', site.tail(99))
+        self.assertEqual(site.stop(60), 0, site.tail())
 
     def test_a_newer_installed_version_wins(self):
         folder = self.apply()
@@ -186,8 +242,8 @@ class Launcher(harness.TestCase):
             if start == 1:
                 self.assertEqual(self.call('edgelog-agent', '--config', self.config).returncode, 75)
             self.assertEqual((self.state()['phase'], self.state()['starts']), ('trial', start))
-            agent = int(site.tail(1).split()[1])
-            site.signal(signal.SIGKILL)
+            agent = int(re.search(r'process (\d+) waits', site.tail(99))[1])
+            self.cut_power(site)
             harness.until(lambda agent=agent: not is_alive(agent), 'the agent has ended', pause=0.05)
         self.assertIn('interrupted 3 times', self.run_once()['reason'])
 
@@ -196,12 +252,12 @@ class Launcher(harness.TestCase):
         consent = self.folder / 'agent.upgrades'
         consent.chmod(0o666)
         self.assertEqual(self.run_once(), {})
-        self.assertIn('cannot take upgrades: others than root can write', (self.folder / 'site.log').read_text())
+        self.assertIn('cannot take upgrades: others than root can write', self.log_of_last_run())
         consent.chmod(0o644)
         if os.getuid() == 0:
             os.chown(self.data, 0, 0)
             self.assertEqual(self.run_once(), {})
-            self.assertIn('neither may be root', (self.folder / 'site.log').read_text())
+            self.assertIn('neither may be root', self.log_of_last_run())
             self.assertEqual(self.upgrades('on').returncode, 2)
         self.give_to_agent()
         self.assertIn('takes no upgrades', self.upgrades('off').stdout)

@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <cerrno>
 
@@ -24,6 +25,12 @@ Status append_to(const std::string& path, Bytes bytes) {
   Status written = file ? io::write_all(file.get(), as_text(bytes), path) : io::system_error("open", path);
   if (!written && (errno == ENOSPC || errno == EDQUOT)) return Error{Code::full, written.error().what};
   return written;
+}
+
+Status make_durable(const std::string& path) {
+  const io::OwnedDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file || ::fsync(file.get()) != 0) return io::system_error("sync", path);
+  return Ok{};
 }
 
 // The file is mapped, because a router has little memory. An order limits its size to what 32 bits can map.

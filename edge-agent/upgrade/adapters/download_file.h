@@ -1,5 +1,6 @@
 #pragma once
-// The file `download`, whose length is the progress. It is not synced: its hash shows what a power cut has damaged.
+// The file `download`, whose length is the progress. It is synced only when it is whole: its hash shows
+// what a power cut has damaged before.
 #include <cstdint>
 #include <string>
 
@@ -12,6 +13,7 @@ namespace edgelog::upgrade {
 std::int64_t length_of(const std::string& path);
 // Code::full: the disk or the user's quota is.
 Status append_to(const std::string& path, Bytes bytes);
+Status make_durable(const std::string& path);
 // The SHA-256 in hexadecimal.
 Result<std::string> hash_of(const std::string& path);
 // What this user may still write there; 0 if that is not known.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <thread>
 #include <utility>
 
 #include "common/base/log.h"
@@ -29,7 +28,15 @@ Status verify_and_unpack(const release::UnpackPaths& paths, const std::string& h
   const auto found = hash_of(paths.download);
   TRY(found);
   if (*found != hash) return Error{Code::closed, "its download was damaged"};
+  TRY(make_durable(paths.download));
   return release::unpack_to_folder(paths, files);
+}
+
+// Nothing is verified yet.
+fleet::Version version_ordered_by(std::string_view signed_text) {
+  const auto order = fleet::decode_upgrade_order(enrol::unverified_document(signed_text));
+  const auto named = order ? fleet::decode_release(enrol::unverified_document(order->signed_release)) : std::nullopt;
+  return named ? named->version : fleet::Version{};
 }
 
 }  // namespace
@@ -37,7 +44,7 @@ Status verify_and_unpack(const release::UnpackPaths& paths, const std::string& h
 Fetcher::Fetcher(Site site, Ports ports)
     : site_(std::move(site)),
       ports_(std::move(ports)),
-      folder_(site_.data),
+      folder_(site_.rehearsed ? Folder::spare_in(site_.data) : Folder(site_.data)),
       key_(site_.launch.key.empty() ? std::nullopt : enrol::Key::from_public_pem(site_.launch.key)),
       state_(folder_.state()),
       taken_(read_order(folder_.at("order"))) {
@@ -47,10 +54,14 @@ Fetcher::Fetcher(Site site, Ports ports)
   const auto offer = folder_.offer();
   offered_ = offer && offer->serial == taken_->order.serial;
   length_ = length_of(folder_.at("download"));
-  if (offered_) folder_.remove("download");
   if (step() != Step::download || site_.launch.socket < 0) return;
   folder_.remove("unpacking");
   if (const Status valid = check_order(); !valid) refuse(valid.error().what);
+}
+
+// A process that ends does not wait for the thread: the next start removes what it has left.
+Fetcher::~Fetcher() {
+  if (unpacker_.joinable()) unpacker_.detach();
 }
 
 Fetcher::Step Fetcher::step() const {
@@ -58,6 +69,14 @@ Fetcher::Step Fetcher::step() const {
   if (!taken_ || !taken_->refusal.empty()) return Step::idle;
   if (state_.serial < taken_->order.serial) return offered_ ? Step::offered : Step::download;
   return is_undecided(state_.phase) || is_switching(state_.phase) ? Step::offered : Step::idle;
+}
+
+std::string Fetcher::base() const {
+  return taken_ && taken_->unfit_base == site_.launch.digest ? "" : site_.launch.digest;
+}
+
+bool Fetcher::probes() const {
+  return !probed_ && step() == Step::offered && !offers() && is_trial_paused(state_.phase);
 }
 
 Result<fleet::UpgradeOrder> Fetcher::open_order(std::string_view signed_text) const {
@@ -81,7 +100,7 @@ Status Fetcher::check_order() {
   if (!is_newer(opened->version, site_.version))
     return Error{Code::invalid,
                  fmt::format("it is not newer than version {}, which the site runs", site_.version.number)};
-  if (const std::string& base = taken_->order.download.base; !base.empty() && base != site_.launch.digest)
+  if (const std::string& wanted = taken_->order.download.base; !wanted.empty() && wanted != base())
     return Error{Code::invalid, "its download is a difference to other files than the site has; repeat the command"};
   release_ = std::move(*opened);
   return Ok{};
@@ -90,6 +109,7 @@ Status Fetcher::check_order() {
 // The gateway repeats an order until the report names it, so one that comes at a bad moment is only passed over.
 void Fetcher::order_came(std::string_view signed_text) {
   if (is_between_versions() || step() == Step::unpack || offers()) return;
+  if (site_.rehearsed && version_ordered_by(signed_text) != *site_.rehearsed) return;
   received_ = fleet::short_hash(signed_text);
   ignored_.clear();
   if (taken_ && taken_->signed_text == signed_text) return;
@@ -101,12 +121,13 @@ void Fetcher::order_came(std::string_view signed_text) {
   }
   LOG(info, "upgrade order {} from {}: {} bytes to download", order->serial, order->author, order->download.bytes);
   take_offer_back();
-  if (!taken_ || taken_->order.download != order->download) folder_.remove("download");
-  taken_ = TakenOrder{std::string(signed_text), std::move(*order)};
+  if (taken_ && taken_->order.download != order->download) folder_.remove("download");
+  taken_ = TakenOrder{std::string(signed_text), std::move(*order), "", 0, taken_ ? taken_->unfit_base : ""};
   length_ = length_of(folder_.at("download"));
   pace_ = {};
   waits_.clear();
   Status valid = check_order();
+  if (valid) valid = io::make_folder(folder_.path());  // It may have been deleted since the start.
   if (valid) valid = write_order(folder_.at("order"), *taken_);
   valid ? tend(events_wait_) : refuse(valid.error().what);
 }
@@ -119,19 +140,21 @@ void Fetcher::tend(bool events_wait) {
   if (now == Step::unpack && unpacking_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
     return end_unpacking(unpacking_.get());
   if (now == Step::download) return tend_download();
-  const bool holds_room = now == Step::offered ? !is_between_versions() : now == Step::idle && length_ > 0;
-  if (!holds_room || room_for({ports_.free_bytes()}) != Room::give_back) return;
-  if (now == Step::offered) {
+  const auto is_short = [this] { return room_for({ports_.free_bytes()}) == Room::give_back; };
+  if (now == Step::offered && !is_between_versions() && is_short()) {
     take_offer_back();
     return refuse(no_room);
   }
+  // A download that was never tried stays while there is room, since the command may be repeated.
+  if (now != Step::idle || length_ == 0 || (state_.serial < taken_->order.serial && !is_short())) return;
   folder_.remove("download");
   length_ = 0;
 }
 
 void Fetcher::tend_download() {
   const std::int64_t rest = taken_->order.download.bytes - length_;
-  const Space space{ports_.free_bytes(), rest + release_.bytes};
+  const std::int64_t of_rehearsal = site_.rehearsed ? 0 : taken_->order.download.bytes + release_.bytes;
+  const Space space{ports_.free_bytes(), rest + release_.bytes + of_rehearsal};
   const Room room = room_for(space);
   const bool had_room = std::exchange(has_room_, room == Room::enough);
   if (has_room_ && !had_room) waits_.clear();
@@ -142,12 +165,13 @@ void Fetcher::tend_download() {
 }
 
 Instant Fetcher::ask(Instant now) {
-  if (step() != Step::download || !has_room_ || length_ >= taken_->order.download.bytes) return never;
+  const bool downloads = step() == Step::download && has_room_ && length_ < taken_->order.download.bytes;
+  if (!downloads && !probes()) return never;
+  const std::int64_t position = downloads ? length_ : 0, end = downloads ? taken_->order.download.bytes : 1;
   if (now < pace_.due(events_wait_)) return pace_.due(events_wait_);
   DownloadPace asked = pace_;
-  const std::int64_t length =
-      std::min<std::int64_t>(asked.ask(now, events_wait_), taken_->order.download.bytes - length_);
-  const uplink::DownloadRequest request{fleet::short_hash(taken_->signed_text), length_,
+  const std::int64_t length = std::min<std::int64_t>(asked.ask(now, events_wait_), end - position);
+  const uplink::DownloadRequest request{fleet::short_hash(taken_->signed_text), position,
                                         static_cast<std::int32_t>(length)};
   if (!ports_.send(uplink::encode(request))) {
     pace_ = {};
@@ -158,15 +182,18 @@ Instant Fetcher::ask(Instant now) {
 }
 
 void Fetcher::part_came(Instant now, const uplink::DownloadPart& part) {
-  if (step() != Step::download || !has_room_ || part.position != length_ ||
-      part.order != fleet::short_hash(taken_->signed_text))
-    return;
-  if (part.state == uplink::PartState::withdrawn) return refuse("the order was withdrawn");
+  const bool downloads = step() == Step::download && has_room_ && part.position == length_;
+  if ((!downloads && !probes()) || part.order != fleet::short_hash(taken_->signed_text)) return;
+  if (part.state == uplink::PartState::withdrawn) {
+    take_offer_back();
+    return refuse("the order was withdrawn");
+  }
   if (part.state == uplink::PartState::missing) {
     waits_ = "the servers have lost its download; repeat the command";
     return pace_.rest_until(now + missing_pause);
   }
-  if (part.bytes.empty() || std::ssize(part.bytes) > taken_->order.download.bytes - length_) return;
+  probed_ = !downloads;
+  if (probed_ || part.bytes.empty() || std::ssize(part.bytes) > taken_->order.download.bytes - length_) return;
   const Status written = append_to(folder_.at("download"), part.bytes);
   length_ = length_of(folder_.at("download"));
   if (!written) return begin_anew(written.error().code == Code::full ? no_room : written.error().what);
@@ -175,7 +202,6 @@ void Fetcher::part_came(Instant now, const uplink::DownloadPart& part) {
   tend_download();
 }
 
-// A process that ends does not wait for the thread: the next start removes what it has left.
 void Fetcher::begin_unpacking() {
   folder_.remove("unpacking");
   const fleet::Download& download = taken_->order.download;
@@ -184,16 +210,21 @@ void Fetcher::begin_unpacking() {
   std::packaged_task<Status()> job(
       std::bind_front(verify_and_unpack, paths, download.sha256, release::TreeDigest{release_.sha256, release_.bytes}));
   unpacking_ = job.get_future();
-  std::thread(std::move(job)).detach();
+  unpacker_ = std::thread(std::move(job));
 }
 
 void Fetcher::end_unpacking(const Status& unpacked) {
+  unpacker_.join();
   const Status offered = unpacked ? offer() : unpacked;
   folder_.remove("unpacking");
-  if (!offered && offered.error().code == Code::closed) return begin_anew(offered.error().what);
+  if (offered) return;  // The rehearsal needs the download.
+  if (offered.error().code == Code::closed) return begin_anew(offered.error().what);
   folder_.remove("download");
   length_ = 0;
-  if (!offered) refuse(offered.error().what);
+  if (unpacked || taken_->order.download.base.empty()) return refuse(offered.error().what);
+  // The running files may be damaged, and the same difference would then fail each time.
+  taken_->unfit_base = site_.launch.digest;
+  refuse(offered.error().what + "; repeat the command, which then sends all files");
 }
 
 // Writing the offer also syncs the folder's new name.
@@ -203,6 +234,8 @@ Status Fetcher::offer() {
   if (std::rename(folder_.at("unpacking").c_str(), folder_.at(name).c_str()) != 0)
     return io::system_error("create", folder_.at(name));
   Offer made{taken_->order.serial, release_.version, taken_->order.signed_release, taken_->order.trial};
+  made.former_folder = site_.archive;
+  made.former_digest = base();
   ports_.describe_former(made);
   if (const Status written = io::replace_file(folder_.at("offer"), encode(made)); !written) {
     folder_.remove("offer");
@@ -210,7 +243,8 @@ Status Fetcher::offer() {
     return written.error();
   }
   offered_ = true;
-  LOG(info, "version {} is unpacked, and waits for its trial", release_.version.number);
+  LOG(info, "version {} is unpacked, {}", release_.version.number,
+      site_.rehearsed ? "which ends the rehearsal" : "and waits for its trial");
   return Ok{};
 }
 
@@ -244,12 +278,11 @@ fleet::UpgradeStatus Fetcher::status() const {
                               site_.launch.obstacle};
   if (key_ && !site_.authority) status.obstacle = "it has no CA; enrol it, or set manage.ca_file";
   status.running = on_trial ? site_.launch.kept : site_.version;
-  status.base = on_trial ? "" : site_.launch.digest;
+  status.base = on_trial ? "" : base();
   status.received = received_;
   if (taken_) {
-    const auto named = fleet::decode_release(enrol::unverified_document(taken_->order.signed_release));
     status.serial = taken_->order.serial;
-    status.version = named ? named->version.number : "";
+    status.version = version_ordered_by(taken_->signed_text).number;
     status.state = waits_.empty() ? UpgradeState::downloading : UpgradeState::waiting;
     status.reason = waits_;
     status.percent = offered_ ? 100 : 100 * length_ / taken_->order.download.bytes / percent_step * percent_step;

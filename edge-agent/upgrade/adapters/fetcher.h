@@ -9,6 +9,7 @@
 #include <future>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "common/enrol/pki.h"
@@ -30,6 +31,7 @@ class Fetcher {
     std::string archive;     // the folder of its files
     Launch launch;
     std::optional<enrol::Key> authority;
+    std::optional<fleet::Version> rehearsed = {};  // It fetches only this version, into the spare folder.
   };
   struct Ports {
     std::function<bool(Bytes)> send;              // a request, to the gateway; false: there is no connection
@@ -37,6 +39,9 @@ class Fetcher {
     std::function<void(Offer&)> describe_former;  // fills in what a trial compares the new version with
   };
   Fetcher(Site site, Ports ports);
+  ~Fetcher();
+  Fetcher(const Fetcher&) = delete;
+  Fetcher& operator=(const Fetcher&) = delete;
 
   void order_came(std::string_view signed_text);
   void part_came(Instant now, const uplink::DownloadPart& part);
@@ -48,6 +53,9 @@ class Fetcher {
   fleet::UpgradeStatus status() const;
   // As in Vitals.
   bool offers() const { return offered_ && state_.serial < taken_->order.serial; }
+  // While a trial is paused, the former version asks for one byte of the download. Until that has come, it is not known
+  // whether the servers would have let the new version rehearse.
+  bool probes() const;
   // Stored data must stay as two versions can read it, so no order of any kind is taken.
   bool is_between_versions() const { return site_.launch.role == Role::trial || is_switching(state_.phase); }
 
@@ -55,6 +63,8 @@ class Fetcher {
   enum class Step : std::uint8_t { idle, download, unpack, offered };
 
   Step step() const;
+  // The digest of the running files; empty: no difference to them can be used.
+  std::string base() const;
   Result<fleet::UpgradeOrder> open_order(std::string_view signed_text) const;
   Status check_order();
   void tend_download();
@@ -75,9 +85,10 @@ class Fetcher {
   fleet::Release release_;  // of an order that is not refused
   std::string received_, ignored_, waits_;
   std::int64_t length_ = 0;  // of the download
-  bool offered_ = false, has_room_ = false, events_wait_ = false;
+  bool offered_ = false, probed_ = false, has_room_ = false, events_wait_ = false;
   DownloadPace pace_;
   std::future<Status> unpacking_;
+  std::thread unpacker_;
 };
 
 }  // namespace edgelog::upgrade

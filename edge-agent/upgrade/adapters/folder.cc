@@ -6,6 +6,12 @@
 
 namespace edgelog::upgrade {
 
+Folder Folder::spare_in(const std::string& data) {
+  Folder spare(data);
+  spare.path_ += "-spare";
+  return spare;
+}
+
 void Folder::remove(const std::string& name) const {
   std::error_code ignored;
   std::filesystem::remove_all(at(name), ignored);
@@ -17,11 +23,8 @@ std::optional<Offer> Folder::offer() const {
 }
 
 State Folder::state() const {
-  // Without the name and the signature of the good version, no program could open the log.
-  for (const char* name : {"state", "applied"})
-    if (const auto text = io::read_file(at(name)))
-      if (const auto found = decode_state(*text)) return *found;
-  return {};
+  const auto text = io::read_file(at("state"));
+  return text ? decode_state(*text).value_or(State{}) : State{};
 }
 
 }  // namespace edgelog::upgrade

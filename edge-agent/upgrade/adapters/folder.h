@@ -1,5 +1,5 @@
 #pragma once
-// The files in DATA/upgrade (docs/internals/formats.md, "The launcher").
+// The files in DATA/upgrade, or in DATA/upgrade-spare (docs/internals/formats.md, "The launcher").
 #include <optional>
 #include <string>
 
@@ -10,9 +10,11 @@ namespace edgelog::upgrade {
 class Folder {
  public:
   explicit Folder(const std::string& data) : path_(data + "/upgrade") {}
+  // A version on trial rehearses an upgrade there, and what it unpacks stays as the second copy of its files.
+  static Folder spare_in(const std::string& data);
 
   const std::string& path() const { return path_; }
-  // `name`: name_of() a version, or one of "order", "download", "unpacking", "offer", "state" and "lock".
+  // `name`: name_of() a version, or one of "order", "download", "unpacking", "copying", "offer", "state" and "lock".
   std::string at(const std::string& name) const { return path_ + "/" + name; }
   // A file or a folder with all that is in it. What cannot be removed stays.
   void remove(const std::string& name) const;

@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <functional>
 #include <utility>
 
@@ -21,8 +20,10 @@
 #include "edge-agent/upgrade/adapters/child.h"
 #include "edge-agent/upgrade/adapters/command_line.h"
 #include "edge-agent/upgrade/adapters/consent.h"
-#include "edge-agent/upgrade/adapters/folder.h"
+#include "edge-agent/upgrade/adapters/copies.h"
+#include "edge-agent/upgrade/adapters/download_file.h"
 #include "edge-agent/upgrade/adapters/program.h"
+#include "edge-agent/upgrade/download_pace.h"
 
 namespace edgelog::upgrade {
 namespace {
@@ -31,6 +32,7 @@ using Launched = std::variant<Launch, int>;
 
 constexpr int exit_in_use = 75, exit_cannot_execute = 126;
 constexpr Duration stop_timeout = seconds(12);  // The agent hears it within a second, and gives up after five more.
+constexpr Duration repair_period = seconds(86'400);
 
 int failure(const Error& error) {
   LOG(error, "{}", error.what);
@@ -86,14 +88,19 @@ void log_change(const State& state) {
 class Launcher {
  public:
   Launcher(char** argv, CommandLine line, Consent consent, const fleet::Version& version)
-      : argv_(argv), line_(std::move(line)), consent_(std::move(consent)), version_(version), folder_(line_.data) {}
+      : argv_(argv),
+        line_(std::move(line)),
+        consent_(std::move(consent)),
+        version_(version),
+        copies_(line_.data, consent_.keys) {}
 
   Launched run() {
     if (!line_.runs_once)
-      if (const Status locked = lock(); !locked) return unsupervised(locked.error());
-    Supervisor supervisor(folder_.state(), version_, consent_.on,
-                          {[this] { return folder_.offer(); }, std::bind_front(&Launcher::check, this),
-                           std::bind_front(&Launcher::save, this)});
+      if (const Status locked = lock(); !locked) return failure(locked.error());
+    Supervisor supervisor(
+        copies_.state(), version_, consent_.on,
+        {[this] { return copies_.first().offer(); }, std::bind_front(&Copies::check, &copies_),
+         std::bind_front(&Copies::check_rehearsal, &copies_), std::bind_front(&Launcher::save, this)});
     while (true) {
       const auto start = line_.runs_once ? supervisor.settled_start() : supervisor.next_start();
       if (!start) return failure(start.error());
@@ -102,70 +109,58 @@ class Launcher {
       auto child = Child::fork();
       if (!child) return failure(child.error());
       if (child->is_this_process()) return run_agent(*start, launch_of(*start, supervisor, child->release_socket()));
-      const Exit exit = watch(*child, supervisor);
+      const Exit exit = watch(*child, supervisor, *start);
       if (signals_.asked_to_stop() || line_.runs_once || !supervisor.ended(exit.ending)) return exit.code;
     }
   }
 
  private:
   // An agent without a launcher may hold the data folder, and a trial beside it would fail for no fault of its own.
+  // A lock that cannot be made, on a full or damaged disk, must not keep the good version from starting.
   Status lock() {
-    TRY(io::make_folder(folder_.path()));
-    auto own = take_lock(folder_.at("lock"));
-    if (!own) return std::move(own).error();
-    lock_ = std::move(*own);
-    TRY(take_lock(line_.data + "/lock"));
+    auto own = io::make_folder(copies_.first().path()) ? take_lock(copies_.first().at("lock")) : io::OwnedDescriptor();
+    if (!own && own.error().code == Code::locked) return own.error();
+    if (own) lock_ = std::move(*own);
+    const auto of_agent = take_lock(line_.data + "/lock");
+    if (!of_agent && of_agent.error().code == Code::locked) return of_agent.error();
     return Ok{};
-  }
-
-  // A disk that has no room for the launcher's folder must not keep events from being sent.
-  Launched unsupervised(const Error& error) const {
-    if (error.code == Code::locked) return failure(error);
-    LOG(warning, "this site cannot take upgrades: {}", error.what);
-    return Launch{.obstacle = error.what};
-  }
-
-  Result<std::string> check(Role role, const fleet::Version& version, const std::string& signed_release) const {
-    const std::span keys(consent_.keys);
-    const auto wanted = open_release(role == Role::good ? keys : keys.first(1), signed_release);
-    TRY(wanted);
-    if (wanted->version != version) return Error{Code::invalid, "its release is of another version"};
-    const auto found = release::digest_of_folder(folder_.at(name_of(version)));
-    TRY(found);
-    if (found->sha256 != wanted->sha256) return Error{Code::corrupt, "its files are not those that were signed"};
-    return found->sha256;
   }
 
   Status save(const State& state) const {
     log_change(state);
-    Status saved = Ok{};
-    if (state.phase == Phase::applied) saved = io::replace_file(folder_.at("applied"), encode(state));
-    if (saved) saved = io::replace_file(folder_.at("state"), encode(state));
+    Status saved = copies_.save(state);
     if (!saved) LOG(warning, "{}", saved.error().what);
     return saved;
   }
 
   void remove_unneeded(const Supervisor& supervisor) const {
-    std::vector<std::string> names;
-    std::error_code error;
-    for (std::filesystem::directory_iterator at(folder_.path(), error), end; !error && at != end; at.increment(error))
-      names.push_back(at->path().filename());
     // A state that cannot be read is no proof that a version is not needed.
-    if (supervisor.state() == State{}) names.clear();
-    for (const std::string& name : names)
-      if (const auto version = version_named(name); version && !supervisor.needs(*version)) folder_.remove(name);
+    if (supervisor.state() != State{}) copies_.remove_versions_but(std::bind_front(&Supervisor::needs, &supervisor));
     if (!consent_.on)
-      for (const char* name : {"download", "unpacking"}) folder_.remove(name);
+      for (const char* name : {"download", "unpacking"}) copies_.first().remove(name);
   }
 
-  void prepare(const Supervisor& supervisor, const Start& start) const {
+  // The agent runs whether this succeeds or not.
+  void repair(const Supervisor& supervisor, const Start& start) {
+    next_repair_ = io::boottime_now() + repair_period;
+    Status repaired = copies_.repair_state(supervisor.state());
+    if (repaired && start.role == Role::good) repaired = copies_.repair_files(start, free_bytes_at(line_.data));
+    if (!repaired) LOG(warning, "{}; trying again in a day", repaired.error().what);
+  }
+
+  void prepare(const Supervisor& supervisor, const Start& start) {
     remove_unneeded(supervisor);
+    copies_.clear_rehearsal(supervisor.state());
+    repair(supervisor, start);
+    if (start.role == Role::trial) copies_.prepare_rehearsal();
     if (start.role != Role::installed)
       LOG(info, "starting version {}{}", start.version.number, start.role == Role::trial ? " on trial" : "");
   }
 
   Launch launch_of(const Start& start, const Supervisor& supervisor, int socket) const {
-    Launch launch{start.role, socket, "", supervisor.kept(), start.digest};
+    Launch launch{start.role, socket, "", supervisor.kept(), start.files.digest};
+    if (start.role == Role::good && start.files.folder != copies_.first().at(name_of(start.version)))
+      launch.note = "its files were damaged, so it has started from their spare copy; check the site's disk";
     if (!consent_.on || line_.runs_once) return launch;
     launch.key = consent_.keys.front().public_pem();
     if (forbids_programs(line_.data)) launch.obstacle = line_.data + " is mounted with noexec";
@@ -182,7 +177,7 @@ class Launcher {
     }
     signals_.unblock();
     confine(launch.socket);
-    std::string program = folder_.at(name_of(start.version)) + "/bin/edgelog-agent";
+    std::string program = start.files.folder + "/bin/edgelog-agent";
     argv_[0] = program.data();
     ::setenv(launch_variable, encode(launch).c_str(), 1);
     ::execv(program.c_str(), argv_);
@@ -190,7 +185,7 @@ class Launcher {
     ::_exit(exit_cannot_execute);
   }
 
-  Exit watch(Child& child, Supervisor& supervisor) {
+  Exit watch(Child& child, Supervisor& supervisor, const Start& running) {
     Instant kill_at = never;
     while (true) {
       const auto vitals = child.listen(signals_);
@@ -198,7 +193,9 @@ class Launcher {
       const bool stopping = signals_.asked_to_stop();
       if (exit) return *exit;
       const Instant now = io::boottime_now();
-      if (!stopping && !line_.runs_once) judge(supervisor, now, vitals);
+      const bool supervises = !stopping && !line_.runs_once;
+      if (supervises) judge(supervisor, now, vitals);
+      if (supervises && running.role == Role::good) tend_copies(supervisor, running, now);
       if (kill_at == never && (stopping || supervisor.verdict() == Verdict::stop)) {
         child.ask_to_stop();
         kill_at = now + stop_timeout;
@@ -214,11 +211,23 @@ class Launcher {
     if (supervisor.state().phase != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
   }
 
+  // A site may run for years without a start, which is time enough for damage to both copies.
+  void tend_copies(const Supervisor& supervisor, const Start& running, Instant now) {
+    const bool is_short = room_for({free_bytes_at(line_.data)}) == Room::give_back;
+    if (!std::exchange(was_short_, is_short) && is_short) copies_.give_spare_back(running);
+    if (now < next_repair_) return;
+    const auto intact = supervisor.settled_start();
+    if (!intact) LOG(error, "the next start will fail: {}", intact.error().what);
+    repair(supervisor, intact ? *intact : Start{});
+  }
+
   char** const argv_;
   const CommandLine line_;
   const Consent consent_;
   const fleet::Version& version_;
-  const Folder folder_;
+  const Copies copies_;
+  Instant next_repair_ = never;
+  bool was_short_ = false;  // of room on the disk
   LauncherSignals signals_;
   io::OwnedDescriptor lock_;
 };

@@ -14,6 +14,8 @@ struct TakenOrder {
   fleet::UpgradeOrder order;
   std::string refusal = {};
   std::int64_t restarts = 0;  // how often its download has begun anew
+  std::string unfit_base =
+      {};  // the digest of files to which a difference could not be applied, in this or a former order
 };
 
 // Nothing if there is none that can be read.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <limits>
 
 #include "common/enrol/signed.h"
@@ -12,6 +13,16 @@
 #include "common/text/strings.h"
 
 namespace edgelog::upgrade {
+namespace {
+
+std::string release_file() {
+  if (!own_archive().empty()) return own_archive() + "/release";
+  std::error_code ignored;
+  const std::filesystem::path program = std::filesystem::read_symlink("/proc/self/exe", ignored);
+  return program.parent_path() / "../share/edgelog/agent.release";
+}
+
+}  // namespace
 
 std::string own_archive() {
   const char* const folder = std::getenv("EDGELOG_ARCHIVE");
@@ -20,7 +31,7 @@ std::string own_archive() {
 
 fleet::Version own_version(std::string_view compiled) {
   fleet::Version version{std::string(compiled), std::numeric_limits<std::int64_t>::max()};
-  const auto release = own_archive().empty() ? std::string() : io::read_file(own_archive() + "/release");
+  const auto release = io::read_file(release_file());
   for (std::string_view rest = release ? std::string_view(*release) : ""; !rest.empty();) {
     std::string_view value = text::take_until(rest, '\n');
     const std::string_view key = text::take_until(value, '=');

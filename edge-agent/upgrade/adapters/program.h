@@ -24,7 +24,8 @@ inline constexpr std::string_view own_processor =
 
 // The folder of the archive from which it runs; empty: it comes from a package or a build.
 std::string own_archive();
-// That of the archive's file `release`. Otherwise it is `compiled`, and counts as the last build of that number.
+// That of the archive's file `release`. Otherwise its number is `compiled`, and Debian's package says when it was
+// built. A program that is of neither counts as the last build of its number.
 fleet::Version own_version(std::string_view compiled);
 
 // An error unless one of `keys` has signed it, for this processor.

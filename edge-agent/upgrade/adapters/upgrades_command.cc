@@ -16,7 +16,7 @@
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
 #include "edge-agent/upgrade/adapters/consent.h"
-#include "edge-agent/upgrade/adapters/folder.h"
+#include "edge-agent/upgrade/adapters/copies.h"
 #include "edge-agent/upgrade/adapters/program.h"
 
 namespace edgelog::upgrade {
@@ -25,7 +25,7 @@ namespace {
 constexpr const char* upgrades_help =
     R"(edgelog-agent upgrades: lets `edgelog fleet upgrade` replace this site's agent with versions that one key has signed.
 Whoever has that key's secret half and the servers' CA can then run code here, as the agent's user.
-With `off`, the site keeps the version that it has. Without a word, it shows the state. docs/fleet.md has the rest.
+With `off`, the site keeps the version that it has. Without a word, it shows the state. docs/fleet-upgrade.md has the rest.
 
 Usage: edgelog-agent upgrades [on|off] [FLAGS]
 
@@ -127,9 +127,11 @@ std::string_view phase_text(Phase phase) {
 
 // The agent's user has written what this reads, so root does not read it.
 Status show_versions(const SiteFiles& site, const fleet::Version& installed) {
+  const auto consent = read_consent(site.consent);
   TRY(io::become_owner_of(site.data));
   if (::access(site.data.c_str(), X_OK) != 0 && errno != ENOENT) return io::system_error("read", site.data);
-  const State state = Folder(site.data).state();
+  const auto keys = consent ? std::span(consent->keys) : std::span<const enrol::Key>();
+  const State state = Copies(site.data, keys).state();
   if (is_newer(state.good, installed))
     fmt::print("It keeps the downloaded version {}; version {} is installed.\n", state.good.number, installed.number);
   else

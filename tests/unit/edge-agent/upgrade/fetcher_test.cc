@@ -12,7 +12,9 @@
 #include "common/release/packing.h"
 #include "common/text/strings.h"
 #include "edge-agent/upgrade/adapters/consent.h"
+#include "edge-agent/upgrade/adapters/copies.h"
 #include "edge-agent/upgrade/adapters/program.h"
+#include "edge-agent/upgrade/adapters/rehearsal.h"
 
 namespace edgelog::upgrade {
 namespace {
@@ -26,12 +28,16 @@ std::string noise(std::uint64_t seed, std::size_t bytes) {
   return text;
 }
 
+std::string new_data_folder() {
+  std::string path = testing::TempDir() + "edgelog-upgrade-XXXXXX";
+  EXPECT_NE(::mkdtemp(path.data()), nullptr);
+  return path;
+}
+
 // A site that runs 0.6.0, and the servers that offer it 0.7.0.
 class Fetching : public testing::Test {
  protected:
   Fetching() {
-    EXPECT_NE(::mkdtemp(data.data()), nullptr);
-    EXPECT_TRUE(io::make_folder(data + "/upgrade"));
     EXPECT_TRUE(io::make_folder(data + "/running/bin"));
     EXPECT_TRUE(io::replace_file(data + "/running/bin/edgelog-agent", running.begin()->second.content, 0755));
     next.begin()->second.content += "a change";
@@ -41,13 +47,27 @@ class Fetching : public testing::Test {
   }
   ~Fetching() override { std::filesystem::remove_all(data); }
 
+  Fetcher::Ports ports() {
+    return {[this](Bytes bytes) { return (request = uplink::download_request_in(bytes)).has_value(); },
+            [this] { return free_bytes; }, [](Offer& offer) { offer.problems = {"link"}; }};
+  }
   void restart(Role role = Role::installed) {
     const Launch launch{role, 3, release_key.public_pem(), {}, release::digest_of(running).sha256};
-    fetcher.emplace(
-        Fetcher::Site{"site-1", data, {"0.6.0", 5}, data + "/running", launch, authority},
-        Fetcher::Ports{[this](Bytes bytes) { return (request = uplink::download_request_in(bytes)).has_value(); },
-                       [this] { return free_bytes; }, [](Offer& offer) { offer.problems = {"link"}; }});
+    fetcher =
+        &ordinary.emplace(Fetcher::Site{"site-1", data, {"0.6.0", 5}, data + "/running", launch, authority}, ports());
   }
+  // What the launcher and the new version do at a start on trial.
+  void begin_trial() {
+    launcher_enters(Phase::trial);
+    copies.clear_rehearsal(trial_state());
+    copies.prepare_rehearsal();
+    const Launch launch{Role::trial, 3, release_key.public_pem(), {"0.6.0", 5}, release::digest_of(next).sha256};
+    rehearsal.emplace(Fetcher::Site{"site-1", data, {"0.7.0", 1}, "", launch, authority}, *Folder(data).offer(),
+                      ports());
+    fetcher = &rehearsal->fetcher();
+    served = 0;
+  }
+  State trial_state() const { return {.serial = serial, .version = {"0.7.0", 1}, .phase = Phase::trial}; }
 
   fleet::Release next_release() const {
     const release::TreeDigest digest = release::digest_of(next);
@@ -89,7 +109,7 @@ class Fetching : public testing::Test {
     ASSERT_TRUE(fetcher->offers()) << fetcher->status().reason;
     EXPECT_EQ(Folder(data).offer()->serial, serial);
     EXPECT_EQ(*release::digest_of_folder(data + "/upgrade/0.7.0-1"), release::digest_of(next));
-    EXPECT_FALSE(has("download") || has("unpacking"));
+    EXPECT_FALSE(has("unpacking"));
   }
   void expect_refusal(const char* reason) {
     EXPECT_EQ(fetcher->status().state, UpgradeState::refused);
@@ -99,18 +119,22 @@ class Fetching : public testing::Test {
   }
   bool has(const std::string& name) const { return io::file_exists(Folder(data).at(name)); }
   void launcher_enters(Phase phase) const {
+    EXPECT_TRUE(io::make_folder(Folder(data).path()));
     EXPECT_TRUE(
         io::replace_file(Folder(data).at("state"), encode(State{.serial = serial, .phase = phase, .reason = "why"})));
   }
 
-  std::string data = (std::filesystem::temp_directory_path() / "edgelog-upgrade-XXXXXX").string();
+  const std::string data = new_data_folder();
   const enrol::Key authority = enrol::Key::generate(), release_key = enrol::Key::generate();
   release::Tree running{{"bin/edgelog-agent", {true, noise(1, 40'000)}}}, next = running;
   std::string download;
   std::int64_t serial = 0, served = 0, free_bytes = std::int64_t{5} << 30;
   Instant now{};
   std::optional<uplink::DownloadRequest> request;
-  std::optional<Fetcher> fetcher;
+  const Copies copies{data, {&release_key, 1}};
+  std::optional<Fetcher> ordinary;
+  std::optional<Rehearsal> rehearsal;
+  Fetcher* fetcher = nullptr;  // one of those two
 };
 
 TEST_F(Fetching, NoByteIsFetchedTwiceAcrossRestarts) {
@@ -259,6 +283,92 @@ TEST_F(Fetching, AVersionOnTrialLeavesTheNextOrderForLater) {
   EXPECT_EQ(fetcher->status().received, fleet::short_hash(first));
   EXPECT_EQ(fetcher->status().state, UpgradeState::trial);
   EXPECT_TRUE(has("offer"));
+}
+
+TEST_F(Fetching, ADifferenceThatCannotBeAppliedIsNotAskedForAgain) {
+  download = release::pack(next, running);
+  fleet::UpgradeOrder order = order_of(next_release());
+  order.download.base = fetcher->status().base;
+  ASSERT_TRUE(io::replace_file(data + "/running/bin/edgelog-agent", noise(2, 40'000), 0755));
+  send(order);
+  serve_all();
+  expect_refusal("which then sends all files");
+  download = release::pack(next);
+  send(order_of(next_release()));
+  restart();
+  EXPECT_EQ(fetcher->status().base, "");
+  serve_all();
+  expect_offer();
+}
+
+TEST_F(Fetching, ADownloadStaysUntilItsTrialHasEnded) {
+  send(order_of(next_release()));
+  serve_all();
+  for (const Phase phase : {Phase::trial, Phase::postponed, Phase::passed, Phase::applied}) {
+    launcher_enters(phase);
+    restart();
+    fetcher->tend(false);
+    EXPECT_EQ(has("download"), phase != Phase::applied);
+  }
+}
+
+TEST_F(Fetching, EachStartOnTrialRehearsesWithTheOrderAndTheEndOfTheDownload) {
+  for (const bool is_difference : {false, true}) {
+    download = release::pack(next, is_difference ? running : release::Tree{});
+    fleet::UpgradeOrder order = order_of(next_release());
+    if (is_difference) order.download.base = fetcher->status().base;
+    const std::string text = send(order);
+    serve_all();
+    for (int start = 0; start < 2; ++start) {
+      begin_trial();
+      EXPECT_FALSE(copies.check_rehearsal(trial_state()));
+      EXPECT_EQ(rehearsal->received(), "");
+      EXPECT_THAT(rehearsal->trouble(), testing::HasSubstr("its order has not come again"));
+      fetcher->order_came(text);
+      EXPECT_EQ(rehearsal->received(), fleet::short_hash(text));
+      EXPECT_THAT(rehearsal->trouble(), testing::HasSubstr("its download has not ended"));
+      serve_all();
+      EXPECT_EQ(rehearsal->trouble(), "");
+      EXPECT_TRUE(copies.check_rehearsal(trial_state()));
+      EXPECT_EQ(served, std::min<std::int64_t>(std::ssize(download), Copies::rehearsed_bytes));
+    }
+    ASSERT_TRUE(io::replace_file(Folder::spare_in(data).at("0.7.0-1/share/notes"), "other"));
+    EXPECT_FALSE(copies.check_rehearsal(trial_state()));
+    launcher_enters(Phase::reverted);
+    restart();
+  }
+}
+
+TEST_F(Fetching, ARehearsalLeavesAnOrderForAnotherVersionToTheGateway) {
+  send(order_of(next_release()));
+  serve_all();
+  begin_trial();
+  fleet::Release later = next_release();
+  later.version.number = "0.8.0";
+  send(order_of(later));
+  EXPECT_EQ(rehearsal->received(), "");
+  EXPECT_FALSE(serve_part());
+}
+
+TEST_F(Fetching, TheFormerVersionShowsWhetherTheServersAnswerARehearsal) {
+  send(order_of(next_release()));
+  serve_all();
+  EXPECT_FALSE(fetcher->probes());
+  launcher_enters(Phase::doubt);
+  restart();
+  served = 0;
+  ASSERT_TRUE(serve_part(uplink::PartState::missing));
+  EXPECT_TRUE(fetcher->probes());
+  ASSERT_TRUE(serve_part());
+  EXPECT_FALSE(fetcher->probes() || serve_part());
+  EXPECT_EQ(served, 1);
+  EXPECT_EQ(*io::read_file(Folder(data).at("download")), download);
+
+  launcher_enters(Phase::postponed);
+  restart();
+  ASSERT_TRUE(serve_part(uplink::PartState::withdrawn));
+  expect_refusal("withdrawn");
+  EXPECT_FALSE(fetcher->probes());
 }
 
 TEST_F(Fetching, AConsentThatOthersCouldWriteDoesNotCount) {

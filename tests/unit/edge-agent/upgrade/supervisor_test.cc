@@ -11,14 +11,25 @@ using testing::HasSubstr;
 
 const fleet::Version packaged{"0.6.0", 1}, earlier{"0.7.0", 1}, fresh{"0.10.0", 1};
 
-enum class Flaw { none, crashes, hangs_at_once, hangs_later, never_delivers, fails_to_migrate, fails_after_migrating };
+enum class Flaw {
+  none,
+  cannot_start,
+  crashes,
+  hangs_at_once,
+  hangs_later,
+  never_delivers,
+  skips_rehearsal,
+  unpacks_wrongly,
+  fails_to_migrate,
+  fails_after_migrating,
+};
 
 // A site with its disk, its link, its service manager and the launcher's loop. It runs `earlier`, and is offered
 // `fresh`.
 struct Machine {
   explicit Machine(Flaw of_fresh = Flaw::none) : flaw(of_fresh) {}
 
-  Flaw flaw;
+  Flaw flaw, flaw_of_earlier = Flaw::none;
   fleet::Version installed = packaged, log_floor = earlier;
   State on_disk{earlier, "signed"};
   std::optional<Offer> offer = Offer{5, fresh, "signed", seconds(60)};
@@ -36,9 +47,13 @@ struct Machine {
 
   Supervisor::Ports ports() {
     return {[this] { return offer; },
-            [this](Role, const fleet::Version& version, const std::string&) -> Result<std::string> {
-              if (folders.contains(name_of(version))) return std::string("digest");
+            [this](Role, const fleet::Version& version, const std::string&) -> Result<Files> {
+              if (folders.contains(name_of(version))) return Files{};
               return Error{Code::corrupt, "its files are gone"};
+            },
+            [this](const State&) -> Status {
+              if (flaw != Flaw::unpacks_wrongly) return Ok{};
+              return Error{Code::corrupt, "other files"};
             },
             [this](const State& next) -> Status {
               if (disk_full) return Error{Code::full, "no space"};
@@ -61,8 +76,8 @@ struct Machine {
   }
 
   Ending run_agent(Supervisor& supervisor, const Start& start, Instant end) {
-    const Flaw own = start.version == fresh ? flaw : Flaw::none;
-    if (!opens_log(start)) return {false, "exited with code 1"};
+    const Flaw own = start.version == fresh ? flaw : flaw_of_earlier;
+    if (own == Flaw::cannot_start || !opens_log(start)) return {false, "exited with code 1"};
     running = start;
     supervisor.tick(now);
     for (int age = 1; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
@@ -72,7 +87,9 @@ struct Machine {
       if (own == Flaw::crashes && age == 50) return {false, "crashed: Segmentation fault"};
       if (own == Flaw::hangs_at_once || (own == Flaw::hangs_later && age > 10)) continue;
       const bool delivers = link_works(now) && own != Flaw::never_delivers;
-      supervisor.heard({delivers ? "" : "uplink: refused", age, offer && offer->serial > state().serial});
+      const bool offers =
+          start.role == Role::trial ? own != Flaw::skips_rehearsal : offer && offer->serial > state().serial;
+      supervisor.heard({delivers ? "" : "uplink: refused", age, offers});
       if (supervisor.state().phase != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
     }
     return {true};
@@ -124,6 +141,8 @@ TEST(Supervisor, EachFlawIsRevertedAfterOneTrialWithItsReason) {
       {Flaw::hangs_at_once, "it hung"},
       {Flaw::hangs_later, "it hung"},
       {Flaw::never_delivers, "it did not deliver within its trial: uplink: refused"},
+      {Flaw::skips_rehearsal, "it could not rehearse an upgrade: it has offered nothing"},
+      {Flaw::unpacks_wrongly, "it could not rehearse an upgrade: other files"},
       {Flaw::fails_to_migrate, "it exited with code 1 at its first start after the trial"}};
   for (const auto& [flaw, reason] : flaws) {
     Machine machine(flaw);
@@ -170,6 +189,24 @@ TEST(Supervisor, TheTrialIsRepeatedIfTheFormerVersionCannotConnectEither) {
   EXPECT_EQ(machine.running->version, earlier);
   machine.run_for(1200).expect_settled_on(fresh, Phase::applied);
   EXPECT_EQ(machine.trial_starts, 2);
+}
+
+// The link is down for more trials than may be postponed. Flaw::none stands for files that are gone.
+TEST(Supervisor, AFormerVersionThatCannotRunGivesWayToTheNewOne) {
+  for (const Flaw flaw : {Flaw::cannot_start, Flaw::hangs_at_once, Flaw::crashes, Flaw::none})
+    for (const std::int64_t broken_at : {80, 200}) {
+      SCOPED_TRACE(testing::Message() << "flaw " << static_cast<int>(flaw) << " at " << broken_at);
+      Machine machine;
+      machine.link_works = [](Instant) { return false; };
+      machine.run_for(broken_at);
+      ASSERT_EQ(machine.state().phase, broken_at == 80 ? Phase::trial : Phase::postponed);
+      machine.flaw_of_earlier = flaw;
+      if (flaw == Flaw::none) machine.folders.erase(name_of(earlier));
+      machine.run_for(2000);
+      EXPECT_GT(machine.trial_starts, Supervisor::postponements_max + 1);
+      machine.link_works = [&](Instant) { return machine.running->version == fresh; };
+      machine.run_for(300).expect_settled_on(fresh, Phase::applied);
+    }
 }
 
 TEST(Supervisor, ALinkThatFailsInEveryTrialEndsThem) {
@@ -244,9 +281,9 @@ TEST(Protocol, TheFirstVersionsBytesAreUnderstood) {
   EXPECT_EQ(decode_launch(R"({"v":1,"role":"trial","socket":6,"key":"K","kept":"0.7.0-1","digest":"d","obstacle":""})"),
             (Launch{Role::trial, 6, "K", earlier, "d"}));
   EXPECT_EQ(
-      encode(Offer{5, fresh, "R", seconds(2), {"input a", "link"}, true}),
+      encode(Offer{5, fresh, "R", seconds(2), {"input a", "link"}, true, "F", "D"}),
       R"({"v":1,"serial":5,"version":"0.10.0-1","release":"R","trial_ms":2000,"problems":"input a\u000alink\u000a",)"
-      R"("expects_events":true})");
+      R"("expects_events":true,"former_folder":"F","former_digest":"D"})");
   EXPECT_EQ(encode(Vitals{"why", 5'000'000'000, true}), R"({"v":1,"trouble":"why","events":5000000000,"offers":true})");
   EXPECT_EQ(decode_state(R"({"v":1,"good":"0.7.0-1","good_release":"G","serial":5,"version":"0.10.0-1","release":"R",)"
                          R"("phase":"postponed","reason":"r","starts":1,"postponements":2,"events":3,"later":0})"),
