@@ -104,8 +104,9 @@ class Alerting {
   Status update_and_send(const Board::Surveyed& surveyed) {
     StoredAlerts& alerts = term_->alerts;
     collect();
-    TRY(alerts.read_commands());
-    behind_ = !alerts.follow_events(*surveyed.sites);
+    const auto caught_up = alerts.follow_log(*surveyed.sites);
+    TRY(caught_up);
+    behind_ = !*caught_up;
     if (std::exchange(term_->surveyed_at, surveyed.at) != surveyed.at) {
       const Observation nothing_known{{}, [](const std::string&, const std::string&) { return true; }};
       alerts.update_faults(surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known, *surveyed.sites);

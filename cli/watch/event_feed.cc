@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/text/base64.h"
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -32,6 +33,19 @@ bool is_past_old_events(const EventFeed::Place& place) {
   for (std::size_t i = 0; i < std::min(place.old.size(), place.next.size()); ++i)
     if (place.next[i] < place.old[i]) return false;
   return true;
+}
+
+// If this is the undeleted topic that had the id `former_id`, returns the end that came back of each partition.
+// docs/internals/formats.md describes the setting.
+Offsets undeleted_ends(const std::vector<TopicSetting>& settings, const std::string& former_id) {
+  const TopicSetting* const ids = find_named(settings, "edgelog.previous.ids");
+  if (!ids) return {};
+  std::string_view last = std::string_view(ids->value).substr(ids->value.rfind(',') + 1);
+  const std::string id = text::from_hex(text::take_until(last, ':')).value_or("");
+  if (text::base64url(as_bytes(id)) != former_id) return {};
+  Offsets ends;
+  while (!last.empty()) ends.push_back(text::number_in<std::int64_t>(text::take_until(last, ':')));
+  return ends;
 }
 
 }  // namespace
@@ -85,6 +99,30 @@ bool EventFeed::has_read_old_events(const std::string& topic) const {
     if (only_ahead ? ahead_end < old_end : place.next[i] < std::max(old_end, ahead_end)) return false;
   }
   return true;
+}
+
+// An undeleted topic has a new id, but its events have raised their alarms already. New events take the offsets of
+// those that did not come back.
+Status EventFeed::find_place(const Topic& topic) {
+  const auto former = places_.find(topic.name);
+  Offsets ends;
+  if (former != places_.end()) {
+    const auto settings = topic_settings(cluster_, topic.name);
+    if (!settings && settings.error().code == Code::timeout) return settings.error();
+    if (settings) ends = undeleted_ends(*settings, former->second.id);
+  }
+  if (ends.empty()) {
+    add_place(topic);
+    return Ok{};
+  }
+  Place& place = former->second;
+  place.id = text::base64url(topic.id);
+  for (Offsets* offsets : {&place.next, &place.old})
+    for (std::size_t i = 0; i < std::min(offsets->size(), ends.size()); ++i)
+      (*offsets)[i] = std::min((*offsets)[i], ends[i]);
+  std::erase_if(place.ahead,
+                [&](const auto& entry) { return entry.first >= ends.size() || entry.second.to > ends[entry.first]; });
+  return Ok{};
 }
 
 // A small topic that appears while we are reading has just been created, so none of its events is old.
@@ -161,16 +199,20 @@ Status EventFeed::read_lane(Lane& lane, const Visitor& visitor) {
   return read;
 }
 
-Result<bool> EventFeed::read(const Visitor& visitor) {
+std::vector<Topic> EventFeed::find_ends() {
   std::vector<Topic> topics = cluster_.topics();
   std::erase_if(topics, [](const Topic& topic) { return !holds_site_events(topic); });
+  add_offsets(cluster_, topics, options_.isolation == Reader::Isolation::committed);
+  return topics;
+}
+
+Result<bool> EventFeed::read(std::vector<Topic> topics, const Visitor& visitor) {
   // A topic may be missing from one listing, or hidden for a while. Reading it anew would repeat its alarms.
   constexpr std::size_t missing_topics_max = 1000;
   if (places_.size() > topics.size() + missing_topics_max)
     std::erase_if(places_, [&](const auto& entry) { return !find_named(topics, entry.first); });
   std::erase_if(waits_, [&](const auto& entry) { return !find_named(topics, entry.first.first); });
   std::erase_if(refused_, [](const auto& entry) { return entry.second < io::boottime_now(); });
-  add_offsets(cluster_, topics, options_.isolation == Reader::Isolation::committed);
 
   Status outcome = Ok{};
   const auto failed = [&](const std::string& topic, const Error& error) {
@@ -185,8 +227,8 @@ Result<bool> EventFeed::read(const Visitor& visitor) {
   for (const Topic& topic : topics) {
     if (topic.sum(&Partition::offline) > 0)
       failed(topic.name, {Code::timeout, fmt::format("topic {}: a partition's leader does not answer", topic.name)});
-    else if (!has_place(topic))
-      add_place(topic);
+    else if (const Status placed = has_place(topic) ? Status(Ok{}) : find_place(topic); !placed)
+      failed(topic.name, placed.error());
   }
   std::erase_if(topics, std::not_fn(has_place));
   if (const Status found = find_beginnings(topics); !found) outcome = found;

@@ -56,8 +56,10 @@ class EventFeed {
   // Writes those that differ from what the log has.
   void save(const Places& places, const Tracker::Write& write);
 
-  // True: it has reached the ends that the topics had when it began. After an error, all else has still been read.
-  Result<bool> read(const Visitor& visitor);
+  // The topics of events, with the ends that they have now.
+  std::vector<Topic> find_ends();
+  // Reads no further than those ends. True: it has reached them. After an error, all else has still been read.
+  Result<bool> read(std::vector<Topic> topics, const Visitor& visitor);
   bool has_read_old_events(const std::string& topic) const;
 
  private:
@@ -69,6 +71,7 @@ class EventFeed {
   };
   using Waits = std::map<std::pair<std::string, std::size_t>, Wait>;
 
+  Status find_place(const Topic& topic);
   void add_place(const Topic& topic);
   Status find_beginnings(std::vector<Topic> topics);
   void note_wait(const std::string& topic, std::size_t index, std::int64_t bucket_end);

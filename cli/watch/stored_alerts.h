@@ -14,10 +14,9 @@ class StoredAlerts {
   StoredAlerts(const WatchConfig& config, Cluster& cluster);
   Status load();
 
-  // Takes the mutes, acknowledgements and rules that commands have written.
-  Status read_commands();
-  // Reads events for a moment, and raises and ends alarms. Returns whether it has reached the end of all topics.
-  bool follow_events(const Presences& sites);
+  // Takes the mutes, acknowledgements and rules that commands have written. Then it reads events for a moment, and
+  // raises and ends alarms. Returns whether it has reached the end of all topics.
+  Result<bool> follow_log(const Presences& sites);
   void update_faults(Observation observation, const Presences& sites);
   // Drops what no destination needs any more.
   void tidy();
@@ -32,6 +31,7 @@ class StoredAlerts {
 
  private:
   void take_command(const EventView& record);
+  Status read_commands();
   void fetch_events();
   Reader::Visit visitor(const EventFeed::Lane& lane, const Presences& sites);
 

@@ -109,7 +109,7 @@ class Tracking {
     if (!sites_known && current_at_ == never) return;  // they tell where a site's name ends in a key
     presences_ = sites.presences;
     if (sites_known) tracker_->learn_sites(*sites.presences);
-    const auto current = feed_.read([this](const EventFeed::Lane& lane) { return visitor(lane); });
+    const auto current = feed_.read(feed_.find_ends(), [this](const EventFeed::Lane& lane) { return visitor(lane); });
     const Instant now = io::boottime_now();
     if (current_at_ == never) current_at_ = now;
     if (current && *current) {

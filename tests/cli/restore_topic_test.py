@@ -54,7 +54,7 @@ class OneTopic(Single):
         self.assertIn('has the 24 events that the plan promised', self.copy('doors', 'doors-old'))
         self.assertEqual(self.events('doors-old'), before)
         self.assertIn('2592000000', self.edgelog('topic', 'describe', 'doors-old', '--json'))
-        self.assertEqual(len(self.events('doors')), 26)
+        until(lambda: len(self.events('doors')) == 26, 'the original has the last transaction too')
         for topic, name, reason in (('doors', 'doors-old', 'exists'), ('dors', 'new', 'has no topic'),
                                     ('doors', 'a b', 'expected a name'), ('doors', 'edgelog.gaps', 'own topics'),
                                     ('__consumer_offsets', 'new', 'own topics')):
@@ -94,16 +94,24 @@ class OneTopic(Single):
         def told():
             return [one['title'] for post in hook.posts for one in post['opened']]
 
+        def remembered():
+            rows = map(json.loads, self.edgelog('consume', 'edgelog.alerts', '--json').splitlines())
+            return any({row['key']: row['value'] for row in rows if row['key'].startswith('alarm/')}.values())
+
         self.edgelog('topic', 'create', 'edgelog.fleet', '--compact')
         self.send('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
         hook = self.enterContext(Webhook())
-        self.addCleanup(start_watch(self.bin, self.folder, self.bootstrap, hook.notify_table() + 'level = "alarm"\n').stop)
+        watch = start_watch(self.bin, self.folder, self.bootstrap, hook.notify_table() + 'level = "alarm"\n')
+        self.addCleanup(watch.stop)
         self.send('history', [event('ams/back', now_ms(), event='forced')])
         until(told, 'the alarm is told')
         self.edgelog('alert', 'ack', 'ams/back')
         until(lambda: any(post['resolved'] for post in hook.posts), 'its end is told')
         until(lambda: 'can be undeleted' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
+        until(lambda: not remembered(), 'the alarm is only in the history')
+        watch.stop()  # A running one would remember the device for another minute.
         self.edgelog('topic', 'delete', 'history', '--yes')
+        watch.start()
         self.edgelog('topic', 'undelete', 'history')
         self.send('history', [event('ams/cellar', now_ms(), water_leak=True)])
         until(lambda: 'Water leak' in told(), 'the new alarm is told')
