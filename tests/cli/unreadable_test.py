@@ -30,10 +30,19 @@ from tests.support.quirky_s3 import QuirkyS3, refusal
 
 EVENTS, SECONDS = 300, 90
 MARK = 'only-in-the-bucket'
+# The console's threads read the log in turns. Each repeats the error of an outage until its next turn.
+AFTER_AN_OUTAGE = 'The log does not answer: ', 'The list of devices cannot be read: '
+CONSOLE_READERS = 3  # It refuses further requests for events while so many run.
 
 
 def rows(text):
     return [json.loads(line) for line in text.splitlines()]
+
+
+def side_by_side(work, items, at_once=8):
+    """Returns the results in the order of the items. Most probes only wait for their timeout."""
+    with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
+        return list(pool.map(work, items))
 
 
 def keys_of_alarms(alarms):
@@ -201,11 +210,13 @@ class Probes(harness.TestCase):
         self.assertEqual(take(done.stdout), whole, words)
         return True
 
-    def route_is_whole(self, probe):
+    def route_is_whole(self, probe, after_outage=False):
         path, take, whole = probe
         steps, cursor = [], ''
         while not steps or cursor:
             status, answer = self.ask(f'{path}&cursor={urllib.parse.quote(cursor)}')
+            if after_outage and status == 503 and answer['error'].startswith(AFTER_AN_OUTAGE):
+                return False
             if status != 200:
                 self.assertEqual((status, answer.get('waiting')), (503, True), (path, answer))
                 self.assertRegex(answer['error'], r'doors|edgelog\.outcomes')
@@ -218,6 +229,7 @@ class Probes(harness.TestCase):
         return True
 
     def erasure_is_stored(self, timeout):
+        self.must('topic create edgelog.connect.erasures --partitions 1 --compact --if-absent')  # That may need longer.
         done = self.edgelog(ERASE, timeout)
         self.assertEqual(done.returncode, 1, done.stderr)
         if 'The request is stored' not in done.stderr:
@@ -229,9 +241,16 @@ class Probes(harness.TestCase):
         return True
 
     def commands_that_are_whole(self, probes, timeout):
-        with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            outcomes = list(pool.map(lambda probe: self.command_is_whole(probe, timeout), probes))
+        outcomes = side_by_side(lambda probe: self.command_is_whole(probe, timeout), probes)
         return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
+
+    def routes_that_are_whole(self):
+        probes = ROUTES + FIGURES
+        outcomes = side_by_side(self.route_is_whole, probes, CONSOLE_READERS)
+        return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
+
+    def try_briefly(self, *commands):
+        return side_by_side(lambda words: self.edgelog(words, '2s'), commands)
 
 
 class Bucket(Probes):
@@ -257,7 +276,7 @@ class Bucket(Probes):
     def empty_the_cache(self):
         self.broker.stop()
         self.broker.start()
-        until(lambda: self.edgelog('topic list').returncode == 0, 'the broker is back', SECONDS)
+        harness.until(lambda: self.edgelog('topic list').returncode == 0, 'the broker is back', SECONDS, pause=0.05)
 
     def furnish_the_bucket(self):
         self.must('topic create edgelog.audit --partitions 1')
@@ -282,11 +301,11 @@ class Bucket(Probes):
         for probe in ROUTES:
             self.empty_the_cache()
             # Lists wait for two seconds, and the page then asks again.
-            until(lambda probe=probe: self.route_is_whole(probe), probe[0])
+            until(lambda probe=probe: self.route_is_whole(probe, after_outage=True), probe[0])
         self.assertEqual(len(self.commands_that_are_whole(RESTORES, '60s')), len(RESTORES))
         self.must('topic delete doors --yes')
-        self.must('topic undelete doors')
-        self.assertTrue(self.command_is_whole(COMMANDS[0], '60s'))
+        self.must('topic undelete doors --as back')  # Under its own name it would first wait for the readers.
+        self.assertEqual(len(self.must('consume back --values').splitlines()), EVENTS + 1)
 
     @pytest.mark.full
     def test_a_slow_bucket_is_awaited(self):
@@ -298,18 +317,19 @@ class Bucket(Probes):
         self.store.dead = True
         self.empty_the_cache()
         self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
-        self.assertIn('partition 0, offsets 0 to 300: the bucket has not', self.edgelog('consume doors', '2s').stderr)
-        self.assertIn('partition 0, offsets 0 to 300: not delivered within 2 s',
-                      self.edgelog('query "SELECT n FROM doors"', '2s').stderr)
+        consume, query, alerts, status, *counts = self.try_briefly(
+            'consume doors', 'query "SELECT n FROM doors"', 'alert list', 'status', *COUNTS)
+        self.assertIn('partition 0, offsets 0 to 300: the bucket has not', consume.stderr)
+        self.assertIn('partition 0, offsets 0 to 300: not delivered within 2 s', query.stderr)
+        self.assertRegex(alerts.stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
+        self.assertIn('edgelog.gaps', status.stderr)
+        for done in counts:
+            self.assertRegex(done.stdout, f'{EVENTS + 1} events|an unknown number', done.args)
         self.assertFalse(self.erasure_is_stored('2s'))
-        for words in COUNTS:
-            self.assertRegex(self.edgelog(words, '2s').stdout, f'{EVENTS + 1} events|an unknown number', words)
-        self.assertRegex(self.edgelog('alert list', '2s').stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
-        self.assertIn('edgelog.gaps', self.edgelog('status', '2s').stderr)
         self.assertIn('doors', self.must('topic list'))
         self.start_console('2s')
         self.await_devices()
-        self.assertEqual([probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)], [])
+        self.assertEqual(self.routes_that_are_whole(), [])
         self.assertRegex(get(f'{self.console.url}/metrics', SECONDS)[1], r'(?m)^edgelog_unreadable_parts [1-9]')
         self.assertEqual([(one['title'], one['event_unreadable']) for one in self.ask('alarms?values=1')[1]['alarms']],
                          [('Smoke', True)])
@@ -320,10 +340,8 @@ class Bucket(Probes):
         self.must('topic delete doors --yes')
         self.store.dead = True
         self.empty_the_cache()
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            commands = [*(probe[0] for probe in RESTORES), 'topic undelete doors']
-            for done in pool.map(lambda words: self.edgelog(words, '2s'), commands):
-                self.assertRegex(f'{done.returncode} {done.stderr}', r'(?s)^[12] .*(503|SlowDown)', done.args)
+        for done in self.try_briefly(*(probe[0] for probe in RESTORES), 'topic undelete doors'):
+            self.assertRegex(f'{done.returncode} {done.stderr}', r'(?s)^[12] .*(503|SlowDown)', done.args)
         self.assertNotRegex(self.must('topic list'), 'doors|old')
 
     def test_a_dead_bucket_delays_no_alarm_and_its_own_alarms_follow(self):
@@ -358,6 +376,18 @@ class Leaderless(Probes):
         self.addCleanup(self.cluster.stop)
         self.address = self.cluster.start().bootstrap
 
+    def stop_broker(self, node):
+        """Returns after all elections that the others can hold, since an election may outlast a probe's timeout."""
+        self.cluster.processes[node - 1].stop()
+        others = {other: address for other, address in enumerate(self.address.split(','), 1) if other != node}
+        admin = AdminClient({'bootstrap.servers': ','.join(others.values()), 'log_level': 0})
+
+        def leaders():
+            cluster = admin.list_topics(timeout=SECONDS)
+            return {cluster.controller_id, *(partition.leader for topic in cluster.topics.values()
+                                             for partition in topic.partitions.values() if len(partition.replicas) > 1)}
+        until(lambda: leaders() <= others.keys(), 'the others go on')
+
     def test_own_topics_without_a_leader_are_named(self):
         admin = AdminClient({'bootstrap.servers': self.address, 'log_level': 0})
         topics = [NewTopic(f'edgelog.{name}', 1, replica_assignment=[[3]], config={'cleanup.policy': 'compact'})
@@ -365,11 +395,9 @@ class Leaderless(Probes):
         for created in admin.create_topics(topics).values():
             created.result(SECONDS)
         self.furnish('', 1)
-        self.cluster.processes[2].stop()
-        until(lambda: self.edgelog('consume doors --max 1').returncode == 0, 'the others go on')
-        with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            for done in pool.map(lambda words: self.edgelog(words, '2s'), [*READERS_OF_STATE, AUDIT[0]]):
-                self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', r'(?s)^1 .*edgelog\.\w+', done.args)
+        self.stop_broker(3)
+        for done in self.try_briefly(*READERS_OF_STATE, AUDIT[0]):
+            self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', r'(?s)^1 .*edgelog\.\w+', done.args)
         self.start_console('2s')
         until(lambda: self.ask('overview')[0] == 200, 'the console has a snapshot')
         for path in ROUTES_OF_STATE:
@@ -387,21 +415,17 @@ class Leaderless(Probes):
         self.assertEqual(self.must('agent list --names').split(), ['ams'])
 
     def test_a_partition_without_a_leader_is_named(self):
-        cluster = self.cluster
         self.furnish('--replicas 1', 3)
         self.assertEqual(len(self.commands_that_are_whole(COMMANDS, '60s')), len(COMMANDS))
-        cluster.processes[cluster.leader('doors') - 1].stop()
-        until(lambda: self.edgelog('consume edgelog.alerts --max 1').returncode == 0, 'the others go on')
+        self.stop_broker(self.cluster.leader('doors'))
         whole = self.commands_that_are_whole(COMMANDS, '2s')  # The latest events may be in the other partitions.
         self.assertEqual([words for words in whole if not words.startswith(('alert', 'device'))], [])
         self.assertFalse(self.erasure_is_stored('2s'))
-        for words in COUNTS:
-            said = self.edgelog(words, '2s').stdout
-            self.assertTrue('events' in said and not re.search(r'\d events', said), said)
+        for done in self.try_briefly(*COUNTS):
+            self.assertTrue('events' in done.stdout and not re.search(r'\d events', done.stdout), done)
         self.start_console('2s')
         self.await_devices()
-        whole = [probe[0] for probe in ROUTES + FIGURES if self.route_is_whole(probe)]
-        self.assertEqual([path for path in whole if not path.startswith(('al', 'devices'))], [])
+        self.assertEqual([path for path in self.routes_that_are_whole() if not path.startswith(('al', 'devices'))], [])
 
 
 class AuditRoute(harness.TestCase):
