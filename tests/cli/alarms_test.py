@@ -187,7 +187,7 @@ class Alarms(unittest.TestCase):
             self.assertIn('"title":"Gas"', get(path, 'state'))
             self.assertNotIn('boiler', get(path, 'state'))
         self.assertEqual(get('alerts?values=1', 'state'), '403')
-        self.assertIn('ams/boiler', get('alarms?values=1', 'events'))
+        until(lambda: 'ams/boiler' in get('alarms?values=1', 'events'), 'the values arrive within the time that a list waits')
         self.assertEqual(get('devices?show=detectors', 'state'), '403')
         until(lambda: '"key":"ams/boiler","kind":"Gas"' in get('devices?show=detectors', 'events'), 'the detector is listed')
         self.assertEqual([row['name'] for row in json.loads(get('agents?text=WEST&show=alarms', 'state'))['agents']], ['ams'])

@@ -114,6 +114,8 @@ class Access(unittest.TestCase):
                                              context=ssl.create_default_context(cafile=world.folder / 'console.pem'))
         until(lambda: status_of(secure, '/readyz') == 200, 'it is ready')
         tokens = ['', 'wrong', *((world.folder / f'{right}.token').read_text().strip() for right in ('state', 'events'))]
+        until(lambda: status_of(secure, '/api/v1/devices/csv', Authorization=f'Bearer {tokens[-1]}') == 200,
+              'it has read the devices, which being ready does not need')
         state, events = [401, 401, 200, 200], [401, 401, 403, 200]
         for path, expected in (('/', [200] * 4), ('/metrics', state), ('/api/v1/topics/climate/settings', state),
                                ('/api/v1/topics/climate/messages', events), ('/api/v1/topics/climate/series', events),

@@ -3,6 +3,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import subprocess
 import tempfile
 import urllib.error
@@ -20,6 +21,11 @@ BASE = 24_100
 EVENTS_TOKEN, STATE_TOKEN, PROXY_SECRET = 'token-for-all-events', 'token-for-the-state', 'secret-of-the-proxy'
 # What only the southern site has. A viewer of the north must find none of it.
 SOUTH = 'south', 'vault', 'Mallory', '77.5'
+
+
+def found_in(text, words):
+    """A number does not count behind a digit, because a time in seconds may end in 77.512."""
+    return [word for word in words if re.search(('(?<![0-9])' if word[0].isdigit() else '') + re.escape(word), text)]
 
 
 def basic(user, password=None):
@@ -93,9 +99,11 @@ class Estate:
             self.edgelog('produce', 'edgelog.sites', '--key', f'labels/{name}',
                          lines=json.dumps({'v': 1, 'labels': {'region': name}}) + '\n')
         until(lambda: len(self.api('devices', 'admin')['devices']) == 6, 'the console lists all devices')
+        until(lambda: self.api('overview', 'admin')['devices']['devices'] == 6, 'the overview counts all devices')
         until(lambda: self.api('alarms', 'admin')['matching'] == 4, 'the console lists all alarms')
         until(lambda: len(self.api('losses', 'admin')['losses']) == 2, 'the console lists both dead letters')
         until(lambda: self.has_fault('north') and self.has_fault('south'), 'the history has a fault of each site')
+        until(lambda: 'climate' in self.request('/api/v1/agents/north', basic('admin'))[1], 'a heartbeat names the streams')
         until(lambda: len(self.api('devices', 'caretaker')['devices']) == 3, 'the caretaker has devices')
 
     def has_fault(self, agent, site=None):

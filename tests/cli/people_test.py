@@ -7,7 +7,8 @@ import unittest
 import pytest
 from procs import write_text
 
-from tests.cli.estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, password_of, until
+from tests.cli.estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, found_in, password_of
+from tests.cli.world import until
 
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('furnished_estate')]
 
@@ -61,9 +62,9 @@ class Viewer(unittest.TestCase):
                         self.assertIn(expected, text)
                     if status != 404:  # A 404 repeats the name that was asked for.
                         # Alice is in the north, but in a topic outside the scope.
-                        self.assertEqual([word for word in (*SOUTH, 'Alice', 'token-of-the-lake') if word in text], [])
+                        self.assertEqual(found_in(text, (*SOUTH, 'Alice', 'token-of-the-lake')), [])
             seen_by_admin += ''.join(estate.request(path, basic('admin'), values=1)[1] for path in paths)
-        self.assertEqual([word for word in (*SOUTH, 'Alice') if word not in seen_by_admin], [])
+        self.assertEqual(found_in(seen_by_admin, (*SOUTH, 'Alice')), [*SOUTH, 'Alice'])
 
     def test_counts_and_offsets_tell_nothing_of_the_other_site(self):
         overview = estate.api('overview', 'caretaker')
@@ -125,7 +126,7 @@ class Viewer(unittest.TestCase):
         for path in ('devices', 'devices/csv', 'overview', 'agents/north', 'sites/north', 'topics/climate/csv', 'alarms',
                      'alerts'):
             text = json.dumps(estate.api(path, 'caretaker', values=1))
-            self.assertEqual([word for word in SOUTH if word in text], [], path)
+            self.assertEqual(found_in(text, SOUTH), [], path)
         estate.agents['south'].stop()
         estate.start_agent('south')
 
@@ -313,7 +314,7 @@ class Caretaker(unittest.TestCase):
 
     def test_every_act_needs_the_role_the_site_and_the_trail(self):
         limit = {'key': 'south/vault', 'field': 'temperature_c', 'test': 'above', 'limit': 99}
-        self.act('mute', 200, 'of-south', site='south', for_ms=60_000, why='drill')
+        self.act('mute', 200, 'of-south', site='south', for_ms=3_600_000, why='drill')
         self.act('limit', 200, 'of-south', **limit)
         mute = until(lambda: self.mutes('south'), 'the mute')[0]['id']
         rule = until(lambda: estate.api('devices', 'admin', key='south/vault')['limits'], 'the limit')[0]['id']
@@ -363,7 +364,9 @@ class Caretaker(unittest.TestCase):
         for topic in ('climate', 'doors'):
             estate.edgelog('produce', topic, '--key', 'north/attic', '--header', f'edgelog.alarm=Odd {topic}', lines='{"n":1}\n')
             until(lambda topic=topic: self.alarm('north', f'Odd {topic}'), 'the alarm is shown')
-        shown = {one['title']: 'event' in one for one in estate.api('alarms', 'caretaker', values=1)['alarms']}
+        listed = until(lambda: not (got := estate.api('alarms', 'caretaker', values=1))['values_error'] and got,
+                       'the values arrive within the two seconds that a list waits')
+        shown = {one['title']: 'event' in one for one in listed['alarms']}
         self.assertEqual((shown['Odd climate'], shown['Odd doors']), (True, False))
         self.assertIsNone(self.alarm('south', 'Odd climate'))
 

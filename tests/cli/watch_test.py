@@ -55,7 +55,7 @@ class Alerts(Case):
         sites.beat(online=True)
         self.watch(settings)
         until(lambda: len(hook.posts) > 1, 'the resolve arrives')
-        self.assertEqual([one[0] for one in mail.messages], [subject, '[test] Resolved: 10,000 agents offline'])
+        self.assertEqual([one[0] for one in mail.wait_for(2)], [subject, '[test] Resolved: 10,000 agents offline'])
         self.assertEqual([(post['opened_count'], post['resolved_count']) for post in hook.posts], [(10_000, 0), (0, 10_000)])
 
     def test_a_restart_while_a_destination_is_slow_to_answer_repeats_nothing(self):
@@ -172,9 +172,10 @@ class Destinations(Case):
         small.bytes_max, mail.unwanted = 2000, b'smoke=3Dtrue'
         busy.status, busy.headers = 429, {'Retry-After': '600'}
         self.enterContext(Sites('storm'))
-        self.watch(''.join(one.notify_table() + 'level = "alarm"\n' for one in (small, busy, mail)), wait=False)
+        # They are there before it starts, so that all of them go into one message.
         world.topic('storm', [event(f'storm/{i}', now_ms(), smoke=True) for i in range(20)])
         self.addCleanup(world.run, 'topic', 'delete', 'storm', '--yes')
+        self.watch(''.join(one.notify_table() + 'level = "alarm"\n' for one in (small, busy, mail)), wait=False)
         until(lambda: sum(post['opened_count'] for post in small.posts) == 20, 'the short message arrives')
         self.assertRegex(small.posts[-1]['text'], r'alarms at storm: Smoke\n```\nhttp')
         self.assertIn('storm', mail.wait_for(1)[0][0])
@@ -294,4 +295,4 @@ class Devices(Case):
         self.assertEqual(sum(post['type'] == 'digest' for post in hook.posts), 1)
         world.run('device', 'list', '--site', 'absent', code=1)
         world.run('device', 'forget', 'ams/', '--yes')
-        self.assertEqual(self.states(), {})
+        until(lambda: not self.states(), 'the watcher removes any row of its own that has overtaken the command')
