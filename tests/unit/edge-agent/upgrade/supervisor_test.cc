@@ -29,6 +29,8 @@ enum class Flaw {
 struct Machine {
   explicit Machine(Flaw of_fresh = Flaw::none) : flaw(of_fresh) {}
 
+  static constexpr int tick_s = 5;  // the longest that the Supervisor does not take for sleep
+
   Flaw flaw, flaw_of_earlier = Flaw::none;
   fleet::Version installed = packaged, log_floor = earlier;
   State on_disk{earlier, "signed"};
@@ -80,10 +82,10 @@ struct Machine {
     if (own == Flaw::cannot_start || !opens_log(start)) return {false, "exited with code 1"};
     running = start;
     supervisor.tick(now);
-    for (int age = 1; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
-         ++age) {
+    for (int age = tick_s; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
+         age += tick_s) {
       const Phase before = supervisor.state().phase;
-      supervisor.tick(now = now + seconds(1));
+      supervisor.tick(now = now + seconds(tick_s));
       if (own == Flaw::crashes && age == 50) return {false, "crashed: Segmentation fault"};
       if (own == Flaw::hangs_at_once || (own == Flaw::hangs_later && age > 10)) continue;
       const bool delivers = link_works(now) && own != Flaw::never_delivers;
@@ -126,7 +128,7 @@ struct Machine {
 
 TEST(Supervisor, AVersionThatDeliversIsAppliedAndMigratesOnlyAfterItsTrial) {
   Machine machine;
-  machine.run_for(59);
+  machine.run_for(55);
   EXPECT_EQ(machine.running->role, Role::trial);
   EXPECT_EQ(machine.log_floor, earlier);
   Machine whole;
