@@ -128,15 +128,17 @@ std::vector<Command> manage_commands() {
     {"fleet sign", "ARCHIVE [ARCHIVE...]", "Sign the agent's archives for `fleet upgrade`, on any machine", fleet_sign,
      {{"key", "FILE", "the secret release key, whose public half the sites trust; required"}},
      {"edgelog-agent-0.7.0-linux-*.tar.gz --key release.key"}},
-    {"fleet upgrade", "ARCHIVE [ARCHIVE...]", "Roll a signed version of the agent out in waves; exit code 3 if sites are left to finish", fleet_upgrade,
+    {"fleet upgrade", "[ARCHIVE...]", "Roll a signed version of the agent out in waves; exit code 3 if sites are left to finish", fleet_upgrade,
      {{"label", "NAME=VALUE", "only the sites with this label; may be repeated"},
       {"agent", "NAME", "only this agent; may be repeated"},
       {"dry-run", "", "only say which sites can take it, and what they would download"},
       {"trial", "DURATION", "how long a site tries the new version; default: 5m"},
       {"wait", "DURATION", "how much longer to wait for a site that reports no progress; default: 10m"},
       {"allow-idle", "", "go on although no site has delivered an event during its trial"},
+      {"skip-failed", "", "leave out the sites at which this version has failed, instead of trying them first"},
+      {"withdraw", "", "call off the sites' upgrade orders instead; takes no archive"},
       {"yes", "", "do not ask"}, authority_flag},
-     {"edgelog-agent-0.7.0-linux-*.tar.gz --dry-run", "edgelog-agent-0.7.0-linux-*.tar.gz --label region=north"}},
+     {"edgelog-agent-0.7.0-linux-*.tar.gz --dry-run", "edgelog-agent-0.7.0-linux-*.tar.gz --label region=north", "--withdraw"}},
   };
 }
 // clang-format on

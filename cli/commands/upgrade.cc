@@ -7,6 +7,7 @@
 #include "cli/commands/site_flags.h"
 #include "cli/fleet/site_table.h"
 #include "cli/fleet/upgrade_rollout.h"
+#include "cli/fleet/upgrade_rules.h"
 #include "cli/model/format.h"
 #include "common/io/files.h"
 
@@ -48,6 +49,42 @@ Outcomes planned_outcomes(const UpgradePlan& plan) {
   return outcomes;
 }
 
+// It needs neither archives nor the CA, so that whoever is on call can stop a rollout from any machine.
+Status withdraw_upgrades(Call& call) {
+  if (!call.words.empty())
+    return Error{Code::invalid, "--withdraw takes no archive; it withdraws the chosen sites' orders for any version"};
+  call.concerned = "withdrawal";
+  TRY(call.connect());
+  SiteLog log(call.cluster());
+  TRY(log.read_on());
+  TRY(log.refresh_online());
+  const auto agents = chosen_agents(call, log.snapshot());
+  TRY(agents);
+  Outcomes outcomes;
+  std::vector<std::string> ordered;
+  for (const std::string& agent : *agents) {
+    auto outcome = withdrawal_outcome(log.site(agent));
+    if (!outcome) continue;
+    outcomes[agent] = call.has("dry-run") ? SiteOutcome{"planned", outcome->reason} : std::move(*outcome);
+    if (log.site(agent).upgrade) ordered.push_back(agent);
+  }
+  RolloutTally tally(call.has("json"));
+  if (outcomes.empty()) {
+    tally.say("No chosen site has an upgrade order that is open or has failed.");
+    return Ok{};
+  }
+  if (!call.has("dry-run") && !ordered.empty()) {
+    if (!call.has("yes"))
+      TRY(confirm(fmt::format("This withdraws {}. Downloads stop, and the alerts of failed upgrades end.",
+                              plural(std::ssize(ordered), "upgrade order")),
+                  "withdraw"));
+    TRY(withdraw_orders(call.cluster(), fleet::Kind::upgrade, ordered));
+  }
+  tally.add(call.has("dry-run") ? "dry run" : "orders", outcomes);
+  call.exit_code = tally.finish();
+  return Ok{};
+}
+
 }  // namespace
 
 Status fleet_sign(Call& call) {
@@ -75,6 +112,8 @@ Status fleet_sign(Call& call) {
 }
 
 Status fleet_upgrade(Call& call) {
+  if (call.has("withdraw")) return withdraw_upgrades(call);
+  if (call.words.empty()) return Error{Code::invalid, "expected the archives of the new version, or --withdraw"};
   const auto trial = duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", "10m");
   TRY(trial);
   TRY(timeout);
@@ -90,15 +129,16 @@ Status fleet_upgrade(Call& call) {
   TRY(log.refresh_online());
   const auto agents = chosen_agents(call, log.snapshot());
   TRY(agents);
-  const auto plan = plan_upgrade(*agents, *archives, {call.cluster(), log});
+  const auto plan = plan_upgrade(*agents, *archives, {call.cluster(), log}, call.has("skip-failed"));
   TRY(plan);
 
   RolloutTally tally(call.has("json"));
-  tally.add("before", plan->settled);
+  tally.add("before", plan->turns.settled);
+  if (!plan->turns.stop.empty()) tally.say(plan->turns.stop);
   if (!plan->sites.empty())
     for (const std::string& line : upgrade_costs(*plan, log)) tally.say(line);
-  if (!plan->called_off.empty())
-    tally.say(plural(std::ssize(plan->called_off), "open order") + " of earlier commands will be withdrawn.");
+  if (!plan->turns.called_off.empty())
+    tally.say(plural(std::ssize(plan->turns.called_off), "open order") + " of earlier commands will be withdrawn.");
   TRY(flush_output());
   if (call.has("dry-run")) {
     tally.add("dry run", planned_outcomes(*plan));

@@ -124,8 +124,8 @@ void sign_archive(Archive& archive, const enrol::Key& key) {
 }
 
 Status take_signature(Archive& archive, std::string_view signed_text) {
-  // A mail program or an editor may have changed the ends of its lines.
-  std::string plain(signed_text);
+  // A mail program or an editor may have changed the ends of its lines, or added a byte order mark.
+  std::string plain(signed_text.substr(signed_text.starts_with("\xef\xbb\xbf") ? 3 : 0));
   std::erase(plain, '\r');
   plain.erase(plain.find_last_not_of('\n') + 1);
   const auto stated = fleet::decode_release(enrol::unverified_document(plain));

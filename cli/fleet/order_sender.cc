@@ -27,12 +27,6 @@ const fleet::Remark* note_of_ignoring(const KnownSite& site) {
   return nullptr;
 }
 
-bool has_open_order(const KnownSite& site) {
-  if (!site.order || !site.record || note_of_ignoring(site) != nullptr) return false;
-  const fleet::OrderStatus& last = site.record->report.last;
-  return site.order->serial > last.serial || (site.order->serial == last.serial && !has_ended(last.state));
-}
-
 std::int64_t next_serial(const KnownSite& site) {
   return serial_after(std::max(site.record ? site.record->report.last.serial : 0, site.order ? site.order->serial : 0));
 }
@@ -68,6 +62,19 @@ Status write_signed(Cluster& cluster, const Signer& signer, const std::vector<st
   for (std::size_t i = 0; i < keys.size(); ++i)
     TRY(writer.add(PartitionIndex{0}, as_bytes(keys[i]), as_bytes((*signed_texts)[i])));
   return writer.flush();
+}
+
+Status withdraw_orders(Cluster& cluster, fleet::Kind kind, const std::vector<std::string>& agents) {
+  Writer writer(cluster, std::string(fleet::sites_topic));
+  for (const std::string& agent : agents)
+    TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(kind, agent)), std::nullopt));
+  return writer.flush();
+}
+
+bool has_open_order(const KnownSite& site) {
+  if (!site.order || !site.record || note_of_ignoring(site) != nullptr) return false;
+  const fleet::OrderStatus& last = site.record->report.last;
+  return site.order->serial > last.serial || (site.order->serial == last.serial && !has_ended(last.state));
 }
 
 bool OrderSender::is_current(const PlannedSite& site) const {
@@ -122,15 +129,6 @@ Result<Outcomes> OrderSender::await(Sites sites, const std::string& title) const
     outcomes[site->row.agent] = outcome_of(known, site->digest).value_or(overdue(known));
   }
   return outcomes;
-}
-
-Result<std::int64_t> OrderSender::withdraw(const std::vector<std::string>& agents) const {
-  Writer writer(cluster, std::string(fleet::sites_topic));
-  for (const std::string& agent : agents)
-    if (has_open_order(log.site(agent)))
-      TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::order, agent)), std::nullopt));
-  TRY(writer.flush());
-  return std::int64_t{writer.stored().events};
 }
 
 }  // namespace edgelog::cli

@@ -23,6 +23,10 @@ std::int64_t serial_after(std::int64_t seen);
 // Has each document signed, and writes it to edgelog.sites under its key.
 Status write_signed(Cluster& cluster, const Signer& signer, const std::vector<std::string>& keys,
                     const std::vector<std::string>& documents);
+// Removes the agents' orders of this kind from the log, so that they do not get them later.
+Status withdraw_orders(Cluster& cluster, fleet::Kind kind, const std::vector<std::string>& agents);
+// The log has an order with a bundle, and the site has not come to an end with it.
+bool has_open_order(const KnownSite& site);
 
 struct OrderSender {
   using Sites = std::span<const PlannedSite* const>;
@@ -43,8 +47,6 @@ struct OrderSender {
   Status send(Sites sites) const;
   // Has an outcome for each. `title` is for the progress.
   Result<Outcomes> await(Sites sites, const std::string& title) const;
-  // Removes their open orders from the log, so that they do not get them later. Returns how many there were.
-  Result<std::int64_t> withdraw(const std::vector<std::string>& agents) const;
 };
 
 }  // namespace edgelog::cli

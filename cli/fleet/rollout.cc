@@ -3,13 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cli/adapters/terminal.h"
-#include "cli/fleet/tally.h"
-#include "cli/fleet/waves.h"
+#include "cli/fleet/wave_runner.h"
 #include "cli/kafka/writer.h"
 #include "cli/model/format.h"
-#include "common/config/quantity.h"
 #include "common/text/strings.h"
 
 namespace edgelog::cli {
@@ -33,7 +32,7 @@ class Rollout {
     if (options_.explain_labels) TRY(options_.explain_labels(log_.snapshot()));
     sort_out(sites);
     TRY(options_.dry_run ? check_at_sites() : run_waves());
-    if (!options_.dry_run) TRY(withdraw_orders());
+    if (!options_.dry_run) TRY(withdraw_left_out());
     return tally_.finish();
   }
 
@@ -75,11 +74,12 @@ class Rollout {
   }
 
   // An order that waits from an earlier command may be the very one that this command is to undo.
-  Status withdraw_orders() {
-    const auto count = sender_.withdraw(left_out_);
-    TRY(count);
-    if (*count > 0)
-      tally_.say(fmt::format("withdrew {}; a trial that has begun goes on", plural(*count, "open order")));
+  Status withdraw_left_out() {
+    std::erase_if(left_out_, [this](const std::string& agent) { return !has_open_order(log_.site(agent)); });
+    TRY(withdraw_orders(sender_.cluster, fleet::Kind::order, {left_out_.begin(), left_out_.end()}));
+    if (!left_out_.empty())
+      tally_.say(
+          fmt::format("withdrew {}; a trial that has begun goes on", plural(std::ssize(left_out_), "open order")));
     return Ok{};
   }
 
@@ -91,18 +91,17 @@ class Rollout {
       if (!is_chosen(site)) continue;
       if (!site.bundle) {
         settled[agent] = without_bundle(agent);
-        left_out_.push_back(agent);
+        left_out_.insert(agent);
         continue;
       }
       by_agent_[agent] = &site;
       Waves::Done& of_bundle = done[site.row.bundle];
       if (std::string why = log_.obstacle(agent); !why.empty()) {
         settled[agent] = {"skipped", std::move(why)};
-        left_out_.push_back(agent);
+        left_out_.insert(agent);
       } else if (sender_.is_current(site)) {
         settled[agent] = {"unchanged"};
-        ++of_bundle.sites;
-        of_bundle.messages += std::clamp<std::int64_t>(log_.site(agent).record->report.running.messages, 0, 1);
+        of_bundle.add(log_.site(agent).record->report.running.messages);
       } else {
         (log_.is_online(agent) ? online_ : offline_).push_back(&site);
       }
@@ -110,7 +109,7 @@ class Rollout {
     std::ranges::stable_partition(online_, [this](const PlannedSite* site) { return sender_.is_under_way(*site); });
     std::map<std::string, std::vector<std::string>> waiting;
     for (const PlannedSite* site : online_) waiting[site->row.bundle].push_back(site->row.agent);
-    for (const auto& [bundle, so_far] : done) waves_.try_emplace(bundle, waiting[bundle], so_far, !options_.allow_idle);
+    for (const auto& [bundle, so_far] : done) waves_.add(bundle, {waiting[bundle], so_far, !options_.allow_idle});
     tally_.add("before", settled);
   }
 
@@ -138,48 +137,20 @@ class Rollout {
     return Ok{};
   }
 
-  // The bundles go side by side, and the first that fails stops all.
   Status run_waves() {
-    for (int number = 1;; ++number) {
-      Planned wave;
-      for (auto& [bundle, waves] : waves_)
-        for (const std::string& agent : waves.next()) wave.push_back(by_agent_.at(agent));
-      if (wave.empty()) return serve_offline();
-      const std::string title = fmt::format("wave {}", number);
-      TRY(sender_.send(wave));
-      tell(fmt::format("{}: sent to {}, for a trial of {}", title,
-                       wave.size() == 1 ? wave.front()->row.agent : plural(std::ssize(wave), "site"),
-                       config::write_duration(sender_.trial)));
-      const auto outcomes = sender_.await(wave, title);
-      TRY(outcomes);
-      tally_.add(title, *outcomes);
-      for (const auto& [agent, outcome] : *outcomes)
-        if (outcome.state == "silent") silent_.push_back(agent);
-      if (const std::string why = reason_to_stop(*outcomes); !why.empty()) return stop(why);
-    }
+    const auto stop = waves_.run(wave_ports(sender_, by_agent_), tally_);
+    TRY(stop);
+    return *stop ? hold_back(**stop) : serve_offline();
   }
 
-  std::string reason_to_stop(const Outcomes& outcomes) {
-    std::map<std::string, std::pair<Waves::Done, std::size_t>> by_bundle;
-    for (const auto& [agent, outcome] : outcomes) {
-      auto& [applied, failed] = by_bundle[by_agent_.at(agent)->row.bundle];
-      ++(outcome.state == "applied" ? applied.sites : failed);
-      if (outcome.state == "applied") applied.messages += std::clamp<std::int64_t>(outcome.messages, 0, 1);
-    }
-    for (const auto& [bundle, counts] : by_bundle)
-      if (const std::string why = waves_.at(bundle).finish(counts.first, counts.second); !why.empty())
-        return fmt::format("stopped at bundle {}: {}", bundle, why);
-    return {};
-  }
-
-  Status stop(const std::string& why) {
-    tally_.say(why);
+  Status hold_back(const WaveStop& stop) {
+    tally_.say(fmt::format("stopped at bundle {}: {}", stop.group, stop.why));
     Outcomes held;
-    for (const auto& [bundle, waves] : waves_)
-      for (const std::string& agent : waves.waiting()) held[agent] = {"not sent"};
+    for (const std::string& agent : waves_.waiting()) held[agent] = {"not sent"};
     for (const PlannedSite* site : offline_) held[site->row.agent] = {"not sent"};
-    for (const auto& [agent, outcome] : held) left_out_.push_back(agent);
-    std::ranges::copy(silent_, std::back_inserter(left_out_));
+    // Of the sites that had their turn, only the silent ones have this command's order open.
+    for (const auto& [agent, site] : by_agent_)
+      if (held.contains(agent) || sender_.is_under_way(*site)) left_out_.insert(agent);
     tally_.add("the rest", held);
     return Ok{};
   }
@@ -188,10 +159,9 @@ class Rollout {
     Planned queued;
     Outcomes outcomes;
     for (const PlannedSite* site : offline_) {
-      const bool trusted =
-          options_.allow_idle || waves_.at(site->row.bundle).is_proven() || sender_.is_under_way(*site);
+      const bool trusted = options_.allow_idle || waves_.is_proven(site->row.bundle) || sender_.is_under_way(*site);
       if (trusted) queued.push_back(site);
-      if (!trusted) left_out_.push_back(site->row.agent);
+      if (!trusted) left_out_.insert(site->row.agent);
       outcomes[site->row.agent] =
           trusted
               ? SiteOutcome{"queued"}
@@ -209,9 +179,8 @@ class Rollout {
   RolloutTally tally_;
   std::map<std::string, const PlannedSite*> by_agent_;
   Planned online_, offline_;  // that lack their bundle
-  std::map<std::string, Waves> waves_;
-  std::vector<std::string> silent_;
-  std::vector<std::string> left_out_;  // that are to have no order waiting for them
+  WaveRunner waves_;
+  std::set<std::string> left_out_;  // that are to have no order waiting for them
 };
 
 }  // namespace

@@ -69,7 +69,8 @@ int RolloutTally::finish() const {
   for (const auto& [state, count] : counts_) {
     if (state == "queued" || state == "offline" || state == "under way" || state == "planned")
       code = exit_sites_away;
-    else if (state != "applied" && state != "unchanged" && state != "accepted" && state != "without a bundle")
+    else if (state != "applied" && state != "unchanged" && state != "accepted" && state != "without a bundle" &&
+             state != "withdrawn")
       return 1;
   }
   return code;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/fleet/upgrade_rules.h"
 #include "cli/model/format.h"
 
 namespace edgelog::cli {
@@ -19,13 +18,6 @@ const Archive* archive_for(const KnownSite& site, const UpgradeArchives& archive
   for (const Archive& archive : archives.newest)
     if (site.record && site.record->report.upgrade.processor == archive.release.processor) return &archive;
   return nullptr;
-}
-
-// An interrupted wave goes on first. A site that has failed goes last, so that it cannot hold up all others.
-int upgrade_turn(const KnownSite& site, const fleet::Release& release) {
-  if (has_open_upgrade(site) && site.upgrade->files == release.sha256) return 0;
-  if (has_failed_with(site, release)) return 3;
-  return site.record->report.upgrade.metered ? 2 : 1;
 }
 
 // A site on trial reports no base, and must not get another order for that.
@@ -85,21 +77,17 @@ std::string metered_cost(const UpgradePlan& plan, const SiteLog& log) {
 }  // namespace
 
 Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const UpgradeArchives& archives,
-                                 const DownloadStore& store) {
-  UpgradePlan plan;
+                                 const DownloadStore& store, bool skip_failed) {
+  std::vector<UpgradeCandidate> candidates;
+  candidates.reserve(agents.size());
   for (const std::string& agent : agents) {
     const KnownSite& known = store.log.site(agent);
     const Archive* const archive = archive_for(known, archives);
-    const fleet::Release* const wanted = archive != nullptr ? &archive->release : nullptr;
-    if (is_called_off(known, wanted)) plan.called_off.push_back(agent);
-    if (auto outcome = settled_without_order(known, wanted))
-      plan.settled[agent] = std::move(*outcome);
-    else
-      plan.sites.push_back({agent, archive});
+    candidates.push_back({agent, &known, archive != nullptr ? &archive->release : nullptr, store.log.is_online(agent)});
   }
-  std::ranges::stable_sort(plan.sites, {}, [&](const UpgradeSite& site) {
-    return upgrade_turn(store.log.site(site.agent), site.archive->release);
-  });
+  UpgradePlan plan{upgrade_turns(candidates, skip_failed)};
+  for (const std::string& agent : plan.turns.agents)
+    plan.sites.push_back({agent, archive_for(store.log.site(agent), archives)});
   for (const Archive& archive : archives.newest) TRY(choose_downloads(plan, archive, archives, store));
   return plan;
 }
@@ -122,6 +110,10 @@ std::vector<std::string> upgrade_costs(const UpgradePlan& plan, const SiteLog& l
   if (!unknown_bases.empty())
     lines.push_back(fmt::format("If you also give the archives of {}, they can get a difference.",
                                 joined({unknown_bases.begin(), unknown_bases.end()})));
+  if (!plan.turns.retries.empty())
+    lines.push_back(
+        fmt::format("This version has failed at {}, which must try it again first; --skip-failed goes on without.",
+                    plural(std::ssize(plan.turns.retries), "site")));
   return lines;
 }
 

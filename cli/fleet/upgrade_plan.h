@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/fleet/download_store.h"
-#include "cli/fleet/order_sender.h"
+#include "cli/fleet/upgrade_turns.h"
 
 namespace edgelog::cli {
 
@@ -16,15 +16,14 @@ struct UpgradeSite {
 };
 
 struct UpgradePlan {
-  Outcomes settled;                         // the sites that get no order
-  std::vector<UpgradeSite> sites;           // the others, in the order of their turns
-  std::vector<PreparedDownload> downloads;  // with each whole release, from which later differences are computed
-  std::vector<std::string> called_off;      // the sites whose open orders are withdrawn first
+  UpgradeTurns turns;
+  std::vector<UpgradeSite> sites = {};           // for each of `turns.agents`
+  std::vector<PreparedDownload> downloads = {};  // with each whole release, from which later differences are computed
 };
 
 // The plan refers to `archives`.
 Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const UpgradeArchives& archives,
-                                 const DownloadStore& store);
+                                 const DownloadStore& store, bool skip_failed);
 
 // Sentences on what the sites will download, and what the metered ones will pay.
 std::vector<std::string> upgrade_costs(const UpgradePlan& plan, const SiteLog& log);

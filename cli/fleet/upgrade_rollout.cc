@@ -4,20 +4,22 @@
 
 #include <algorithm>
 
-#include "cli/adapters/terminal.h"
 #include "cli/fleet/upgrade_rules.h"
-#include "cli/fleet/waves.h"
+#include "cli/fleet/wave_runner.h"
 #include "cli/model/format.h"
-#include "common/config/quantity.h"
 
 namespace edgelog::cli {
 namespace {
 
-bool is_pending(const SiteOutcome& outcome) { return outcome.state == "under way"; }
-
-void count_success(Waves::Done& done, const SiteOutcome& outcome) {
-  ++done.sites;
-  done.messages += std::clamp<std::int64_t>(outcome.messages, 0, 1);
+std::string stop_text(const WaveStop& stop) {
+  using Cause = WaveStop::Cause;
+  if (stop.cause == Cause::failures) return fmt::format("stopped at {}: {}", stop.group, stop.why);
+  if (stop.cause == Cause::called_off) return "stopped: another command has changed orders of this one";
+  return fmt::format("paused at {}: {}", stop.group,
+                     stop.cause == Cause::unfinished
+                         ? "most of the wave has not ended; repeat the command to go on"
+                         : "no site has delivered an event during its trial; repeat the command to try the next site, "
+                           "or add --allow-idle");
 }
 
 class UpgradeRollout {
@@ -31,7 +33,7 @@ class UpgradeRollout {
     TRY(log_.read_on());  // the question may have been open for long
     TRY(log_.refresh_online());
     sort_out();
-    TRY(withdraw(plan_.called_off));
+    TRY(withdraw(plan_.turns.called_off));
     TRY(run_waves());
     TRY(log_.read_on());
     for (const fleet::StoredDownload& entry : unused_downloads(log_.downloads(), log_.sites(), io::wall_now()))
@@ -41,10 +43,6 @@ class UpgradeRollout {
 
  private:
   using Sites = std::vector<const UpgradeSite*>;
-  struct Stop {
-    std::string why;
-    bool failed = false;
-  };
 
   static const std::string& processor_of(const UpgradeSite& site) { return site.archive->release.processor; }
 
@@ -54,115 +52,80 @@ class UpgradeRollout {
   }
 
   void sort_out() {
-    std::map<std::string, Waves::Done> done;
-    std::map<std::string, std::vector<std::string>> waiting;
-    for (const auto& [agent, outcome] : plan_.settled)
+    struct Group {
+      Waves::Done done;
+      std::vector<std::string> waiting;
+      std::size_t retries = 0;
+    };
+    std::map<std::string, Group> by_processor;
+    for (const auto& [agent, outcome] : plan_.turns.settled)
       if (const auto& record = log_.site(agent).record; record && outcome.state == "unchanged")
-        count_success(done[record->report.upgrade.processor], outcome);
+        by_processor[record->report.upgrade.processor].done.add(outcome.messages);
     for (const UpgradeSite& site : plan_.sites) {
       by_agent_[site.agent] = &site;
-      std::vector<std::string>& online = waiting[processor_of(site)];
-      // A site is offline for a moment when its trial ends.
-      if (log_.is_online(site.agent) || is_on_trial(site))
-        online.push_back(site.agent);
+      Group& group = by_processor[processor_of(site)];
+      const bool is_retry = plan_.turns.retries.contains(site.agent);
+      if (is_retry) ++group.retries;
+      if (is_retry || log_.is_online(site.agent) || must_be_awaited(site, group.done))
+        group.waiting.push_back(site.agent);
       else
         offline_.push_back(&site);
     }
-    for (auto& [processor, agents] : waiting)
-      waves_.try_emplace(processor, std::move(agents), done[processor], !allow_idle_);
+    for (auto& [processor, group] : by_processor)
+      waves_.add(processor, {std::move(group.waiting), group.done, !allow_idle_, group.retries});
   }
 
-  bool is_on_trial(const UpgradeSite& site) const {
+  // A site is offline for a moment when its trial ends. And while no site runs the version, one that has gone offline
+  // with it may be its first victim.
+  bool must_be_awaited(const UpgradeSite& site, const Waves::Done& done) const {
+    if (!sender_.is_under_way(site)) return false;
     const KnownSite& known = log_.site(site.agent);
-    return sender_.is_under_way(site) && known.record->report.upgrade.state == fleet::UpgradeState::trial;
+    const fleet::UpgradeStatus& status = known.record->report.upgrade;
+    return status.state == fleet::UpgradeState::trial || (done.sites == 0 && status.serial == known.upgrade->serial);
   }
 
-  Status withdraw(const std::vector<std::string>& agents) {
-    const auto count = sender_.withdraw(agents);
-    TRY(count);
-    if (*count > 0)
-      tally_.say(fmt::format("withdrew {}; a site that has its whole download goes on", plural(*count, "open order")));
+  Status withdraw(std::vector<std::string> agents) {
+    std::erase_if(agents, [this](const std::string& agent) { return !has_open_upgrade(log_.site(agent)); });
+    TRY(withdraw_orders(sender_.cluster, fleet::Kind::upgrade, agents));
+    if (!agents.empty())
+      tally_.say(
+          fmt::format("withdrew {}; a trial that has begun may still pass", plural(std::ssize(agents), "open order")));
     return log_.read_on();
   }
 
-  // The processors go side by side, and the first that fails stops all.
   Status run_waves() {
-    for (int number = 1;; ++number) {
-      Sites wave;
-      for (auto& [processor, waves] : waves_)
-        for (const std::string& agent : waves.next()) wave.push_back(by_agent_.at(agent));
-      if (wave.empty()) return serve_offline();
-      const std::string title = fmt::format("wave {}", number);
-      TRY(sender_.send(wave));
-      tell(fmt::format("{}: sent to {}, for a trial of {}", title,
-                       wave.size() == 1 ? wave.front()->agent : plural(std::ssize(wave), "site"),
-                       config::write_duration(sender_.trial)));
-      auto outcomes = sender_.await(wave, title);
-      TRY(outcomes);
-      const Stop stop = judge(*outcomes);
-      // What is withdrawn below must not be told as under way.
-      for (auto& [agent, outcome] : *outcomes)
-        if (stop.failed && is_pending(outcome)) outcome = {"stopped"};
-      tally_.add(title, *outcomes);
-      if (!stop.why.empty()) return hold_back(stop);
-    }
+    const auto stop = waves_.run(wave_ports(sender_, by_agent_), tally_);
+    TRY(stop);
+    return *stop ? hold_back(**stop) : serve_offline();
   }
 
-  Stop judge(const Outcomes& outcomes) {
-    struct Counts {
-      Waves::Done applied;
-      std::size_t failed = 0, pending = 0;
-    };
-    std::map<std::string, Counts> by_processor;
-    for (const auto& [agent, outcome] : outcomes) {
-      Counts& counts = by_processor[processor_of(*by_agent_.at(agent))];
-      if (outcome.state == "applied")
-        count_success(counts.applied, outcome);
-      else
-        ++(is_pending(outcome) ? counts.pending : counts.failed);
-    }
-    Stop stop;
-    for (const auto& [processor, counts] : by_processor) {
-      Waves& waves = waves_.at(processor);
-      const std::string why = waves.finish(counts.applied, counts.failed);
-      if (waves.has_failed()) return {fmt::format("stopped at {}: {}", processor, why), true};
-      if (counts.pending > counts.applied.sites && !waves.waiting().empty())
-        stop.why = fmt::format("paused at {}: most of the wave has not ended; repeat the command to go on", processor);
-      else if (!why.empty())
-        stop.why = fmt::format(
-            "paused at {}: no site has delivered an event during its trial; repeat the command to try the next site, "
-            "or add --allow-idle",
-            processor);
-    }
-    return stop;
-  }
-
-  Status hold_back(const Stop& stop) {
-    tally_.say(stop.why);
+  Status hold_back(const WaveStop& stop) {
+    const bool has_failed = stop.cause == WaveStop::Cause::failures;
+    tally_.say(stop_text(stop));
     Outcomes held;
-    for (const auto& [processor, waves] : waves_)
-      for (const std::string& agent : waves.waiting()) held[agent] = {"not sent"};
+    for (const std::string& agent : waves_.waiting()) held[agent] = {"not sent"};
     for (const UpgradeSite* site : offline_) held[site->agent] = {"not sent"};
     for (auto& [agent, outcome] : held)
-      if (!stop.failed && sender_.is_under_way(*by_agent_.at(agent))) outcome = {"queued"};
+      if (!has_failed && sender_.is_under_way(*by_agent_.at(agent))) outcome = {"queued"};
     tally_.add("the rest", held);
-    if (!stop.failed) return Ok{};
-    std::vector<std::string> all;
-    all.reserve(plan_.sites.size());
-    for (const UpgradeSite& site : plan_.sites) all.push_back(site.agent);
-    return withdraw(all);
+    if (!has_failed) return Ok{};
+    // Another command may have ordered the corrected version meanwhile, and those orders stay.
+    std::vector<std::string> own;
+    for (const UpgradeSite& site : plan_.sites)
+      if (has_open_upgrade(log_.site(site.agent), site.archive->release)) own.push_back(site.agent);
+    return withdraw(std::move(own));
   }
 
   Status serve_offline() {
     Sites queued;
     Outcomes outcomes;
     for (const UpgradeSite* site : offline_) {
-      const bool trusted = allow_idle_ || waves_.at(processor_of(*site)).is_proven() || sender_.is_under_way(*site);
+      const bool trusted = allow_idle_ || waves_.is_proven(processor_of(*site)) || sender_.is_under_way(*site);
       if (trusted) queued.push_back(site);
       outcomes[site->agent] =
           trusted ? SiteOutcome{"queued"}
                   : SiteOutcome{"not sent",
-                                "no site with its processor has delivered an event during a trial of this "
+                                "no chosen site with its processor has delivered an event during a trial of this "
                                 "version; --allow-idle sends it"};
     }
     TRY(sender_.send(queued));
@@ -177,7 +140,7 @@ class UpgradeRollout {
   RolloutTally& tally_;
   std::map<std::string, const UpgradeSite*> by_agent_;
   Sites offline_;
-  std::map<std::string, Waves> waves_;  // by processor
+  WaveRunner waves_;
 };
 
 }  // namespace

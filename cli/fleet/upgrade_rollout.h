@@ -1,5 +1,5 @@
 #pragma once
-// `edgelog fleet upgrade`: takes a release to the sites, in the waves of waves.h for each processor. It keeps nothing
+// `edgelog fleet upgrade`: takes a release to the sites, in waves for each processor. It keeps nothing
 // itself: the log says how far an interrupted command came.
 #include "cli/fleet/tally.h"
 #include "cli/fleet/upgrade_sender.h"

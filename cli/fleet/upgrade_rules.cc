@@ -47,10 +47,18 @@ bool has_open_upgrade(const KnownSite& site) {
   return status.state != UpgradeState::applied && !is_failure(status.state);
 }
 
-bool has_failed_with(const KnownSite& site, const fleet::Release& release) {
+bool has_open_upgrade(const KnownSite& site, const fleet::Release& release) {
+  return has_open_upgrade(site) && site.upgrade->files == release.sha256;
+}
+
+bool has_failed_with(const KnownSite& site, const fleet::Release& release, bool online) {
   if (!site.record) return false;
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
-  return status.version == release.version.number && is_failure(status.state);
+  if (has_received_upgrade(site)) return site.upgrade->files == release.sha256 && is_failure(status.state);
+  if (status.version != release.version.number) return false;
+  // A site refuses an order that was withdrawn, which is no fault of the release.
+  if (is_failure(status.state)) return status.state == UpgradeState::reverted;
+  return !online && !site.upgrade && status.state != UpgradeState::applied;
 }
 
 std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fleet::Release* release) {
@@ -73,19 +81,22 @@ std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fl
   return SiteOutcome{"skipped", std::move(why)};
 }
 
-bool is_called_off(const KnownSite& site, const fleet::Release* release) {
-  if (release == nullptr || !has_open_upgrade(site)) return false;
-  return site.upgrade->files != release->sha256 || settled_without_order(site, release).has_value();
+std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site) {
+  const fleet::UpgradeStatus status = site.record ? site.record->report.upgrade : fleet::UpgradeStatus{};
+  if (status.state == UpgradeState::trial || (status.state == UpgradeState::downloading && status.percent == 100))
+    return SiteOutcome{"under way", fmt::format("its trial of {} has begun, and may still pass", status.version)};
+  if (!site.upgrade || (has_received_upgrade(site) && status.state == UpgradeState::applied)) return std::nullopt;
+  return SiteOutcome{"withdrawn"};
 }
 
 std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::Release& release) {
-  if (!site.record) return SiteOutcome{"replaced", "another command has forgotten it"};
+  if (!site.record) return SiteOutcome{"forgotten"};
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
   // Only what the site runs counts as success, whatever it says of its order.
   if (runs_release(status, release) && status.state != UpgradeState::trial)
     return SiteOutcome{"applied", "", status.version == release.version.number ? status.events : 0};
   if (!site.upgrade || site.upgrade->files != release.sha256)
-    return SiteOutcome{"replaced", "another command has changed its order"};
+    return SiteOutcome{"called off", "another command has changed its order"};
   if (!has_received_upgrade(site) || !is_failure(status.state)) return std::nullopt;
   return SiteOutcome{std::string(fleet::name_of(status.state)), status.reason};
 }
@@ -93,8 +104,9 @@ std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::R
 SiteOutcome overdue_upgrade(const KnownSite& site, bool online) {
   // Its last report may be from before its trial, so it may be the new version's victim whatever that says.
   if (!online) return {"silent", "it has gone offline"};
-  if (!has_received_upgrade(site)) return {"silent", "it has not confirmed the order"};
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  if (!has_received_upgrade(site) && status.state != UpgradeState::trial)
+    return {"silent", "it has not confirmed the order"};
   if (status.state == UpgradeState::downloading) return {"under way", "it is still downloading"};
   if (status.state == UpgradeState::waiting) return {"under way", status.reason};
   return {"silent", "its trial has not ended"};

@@ -11,16 +11,19 @@ namespace edgelog::cli {
 
 // The log has an upgrade order with which the site has not come to an end.
 bool has_open_upgrade(const KnownSite& site);
-// The site has refused this release, or has gone back from it.
-bool has_failed_with(const KnownSite& site, const fleet::Release& release);
+// That order is for this release.
+bool has_open_upgrade(const KnownSite& site, const fleet::Release& release);
+// The site has refused this release or has gone back from it. Or it went offline in the middle of its upgrade, and a
+// command has given up on it.
+bool has_failed_with(const KnownSite& site, const fleet::Release& release, bool online);
 
 // `unchanged` or `skipped`, if the site is to get no order. `release` is the one for its processor; null: there is
 // none.
 std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fleet::Release* release);
 
-// The site has an open order that a command with this release withdraws, because it may be for the very version that
-// is to be replaced. A command without an archive for the site's processor leaves its order alone.
-bool is_called_off(const KnownSite& site, const fleet::Release* release);
+// What `--withdraw` means for the site: `withdrawn`, or `under way` if that may come too late. Nothing if the site has
+// no order, or has applied it.
+std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site);
 
 // How the site's order for this release has ended; nothing while it is open.
 std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::Release& release);

@@ -6,7 +6,6 @@
 
 #include "cli/adapters/terminal.h"
 #include "cli/fleet/upgrade_rules.h"
-#include "cli/kafka/writer.h"
 #include "cli/model/format.h"
 
 namespace edgelog::cli {
@@ -23,7 +22,7 @@ struct AwaitedSite {
 
 // It never counts a repeated trial, so that no site can keep the command waiting.
 std::int64_t upgrade_progress(const KnownSite& site) {
-  if (!site.record || !site.upgrade || site.record->report.upgrade.received != site.upgrade->hash) return 0;
+  if (!site.record || !site.upgrade || site.record->report.upgrade.serial != site.upgrade->serial) return 0;
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
   return status.state == fleet::UpgradeState::trial ? 102 : 1 + std::clamp<std::int64_t>(status.percent, 0, 100);
 }
@@ -43,9 +42,9 @@ Status UpgradeSender::send(Sites sites) const {
     for (; !sites.empty() && keys.size() < upgrades_signed_at_once; sites = sites.subspan(1)) {
       const UpgradeSite& site = *sites.front();
       const KnownSite& known = log.site(site.agent);
-      if (is_under_way(site)) continue;
+      if (!known.record || is_under_way(site)) continue;
       const std::int64_t seen =
-          std::max(known.record ? known.record->report.upgrade.serial : 0, known.upgrade ? known.upgrade->serial : 0);
+          std::max(known.record->report.upgrade.serial, known.upgrade ? known.upgrade->serial : 0);
       keys.push_back(fleet::key_of(fleet::Kind::upgrade, site.agent));
       documents.push_back(fleet::encode(fleet::UpgradeOrder{site.agent, serial_after(seen), author, trial,
                                                             site.archive->signed_release, site.download}));
@@ -87,19 +86,10 @@ Result<Outcomes> UpgradeSender::await(Sites sites, const std::string& title) con
   TRY(log.read_on());
   for (const AwaitedSite& one : open) {
     const KnownSite& known = log.site(one.site->agent);
-    outcomes[one.site->agent] = upgrade_outcome(known, one.site->archive->release)
-                                    .value_or(overdue_upgrade(known, log.is_online(one.site->agent)));
+    const auto outcome = upgrade_outcome(known, one.site->archive->release);
+    outcomes[one.site->agent] = outcome ? *outcome : overdue_upgrade(known, log.is_online(one.site->agent));
   }
   return outcomes;
-}
-
-Result<std::int64_t> UpgradeSender::withdraw(const std::vector<std::string>& agents) const {
-  Writer writer(cluster, std::string(fleet::sites_topic));
-  for (const std::string& agent : agents)
-    if (has_open_upgrade(log.site(agent)))
-      TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::upgrade, agent)), std::nullopt));
-  TRY(writer.flush());
-  return std::int64_t{writer.stored().events};
 }
 
 }  // namespace edgelog::cli

@@ -18,12 +18,10 @@ struct UpgradeSender {
 
   // The log has an open order with this release and download.
   bool is_under_way(const UpgradeSite& site) const;
-  // Leaves out those that are under way.
+  // Leaves out those that are under way, or were forgotten meanwhile.
   Status send(Sites sites) const;
   // Has an outcome for each. It waits for a site until its report has not changed for the trial and the timeout.
   Result<Outcomes> await(Sites sites, const std::string& title) const;
-  // Removes their open orders from the log, which also stops their downloads. Returns how many there were.
-  Result<std::int64_t> withdraw(const std::vector<std::string>& agents) const;
 };
 
 }  // namespace edgelog::cli

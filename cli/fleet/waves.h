@@ -8,14 +8,20 @@
 
 namespace edgelog::cli {
 
+// More than 5 %.
+inline bool are_too_many_failures(std::size_t failed, std::size_t sites) { return 20 * failed > sites; }
+
 class Waves {
  public:
   struct Done {
     std::size_t sites = 0;
     std::int64_t messages = 0;  // that they mapped in their trials
+    // Counts one site. A number from a site is not added as it is, because the sum could overflow.
+    void add(std::int64_t its_messages);
   };
-  // `waiting`: the online sites that lack the bundle, in the order in which they are to get it.
-  Waves(std::vector<std::string> waiting, Done done, bool needs_messages);
+  // `waiting`: the online sites that lack the bundle, in the order in which they are to get it. The first `retries` of
+  // them have failed with it before, and share their waves with no other site.
+  Waves(std::vector<std::string> waiting, Done done, bool needs_messages, std::size_t retries = 0);
 
   // Empty: there is none. Not after a stop.
   std::vector<std::string> next();
@@ -31,6 +37,7 @@ class Waves {
   const std::size_t total_;
   const bool needs_messages_;
   Done done_;
+  std::size_t retries_;
   bool failed_ = false;
   std::size_t stage_sites_ = 0;  // of the last wave, with those that an earlier command has served
 };

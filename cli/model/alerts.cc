@@ -82,7 +82,8 @@ constexpr Rule warning_rules[] = {
     {"order", "New settings failed at {}", "agent", "agents?show=attention",
      "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
     {"upgrade", "An upgrade failed at {}", "agent", "agents?show=attention",
-     "The site runs its earlier version. Remove the cause, and run `edgelog fleet upgrade` again."},
+     "The site runs its earlier version. Remove the cause, and run `edgelog fleet upgrade` again. Or give the "
+     "version up with `edgelog fleet upgrade --withdraw`."},
     {"throttled", "{} held to the site rate", "agent", "agents?show=attention",
      "Its backlog waits at the site. Find the device that sends so much, or raise `site_rates` at the gateways."},
     {"limit", "Clients refused by a limit of {}", "broker", "",

@@ -42,6 +42,12 @@ inline constexpr std::string_view agent_state_names[] = {"online", "catching_up"
 // `wanted` is NAME=VALUE, or NAME for any value. Null has no labels.
 bool has_label(const fleet::Labels* labels, std::string_view wanted);
 
+// The upgrade order that the log has for an agent.
+struct OrderedUpgrade {
+  std::string hash;     // of the signed text
+  std::string version;  // empty: the order cannot be read
+};
+
 struct Agent {
   std::string name;
   std::shared_ptr<const Report> report;  // shared between snapshots
@@ -50,6 +56,7 @@ struct Agent {
   std::int64_t lost = 0, gaps = 0, dead_letters = 0;
   std::shared_ptr<const fleet::ReportRecord> health = {};  // null: unknown, as for agents up to 0.3
   std::shared_ptr<const fleet::Labels> labels = {};
+  std::shared_ptr<const OrderedUpgrade> upgrade_order = {};
   // Of its site, as far as `edgelog watch` knows it.
   std::int64_t alarms = 0, devices = unknown, silent_devices = 0, low_batteries = 0, muted_until_ms = unknown;
   bool devices_silent = false;  // all of them together

@@ -9,7 +9,7 @@ class Healths {
  public:
   void add(const EventView& record);
   void clear() { entries_.clear(); }
-  // Gives each agent its report and its labels.
+  // Gives each agent its report, its labels and its upgrade order.
   void attach(std::vector<Agent>& agents) const;
   // Also gives the labels of agents that have never connected.
   void attach(SiteRegister& sites) const;
@@ -18,6 +18,7 @@ class Healths {
   struct Entry {
     std::shared_ptr<const fleet::ReportRecord> health;
     std::shared_ptr<const fleet::Labels> labels;
+    std::shared_ptr<const OrderedUpgrade> upgrade_order;
   };
   std::map<std::string, Entry, std::less<>> entries_;
 };

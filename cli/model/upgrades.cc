@@ -3,26 +3,43 @@
 #include <fmt/core.h>
 
 namespace edgelog::cli {
+namespace {
+
+bool runs_at_least(const fleet::UpgradeStatus& status, const std::string& version) {
+  return !version.empty() && std::is_gteq(fleet::compare({status.running.number}, {version}));
+}
+
+// A site learns of a withdrawal only when it asks for its download, so its report may still say that it waits.
+std::string withdrawn_upgrade(const fleet::UpgradeStatus& status) {
+  if (status.version.empty() || status.key.empty() || runs_at_least(status, status.version)) return "";
+  const std::string end = status.state == fleet::UpgradeState::reverted ? "; reverted: " + status.reason : "";
+  return fmt::format("upgrade to {} was withdrawn{}", status.version, end);
+}
+
+}  // namespace
 
 std::string failed_upgrade(const Agent& agent) {
-  if (!agent.health) return "";
+  if (!agent.health || !agent.upgrade_order) return "";
   const fleet::UpgradeStatus& status = agent.health->report.upgrade;
+  const auto& [hash, version] = *agent.upgrade_order;
   if (status.state != fleet::UpgradeState::refused && status.state != fleet::UpgradeState::reverted) return "";
-  const bool is_overtaken =
-      !status.version.empty() && std::is_gteq(fleet::compare({status.running.number}, {status.version}));
-  if (status.key.empty() || is_overtaken) return "";
-  return fmt::format("upgrade{}{} {}: {}", status.version.empty() ? "" : " to ", status.version,
-                     fleet::name_of(status.state), status.reason);
+  if (status.received != hash || status.key.empty() || runs_at_least(status, version)) return "";
+  return fmt::format("upgrade{}{} {}: {}", version.empty() ? "" : " to ", version, fleet::name_of(status.state),
+                     status.reason);
 }
 
 std::string upgrade_text(const Agent& agent) {
   if (!agent.health) return "";
   const fleet::UpgradeStatus& status = agent.health->report.upgrade;
+  if (status.state == fleet::UpgradeState::trial) return status.version + " is on trial";
+  if (!agent.upgrade_order) return withdrawn_upgrade(status);
+  if (const auto& [hash, version] = *agent.upgrade_order; status.received != hash)
+    return version.empty() || runs_at_least(status, version) ? "" : fmt::format("upgrade to {} is queued", version);
   if (status.state == fleet::UpgradeState::downloading)
     return fmt::format("downloading {}, {} %", status.version, status.percent);
   if (status.state == fleet::UpgradeState::waiting)
     return fmt::format("upgrade to {} waits: {}", status.version, status.reason);
-  return status.state == fleet::UpgradeState::trial ? status.version + " is on trial" : failed_upgrade(agent);
+  return failed_upgrade(agent);
 }
 
 std::string upgrade_consent_text(const Agent& agent) {

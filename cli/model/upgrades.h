@@ -6,7 +6,8 @@
 
 namespace edgelog::cli {
 
-// Why it does not run the version of its newest upgrade order; empty if it runs that or a later one, or may yet.
+// Why it does not run the version of the upgrade order that the log has for it. Empty if it runs that or a later one,
+// if it may yet, or if the order was withdrawn.
 std::string failed_upgrade(const Agent& agent);
 // That, or how far it is with an upgrade; empty: there is none.
 std::string upgrade_text(const Agent& agent);

@@ -195,7 +195,7 @@ groups:
         annotations:
           summary: "Site {{ $labels.agent }} does not run its newest version"
           cause: "It has refused or reverted an upgrade."
-          remedy: "`edgelog agent list` names the cause. Remove it, and run `edgelog fleet upgrade` again."
+          remedy: "`edgelog agent list` names the cause. Remove it, and run `edgelog fleet upgrade` again, or give the version up with its flag `--withdraw`."
 
       - alert: EdgelogSiteSilent
         expr: edgelog_site_problem{problem="silent"}

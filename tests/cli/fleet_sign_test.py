@@ -57,6 +57,10 @@ class Signing(harness.TestCase):
             (self.folder / 'other').write_bytes(content)
             self.assert_refused(self.sign(self.folder / 'other'), words)
 
+    def test_the_command_needs_either_archives_or_withdraw(self):
+        self.assert_refused(self.upgrade(), 'expected the archives of the new version, or --withdraw')
+        self.assert_refused(self.upgrade(self.archive, '--withdraw'), 'takes no archive')
+
     def test_an_archive_needs_its_own_signature(self):
         self.assert_refused(self.upgrade(self.archive), 'is not signed')
         self.sign(self.archive)

@@ -3,12 +3,15 @@
 Twenty sites (or $EDGELOG_SITES) get versions that crash, hang, deliver nothing or are forged, and go on with the one they
 have. Then they get a good one, while sites are killed at each step, and so are the gateway and the command. An old
 version cannot be replayed. Every event arrives once, and a killed site needs nothing but its service's restart.
-`./run e2e upgrade Choice` runs only the smaller test, of what the command says and pays for.
+The other classes have few sites. `./run e2e upgrade Choice` shows what the command says and pays for, `Mistakes` a bad
+version that is repeated, skipped and withdrawn, and `Repair` a version that could not upgrade again, and damaged files.
 """
 import hashlib
 import json
 import os
 import re
+import shutil
+import subprocess
 import time
 
 import pytest
@@ -53,7 +56,7 @@ class Twenty(UpgradeWorld):
         self.assertEqual(list(self.orders()), ['site-01'])
         listed = re.compile(f'site-01.*\t{INSTALLED}\t.*upgrade to [0-9.]+ {outcome}')
         self.until(lambda: listed.search(self.edgelog('agent', 'list').stdout), 'the list shows the failure')
-        self.until(lambda: 'An upgrade failed' in self.edgelog('status').stdout, 'there is an alert')
+        self.until(self.has_alert, 'there is an alert')
 
     def forged_release(self):
         """Its signature is by another key, but names the right one, so only a site can tell."""
@@ -63,7 +66,7 @@ class Twenty(UpgradeWorld):
         return archive
 
     def assert_refused(self, site, signed_order, reason):
-        self.write_order(site.name, signed_order)
+        self.write_site_record(f'upgrade/{site.name}', signed_order)
         received = hashlib.sha256(signed_order.encode()).hexdigest()[:12]
 
         def refusal():
@@ -109,7 +112,7 @@ class Twenty(UpgradeWorld):
         away.process.start()
         self.await_version(GOOD, self.sites)
         self.assertIn(f'in all: {SITES} unchanged', self.upgrade(0, archive))
-        self.assertNotIn('An upgrade failed', self.edgelog('status').stdout)
+        self.assertFalse(self.has_alert())
         self.until(lambda: {json.loads(row)['software'] for row in self.edgelog('agent', 'list', '--json').stdout.splitlines()}
                    == {GOOD}, 'the list shows the new version')
 
@@ -173,4 +176,68 @@ class Choice(UpgradeWorld):
             self.assertEqual(self.orders(), order)
             metered.process.start()
             self.await_version('12.0.0', [metered])
+        self.assert_each_event_once(traffic)
+
+
+class Mistakes(UpgradeWorld):
+    def test_a_bad_version_spreads_by_no_repeat_and_can_be_withdrawn(self):
+        first, second = self.add_site('a1'), self.add_site('a2')
+        bad = self.release('10.1.0', 'exit 1')
+        with self.start_traffic() as traffic:
+            for _ in range(2):
+                self.assertRegex(self.upgrade(1, bad, '--yes'), 'a1: reverted(.|\n)*1 not sent')
+                self.assertEqual(list(self.orders()), ['a1'])
+                self.until(lambda: self.is_online('a1'), 'a1 is online')
+            first.process.stop()
+            self.until(lambda: not self.is_online('a1'), 'a1 is offline')
+            self.assertIn('have failed and are offline', self.upgrade(1, bad, '--yes'))
+            self.assertEqual(list(self.orders()), ['a1'])
+            first.start()
+            self.assertRegex(self.upgrade(1, bad, '--yes', '--skip-failed'), 'a1: skipped(.|\n)*a2: reverted')
+
+            self.assertIn('2 planned', self.upgrade(3, '--withdraw', '--dry-run'))
+            self.assertIn('add --yes', self.upgrade(2, '--withdraw'))
+            self.assertTrue(self.has_alert())
+            self.assertIn('2 withdrawn', self.upgrade(0, '--withdraw', '--yes'))
+            self.assertEqual(self.orders(), {})
+            self.assertFalse(self.has_alert())
+
+            # Without its blocks the download cannot end, so the withdrawal finds it open.
+            second.process.stop()
+            self.until(lambda: not self.is_online('a2'), 'a2 is offline')
+            self.upgrade(3, self.release('10.2.0', 'exit 1'), '--agent', 'a2', '--yes', '--allow-idle')
+            self.assertIn('upgrade to 10.2.0 is queued', self.edgelog('agent', 'list').stdout)
+            for download in self.downloads():
+                self.write_site_record(f'download/{download}', None)
+            second.process.start()
+            self.until(lambda: self.statuses()['a2']['state'] == 'waiting', 'a2 waits for its download')
+            self.assertIn('1 withdrawn', self.upgrade(0, '--withdraw', '--yes'))
+            self.assertIn('upgrade to 10.2.0 was withdrawn', self.edgelog('agent', 'list').stdout)
+            second.process.stop()  # after a start it asks at once
+            second.process.start()
+            self.until(lambda: self.statuses()['a2']['state'] == 'refused', 'a2 has learnt of the withdrawal')
+            self.assertFalse(self.has_alert())
+        self.assert_each_event_once(traffic)
+
+
+class Repair(UpgradeWorld):
+    def test_a_site_stays_within_reach_of_the_next_upgrade(self):
+        site = self.add_site('a1')
+        other_ca = self.folder / 'other-ca.pem'
+        subprocess.run(['openssl', 'req', '-x509', '-key', make_key(self.folder, 'other'), '-subj', '/CN=other',
+                        '-out', other_ca], check=True)
+        takes_no_orders = self.release('10.1.0',
+                                       f'EDGELOG_ARCHIVE=${{0%/bin/*}} exec {self.program} "$@" --manage-ca-file {other_ca}')
+        good = self.good_release()
+        with self.start_traffic() as traffic:
+            self.assertRegex(self.upgrade(1, takes_no_orders, '--yes'), 'a1: reverted: .*could not rehearse an upgrade')
+            self.until(lambda: self.is_online('a1'), 'a1 is online')
+            self.assertIn('1 applied', self.upgrade(0, good, self.installed, '--yes'))
+            self.until(lambda: self.statuses()['a1']['state'] == 'applied', 'the version is applied')
+            site.process.stop()
+            shutil.rmtree(site.data / 'upgrade')
+            site.start()
+            self.until(lambda: self.statuses()['a1'].get('received'), 'a1 has answered its order again')
+            self.assertEqual(site.report()['version'], GOOD)
+            self.assertFalse(self.has_alert())
         self.assert_each_event_once(traffic)

@@ -90,6 +90,9 @@ class UpgradeWorld(ManagedWorld):
     def upgrade(self, code, *words):
         return self.end_upgrade(self.begin_upgrade(*words), code)
 
+    def has_alert(self):
+        return 'An upgrade failed' in self.edgelog('status').stdout
+
     def statuses(self):
         return {name: report['upgrade'] for name, report in self.reports().items()}
 
@@ -112,9 +115,9 @@ class UpgradeWorld(ManagedWorld):
     def bytes_sent(self):
         return metrics(self.server.gateway_admin)['edgelog_gateway_download_bytes_total']
 
-    def write_order(self, agent, signed_text):
+    def write_site_record(self, key, value):
         producer = Producer({'bootstrap.servers': self.log.brokers, 'log_level': 0})
-        producer.produce('edgelog.sites', key=f'upgrade/{agent}', value=signed_text)
+        producer.produce('edgelog.sites', key=key, value=value)
         self.assertEqual(producer.flush(60), 0)
 
     def signed_by_server(self, order):

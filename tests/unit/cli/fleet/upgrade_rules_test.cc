@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include "cli/model/health.h"
 #include "cli/model/upgrades.h"
 
 namespace edgelog::cli {
@@ -59,15 +60,18 @@ TEST_F(UpgradeRules, APackageWithTheSameNumberIsNotTakenForTheSameBuild) {
   EXPECT_TRUE(settled().starts_with("unchanged: it has another build"));
 }
 
-TEST_F(UpgradeRules, OnlyACommandForItsProcessorCallsAnOrderOff) {
-  EXPECT_FALSE(is_called_off(site, &wanted));
+TEST_F(UpgradeRules, AWithdrawalSaysWhereItMayComeTooLate) {
+  EXPECT_FALSE(withdrawal_outcome(site));
   order();
-  EXPECT_FALSE(is_called_off(site, &wanted));
-  site.upgrade->files = "other files";
-  EXPECT_TRUE(is_called_off(site, &wanted));
-  EXPECT_FALSE(is_called_off(site, nullptr));
-  status().base = "new files";
-  EXPECT_TRUE(is_called_off(site, &wanted));
+  EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
+  report(UpgradeState::reverted);
+  EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
+  report(UpgradeState::applied);
+  EXPECT_FALSE(withdrawal_outcome(site));
+  report(UpgradeState::trial);
+  site.upgrade.reset();
+  EXPECT_EQ(withdrawal_outcome(site)->state, "under way");
+  EXPECT_EQ(upgrade_outcome(site, wanted)->state, "called off");
 }
 
 TEST_F(UpgradeRules, TheFailureOfAnEarlierOrderDoesNotEndThisOne) {
@@ -116,17 +120,67 @@ TEST_F(UpgradeRules, ADownloadIsKeptWhileItIsOrderedOrABaseOrNew) {
             (std::vector{downloads.at("former difference"), downloads.at("whole oldest")}));
 }
 
-TEST_F(UpgradeRules, AFailureIsShownUntilTheSiteHasThatVersion) {
-  report(UpgradeState::reverted);
-  status().reason = "it crashed";
-  site.record->report.run = "run";
-  EXPECT_EQ(fleet::decode_report(fleet::encode(site.record->report)), site.record->report);
-  Agent agent;
-  agent.health = std::make_shared<const fleet::ReportRecord>(*site.record);
-  EXPECT_EQ(failed_upgrade(agent), "upgrade to 0.10.0 reverted: it crashed");
+// What lists and alerts make of the records of edgelog.sites.
+class UpgradeShown : public UpgradeRules {
+ protected:
+  UpgradeShown() {
+    site.record->report.run = "run";
+    write_order(7);
+  }
+  void write(const std::string& key, const std::string& value) {
+    healths.add({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+  }
+  void write_order(std::int64_t serial) {
+    fleet::Release named = wanted;
+    named.sha256 = std::string(64, 'a');
+    signed_order = "signature\n" +
+                   fleet::encode(fleet::UpgradeOrder{
+                       "a1", serial, "operator", seconds(1), "signature\n" + fleet::encode(named), {named.sha256, 1}});
+    write("upgrade/a1", signed_order);
+  }
+  void answer(UpgradeState state, const char* reason) {
+    report(state);
+    status().received = fleet::short_hash(signed_order);
+    status().reason = reason;
+  }
+  Agent agent() {
+    write("report/a1", fleet::encode_report_record(fleet::encode(site.record->report), 0, false));
+    std::vector<Agent> agents{Agent{"a1", std::make_shared<const Report>()}};
+    healths.attach(agents);
+    return agents.front();
+  }
+
+  Healths healths;
+  std::string signed_order;
+};
+
+TEST_F(UpgradeShown, AFailureIsAnAlertUntilTheSiteHasThatVersion) {
+  answer(UpgradeState::reverted, "it crashed");
+  EXPECT_EQ(agent().health->report, site.record->report);
+  EXPECT_EQ(failed_upgrade(agent()), "upgrade to 0.10.0 reverted: it crashed");
   status().running.number = "0.10.0";
-  agent.health = std::make_shared<const fleet::ReportRecord>(*site.record);
-  EXPECT_EQ(failed_upgrade(agent), "");
+  EXPECT_EQ(failed_upgrade(agent()), "");
+}
+
+TEST_F(UpgradeShown, AWithdrawnOrderIsNoAlertWhateverTheSiteSaysOfIt) {
+  write("upgrade/a1", "");
+  for (const UpgradeState state : {UpgradeState::downloading, UpgradeState::waiting, UpgradeState::refused}) {
+    answer(state, "why");
+    EXPECT_EQ(failed_upgrade(agent()), "");
+    EXPECT_EQ(upgrade_text(agent()), "upgrade to 0.10.0 was withdrawn");
+  }
+  write_order(8);
+  EXPECT_EQ(failed_upgrade(agent()), "");
+  EXPECT_EQ(upgrade_text(agent()), "upgrade to 0.10.0 is queued");
+}
+
+TEST_F(UpgradeShown, AnIgnoredOrderIsJudgedByItsOwnVersion) {
+  answer(UpgradeState::refused, "the CA has not signed it");
+  status().version = status().running.number;
+  EXPECT_EQ(failed_upgrade(agent()), "upgrade to 0.10.0 refused: the CA has not signed it");
+  status().version = "";
+  status().running.number = "0.10.0";
+  EXPECT_EQ(failed_upgrade(agent()), "");
 }
 
 }  // namespace

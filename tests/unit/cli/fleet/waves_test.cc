@@ -41,5 +41,16 @@ TEST(Waves, ABundleThatHasMappedNothingGoesNoFurther) {
 
 TEST(Waves, ARepeatedCommandResumes) { EXPECT_THAT(wave_sizes(waves_of(9700, {300, 1}), 0), ElementsAre(700, 9000)); }
 
+TEST(Waves, SitesThatHaveFailedMustPassBeforeAnyOtherGetsIt) {
+  const auto repeated = [](std::size_t done, std::size_t retries) {
+    return Waves(std::vector<std::string>(1000 - done, "site"), {done, 1}, true, retries);
+  };
+  EXPECT_THAT(wave_sizes(repeated(0, 3), 100), ElementsAre(1));
+  EXPECT_THAT(wave_sizes(repeated(20, 30), 100), ElementsAre(30));
+  EXPECT_THAT(wave_sizes(repeated(100, 6), 100), ElementsAre(6));
+  EXPECT_THAT(wave_sizes(repeated(20, 30), 0), ElementsAre(30, 50, 900));
+  EXPECT_THAT(wave_sizes(repeated(97, 3), 100), ElementsAre(3, 900));
+}
+
 }  // namespace
 }  // namespace edgelog::cli
