@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/text/iso8601.h"
+#include "common/wire/reserved_topics.h"
 
 namespace edgelog::restore {
 namespace {
@@ -33,7 +34,30 @@ Names topics_going_back(const GoingBack& back, bool for_transactions) {
   return names;
 }
 
+// The bucket may still have records beyond the file's, but nothing shows that they were the last ones.
+bool has_stopped_uploading(const broker::Controller& latest, const broker::Topic& restored,
+                           const broker::TierKey& partition) {
+  const broker::Topic* const topic = latest.find(restored.id);
+  if (topic == nullptr) return true;
+  return broker::is_uploaded(restored.config) &&
+         !(broker::is_uploaded(topic->config) && latest.tiers().contains(partition));
+}
+
 }  // namespace
+
+std::set<std::string> topics_cut_short(const Plan& plan, const Findings& bucket, WallMillis moment) {
+  const bool has_later_metadata = bucket.timeline.backup && bucket.timeline.backup->at > moment;
+  std::set<std::string> names;
+  for (const auto& [key, partition] : plan.partitions) {
+    if (key.first == wire::transaction_topic_id) continue;
+    const broker::Topic& topic = *plan.metadata.controller.find(key.first);
+    const auto newest = bucket.newest.find(key);
+    const bool leaves_later = newest != bucket.newest.end() && newest->second.tier.end > partition.end;
+    if (leaves_later || (has_later_metadata && has_stopped_uploading(bucket.metadata.controller, topic, key)))
+      names.insert(topic.name);
+  }
+  return names;
+}
 
 std::vector<std::string> reader_notes(const broker::group::GroupReaders& readers, const GoingBack& back) {
   const Names behind = topics_going_back(back, true), all = topics_going_back(back, false);

@@ -6,7 +6,6 @@
 #include "cloud-broker/restore/drivers/histories.h"
 #include "cloud-broker/restore/readers.h"
 #include "cloud-broker/server/internal_log.h"
-#include "common/wire/reserved_topics.h"
 
 namespace edgelog::restore {
 namespace {
@@ -44,17 +43,8 @@ std::optional<broker::Rewind> rewind_of(const Plan& plan, Sources sources) {
     return each.first.first == offsets->id && each.second.passes_file();
   };
   if (std::ranges::none_of(plan.partitions, passes_file)) return std::nullopt;
-  broker::Rewind rewind{sources.file != nullptr ? sources.file->heading.at : WallMillis{0}, true};
-  const auto& backup = sources.bucket->timeline.backup;
-  for (const auto& [key, partition] : plan.partitions) {
-    if (key.first == wire::transaction_topic_id || partition.passes_file()) continue;
-    const auto newest = sources.bucket->newest.find(key);
-    const bool leaves_later = newest != sources.bucket->newest.end() && newest->second.tier.end > partition.end;
-    const bool was_deleted =
-        backup && backup->at > rewind.moment && sources.bucket->metadata.controller.find(key.first) == nullptr;
-    if (leaves_later || was_deleted) rewind.kept_as_in_file.insert(plan.metadata.controller.find(key.first)->name);
-  }
-  return rewind;
+  const WallMillis moment = sources.file != nullptr ? sources.file->heading.at : WallMillis{0};
+  return broker::Rewind{moment, true, topics_cut_short(plan, *sources.bucket, moment)};
 }
 
 broker::Rewind rewind_of(const broker::cluster::Survivor& survivor) {

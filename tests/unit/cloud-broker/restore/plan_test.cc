@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cloud-broker/restore/readers.h"
+
 namespace edgelog::restore {
 namespace {
 
@@ -121,6 +123,24 @@ TEST_F(RestorePlan, ATopicThatWasMadeAgainNeedsAChoice) {
   EXPECT_EQ(make_plan({&file, &bucket}, {}, "new").conflicts.size(), 1U);
   EXPECT_EQ(expect(Source::file, 0, 1000, {.keep = Keep::file}).left_in_bucket.at(0).count, 30);
   EXPECT_EQ(make_plan({&file, &bucket}, {.keep = Keep::bucket}, "new").metadata.controller.find("doors")->id, lifts);
+}
+
+TEST_F(RestorePlan, ATopicWhoseUploadsEndedIsCutShortAlthoughItPassesTheFile) {
+  const auto is_cut_short = [this] {
+    return topics_cut_short(expect(Source::bucket, 0, 2000, {.keep = Keep::file}), bucket, file.heading.at)
+        .contains("doors");
+  };
+  file_has(0, 0, 1000);
+  const broker::Tier uploaded = bucket_has(0, 2000).tier;
+  EXPECT_TRUE(is_cut_short()) << "the metadata was saved before the partition had a folder";
+  add(bucket.metadata, broker::TierRecord{key, uploaded});
+  EXPECT_FALSE(is_cut_short());
+  add(bucket.metadata, broker::TopicRecord{"doors", broker::TopicRecord::Value{doors, 1, {{"retention.ms", "-1"}}}});
+  EXPECT_TRUE(is_cut_short()) << "its tiering was turned off";
+  add(bucket.metadata, broker::TopicRecord{"doors", std::nullopt});
+  EXPECT_TRUE(is_cut_short()) << "it was deleted";
+  set_topic(bucket.metadata, "doors", lifts);
+  EXPECT_TRUE(is_cut_short()) << "it was made again";
 }
 
 TEST_F(RestorePlan, UsersAreThoseOfTheBucketUnlessTheFilesMomentIsWanted) {
