@@ -15,9 +15,10 @@ import time
 
 import pytest
 from brokers import Brokers
-from procs import get
+from procs import get, metrics
 
 from tests.broker.tiered_test import TIERED, Base, OneBroker, keys_in
+from tests.compat.raw import Connection
 from tests.support import harness
 from tests.support.harness import wait_until
 
@@ -47,6 +48,15 @@ class Commands(Base):
 
 
 class Single(Commands, OneBroker):
+    def await_upload(self, events):
+        """The bucket shows an upload before the broker has committed it, and a deletion keeps only what is committed."""
+        super().await_upload(events)
+        self.await_no_backlog()
+
+    def await_no_backlog(self):
+        """Of any partition, internal ones too. The figure is a moment old, so first wait until the last write is uploaded."""
+        wait_until(lambda: metrics(self.original.admin).get('edgelog_broker_tier_pending_bytes') == 0, 'all is uploaded', TIMEOUT)
+
     def back_up(self, name, brokers=None):
         (self.folder / 'root').mkdir(exist_ok=True)
         return self.edgelog('backup', self.folder / name, '--root', self.folder / 'root', brokers=brokers)
@@ -88,7 +98,9 @@ class Deleted(Single):
         self.edgelog('topic', 'delete', 'back', '--yes')
         self.assertIn('--yes', self.refused('topic', 'purge', 'back'))
         self.edgelog('topic', 'purge', 'back', '--yes')
-        left = {path for path in self.objects() if b'copy/back' not in path.read_bytes()}  # That note is for the lakes.
+        with Connection(int(self.bootstrap.split(':')[1])) as client:  # It tells the lakes that `back` was a copy.
+            [notes] = client.call('Metadata', 10, topics=[{'name': 'edgelog.connect.erasures'}])['topics']
+        left = {path for path in self.objects() if not path.parent.name.startswith(notes['id'])}
         self.assertEqual((self.deleted(), left), ([], set()))
 
     @pytest.mark.full

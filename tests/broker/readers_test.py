@@ -1,6 +1,7 @@
 """No reader comes back ahead of what it wrote, and a deleted topic keeps its name and its readers."""
 import contextlib
 import json
+import re
 import shutil
 import sqlite3
 import subprocess
@@ -15,7 +16,7 @@ from tests.broker.history_test import TIMEOUT, Commands, Single
 from tests.broker.tiered_test import TIERED, keys_in
 from tests.support import buckets
 from tests.support.alerting import Webhook
-from tests.support.harness import wait_until
+from tests.support.harness import until, wait_until
 
 INPUT = 'from.history = { n = "integer" }\nstart = "earliest"\n'
 QUERIES = {
@@ -81,7 +82,7 @@ class Reading(Commands):
             return consumer.committed([TopicPartition('history', 0)], TIMEOUT)[0].offset
 
     def await_status(self, words):
-        wait_until(lambda: words in self.status(), f'status says {words}', TIMEOUT)
+        return until(lambda: words in (said := self.status()) and said, lambda: f'"{words}" in\n{self.status()}', TIMEOUT)
 
     def readers_go_on_after_an_undelete(self):
         """The deletion loses the events 10 to 14, which all readers have read. New events take their offsets."""
@@ -122,10 +123,20 @@ class Reading(Commands):
 
 
 class Readers(Reading, Single):
-    def restore_when(self, words, *flags):
-        """Restores the file as soon as its plan has these words, and starts the result."""
-        wait_until(lambda: words in self.restore_file('restored', 'file', '--dry-run', *flags), f'the plan says {words}', TIMEOUT)
+    def stop_when(self, pattern, *flags):
+        """Stops the broker when the plan matches, and the bucket has all. Each partition is uploaded at its own pace, and
+        no plan shows that a transaction would be aborted because one of them lags."""
+        def plan():
+            done = self.call('edgelog', 'restore', self.folder / 'file', '--url', self.bucket, '--root', self.folder / 'root',
+                             '--data', self.folder / 'restored', '--brokers', self.bootstrap, '--dry-run', *flags)
+            return done.stdout + done.stderr
+        until(lambda: re.search(pattern, plan(), re.S), lambda: f'"{pattern}" in\n{plan()}', TIMEOUT)
+        self.await_no_backlog()
         self.original.stop()
+
+    def restore_when(self, pattern, *flags):
+        """Also starts the result."""
+        self.stop_when(pattern, *flags)
         self.restore_file('restored', 'file', *flags)
         restored = self.launch('restored')
         self.bootstrap = restored.address
@@ -137,10 +148,10 @@ class Readers(Reading, Single):
         self.commit('idle', 5)
         self.back_up('file')
         self.commit('plain', 20)
-        restored = self.restore_when('writes to copy, history: plain.')
-        self.await_status('group "plain" continues from')
-        self.assertRegex(self.status(), r'anything that it wrote since \S+ may be missing in copy\.')
-        self.assertNotIn('"idle"', self.status())
+        restored = self.restore_when(r'writes to copy, history: plain\.')
+        said = self.await_status('group "plain" continues from')
+        self.assertRegex(said, r'anything that it wrote since \S+ may be missing in copy\.')
+        self.assertNotIn('"idle"', said)
 
         # A copy of the directory has lost what the restore left there, as compaction would the commit.
         self.commit('plain', 20)
@@ -151,20 +162,30 @@ class Readers(Reading, Single):
         self.edgelog('group', 'seek', 'plain', '--to', 'start', '--yes')
         wait_until(lambda: 'After the recovery' not in self.status(), 'the alert ends', TIMEOUT)
 
-    def test_a_tiered_topic_that_stays_as_in_the_file_has_a_hole(self):
+    def deleted_topic_has_a_hole(self, uploaded_later):
+        """The deletion loses the second transaction. Before it, the bucket gets these keys, which the file lacks."""
         self.create('copy', 1, *TIERED)
         self.create('quiet', 1, *TIERED)
         self.send(range(20))
         self.copy(range(10))
         self.back_up('file')
+        if uploaded_later:
+            self.put(uploaded_later, 'copy')
+            wait_until(lambda: 'in the bucket can' in (said := self.edgelog('topic', 'delete', 'copy', '--dry-run'))
+                       and 'only on the disks' not in said, 'they are uploaded', TIMEOUT)
+        self.edgelog('topic', 'set', 'copy', 'remote.log.copy.disable=true', '--yes')
         self.copy(range(10, 20))
         self.edgelog('topic', 'delete', 'copy', '--yes')
         self.create('copy', 1, *TIERED)
-        # A transaction whose decision is not uploaded yet would be aborted, which leaves no hole.
-        wait_until(lambda: 'copier.' in (said := self.restore_file('trial', 'file', '--keep', 'file', '--yes'))
-                   and 'aborted' not in said, 'the transaction is uploaded', TIMEOUT)
-        self.restore_when('group seek`: copier.', '--keep', 'file')
+        self.restore_when(r'copy was deleted.*group seek`: copier\.', '--keep', 'file')
+        self.assertEqual((keys_in(self.bootstrap, 'copy'), self.committed('copier')), ({0: [*range(10), *uploaded_later]}, 20))
         self.await_status('may be missing in copy.')
+
+    def test_a_tiered_topic_that_stays_as_in_the_file_has_a_hole(self):
+        self.deleted_topic_has_a_hole(uploaded_later=[])
+
+    def test_a_deleted_topic_that_passes_the_file_has_a_hole_too(self):
+        self.deleted_topic_has_a_hole(uploaded_later=[100])
 
     def test_readers_go_on_after_an_undelete(self):
         self.readers_go_on_after_an_undelete()
@@ -180,22 +201,17 @@ class Readers(Reading, Single):
         self.send(range(20, 40))
         self.await_results(40)
         streams.stop()
-        self.copy(range(20, 40))
         self.send(range(40, 50))
-        self.await_upload(50)
-        wait_until(lambda: 'group seek`: copier.' in self.restore_file('restored', 'file', '--dry-run'),
-                   'the offsets are uploaded', TIMEOUT)
-        self.original.stop()
+        self.copy(range(20, 40))
+        self.stop_when(r'group seek`: copier\.')
         self.assertIn('repeat no alarm: alarms, sums.', self.restore_file('restored', 'file', '--dry-run'))
         self.restore_file('restored', 'file')
         self.bootstrap = self.launch('restored').address
         self.run_queries('after')
         self.send(range(50, 60))
-        wait_until(lambda: all(self.results(topic)[-1][0] == 59 for topic in QUERIES), 'the queries go on', TIMEOUT)
-        inputs = keys_in(self.bootstrap, 'history')[0]
+        self.await_results(60)
         for topic in QUERIES:
-            wait_until(lambda topic=topic: len(self.results(topic)) >= len(inputs), f'{topic} is complete', TIMEOUT)
-            self.assertEqual([n for n, _ in self.results(topic)], inputs, topic)
+            self.assertEqual([n for n, _ in self.results(topic)], [*range(60)], topic)
         self.assertEqual([n for n, headers in self.results('alarms') if 'edgelog.alarm' not in headers], [*range(20, 40)])
         self.assertEqual([n for n, headers in self.results('sums') if 'edgelog.again' in headers], [*range(20, 40)])
 

@@ -273,12 +273,12 @@ class OneBroker(Base):
             producer.produce(topic, bytes(20_000), str(key))
         self.assertEqual(producer.flush(PATIENCE), 0)
 
-    def await_backup_of(self, offset, *flags):
+    def await_backup_of(self, offset, *flags, topic='history'):
         def report():
             shutil.rmtree(self.folder / 'trial', ignore_errors=True)
             time.sleep(0.2)
             return self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'trial', *flags).stdout
-        wait_until(lambda: re.search(rf'history +0 +{offset:,} ', report()), 'a backup has it', PATIENCE)
+        wait_until(lambda: re.search(rf'{topic} +0 +{offset:,} ', report()), 'a backup has it', PATIENCE)
 
     def restore(self, name, source, *flags):
         return self.edgelog('restore', source, '--root', self.folder / 'root', '--data', self.folder / name, *flags)
@@ -302,6 +302,7 @@ class Restores(OneBroker):
         self.write(self.original, range(5), 'states')
         self.write(self.original, range(300))
         self.await_backup_of(300)
+        self.await_backup_of(5, topic='states')  # It waits for the interval, which the short tail of `history` does not.
         self.await_trimmed('original')
         originals = self.objects()
         self.assertIn('Unless this is a rehearsal', self.restore('rehearsal', self.bucket))
