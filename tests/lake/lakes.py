@@ -28,7 +28,9 @@ class LakeTest(harness.TestCase):
     def send(self, topic: str, records: Iterable[Record]) -> None:
         from confluent_kafka import Producer
 
-        producer = Producer({'bootstrap.servers': self.world.brokers, 'enable.idempotence': True, 'log_level': 2})
+        # The records wait for flush(), since tests count on one batch, which becomes one commit of the lake.
+        producer = Producer({'bootstrap.servers': self.world.brokers, 'enable.idempotence': True, 'log_level': 2,
+                             'linger.ms': 10_000})
         producer.list_topics(topic, 30)
         failures: list[object] = []
         for record in records:

@@ -92,12 +92,16 @@ class Corrections(LakeTest):
 
 class WithQueries(LakeTest):
     def start_queries(self, **queries):
+        """Waits for their topics. A lake names a table that it finds later only after its first rows, and `edgelog lake
+        erase` refuses a table that no lake names."""
         folder = self.folder / 'queries'
         folder.mkdir(exist_ok=True)
         for name, text in queries.items():
             (folder / f'{name}.toml').write_text(f'to = "{name}"\n{text}\n')
-        return self.start('streams', self.bin / 'edgelog-streams', '--brokers', self.world.brokers, '--queries', folder,
-                          '--data', self.folder / 'streams', '--admin', f'127.0.0.1:{harness.free_port()}')
+        streams = self.start('streams', self.bin / 'edgelog-streams', '--brokers', self.world.brokers, '--queries', folder,
+                             '--data', self.folder / 'streams', '--admin', f'127.0.0.1:{harness.free_port()}')
+        self.world.wait(lambda: queries.keys() <= set(self.edgelog('topic', 'list', '--names').stdout.split()), 'their topics')
+        return streams
 
     def badge(self, at_ms, *people):
         self.send('doors', [{'key': 'ams/front', 'timestamp': at_ms, 'value': json.dumps({'person': each})} for each in people])

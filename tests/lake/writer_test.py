@@ -129,28 +129,32 @@ class Copying(LakeTest):
 
 class Erasing(LakeTest):
     def decoded(self):
-        """Every file below the lake, as text."""
+        """Every file below the lake, as text. The worker may merge meanwhile, so a file may be unfinished or gone."""
         import pyarrow.parquet
 
         parts = []
         for path in self.lake.rglob('*'):
-            if path.is_file() and path.read_bytes().startswith(b'PAR1'):
-                file = pyarrow.parquet.ParquetFile(path)
+            try:
+                content = path.read_bytes()
+            except (FileNotFoundError, IsADirectoryError):
+                continue
+            if content.startswith(b'PAR1') and content[4:].endswith(b'PAR1'):
+                file = pyarrow.parquet.ParquetFile(source := pyarrow.BufferReader(content))
                 parts += [
                     repr(file.read().to_pylist()),
                     repr(file.metadata.to_dict()),
-                    repr([column.dictionary.to_pylist() for column in self.dictionaries(path)]),
+                    repr([column.dictionary.to_pylist() for column in self.dictionaries(source)]),
                 ]
-            elif path.is_file():
-                parts.append(path.read_bytes().decode('latin-1'))
+            else:
+                parts.append(content.decode('latin-1'))
         return '\n'.join(parts)
 
-    def dictionaries(self, path):
+    def dictionaries(self, source):
         import pyarrow.parquet
 
-        texts = [field.name for field in pyarrow.parquet.read_schema(path) if str(field.type) in ('string', 'binary')]
+        texts = [field.name for field in pyarrow.parquet.read_schema(source) if str(field.type) in ('string', 'binary')]
         return [
-            chunk for column in pyarrow.parquet.ParquetFile(path, read_dictionary=texts).read(texts) for chunk in column.chunks
+            chunk for column in pyarrow.parquet.ParquetFile(source, read_dictionary=texts).read(texts) for chunk in column.chunks
         ]
 
     def erase(self, *words):
