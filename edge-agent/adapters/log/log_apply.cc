@@ -21,6 +21,19 @@ Error missing(std::string_view what, StreamId stream, EventIndex index) {
                fmt::format("log: {} of stream {} at {} is missing", what, stream.value(), index.value())};
 }
 
+// -1: there is none yet. A stream keeps its id as long as the log lives.
+Result<StreamId> stored_gaps_stream(Database& database) {
+  auto rows = database.prepare("SELECT stream, row FROM state WHERE kind = 2");
+  if (!rows) return std::move(rows).error();
+  while (true) {
+    const auto found = rows->step();
+    TRY(found);
+    if (!*found) return StreamId{-1};
+    if (StreamRow row; decode_row(rows->blob(1), row) && row.topic == uplink::gaps_topic)
+      return StreamId{static_cast<std::int32_t>(rows->integer(0))};
+  }
+}
+
 }  // namespace
 
 struct LogApply::Statements {
@@ -75,6 +88,9 @@ Result<std::unique_ptr<LogApply>> LogApply::create(LogStore& store) {
   const auto version = store.database().pragma("PRAGMA user_version");
   TRY(version);
   s.has_former_version = *version < log_schema_version;
+  const auto gaps = stored_gaps_stream(store.database());
+  TRY(gaps);
+  self->gaps_stream_ = *gaps;
   return self;
 }
 
@@ -388,19 +404,6 @@ Result<Buffer> LogApply::stored_batch(StreamId stream, EventIndex first) {
   return bytes;
 }
 
-// Asked for once: a stream keeps its id as long as the log lives.
-bool LogApply::is_gaps(StreamId stream) {
-  if (gaps_stream_.value() < 0) {
-    auto rows = store_.database().prepare("SELECT stream, row FROM state WHERE kind = 2");
-    while (rows) {
-      auto row = rows->step();
-      if (!row || !*row) break;
-      StreamRow decoded;
-      if (decode_row(rows->blob(1), decoded) && decoded.topic == uplink::gaps_topic)
-        gaps_stream_ = StreamId{static_cast<std::int32_t>(rows->integer(0))};
-    }
-  }
-  return stream == gaps_stream_;
-}
+bool LogApply::is_gaps(StreamId stream) { return stream == gaps_stream_; }
 
 }  // namespace edgelog::agent

@@ -62,7 +62,7 @@ class SystemDirectFile final : public DirectFile {
   int descriptor_;  // SQLite locks only the database, so a second descriptor of the WAL releases no lock
 };
 
-// Holds back the adjacent writes of a lone commit until anything else is done with the file, usually its sync.
+// Holds back adjacent writes until anything else is done with the file, usually its sync. SQLite makes two for each page.
 class SectorWal {
  public:
   SectorWal(sqlite3_file* plain, std::unique_ptr<DirectFile> direct, Duration lone_after)
@@ -71,20 +71,18 @@ class SectorWal {
   sqlite3_file* plain() const { return plain_; }
 
   int write(Bytes bytes, std::int64_t at) {
-    if (held_.empty()) held_at_ = at;
-    const bool holds =
-        lone() && at == held_at_ + std::ssize(held_) && std::ssize(held_) + std::ssize(bytes) <= held_bytes_max;
-    if (holds) {
-      append(held_, bytes);
-      return SQLITE_OK;
+    const bool joins = at == held_at_ + std::ssize(held_) && std::ssize(held_) + std::ssize(bytes) <= held_bytes_max;
+    if (!held_.empty() && !joins) {
+      busy_at_ = Clock::now();
+      if (const int result = release(); result != SQLITE_OK) return result;
     }
-    busy_at_ = Clock::now();
-    const int result = release();
-    return result != SQLITE_OK ? result : write_plainly(bytes, at);
+    if (held_.empty()) held_at_ = at;
+    append(held_, bytes);
+    return SQLITE_OK;
   }
 
   int sync(int flags) {
-    if (!held_.empty() && write_sectors()) held_.clear();
+    if (!held_.empty() && std::ssize(held_) <= held_bytes_max && lone() && write_sectors()) held_.clear();
     if (const int result = release(); result != SQLITE_OK) return result;
     if (!std::exchange(prepared_, true)) prepare();
     const int result = plain_->pMethods->xSync(plain_, flags);

@@ -2,8 +2,8 @@
 // A VFS of SQLite that writes less for a lone commit (docs/internals/decisions/agent-log.md). The kernel's page cache
 // writes whole blocks of 4 KiB, so a commit of 2 KB costs one or two of them, and a WAL that grows costs blocks of
 // metadata too. This VFS fills the beginning of the WAL with zeros once, and writes a lone commit in sectors, past the
-// cache. The file's bytes and its syncs stay those of SQLite. Where the file system has no direct I/O in sectors, it
-// changes nothing.
+// cache. Other commits, and all where the file system has no direct I/O in sectors, go through the cache in writes of
+// up to 15 KiB. The file's bytes and its syncs stay those of SQLite.
 #include <cstdint>
 #include <functional>
 #include <memory>

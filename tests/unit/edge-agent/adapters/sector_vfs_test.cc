@@ -1,9 +1,11 @@
 #include "edge-agent/adapters/log/sector_vfs.h"
 
 #include <gtest/gtest.h>
+#include <sqlite3.h>
 
 #include <filesystem>
 
+#include "tests/unit/edge-agent/adapters/faulty_vfs.h"
 #include "tests/unit/edge-agent/adapters/log_bench.h"
 
 namespace edgelog::agent {
@@ -29,6 +31,34 @@ TEST(SectorVfs, ACopyAfterAnyCommitHasAllEvents) {
       ASSERT_TRUE(log.store->checkpoint());  // the next commits overwrite old frames
     }
   }
+}
+
+TEST(SectorVfs, ABusyLogJoinsItsWritesAndUndoesACommitIfOneFindsTheDiskFull) {
+  FaultyVfs disk;
+  const SectorVfs vfs("never-lone", FaultyVfs::name(), open_direct_file, Duration{INT64_MAX});
+  const Folder folder;
+  LogOptions options = options_in(folder);
+  options.vfs = "never-lone";
+  int writes = 0, failing = 0;
+  disk.on_write([&](const std::string&, std::int64_t) { return ++writes == failing ? SQLITE_FULL : SQLITE_OK; });
+  Log log(options);
+  const auto few = make_run(0, 9), many = make_run(10, 49'999);
+  writes = 0;
+  log.commit({InsertEvents{few.stream, few.first, few.last}}, {few});
+  EXPECT_EQ(writes, 1);
+  const CommitWork work{{2, {InsertEvents{many.stream, many.first, many.last}}}, {many}};
+  for (failing = 1;; ++failing) {
+    writes = 0;
+    CommitDone done;
+    const Status status = log.writer->apply(work, done);
+    if (status) break;
+    ASSERT_EQ(status.error().code, Code::full);
+    ASSERT_EQ(log.store->read_all()->events.size(), 10U);
+  }
+  EXPECT_GT(failing, 2);
+  EXPECT_LT(writes, failing) << "a failed write went unnoticed";
+  failing = 0;
+  EXPECT_EQ(log.store->read_all()->events.size(), 50'000U);
 }
 
 }  // namespace
