@@ -94,9 +94,6 @@ std::string_view JsonParser::State::scalar(ondemand::value& value, JsonField& fi
     default: break;
   }
   // Numbers are never converted; simdjson would refuse those that no double or int64 holds.
-  std::uint64_t ignored = 0;
-  const auto error = value.get_uint64().get(ignored);
-  static_cast<void>(error);
   return is_json_number(field.raw) ? "" : not_json;
 }
 
@@ -138,7 +135,8 @@ std::string_view JsonParser::State::walk_object(ondemand::object object, std::st
     const char* key = inner.key().raw();
     const std::string_view raw = raw_string(key);
     field.raw_name = {key - 1, raw.size() + 2};
-    if (inner.unescaped_key().get(field.name)) return not_json;
+    field.name = raw;
+    if (raw.find('\\') != std::string_view::npos && inner.unescaped_key().get(field.name)) return not_json;
     field.depth = depth;
     if (depth > 1) field.name = prefix.data() == nullptr ? std::string_view{} : join(prefix, field.name);
     if (out->fields.size() >= fields_max) return "more than 4096 fields";

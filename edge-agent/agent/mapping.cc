@@ -143,7 +143,10 @@ void Mapping::name_device(const TopicRule& rule, const Template::Inputs& inputs,
   }
   // Half a name, or one too long, names nobody.
   if (!named || out.device.size() > device_name_max) out.device.clear();
-  out.key.assign(inputs.site).append(1, '/').append(out.device);
+  out.key.clear();
+  out.key += inputs.site;
+  out.key += '/';
+  out.key += out.device;
 }
 
 std::vector<std::string> Mapping::filters() const {

@@ -218,7 +218,7 @@ class ValueWriter {
   }
 
   void begin(std::string_view name) {
-    value_ += value_.back() == '{' ? "" : ",";
+    if (value_.back() != '{') value_ += ',';
     append_json_string(value_, name);
     value_ += ':';
   }
@@ -228,8 +228,10 @@ class ValueWriter {
     const bool taken =
         rule_.others == Others::as_rest_says && field.depth == 1 &&
         std::any_of(rule_.value.begin(), rule_.value.end(), [&](const ValueRule& v) { return v.name == field.name; });
-    value_ += value_.back() == '{' ? "" : ",";
-    value_.append(taken ? "\"raw_" : "\"").append(field.raw_name.substr(1)).append(1, ':');
+    if (value_.back() != '{') value_ += ',';
+    if (taken) value_ += "\"raw_";
+    value_ += field.raw_name.substr(taken ? 1 : 0);
+    value_ += ':';
   }
 
   void whole(const JsonField& field) {

@@ -26,6 +26,12 @@ class AckOrder {
   void ready(Key key, Bytes packet) {
     if (const auto place = open_place(key); place != places_.end()) append(place->packet, packet);
   }
+  // True if it is this one's turn. Its place is then given up, and the caller sends it instead of calling ready().
+  bool take_turn(Key key) {
+    if (places_.empty() || places_.front().key != key || !places_.front().packet.empty()) return false;
+    places_.pop_front();
+    return true;
+  }
   // The next packet whose turn has come; empty if there is none.
   Buffer next() {
     if (places_.empty() || places_.front().packet.empty()) return {};

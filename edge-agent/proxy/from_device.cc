@@ -23,6 +23,9 @@ std::string other_protocol(Bytes data) {
   return "does not begin with a CONNECT packet of MQTT 3.1, 3.1.1 or 5";
 }
 
+// find_first_of() would make a call for each character.
+bool has_wildcard(std::string_view topic) { return topic.find('+') != topic.npos || topic.find('#') != topic.npos; }
+
 }  // namespace
 
 void ProxySession::from_device(Instant now, Bytes data) {
@@ -110,7 +113,7 @@ ProxySession::Alias* ProxySession::alias_of(const mqtt::Publish& packet) {
 bool ProxySession::device_publishes(const mqtt::Frame& frame, std::size_t missing) {
   mqtt::Publish packet;
   if (!decode(frame, hello_.version(), packet)) return fail("sent a malformed PUBLISH"), true;
-  if (packet.topic.find_first_of("+#") != std::string_view::npos) return fail("published to a wildcard"), true;
+  if (has_wildcard(packet.topic)) return fail("published to a wildcard"), true;
   if (frame.whole.size() + missing + 3 > mqtt::packet_bytes_limit) return fail("sent a packet that is too large"), true;
   if (window_.blocks(packet.id)) return false;
   Alias* const alias = alias_of(packet);
@@ -138,6 +141,7 @@ bool ProxySession::device_publishes(const mqtt::Frame& frame, std::size_t missin
   if (packet.id != 0)
     window_.add(packet.id, {packet.qos, raised, event, will_is_event_ && topic == hello_.will->topic});
   unconfirmed_ = packet.id == 0;
+  if (!translates() && !raised && alias == nullptr) return to_server_.add(frame.whole, missing), true;
   // The publish that defined the alias may have been a resend that stayed here.
   if (alias != nullptr && !std::exchange(alias->told, true)) packet.topic = topic;
   to_server_.encode(packet, server_version_, missing);

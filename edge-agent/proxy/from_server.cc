@@ -12,6 +12,7 @@ using mqtt::Version;
 namespace {
 
 constexpr std::size_t header_bytes_max = 5;
+constexpr std::size_t plain_ack_bytes = 4;         // without a reason, it is the same in all versions
 constexpr std::size_t server_part_max = 1 << 20;  // of a packet, apart from a payload
 constexpr std::uint16_t window_max = 1000;
 
@@ -158,17 +159,19 @@ void ProxySession::release_at_server(std::uint16_t id) {
 
 // P3
 void ProxySession::acknowledge(Bytes packets) {
+  const auto send = [this](const mqtt::Frame& ack) {
+    if (ack.whole.size() == plain_ack_bytes) return to_device_.add(ack.whole);
+    ack.type == Type::puback ? send_ack<mqtt::Puback>(ack) : send_ack<mqtt::Pubrec>(ack);
+  };
   do {
     if (!packets.empty()) {
       const mqtt::Frame frame = mqtt::cut_packet(packets, mqtt::packet_bytes_limit).frame;
       ASSERT(!frame.whole.empty());
-      acks_.ready({mqtt::packet_id(frame), true}, frame.whole);
+      const AckOrder::Key key{mqtt::packet_id(frame), true};
+      acks_.take_turn(key) ? send(frame) : acks_.ready(key, frame.whole);
       packets = packets.subspan(frame.whole.size());
     }
-    for (Buffer next = acks_.next(); !next.empty(); next = acks_.next()) {
-      const mqtt::Frame frame = mqtt::beginning(next);
-      frame.type == Type::puback ? send_ack<mqtt::Puback>(frame) : send_ack<mqtt::Pubrec>(frame);
-    }
+    for (Buffer next = acks_.next(); !next.empty(); next = acks_.next()) send(mqtt::beginning(next));
   } while (!packets.empty());
 }
 

@@ -1,6 +1,7 @@
 #include "edge-agent/proxy/in_flight.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -13,6 +14,24 @@ constexpr std::size_t stored_max = 4096;     // remembered of one client; above 
 
 std::size_t bytes_of(const InFlight::Event& event) {
   return event.topic.size() + event.payload.size() + event_overhead;
+}
+
+// It is never stored, so it can take eight bytes a step, unlike mqtt::digest_of().
+std::uint64_t quick_digest(Bytes bytes, std::uint64_t digest = 0) {
+  const auto mix = [&digest](std::uint64_t word) {
+    digest = (digest ^ word) * 0x9e3779b97f4a7c15;
+    digest = (digest ^ digest >> 32) * 0x9e3779b97f4a7c15;
+    digest ^= digest >> 32;
+  };
+  mix(bytes.size());
+  for (std::uint64_t word = 0; bytes.size() >= sizeof word; bytes = bytes.subspan(sizeof word)) {
+    std::memcpy(&word, bytes.data(), sizeof word);
+    mix(word);
+  }
+  std::uint64_t rest = 0;
+  for (const std::byte one : bytes) rest = rest << 8 | std::to_integer<std::uint64_t>(one);
+  mix(rest);
+  return digest;
 }
 
 template <class Ack>
@@ -32,7 +51,7 @@ Buffer refusal_of(std::uint16_t id, std::string_view why) {
 
 bool InFlight::publish(const mqtt::Publish& packet, Event event, Buffer& to_client) {
   const bool acknowledged = packet.qos != mqtt::Qos::at_most_once;
-  Mark mark{packet.id, packet.qos, acknowledged ? mqtt::digest_of(event.topic, event.payload) : 0};
+  Mark mark{packet.id, packet.qos, acknowledged ? quick_digest(event.payload, quick_digest(as_bytes(event.topic))) : 0};
   if (acknowledged) {
     if (packet.duplicate && sent_again(mark, to_client)) return false;
     forget(packet.id);
@@ -150,7 +169,8 @@ bool InFlight::taken(std::uint64_t round, std::string_view refusal) {
   ASSERT(next() != nullptr);
   ASSERT(taken_.empty() || taken_.back().round <= round);
   taken_.push_back({std::move(waiting_.front().mark), round});
-  remove(waiting_.begin());
+  bytes_ -= bytes_of(waiting_.front().event);
+  waiting_.pop_front();
   Mark& mark = taken_.back().mark;
   if (mark.qos == mqtt::Qos::at_most_once) return false;
   if (!refusal.empty())

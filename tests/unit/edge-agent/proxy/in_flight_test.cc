@@ -144,6 +144,18 @@ TEST_F(InFlightTest, AnotherMessageWithTheSamePacketIdIsANewEvent) {
 }
 
 // Its packet id may be in use for another message that is equal: storing twice is better than losing that.
+TEST_F(InFlightTest, AMessageThatDiffersInOneByteOrOnlyInItsLengthIsNoResend) {
+  for (std::size_t size = 0; size <= 20; ++size) {
+    EXPECT_TRUE(publish(1, std::string(size, '\0'), true)) << size;
+    for (std::size_t at = 0; at < size; ++at) {
+      std::string payload(size, '\0');
+      payload[at] = '\x80';
+      EXPECT_TRUE(publish(1, payload, true)) << size << ' ' << at;
+      EXPECT_FALSE(publish(1, payload, true));
+    }
+  }
+}
+
 TEST_F(InFlightTest, AResendOfWhatWasAcknowledgedIsStoredAgain) {
   for (std::uint64_t round = 1; round <= 100; ++round) acknowledge(1, round);
   reconnect(true);
