@@ -12,7 +12,7 @@ using mqtt::Version;
 namespace {
 
 constexpr std::size_t header_bytes_max = 5;
-constexpr std::size_t plain_ack_bytes = 4;         // without a reason, it is the same in all versions
+constexpr std::size_t plain_ack_bytes = 4;        // without a reason, it is the same in all versions
 constexpr std::size_t server_part_max = 1 << 20;  // of a packet, apart from a payload
 constexpr std::uint16_t window_max = 1000;
 

@@ -95,20 +95,25 @@ def packet(first, body): return bytes([first, len(body)]) + body
 def step(what, data): return bytes([what, len(data)]) + data
 for level in 3, 4, 5:
     none = b'\0' * (level == 5)
-    def hello(flags):
+    def hello(flags, login=('door', 'secret')):
         return packet(0x10, s('MQIsdp' if level == 3 else 'MQTT') + bytes([level, flags, 0, 20]) + b'\5\x11\0\0\0\x3c' * (level == 5)
-                      + s('id') + none + s('e/will') + s('gone') + s('door') + s('secret'))
+                      + s('id') + none + s('e/will') + s('gone') + b''.join(map(s, login)))
     def publish(first, number, topic='e/1'): return packet(first, s(topic) + i(number, 2) * (first & 6 > 0) + none + b'{}')
     subscribe = packet(0x82, i(1, 2) + none + s('own') + b'\1' + s('e/#') + b'\2')
-    put('stand_in', f'life-{level}', b''.join((
+    put('stand_in', f'life-{level}', b'\0' + b''.join((
         step(0, hello(0xcc) + publish(0x30, 0) + publish(0x32, 1)), step(2, publish(0x34, 2) + publish(0x32, 3, 'other')),
         step(4, packet(0x62, i(2, 2)) + subscribe), step(0, packet(0x40, i(1, 2)) + packet(0xc0, b'')),
         step(5, hello(0xcc) + publish(0x3a, 1)), step(1, packet(0xa2, i(2, 2) + none + s('own'))), step(3, packet(0xe0, b'')),
         step(18, b''), step(8, hello(0xc6) + publish(0x32, 1)[:5]))))
     head = s('e/1') + i(1, 2) + none
     large = step(32, hello(0xc6) + bytes([0x32, 0x80 | len(head), 0x80, 0x10]) + head) + step(32, b'') * 2  # 64 KiB are missing
-    put('stand_in', f'large-{level}', large + step(34, b'') + step(0, packet(0xc0, b'')) + step(192, b''))
-    put('stand_in', f'broken-off-{level}', large + step(10, b''))
+    put('stand_in', f'large-{level}', b'\0' + large + step(34, b'') + step(0, packet(0xc0, b'')) + step(192, b''))
+    put('stand_in', f'broken-off-{level}', b'\0' + large + step(10, b''))
+    for name, flags, login in (('right', 0xcc, ('door', 'secret')), ('wrong', 0xcc, ('door', 'secreT')), ('empty', 0xce, ('door', '')),
+                               ('crossed', 0xcc, ('lamp', 'secret')), ('unknown', 0xcc, ('dooR', 'secret')), ('none', 0x0c, ())):
+        eager = hello(flags, login) + publish(0x32, 1) + subscribe
+        put('stand_in', f'login-{name}-{level}', b'\3' + step(0, eager) + step(6, publish(0x34, 2)) + step(4, packet(0xc0, b'')))
+        if level == 4: put('stand_in', f'login-{name}-and-leave', b'\1' + step(24, eager))
 put('password_file', 'kinds', ('\ufeff# users\r\n' + ''.join(f'user-{n}:{hashed}\r\n' for n, hashed in enumerate(
     ''.join(re.findall('"(.*)"', text)) for text in re.findall(r'_hash =(.*?);', open('tests/unit/common/sasl/password_file_test.cc').read(), re.S)))
     + 'door:plain').encode())

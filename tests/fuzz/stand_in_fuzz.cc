@@ -1,12 +1,16 @@
-// Devices at an input without a server: ProxySession and StandIn as the agent joins them. The input is a row of steps,
-// each a byte that chooses one of two devices and what happens, then a length and that many bytes which it sends.
-// A step may add 64 KiB of filling, since only packets above 160 KiB pass in parts.
-// A device must get only well-formed packets, never another one's message, and the stored sessions must be readable.
+// Devices at an input without a server. Behind its first byte, the input is a row of steps: a byte that chooses what
+// happens, then a length and that many bytes which a device sends. A step may add 64 KiB of filling, since only packets
+// above 160 KiB pass in parts.
+//
+// After an odd first byte, one device meets the whole input with its login (login_check.h). Otherwise two devices meet
+// only ProxySession and StandIn, under a clock that the steps move. They must get only well-formed packets, never the
+// other one's message, and the stored sessions must be readable.
 #include <array>
 #include <memory>
 
 #include "edge-agent/proxy/proxy_session.h"
 #include "edge-agent/proxy/stand_in.h"
+#include "tests/fuzz/login_check.h"
 
 namespace {
 
@@ -15,6 +19,15 @@ using namespace edgelog::agent;
 using Phase = ProxySession::Phase;
 
 constexpr std::string_view own_topic = "own", own_payload = "from the agent";
+const Buffer filling(64 << 10, std::byte{'x'});
+
+// Takes a step off `rest`: what happens, and what is sent.
+std::pair<unsigned, Bytes> take_step(Bytes& rest) {
+  const auto step = std::to_integer<unsigned>(rest[0]);
+  const Bytes sent = rest.subspan(2, std::min(std::to_integer<std::size_t>(rest[1]), rest.size() - 2));
+  rest = rest.subspan(2 + sent.size());
+  return {step, sent};
+}
 
 class FuzzedDevice {
  public:
@@ -101,19 +114,14 @@ void check_stored(const InputNotes& notes) {
   }
 }
 
-}  // namespace
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void fuzz_sessions(Bytes rest) {
   DeviceSessions sessions(2048);
   InputNotes notes;
   std::array<std::optional<FuzzedDevice>, 2> devices;
-  static const Buffer filling(64 << 10, std::byte{'x'});
   std::uint64_t connections = 0, fillings = 0;
   Instant now{};
-  for (Bytes rest(reinterpret_cast<const std::byte*>(data), size); rest.size() >= 2;) {
-    const auto step = std::to_integer<unsigned>(rest[0]);
-    const Bytes sent = rest.subspan(2, std::min(std::to_integer<std::size_t>(rest[1]), rest.size() - 2));
-    rest = rest.subspan(2 + sent.size());
+  while (rest.size() >= 2) {
+    const auto [step, sent] = take_step(rest);
     auto& device = devices[step & 1];
     if (!device || device->closed()) device.emplace(sessions, ++connections, now);
     device->send(now, sent);
@@ -128,5 +136,28 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     notes.apply(sessions.take_changes());
   }
   check_stored(notes);
+}
+
+void fuzz_login(Bytes rest, bool neighbour) {
+  login_check::Site site(neighbour);
+  for (int steps = 0, fillings = 0; rest.size() >= 2 && steps < 32; ++steps) {
+    const auto [step, sent] = take_step(rest);
+    site.send(sent);
+    if ((step & 32) != 0 && fillings++ < 4) site.send(filling);
+    if ((step & 16) == 0) site.await_connack();
+    if ((step & 2) != 0) site.commit();
+    if ((step & 4) != 0) site.command();
+    if ((step & 8) != 0) break;
+  }
+  site.close_socket();
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  [[maybe_unused]] static const bool quiet = (log::start("fuzz", log::Level::error), true);
+  if (size == 0) return 0;
+  const Bytes steps(reinterpret_cast<const std::byte*>(data) + 1, size - 1);
+  (data[0] & 1) != 0 ? fuzz_login(steps, (data[0] & 2) != 0) : fuzz_sessions(steps);
   return 0;
 }

@@ -62,7 +62,8 @@ class SystemDirectFile final : public DirectFile {
   int descriptor_;  // SQLite locks only the database, so a second descriptor of the WAL releases no lock
 };
 
-// Holds back adjacent writes until anything else is done with the file, usually its sync. SQLite makes two for each page.
+// Holds back adjacent writes until anything else is done with the file, usually its sync. SQLite makes two for each
+// page.
 class SectorWal {
  public:
   SectorWal(sqlite3_file* plain, std::unique_ptr<DirectFile> direct, Duration lone_after)
