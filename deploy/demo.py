@@ -42,6 +42,7 @@ KEEPS = 'house-1'      # its devices keep an event until the agent confirms it
 COLUMN = 9             # characters; the table of progress has 11
 SECONDS = 75           # of events
 ENCORE = 10            # seconds more of events, as often as the build of the console and the queries needs
+ENCORE_SPEED = 10      # times the clock; at the profile's 300, unoptimised programs leave the compiler a third of two cores
 LIMIT = 75             # at most, from the devices' end until everything has arrived
 
 Sent = collections.namedtuple('Sent', 'made dropped')
@@ -175,14 +176,14 @@ class Demo:
             self.start_tools()
             time.sleep(0.1)
 
-    def play(self, site, seconds):
+    def play(self, site, seconds, *flags):
         kind = (['--resend', '1s', '--resend-most', '4s'] if site.agent_id == KEEPS else
                 ['--kind', 'numbered', '--quirks-reboot-per-million', '0'])  # a reboot loses what is in their memory
         if self.recorded:
             site.play('nordwijk', '--part', f'{site.k}/3', '--rate', '1200', '--rows', '200000', *kind,
                       *(part for file in self.args.data for part in ('--input', file)))
         else:
-            site.play('office', '--seed', str(site.k + 1), '--duration', f'{seconds}s', '--model-real-clock', *kind)
+            site.play('office', '--seed', str(site.k + 1), '--duration', f'{seconds}s', '--model-real-clock', *kind, *flags)
 
     def make_topics(self, names):
         from confluent_kafka.admin import AdminClient, NewTopic
@@ -238,10 +239,10 @@ class Demo:
 
     def play_on(self):
         if not self.earlier.made:
-            self.tell('the devices keep sending until the console and the queries are built')
+            self.tell('the devices keep sending, slowly, until the console and the queries are built')
         self.earlier, self.figures = self.sent(), {}
         for site in self.sites:
-            self.play(site, ENCORE)
+            self.play(site, ENCORE, '--speed', str(ENCORE_SPEED))
 
     def all_done(self):
         if any(site.devices.running() for site in self.sites):

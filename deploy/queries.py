@@ -41,9 +41,11 @@ class Queries:
             return 0
 
     def check(self, events: int, seconds: float = 60) -> None:
-        """Waits for the last windows, and prints their sum."""
-        until = time.monotonic() + seconds
+        """Waits for the last windows until their sum has stood still for `seconds`, and prints it."""
+        until, most = time.monotonic() + seconds, 0
         while (counted := self.counted()) < events and self.process.running() and time.monotonic() < until:
+            if counted > most:
+                until, most = time.monotonic() + seconds, counted
             time.sleep(0.2)
         print(f'streams: the windows of query events-per-site add up to {counted} of {events} events', flush=True)
         if counted != events:
