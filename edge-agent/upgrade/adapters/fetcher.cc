@@ -126,8 +126,8 @@ void Fetcher::order_came(std::string_view signed_text) {
   length_ = length_of(folder_.at("download"));
   pace_ = {};
   waits_.clear();
-  Status valid = check_order();
-  if (valid) valid = io::make_folder(folder_.path());  // It may have been deleted since the start.
+  Status valid = io::make_folder(folder_.path());  // It may have been deleted since the start.
+  if (valid) valid = check_order();
   if (valid) valid = write_order(folder_.at("order"), *taken_);
   valid ? tend(events_wait_) : refuse(valid.error().what);
 }
