@@ -23,3 +23,9 @@ add_dependencies(test_helpers sync_shim)
 target_compile_features(sync_shim PRIVATE cxx_std_20)
 target_link_libraries(sync_shim PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(sync_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+# Only ./run check runs these, on optimised programs. The preset quick builds one only when it is named.
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG STREQUAL "-O0")
+  set_target_properties(test_cloud-broker_partition test_edge-agent_adapters test_connect_lake_tables test_power_cuts
+    compat_gateway PROPERTIES EXCLUDE_FROM_ALL TRUE)
+endif()
