@@ -39,7 +39,7 @@ def rows(text):
     return [json.loads(line) for line in text.splitlines()]
 
 
-def side_by_side(work, items, at_once=8):
+def side_by_side(work, items, at_once=20):
     """Returns the results in the order of the items. Most probes only wait for their timeout."""
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         return list(pool.map(work, items))
@@ -244,10 +244,16 @@ class Probes(harness.TestCase):
         outcomes = side_by_side(lambda probe: self.command_is_whole(probe, timeout), probes)
         return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
 
-    def routes_that_are_whole(self):
-        probes = ROUTES + FIGURES
-        outcomes = side_by_side(self.route_is_whole, probes, CONSOLE_READERS)
-        return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
+    def begin_routes(self):
+        """Starts a console with a short timeout. Returns a future of the paths whose answers are whole."""
+        def whole_paths():
+            probes = ROUTES + FIGURES
+            outcomes = side_by_side(self.route_is_whole, probes, CONSOLE_READERS)
+            return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
+
+        self.start_console('2s')
+        self.await_devices()
+        return self.enterContext(concurrent.futures.ThreadPoolExecutor(1)).submit(whole_paths)
 
     def try_briefly(self, *commands):
         return side_by_side(lambda words: self.edgelog(words, '2s'), commands)
@@ -316,6 +322,7 @@ class Bucket(Probes):
         self.furnish_the_bucket()
         self.store.dead = True
         self.empty_the_cache()
+        routes = self.begin_routes()
         self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
         consume, query, alerts, status, *counts = self.try_briefly(
             'consume doors', 'query "SELECT n FROM doors"', 'alert list', 'status', *COUNTS)
@@ -327,9 +334,7 @@ class Bucket(Probes):
             self.assertRegex(done.stdout, f'{EVENTS + 1} events|an unknown number', done.args)
         self.assertFalse(self.erasure_is_stored('2s'))
         self.assertIn('doors', self.must('topic list'))
-        self.start_console('2s')
-        self.await_devices()
-        self.assertEqual(self.routes_that_are_whole(), [])
+        self.assertEqual(routes.result(), [])
         self.assertRegex(get(f'{self.console.url}/metrics', SECONDS)[1], r'(?m)^edgelog_unreadable_parts [1-9]')
         self.assertEqual([(one['title'], one['event_unreadable']) for one in self.ask('alarms?values=1')[1]['alarms']],
                          [('Smoke', True)])
@@ -418,14 +423,13 @@ class Leaderless(Probes):
         self.furnish('--replicas 1', 3)
         self.assertEqual(len(self.commands_that_are_whole(COMMANDS, '60s')), len(COMMANDS))
         self.stop_broker(self.cluster.leader('doors'))
+        routes = self.begin_routes()
         whole = self.commands_that_are_whole(COMMANDS, '2s')  # The latest events may be in the other partitions.
         self.assertEqual([words for words in whole if not words.startswith(('alert', 'device'))], [])
         self.assertFalse(self.erasure_is_stored('2s'))
         for done in self.try_briefly(*COUNTS):
             self.assertTrue('events' in done.stdout and not re.search(r'\d events', done.stdout), done)
-        self.start_console('2s')
-        self.await_devices()
-        self.assertEqual([path for path in self.routes_that_are_whole() if not path.startswith(('al', 'devices'))], [])
+        self.assertEqual([path for path in routes.result() if not path.startswith(('al', 'devices'))], [])
 
 
 class AuditRoute(harness.TestCase):
