@@ -6,6 +6,9 @@ from pathlib import Path
 
 TRIPLETS = {'amd64': 'x86_64-linux-gnu', 'arm64': 'aarch64-linux-gnu', 'armhf': 'arm-linux-gnueabihf'}
 LOADED_LATE = ('libargon2.so.1',)  # by common/sasl/password_file.cc
+# A name look-up loads the machine's modules that /etc/nsswitch.conf names. They may need these parts of glibc, and the
+# machine's own parts crash with another version of it.
+GLIBC_PARTS = ('libdl.so.2', 'libpthread.so.0', 'libresolv.so.2', 'librt.so.1')
 # The modules of iconv for what devices send. All of them would take another 6 MB.
 CHARSETS = re.compile(r'ISO8859-\d+|CP125\d|KOI8-[RU]|IBM(437|850|852|866|874)|MACINTOSH|TIS-620'
                       r'|GBK|GB18030|EUC-CN|BIG5|SJIS|CP932|EUC-JP|EUC-KR|UHC')
@@ -14,7 +17,7 @@ COMPILED_IN = ('libcli11-dev', 'nlohmann-json3-dev')  # debian/copyright names t
 NOTICE = """\
 This archive has unchanged files of the Debian packages below. Each has its notice in this folder, and the licences that
 those notices name are in common/. Each source package is at https://snapshot.debian.org/package/SOURCE/VERSION/.
-You may replace any library in lib/ with your own build of it.
+You may replace any library in lib/ with your own build of it. Before you run install, renew its line in SHA256SUMS.
 
 PACKAGE SOURCE VERSION
 """
@@ -80,7 +83,7 @@ def needed_by(program: Path, processor: str) -> dict[str, bytes]:
     """Returns the files by their names in the archive."""
     folder = Path('/usr/lib', TRIPLETS[processor])
     charsets, modules = charset_list(folder / 'gconv')
-    libraries = with_dependencies(linked_names(program) | modules | set(LOADED_LATE), folder, folder / 'gconv')
+    libraries = with_dependencies(linked_names(program) | modules | {*LOADED_LATE, *GLIBC_PARTS}, folder, folder / 'gconv')
     # The process gets the name of the file that was executed, and that is the loader.
     files = {'lib/edgelog-agent' if path.name.startswith('ld-linux') else f'lib/{path.relative_to(folder)}': path.read_bytes()
              for path in libraries}

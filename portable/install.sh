@@ -4,9 +4,9 @@ set -eu
 umask 022
 PATH=$PATH:/usr/sbin:/sbin
 source=$(dirname "$(readlink -f "$0")")
-. "$source/share/storage.sh"
 home=/opt/edgelog-agent user=edgelog-agent
 unit=/usr/local/lib/systemd/system/edgelog-agent.service init=/etc/init.d/edgelog-agent
+kept_by_sysupgrade=/lib/upgrade/keep.d/edgelog-agent
 
 usage() {
   cat <<T
@@ -39,7 +39,7 @@ else
   manager=none link=/usr/bin/edgelog-agent
 fi
 
-control() {  # control start|stop|disable
+control() {  # control start|stop|enable|disable
   case "$manager" in
     systemd) [ ! -e "$unit" ] || systemctl --quiet "$1" edgelog-agent ;;
     procd) [ ! -e "$init" ] || "$init" "$1" ;;
@@ -54,14 +54,16 @@ is_running() {
   esac
 }
 
-# An enabled service that is down has failed, and the new version may be the remedy.
-should_run() {
-  is_running || case "$manager" in
+is_enabled() {
+  case "$manager" in
     systemd) systemctl --quiet is-enabled edgelog-agent 2>/dev/null ;;
     procd) [ -e "$init" ] && "$init" enabled ;;
     *) false ;;
   esac
 }
+
+# After --remove, or a router's firmware upgrade, the data of an enrolled site is there without a service.
+has_lost_service() { [ "$manager" != none ] && [ ! -e "$unit" ] && [ ! -e "$init" ] && [ -d "$data/enrolment" ]; }
 
 # procd returns before the process has ended.
 stop_service() {
@@ -79,13 +81,47 @@ write_service() {
       mkdir -p "${unit%/*}"
       case "$data" in /home/* | /root/*) homes=read-only ;; *) homes=yes ;; esac
       sed -e "s|@DATA@|$data|g" -e "s|^ProtectHome=.*|ProtectHome=$homes|" "$home/share/edgelog-agent.service" >"$unit"
+      # Before version 239, systemd does not know the group @system-service, and would forbid nearly every call.
+      [ "$(systemctl --version | awk 'NR == 1 { print int($2) }')" -ge 239 ] || sed -i '/^SystemCall/d' "$unit"
       systemctl daemon-reload
       ;;
-    procd) cp "$home/share/edgelog-agent.init" "$init" ;;
+    procd)
+      cp "$home/share/edgelog-agent.init" "$init"
+      # A firmware upgrade erases all files that no such list names.
+      [ ! -d "${kept_by_sysupgrade%/*}" ] || printf '%s\n' "${config%/*}/" "$kept_by_sysupgrade" >"$kept_by_sysupgrade"
+      ;;
   esac
 }
 
 # ---- the steps ----------------------------------------------------------------------------------------------------
+check_archive() {
+  found=$(cd "$source" && sha256sum -c SHA256SUMS 2>&1) ||
+    refuse "$source is damaged or incomplete ($(echo "$found" | sed -n '/: OK$/!{p;q;}')). Unpack the archive again"
+}
+
+# Upgrades and --remove delete the program's folder.
+keep_data_out_of_home() {
+  case "$(real_path "$data")/" in
+    "$(real_path "$home")"/* | "$(real_path "$home")".new/* | "$(real_path "$home")".old/*)
+      refuse "the data folder $data would be deleted with the program. Move it out of $home, and set data in $config" ;;
+  esac
+}
+
+real_path() {  # real_path FOLDER; it need not exist
+  if [ -e "$1" ]; then readlink -f "$1"; else echo "$(real_path "$(dirname "$1")" | sed 's|/$||')/${1##*/}"; fi
+}
+
+# OpenWrt has no command with which to try it as the agent's user.
+check_way_to_data() {
+  above=$(existing_part "$(dirname "$(real_path "$data")")")
+  while [ "$above" != / ]; do
+    case "$(ls -dn "$above")" in
+      ?????????[xt]*) above=$(dirname "$above") ;;
+      *) refuse "other users cannot enter $above, so the user $user could not reach $data. Name another folder" ;;
+    esac
+  done
+}
+
 choose_data() {
   if [ -e "$config" ]; then
     [ -z "$data" ] || [ "$data" = "$(configured_data)" ] ||
@@ -100,6 +136,11 @@ choose_data() {
     [!/]* | *[!A-Za-z0-9/._-]*) refuse "the data folder is \"$data\": expected a full path of letters, digits and / . _ -" ;;
   esac
   ! is_in_memory "$data" || refuse "$data is in memory, so a reboot would lose events. Name a folder on a disk with --data DIR"
+  case "$(real_path "$data")/" in
+    /tmp/* | /var/tmp/*) refuse "$data is among temporary files, which the machine deletes. Name another folder with --data DIR" ;;
+  esac
+  keep_data_out_of_home
+  [ -e "$config" ] || check_way_to_data
   # The folder is given to the agent's user, so it must not be one that others use, such as the top of a disk.
   [ -z "$(ls -A "$data/" 2>/dev/null)" ] || [ -e "$data/agent.db" ] || [ -d "$data/enrolment" ] ||
     [ "$(ls -dn "$data/" | awk '{ print $3 }')" = "$(id -u "$user" 2>/dev/null)" ] ||
@@ -109,19 +150,37 @@ choose_data() {
 check_machine() {
   [ ! -e /usr/bin/edgelog-agent ] || [ -L /usr/bin/edgelog-agent ] ||
     refuse "a package has installed /usr/bin/edgelog-agent. Upgrade that package, or remove it first"
+  [ ! -e "$link" ] || [ -L "$link" ] ||
+    refuse "$link is installed from source, and its service has another user. Upgrade it from source or with the package"
   ! is_in_memory "$home" || refuse "$home is in memory, so the agent would be gone after a reboot. Make /opt writable on a disk"
+}
+
+# The archive may have been unpacked over an older one, so only its own files are taken.
+copy_files() {
+  { echo - SHA256SUMS; cat "$source/SHA256SUMS"; } | while read -r _ name; do
+    target=$home.new/$name
+    { [ -d "${target%/*}" ] || mkdir -p "${target%/*}"; } && cp "$source/$name" "$target" || exit 1
+  done
 }
 
 # The copy is tried before it replaces anything.
 copy_program() {
   rm -rf "$home.new"
   trap 'rm -rf "$home.new"' EXIT
-  mkdir -p "${home%/*}"
-  cp -R "$source" "$home.new" ||
+  copy_files ||
     refuse "${home%/*} needs $(du -sk "$source" | awk '{ print int($1 / 1024) + 1 }') MiB of free, writable space"
   chmod -R u=rwX,go=rX "$home.new"
-  version=$("$home.new/bin/edgelog-agent" --version) ||
-    refuse "this archive is for $(sed -n 's/^processor=//p' "$source/release"), and does not run on this machine ($(uname -m))"
+  version=$("$home.new/bin/edgelog-agent" --version) || refuse "$(why_it_does_not_run)"
+}
+
+why_it_does_not_run() {
+  processor=$(sed -n 's/^processor=//p' "$source/release")
+  case "$processor:$(uname -m)" in
+    armhf:armv7*) need="a floating-point unit, pages of 4 KiB, and ${home%/*} mounted without noexec" ;;
+    amd64:x86_64 | arm64:aarch64) need="${home%/*} mounted without noexec" ;;
+    *) need="that processor" ;;
+  esac
+  echo "this archive for $processor does not run on this machine ($(uname -m)). It needs $need"
 }
 
 add_user() {
@@ -169,6 +228,12 @@ replace_program() {
   ln -sf "$home/bin/edgelog-agent" "$link"
 }
 
+warn_of_small_disk() {
+  free=$(df -Pk "$data/" 2>/dev/null | awk 'NR == 2 { print int($4 / 1024) }')
+  [ "${free:-1024}" -ge 1024 ] || grep -q '^[[:space:]]*log_bytes_max' "$config" ||
+    echo "Only $free MiB are free there, so a long outage would fill that disk. Prefer a larger one, or set log_bytes_max."
+}
+
 install_agent() {
   check_machine
   choose_data
@@ -176,8 +241,9 @@ install_agent() {
   add_user
   make_data
   write_config
-  restart=false
-  if should_run; then restart=true; stop_service; fi
+  start=""
+  # An enabled service that is down has failed, and the new version may be the remedy.
+  if is_running || is_enabled; then start=Restarted; stop_service; elif has_lost_service; then start=Started; fi
   # Only now: a running agent could swap a folder for a link, which BusyBox's chown would enter. A file that stays
   # root's is named by chown, and is no reason to leave the service stopped.
   chown -hR "$user:$user" "$data/" || true
@@ -185,11 +251,15 @@ install_agent() {
   write_service
   sync
   echo "Installed $version into $home. Its settings are in $config, and its events wait in $data."
-  if $restart; then
+  warn_of_small_disk
+  if [ -n "$start" ]; then
+    [ "$start" = Restarted ] || control enable
     { control start && sleep 3 && is_running; } || fail "the service does not start: see \`$log\`"
-    echo "Restarted the service edgelog-agent."
+    echo "$start the service edgelog-agent."
   elif [ ! -d "$data/enrolment" ]; then
     echo "Next, run as root, with the code from \`edgelog agent invite NAME\` on a server: $link enrol CODE --listen"
+  elif [ "$manager" != none ]; then
+    echo "The service edgelog-agent was stopped and disabled, and stays so."
   fi
   [ "$manager" != none ] || echo "Neither systemd nor procd runs here, so nothing starts or restarts the agent." \
     "Have this machine's init keep $home/bin/edgelog-agent-service running, as the user $user."
@@ -197,11 +267,13 @@ install_agent() {
 
 remove_agent() {
   [ -d "$home" ] || refuse "there is no $home"
+  data=$(configured_data 2>/dev/null) || true
+  case "$data" in /*) keep_data_out_of_home ;; esac
   # A package that was installed later has moved the link and the unit away, and its service goes on.
   if [ -L "$link" ]; then
     stop_service
     control disable
-    rm -f "$link" "$unit" "$init"
+    rm -f "$link" "$unit" "$init" "$kept_by_sysupgrade"
     [ "$manager" != systemd ] || systemctl daemon-reload
   fi
   rm -rf "$home"
@@ -218,4 +290,6 @@ case "$#:${1:-}" in
 esac
 [ "$(id -u)" = 0 ] || refuse "this needs root: use sudo"
 cd /
+[ "$action" = remove_agent ] || check_archive
+. "$source/share/storage.sh"
 $action

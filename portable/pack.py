@@ -7,6 +7,7 @@ The libraries come from this machine's Debian. The same inputs give the same byt
 """
 import argparse
 import gzip
+import hashlib
 import io
 import re
 import subprocess
@@ -61,19 +62,21 @@ def stripped(program: Path, processor: str) -> bytes:
         return copy.read_bytes()
 
 
-def contents(program: Path, processor: str, strip: bool) -> Files:
+def contents(program: Path, processor: str, release: bytes, strip: bool) -> Files:
     code = program.read_bytes()
     if not code.startswith(ELF):  # a script, with which tests imitate a version that fails
-        return {'bin/edgelog-agent': code}
-    return {**own_files(), **debian_files.needed_by(program, processor),
-            'libexec/edgelog-agent': stripped(program, processor) if strip else code}
+        return {'release': release, 'bin/edgelog-agent': code}
+    files = {'release': release, **own_files(), **debian_files.needed_by(program, processor),
+             'libexec/edgelog-agent': stripped(program, processor) if strip else code}
+    sums = ''.join(f'{hashlib.sha256(data).hexdigest()}  {name}\n' for name, data in sorted(files.items()))
+    return {**files, 'SHA256SUMS': sums.encode()}
 
 
-def as_tar(release: str, files: Files) -> bytes:
+def as_tar(files: Files) -> bytes:
     """Returns a ustar without links, owners or times. The file `release` comes first, for readers that want only that."""
     tar, folders = io.BytesIO(), {PurePosixPath()}
     with tarfile.open(fileobj=tar, mode='w', format=tarfile.USTAR_FORMAT) as archive:
-        for name, data in [('release', release.encode()), *sorted(files.items())]:
+        for name, data in sorted(files.items(), key=lambda file: (file[0] != 'release', file[0])):
             for folder in reversed((TOP / name).parents):
                 if folder not in folders:
                     folders.add(folder)
@@ -101,8 +104,8 @@ def main() -> None:
     processor = args.processor or output_of('dpkg', '--print-architecture')
     version = args.version or re.findall(r'project\(edgelog VERSION ([\d.]+)', (ROOT / 'CMakeLists.txt').read_text())[0]
     built = int(output_of(ROOT / 'debian/build.sh', '--time')) if args.built is None else args.built
-    tar = as_tar(f'format=1\nversion={version}\nbuilt={built}\nprocessor={processor}\n',
-                 contents(program, processor, strip=not args.quick))
+    release = f'format=1\nversion={version}\nbuilt={built}\nprocessor={processor}\n'
+    tar = as_tar(contents(program, processor, release.encode(), strip=not args.quick))
     args.out.mkdir(parents=True, exist_ok=True)
     archive = args.out / f'edgelog-agent-{version}-linux-{processor}.tar.gz'
     draft = archive.with_suffix('.new')

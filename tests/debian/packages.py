@@ -5,7 +5,7 @@
   cluster      docs/cluster.md: a server with data grows to three; the first is lost and replaced
   upgrade      docs/upgrade.md: an installation from source of the last release, with data and a backlog
   arm64        the site's agent is the cross-compiled one, under qemu-user
-  archive      docs/install.md: the site's agent is that of the archive; it is upgraded, and then replaced by the package
+  archive      docs/install.md: the site's agent is that of the archive; it is upgraded, moved, and replaced by the package
   bacnet       docs/mappings.md: from a thermostat on BACnet to the log, with edgelog-bacnet as a service
 """
 import argparse
@@ -400,6 +400,7 @@ def archive(base, packages, agent):
         site.receive([agent, *packages])
         site.type('sudo apt install mosquitto-clients')
         code = re.search(r'EL1-\S+', server.type('sudo edgelog agent invite site-1'))[0]
+        assert 'temporary' in site.refusal(f'{commands[0]}; {commands[1]} --data /var/tmp/events')
         told = site.type('\n'.join(commands).replace('EL1-...', code))
         events = Events(login='-u devices -P ' + re.search(r'password +(\w+)', told)[1])
 
@@ -417,7 +418,13 @@ def archive(base, packages, agent):
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
         assert 'Restarted the service' in site.type('sudo edgelog-agent/install')
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
-        site.type('sudo apt install ./edgelog-agent_*.deb')
+
+        site.type('sudo /opt/edgelog-agent/install --remove; sudo mv /var/lib/edgelog-agent /srv/events; '
+                  'sudo sed -i s,/var/lib/edgelog-agent,/srv/events, /etc/edgelog/agent.toml')
+        assert 'Started the service' in site.type('sudo edgelog-agent/install')
+        send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
+
+        site.type('sudo useradd edgelog; sudo apt install ./edgelog-agent_*.deb')
         assert 'a package has installed' in site.refusal('sudo edgelog-agent/install')
         site.type('sudo /opt/edgelog-agent/install --remove')
         send_and_check('/usr/bin/edgelog-agent')

@@ -10,6 +10,7 @@ import shutil
 import struct
 import subprocess
 import sys
+import tarfile
 import tempfile
 from datetime import UTC, datetime
 from pathlib import Path
@@ -31,6 +32,7 @@ AUGUST_2040 = 2_227_392_000
 STOPPED_CLOCK = f'''#include <time.h>
 int clock_gettime(clockid_t id, struct timespec *at) {{ *at = (struct timespec){{{AUGUST_2040}}}; return 0; }}
 '''
+ON_LOAD = '#include <unistd.h>\n__attribute__((constructor)) static void loaded(void) {{ {}; }}\n'
 # On ARMv7, glibc has these for old programs, and others with "64" in their names for those that work past 2038 and 2 GiB.
 NARROW_CALLS = {'time', 'clock_gettime', 'gettimeofday', 'gmtime', 'gmtime_r', 'localtime', 'localtime_r', 'mktime', 'timegm',
                 'pthread_cond_timedwait', 'sem_timedwait', 'stat', 'fstat', 'lstat', 'stat64', 'fstat64', 'lstat64', 'statvfs',
@@ -51,19 +53,40 @@ def await_ready(site):
     harness.until(lambda: ready(ADMIN) and port_answers(1883), site.log, SECONDS)
 
 
+def add_older_glibc(site, processor):
+    """The machine has a module for name look-ups, which needs a libpthread. The machine's one ends any other glibc."""
+    module = ON_LOAD.format('write(2, "the module is loaded\\n", 21)')
+    (site.root / 'lib/libnss_old.so.2').write_bytes(
+        router.compile_library(processor, module, '-Wl,--no-as-needed', '-l:libpthread.so.0'))
+    (site.root / 'lib/libpthread.so.0').write_bytes(router.compile_library(processor, ON_LOAD.format('_exit(127)')))
+    site.write('/etc/nsswitch.conf', 'hosts: files old resolve [!UNAVAIL=return] dns\n')
+
+
+def check_refusals(site, install):
+    site.type('mkdir /tmp/upper /tmp/work /mnt; mount -t overlay -o lowerdir=/etc,upperdir=/tmp/upper,workdir=/tmp/work x /mnt')
+    site.type('mkdir -p /home/owner; chmod 700 /home/owner')
+    for data, reason in {'/var/lib/edgelog': 'is in memory', '/mnt/edgelog': 'is in memory', '/etc': 'has other files',
+                         '/opt/edgelog-agent/data': 'would be deleted', '/home/owner/a/b': 'cannot enter /home/owner,'}.items():
+        assert reason in site.type(f'{install} --data {data}', code=2)
+    site.type('echo >edgelog-agent/share/zoneinfo/UTC')
+    assert 'share/zoneinfo/UTC: FAILED' in site.type(install, code=2)
+    site.type('[ ! -e /opt ]; [ ! -e /etc/edgelog ]')
+
+
 def install_and_enrol(site, server):
     """Types the commands of the manual. Returns the devices' password."""
     (_, commands), *_ = blocks('install.md', 'A site on any Linux')
     unpack, install, enrol = (command.removeprefix('sudo ') for command in commands)
     site.type(unpack)
-    assert 'is in memory' in site.type(f'{install} --data /var/lib/edgelog', code=2)
-    site.type('mkdir /tmp/upper /tmp/work /mnt; mount -t overlay -o lowerdir=/etc,upperdir=/tmp/upper,workdir=/tmp/work x /mnt')
-    assert 'is in memory' in site.type(f'{install} --data /mnt/edgelog', code=2)
-    assert 'has other files' in site.type(f'{install} --data /etc', code=2)
-    site.type('[ ! -e /opt ]; [ ! -e /etc/edgelog ]')
+    check_refusals(site, install)
+    site.type(f'touch edgelog-agent/lib/libolder.so.1; {unpack}')
     assert DATA in site.type(install)
+    with tarfile.open(*site.root.glob('root/*.tar.gz')) as archive:
+        packed = {entry.name: entry.mode for entry in archive}
+    opt = site.root / 'opt'
+    assert {str(path.relative_to(opt)): path.stat().st_mode & 0o7777 for path in opt.rglob('*')} == packed
     told = site.type(enrol.replace('EL1-...', server.run('invite', 'house-1', '--site', 'nordwijk', '--code-only')))
-    assert f'Connected to {SERVER}:' in told and 'Started the service' in told, told
+    assert f'Connected to {SERVER}:' in told and 'Started the service' in told and 'the module is loaded' in told, told
     await_ready(site)
     site.type(f'{SERVICE} enabled')
     assert site.type('grep ^Uid /proc/$(cat /tmp/procd/pid)/status').split()[1:] == ['998'] * 4
@@ -95,9 +118,7 @@ def check_past_2038(site):
         symbols = subprocess.run(['readelf', '--dyn-syms', '--wide', path], capture_output=True, text=True, check=True).stdout
         narrow = NARROW_CALLS.intersection(re.findall(r' UND (\w+)', symbols))
         assert not narrow, f'{path.name} calls {narrow}'
-    subprocess.run(['chroot', router.TOOLS, 'arm-linux-gnueabihf-gcc', '-shared', '-fPIC', '-o', '/tmp/clock.so', '-xc', '-'],
-                   input=STOPPED_CLOCK, text=True, check=True)
-    shutil.move(router.TOOLS / 'tmp/clock.so', site.root / 'root')
+    (site.root / 'root/clock.so').write_bytes(router.compile_library('armhf', STOPPED_CLOCK))
     printed = site.type('echo /root/clock.so >/etc/ld.so.preload; touch -t 204007010000 t.toml; '
                         'edgelog-agent try --mapping ./t.toml; rm /etc/ld.so.preload', b'a {"at":"2040-07-01T12:00:00"}\n')
     assert trusted_time(2040, 3) in printed, printed
@@ -129,8 +150,13 @@ def deliver_house(site, server, args, folder, password):
         '127.0.0.1:1883', '--admin', '127.0.0.1:0', '--user', 'devices', '--password-file',
         write_text(folder / 'password', password), '--rate', 5000, *(['--rows', args.rows] if args.rows else []),
         *(word for file in files for word in ('--input', file))], folder / 'devices.log').start()
-    wait_until(lambda: database.stat().st_size > grown, 'events wait beyond 4 GiB', SECONDS, [devices])
+    harness.until(lambda: database.stat().st_size > grown or devices.child.poll() is not None, devices.tail, SECONDS)
     site.type('kill -9 $(cat /tmp/procd/pid)')
+    if database.stat().st_size == grown:  # A few rows fit into the WAL, which a clean stop moves into the file.
+        site.type(f'{SERVICE} restart')
+        harness.until(lambda: port_answers(1883), site.log, SECONDS)
+        site.type(f'{SERVICE} restart')
+    assert database.stat().st_size > grown, f'no event waits beyond 4 GiB\n{devices.tail()}'
     server.gateway.start()
     assert devices.child.wait(10 * SECONDS) == 0, devices.tail()
     return files
@@ -144,9 +170,13 @@ def verify(site, files, rows):
                     'nordwijk', '--limit', str(rows), '--house', *files], check=True)
 
 
-def check_upgrade_and_removal(site):
+def check_upgrade(site):
+    """The name server is not yet known at the restart, as when a router boots."""
     before = site.type(f'echo \'{ARGON2_USER}\' >>{DATA}/mqtt.users; cat {CONFIG} /etc/passwd')
+    site.write('/etc/resolv.conf', 'nameserver 127.0.0.2\n')
     assert 'Restarted the service' in site.type('edgelog-agent/install')
+    harness.until(lambda: 'resolve' in site.log(), site.log, SECONDS)
+    site.write('/etc/resolv.conf', 'nameserver 127.0.0.1\n')
     await_ready(site)
     assert site.type(f'cat {CONFIG} /etc/passwd') == before
     for password, accepted in (('password', True), ('wrong', False)):
@@ -154,11 +184,40 @@ def check_upgrade_and_removal(site):
                               capture_output=True, timeout=SECONDS, check=False)
         assert (done.returncode == 0) == accepted, f'{done}\n{site.log()}'
 
+
+def check_firmware_upgrade(site):
+    """It keeps the listed files, and the data is on a disk."""
+    listed = '/lib/upgrade/keep.d/edgelog-agent'
+    assert site.type(f'cat {listed}').split() == ['/etc/edgelog/', listed]
+    site.type(f'{SERVICE} stop; rm -r /opt /usr/bin/edgelog-agent {SERVICE} /etc/rc.d')
+    assert 'Started the service' in site.type('edgelog-agent/install')
+    site.type(f'{SERVICE} enabled')
+    await_ready(site)
+
+
+def check_removal(site):
     site.type(f'{SERVICE} stop; mkdir -m 777 /var/data; sed -i "s|^data = .*|data = \'/var/data\'|" {CONFIG}; {SERVICE} start')
     harness.until(lambda: '/var/data is in memory' in site.log(), site.log, SECONDS)
+    site.type(f'sed -i s,/var/data,/opt/edgelog-agent/data, {CONFIG}')
+    assert 'would be deleted' in site.type('/opt/edgelog-agent/install --remove', code=2)
+    site.type(f'sed -i s,/opt/edgelog-agent/data,/var/data, {CONFIG}')
     site.type('/opt/edgelog-agent/install --remove')
     assert site.type('ls /opt/ /etc/init.d/ /etc/rc.d/ /usr/bin/ /var/data/ | grep -v -e : -e "^$"', code=1) == ''
     site.type(f'ls {CONFIG} {DATA}/agent.db')
+
+
+def check_old_systemd_and_small_disk(site):
+    """Functions imitate both, since this shell prefers its own applets to any script."""
+    site.type(f'mkdir -p /run/systemd/system; sed -i s,/var/data,{DATA}, {CONFIG}')
+    unit = '/usr/local/lib/systemd/system/edgelog-agent.service'
+    site.write(unit, '')
+    for version, filters in (239, True), (237, False):
+        told = site.type('sh -c "$(cat)" edgelog-agent/install', f'''
+            df() {{ echo Filesystem; echo overlay 51200 10240 40960 20% /; }}
+            systemctl() {{ case "$*" in --version) echo systemd {version} ;; *is-*) false ;; esac; }}
+            . "$0"'''.encode())
+        assert 'stays so' in told and 'Only 40 MiB are free' in told, told
+        assert ('SystemCallFilter=' in site.type(f'cat {unit}')) == filters
 
 
 def try_archive(archive, args):
@@ -169,12 +228,16 @@ def try_archive(archive, args):
         server = start_server(args.bin, folder, stack)
         site = stack.enter_context(router.Router(folder, args.processor))
         shutil.copy(archive, site.root / 'root')
+        add_older_glibc(site, args.processor)
         password = install_and_enrol(site, server)
         check_zones_and_charsets(site)
         if args.processor == 'armhf':
             check_past_2038(site)
         verify(site, deliver_house(site, server, args, folder, password), args.rows)
-        check_upgrade_and_removal(site)
+        check_upgrade(site)
+        check_firmware_upgrade(site)
+        check_removal(site)
+        check_old_systemd_and_small_disk(site)
 
 
 def main():

@@ -6,6 +6,7 @@ import shutil
 import socket
 import struct
 import subprocess
+import tempfile
 import threading
 from pathlib import Path
 
@@ -15,8 +16,9 @@ from tests.support import harness
 
 TOOLS = harness.ROOT / 'build/chroots/debian13-portable'  # ./run package --portable has put a static BusyBox and QEMU there.
 # The installer may use no others, since OpenWrt has no stat, install, realpath, adduser or su.
-APPLETS = ('sh', 'awk', 'cat', 'chmod', 'chown', 'cp', 'dirname', 'du', 'env', 'grep', 'gzip', 'id', 'kill', 'ln', 'ls', 'mkdir',
-           'mount', 'mv', 'readlink', 'rm', 'rmdir', 'sed', 'sleep', 'sync', 'tail', 'tar', 'touch', 'uname')
+APPLETS = ('sh', 'awk', 'cat', 'chmod', 'chown', 'cp', 'df', 'dirname', 'du', 'env', 'grep', 'gzip', 'id', 'kill', 'ln', 'ls',
+           'mkdir', 'mount', 'mv', 'readlink', 'rm', 'rmdir', 'sed', 'sha256sum', 'sleep', 'sync', 'tail', 'tar', 'touch',
+           'uname')
 EMULATORS = {'armhf': ('qemu-arm', 40), 'arm64': ('qemu-aarch64', 183)}  # with the processor's number in an ELF header
 BOOT = '''root=$1 emulator=$2
 if [ -n "$emulator" ]; then
@@ -32,6 +34,15 @@ exec chroot "$root" /bin/sh -c 'touch /booted; cat; exit'  # It ends with the te
 '''
 
 
+def compile_library(processor, source, *flags):
+    """Returns the bytes of a shared library of that C code."""
+    triplet = {'amd64': 'x86_64-linux-gnu', 'arm64': 'aarch64-linux-gnu', 'armhf': 'arm-linux-gnueabihf'}[processor]
+    with tempfile.NamedTemporaryFile(dir=TOOLS / 'tmp') as made:
+        subprocess.run(['chroot', TOOLS, f'{triplet}-gcc', '-shared', '-fPIC', '-o', f'/tmp/{Path(made.name).name}', '-xc', '-',
+                        *flags], input=source, text=True, check=True)
+        return Path(made.name).read_bytes()
+
+
 def can_emulate():
     """Linux lets a user namespace mount its own binfmt_misc since 6.7."""
     return subprocess.run(['unshare', '--map-root-user', '--mount', 'mount', '-t', 'binfmt_misc', 'none', '/mnt'],
@@ -43,7 +54,7 @@ class Router:
 
     def __init__(self, folder, processor):
         self.root = folder / 'root'
-        for name in ('bin', 'proc', 'tmp', 'etc/init.d', 'root', 'dev', '../binfmt'):
+        for name in ('bin', 'proc', 'tmp', 'etc/init.d', 'lib/upgrade/keep.d', 'root', 'dev', '../binfmt'):
             (self.root / name).mkdir(parents=True)
         shutil.copy(TOOLS / 'usr/bin/busybox', self.root / 'bin')
         shutil.copy(Path(__file__).with_name('rc.common'), self.root / 'etc')
@@ -88,6 +99,9 @@ class Router:
         got, printed = self.attempt(script, stdin)
         assert got == code, f'{script}\nexit code {got}\n{printed}\n{self.log()}'
         return printed
+
+    def write(self, path, text):
+        write_text(self.root / path[1:], text).chmod(0o644)
 
     def log(self):
         return self.attempt('tail -n 20 /tmp/agent.log')[1]
