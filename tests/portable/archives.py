@@ -208,7 +208,7 @@ def check_removal(site):
 
 def check_old_systemd_and_small_disk(site):
     """Functions imitate both, since this shell prefers its own applets to any script."""
-    site.type(f'mkdir -p /run/systemd/system; sed -i s,/var/data,{DATA}, {CONFIG}')
+    site.type(f'mkdir -p /run/systemd/system; sed -i -e s,/var/data,{DATA}, -e /^log_bytes_max/d {CONFIG}')
     unit = '/usr/local/lib/systemd/system/edgelog-agent.service'
     site.write(unit, '')
     for version, filters in (239, True), (237, False):
