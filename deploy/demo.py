@@ -232,7 +232,7 @@ class Demo:
             if time.monotonic() - shown >= (1 if self.live else 5):
                 shown = time.monotonic()
                 self.show()
-            if not plan and not self.args.keep and self.all_done():
+            if not plan and not self.args.keep and self.tools.started and self.all_done():
                 break
             time.sleep(0.1)
         self.show()

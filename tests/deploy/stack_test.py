@@ -270,7 +270,7 @@ class Demo(unittest.TestCase):
     def test_its_devices_send_until_the_build_has_ended(self):
         slow = ("import sys, demo, demo_tools; "
                 "demo_tools.Tools.begin_build = lambda tools: setattr(tools.build, 'command', ['sh', '-c', WAIT]) or tools.build.start(); "
-                "play_on = demo.Demo.play_on; "
+                "demo.ENCORE = 2; play_on = demo.Demo.play_on; "
                 "demo.Demo.play_on = lambda self: (play_on(self), open(GO, 'w').close()); "
                 "sys.exit(demo.main())")
         with tempfile.TemporaryDirectory() as folder:
