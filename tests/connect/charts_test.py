@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 
 import base_port
 from confluent_kafka import Consumer, Producer
+from procs import write_text
 
 from tests.compat.secured import SecuredBroker
 from tests.connect.databases import Postgres, find_postgres
@@ -55,7 +56,10 @@ class Dashboard(harness.TestCase):
 
     def start_pipeline(self):
         self.postgres.sql('CREATE ROLE grafana')
-        self.start('streams', self.bin / 'edgelog-streams', '--brokers', self.world.brokers, '--queries', BUILDINGS / 'queries',
+        queries = self.folder / 'queries'
+        for file in (BUILDINGS / 'queries').iterdir():  # The test does not wait half a minute for the current hour.
+            write_text(queries / file.name, file.read_text().replace('early = "30s"', 'early = "1s"'))
+        self.start('streams', self.bin / 'edgelog-streams', '--brokers', self.world.brokers, '--queries', queries,
                    '--data', self.folder / 'streams', '--admin', f'127.0.0.1:{harness.free_port()}')
         sink = re.search(r'```toml\n(.*?)```', (harness.ROOT / 'docs/charts.md').read_text(), re.S)[1]
         (self.world.folder / 'postgres.password').write_text('SECRET\n')
