@@ -92,8 +92,10 @@ class Building(Installation):
         return [json.loads(value)['setpoint_c'] for key, value, _ in self.read('climate') if key == f'ams/{device}']
 
     def pass_marker(self):
-        """Commands keep their order, so the site has dealt with all earlier ones when this returns."""
+        """Commands keep their order, so the thermostats have got all earlier ones when this returns."""
+        before = self.thermostats.setpoints('office-marker')
         assert self.outcome(self.command('office-marker', 20))['outcome'] == 'published'
+        until(lambda: self.thermostats.setpoints('office-marker') != before, 'the thermostats have the marker')
 
     @contextlib.contextmanager
     def offline(self):
@@ -157,6 +159,7 @@ class Daily(BuildingTest):
         self.assertIn('not for commands', run('send', 'climate', 'ams/office-2', '{"setpoint":18}', code=1).stderr)
         for words in (['office-2', '{}'], ['ams/office-2', 'setpoint=18'], ['ams/office-2']):
             run('send', 'setpoints', *words, code=2)
+        self.world.pass_marker()
         self.assertEqual(self.world.thermostats.setpoints('office-2'), [18])
 
     def test_after_an_outage_only_what_has_not_expired_is_published(self):

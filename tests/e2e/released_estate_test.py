@@ -125,7 +125,8 @@ class Cloud(Sample):
         check_views()  # before anything is stored
         self.addCleanup(start_watch(self.bin, self.folder, self.address).stop)
         until(lambda: len(self.seen('devices?text=of-', 'viewer-4')['devices']) == 1, 'the device of a2 is listed')
-        self.assertIn('"origin":"upgrade"', self.edgelog('consume', 'edgelog.watch', '--key', 'serves/a2/north', '--values'))
+        self.assertIn('"origin":"upgrade"', until(
+            lambda: self.edgelog('consume', 'edgelog.watch', '--key', 'serves/a2/north', '--values'), 'its site is recorded'))
         check_views()
 
     def test_the_alarm_the_device_the_viewer_and_the_trail_are_kept(self):
@@ -188,4 +189,5 @@ class Workers(Sample):
                      '--url', self.folder / 'bucket')
         self.assertEqual(len(self.rows('consume', 'earlier')), 100)
         self.start_connect('entries', 'earlier')
-        self.assertEqual(until(lambda: self.lake_rows('earlier'), 'the lake has the table'), 90)
+        until(lambda: self.lake_rows('earlier') >= 90, 'the lake has the table')  # It may take several commits.
+        self.assertEqual(self.lake_rows('earlier'), 90)

@@ -129,10 +129,10 @@ ADVISED = [
     ('SELECT max(event_time)::date - min(event_time)::date FROM climate', 'round(julianday(b) - julianday(a))',
      'SELECT round(julianday(date(max(event_time))) - julianday(date(min(event_time)))) FROM climate'),
     ('SELECT DISTINCT extract(week FROM event_time), extract(isodow FROM event_time), extract(quarter FROM event_time), '
-     "date_trunc('quarter', event_time)::date FROM climate ORDER BY 1, 2", 'ISO week',
+     "date_trunc('quarter', event_time)::date FROM climate ORDER BY 1, 2, 4", 'ISO week',
      "SELECT DISTINCT floor((strftime('%j', event_time, '-3 days', 'weekday 4') + 6) / 7.0), "
      "(strftime('%w', event_time) + 6) % 7 + 1, ceil(strftime('%m', event_time) / 3.0), "
-     "date(event_time, 'start of month', -((strftime('%m', event_time) - 1) % 3) || ' months') FROM climate ORDER BY 1, 2"),
+     "date(event_time, 'start of month', -((strftime('%m', event_time) - 1) % 3) || ' months') FROM climate ORDER BY 1, 2, 4"),
     ("SELECT extract(epoch FROM max(event_time) - min(event_time)) / 3600 FROM climate WHERE event_time < '2024-10-27'",
      'by 60.0 or 3600.0',
      "SELECT (unixepoch(max(event_time)) - unixepoch(min(event_time))) / 3600.0 FROM climate WHERE event_time < '2024-10-27'"),
