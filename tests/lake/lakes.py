@@ -25,11 +25,12 @@ class LakeTest(harness.TestCase):
         every = '' if 'commit_every' in more else 'commit_every = "100ms"\n'
         return self.world.worker(f'[lake.test]\ntopics = {json.dumps(topics)}\n{store}{every}{more}\n').start()
 
-    def send(self, topic: str, records: Iterable[Record]) -> None:
+    def send(self, topic: str, records: Iterable[Record], idempotent: bool = True) -> None:
+        """An idempotent producer takes up to a second to start."""
         from confluent_kafka import Producer
 
         # The records wait for flush(), since tests count on one batch, which becomes one commit of the lake.
-        producer = Producer({'bootstrap.servers': self.world.brokers, 'enable.idempotence': True, 'log_level': 2,
+        producer = Producer({'bootstrap.servers': self.world.brokers, 'enable.idempotence': idempotent, 'log_level': 2,
                              'linger.ms': 10_000})
         producer.list_topics(topic, 30)
         failures: list[object] = []

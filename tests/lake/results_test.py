@@ -23,7 +23,7 @@ class Corrections(LakeTest):
         self.send('hourly', [{'key': key, 'timestamp': start,
                               'value': json.dumps({'window_start_ms': start, **row}, separators=(',', ':')),
                               'headers': {'edgelog.query': query, **({'edgelog.row': str(number)} if number else {})}}
-                             for number, row in enumerate(rows or [{'retracted': True}])])
+                             for number, row in enumerate(rows or [{'retracted': True}])], idempotent=False)
 
     def await_last_result(self, kwh):
         self.result('last', 9, {'kwh': kwh})
