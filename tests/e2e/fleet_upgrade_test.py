@@ -11,6 +11,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import time
 
@@ -218,6 +219,23 @@ class Mistakes(UpgradeWorld):
             self.until(lambda: self.statuses()['a2']['state'] == 'refused', 'a2 has learnt of the withdrawal')
             self.assertFalse(self.has_alert())
         self.assert_each_event_once(traffic)
+
+    def test_a_command_that_fails_leaves_the_orders_of_a_newer_one(self):
+        self.add_site('a1').await_report()
+        away = self.add_site('a2')
+        away.await_report()
+        away.process.stop()
+        self.until(lambda: not self.is_online('a2'), 'a2 is offline')
+        bad, corrected = self.release('10.1.0', 'sleep 5; exit 1'), self.release('10.1.1', 'exit 1')
+        signature_of(bad).write_text('\ufeff' + signature_of(bad).read_text(), newline='\r\n')  # as Notepad saves it
+        command = self.begin_upgrade(bad, '--yes')
+        self.until(self.orders, 'a1 has its order')
+        command.signal(signal.SIGSTOP)
+        self.upgrade(3, corrected, '--agent', 'a2', '--yes', '--allow-idle')
+        command.signal(signal.SIGCONT)
+        self.end_upgrade(command, 1)
+        self.assertEqual(self.statuses()['a1']['state'], 'reverted')
+        self.assertEqual(sorted(self.orders()), ['a1', 'a2'])
 
 
 class Repair(UpgradeWorld):
