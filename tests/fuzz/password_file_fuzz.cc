@@ -1,6 +1,7 @@
 // A file of mosquitto_passwd. A user that is added to any file can log in, and the other users keep their hashes.
 #include "common/base/assert.h"
 #include "common/sasl/password_file.h"
+#include "common/text/lines.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace edgelog::sasl;
@@ -9,8 +10,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string written = with_random_password(text, "door", "secret");
   const PasswordFile after = PasswordFile::parse(written);
   // Each reading takes a byte-order mark off, and binary rubbish that has moved to the front may look like UTF-16.
-  if (written.find("\xef\xbb\xbf") != std::string::npos || written.find_first_of(std::string_view{"\0\xfe\xff", 3}) < 4)
-    return 0;
+  edgelog::text::Lines lines(written.size());
+  lines.feed(written);
+  if (written.find("\xef\xbb\xbf") != std::string::npos || lines.is_utf16()) return 0;
   ASSERT(is_password_of(after.hashes.at("door"), "secret"));
   before.hashes["door"] = after.hashes.at("door");
   ASSERT(before.hashes == after.hashes);
