@@ -55,7 +55,7 @@ class UpgradeRollout {
     struct Group {
       Waves::Done done;
       std::vector<std::string> waiting;
-      std::size_t retries = 0;
+      Waves::Failed failed{0, 0};
     };
     std::map<std::string, Group> by_processor;
     for (const auto& [agent, outcome] : plan_.turns.settled)
@@ -65,14 +65,15 @@ class UpgradeRollout {
       by_agent_[site.agent] = &site;
       Group& group = by_processor[processor_of(site)];
       const bool is_retry = plan_.turns.retries.contains(site.agent);
-      if (is_retry) ++group.retries;
+      if (is_retry) ++group.failed.retries;
       if (is_retry || log_.is_online(site.agent) || must_be_awaited(site, group.done))
         group.waiting.push_back(site.agent);
       else
         offline_.push_back(&site);
     }
+    for (const auto& [processor, count] : plan_.turns.failed_offline) by_processor[processor].failed.offline = count;
     for (auto& [processor, group] : by_processor)
-      waves_.add(processor, {std::move(group.waiting), group.done, !allow_idle_, group.retries});
+      waves_.add(processor, {std::move(group.waiting), group.done, !allow_idle_, group.failed});
   }
 
   // A site is offline for a moment when its trial ends. And while no site runs the version, one that has gone offline

@@ -85,6 +85,8 @@ std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site) {
   const fleet::UpgradeStatus status = site.record ? site.record->report.upgrade : fleet::UpgradeStatus{};
   if (status.state == UpgradeState::trial || (status.state == UpgradeState::downloading && status.percent == 100))
     return SiteOutcome{"under way", fmt::format("its trial of {} has begun, and may still pass", status.version)};
+  if (status.state == UpgradeState::waiting && status.percent == 100)
+    return SiteOutcome{"under way", fmt::format("it may try {} once more, and then goes back", status.version)};
   if (!site.upgrade || (has_received_upgrade(site) && status.state == UpgradeState::applied)) return std::nullopt;
   return SiteOutcome{"withdrawn"};
 }

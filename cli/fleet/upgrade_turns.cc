@@ -60,7 +60,10 @@ UpgradeTurns upgrade_turns(const std::vector<UpgradeCandidate>& candidates, bool
   std::vector<const UpgradeCandidate*> waiting;
   for (const UpgradeCandidate& one : candidates) {
     auto outcome = settled_without_order(*one.site, one.release);
-    if (!outcome) outcome = settled_by_failure(one, skip_failed);
+    if (!outcome) {
+      outcome = settled_by_failure(one, skip_failed);
+      if (outcome && !skip_failed) ++turns.failed_offline[one.release->processor];
+    }
     if (!outcome && !stop.empty()) {
       outcome = SiteOutcome{"not sent"};
       turns.stop = stop;

@@ -10,12 +10,13 @@ void Waves::Done::add(std::int64_t its_messages) {
   messages += std::clamp<std::int64_t>(its_messages, 0, 1);
 }
 
-Waves::Waves(std::vector<std::string> waiting, Done done, bool needs_messages, std::size_t retries)
+Waves::Waves(std::vector<std::string> waiting, Done done, bool needs_messages, Failed earlier)
     : waiting_(waiting.begin(), waiting.end()),
       total_(waiting.size() + done.sites),
       needs_messages_(needs_messages),
       done_(done),
-      retries_(retries) {}
+      retries_(earlier.retries),
+      still_failed_(earlier.offline) {}
 
 std::vector<std::string> Waves::next() {
   if (waiting_.empty()) return {};
@@ -23,7 +24,8 @@ std::vector<std::string> Waves::next() {
   const std::size_t served = total_ - waiting_.size();
   const auto* const end = std::ranges::upper_bound(stages, served);
   std::size_t count = is_proven() ? *end - served : 1;
-  if (retries_ > 0) {
+  is_retry_ = retries_ > 0;
+  if (is_retry_) {
     count = std::min(count, retries_);
     retries_ -= count;
   }
@@ -36,7 +38,9 @@ std::vector<std::string> Waves::next() {
 std::string Waves::finish(Done applied, std::size_t failed) {
   done_.sites += applied.sites;
   done_.messages += applied.messages;
-  failed_ = are_too_many_failures(failed, stage_sites_);
+  // The failures that stopped one wave are judged together again, however they are split now.
+  if (is_retry_) still_failed_ += failed;
+  failed_ = are_too_many_failures(is_retry_ && failed > 0 ? still_failed_ : failed, stage_sites_);
   if (failed_) return "more than 5 % of the wave failed";
   if (is_proven() || waiting_.empty()) return {};
   return "no site has mapped a message with it; repeat the command to try the next site, or add --allow-idle";

@@ -19,9 +19,13 @@ class Waves {
     // Counts one site. A number from a site is not added as it is, because the sum could overflow.
     void add(std::int64_t its_messages);
   };
-  // `waiting`: the online sites that lack the bundle, in the order in which they are to get it. The first `retries` of
-  // them have failed with it before, and share their waves with no other site.
-  Waves(std::vector<std::string> waiting, Done done, bool needs_messages, std::size_t retries = 0);
+  // The sites that have failed with it in earlier commands.
+  struct Failed {
+    std::size_t retries;  // the first of `waiting`; they share their waves with no other site
+    std::size_t offline;  // they cannot try again
+  };
+  // `waiting`: the online sites that lack the bundle, in the order in which they are to get it.
+  Waves(std::vector<std::string> waiting, Done done, bool needs_messages, Failed earlier = {0, 0});
 
   // Empty: there is none. Not after a stop.
   std::vector<std::string> next();
@@ -38,6 +42,8 @@ class Waves {
   const bool needs_messages_;
   Done done_;
   std::size_t retries_;
+  std::size_t still_failed_;  // of the earlier failures: those that are offline or have failed again
+  bool is_retry_ = false;     // the last wave
   bool failed_ = false;
   std::size_t stage_sites_ = 0;  // of the last wave, with those that an earlier command has served
 };

@@ -68,6 +68,10 @@ TEST_F(UpgradeRules, AWithdrawalSaysWhereItMayComeTooLate) {
   EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
   report(UpgradeState::applied);
   EXPECT_FALSE(withdrawal_outcome(site));
+  report(UpgradeState::waiting);
+  EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
+  site.record->report.upgrade.percent = 100;
+  EXPECT_EQ(withdrawal_outcome(site)->state, "under way");
   report(UpgradeState::trial);
   site.upgrade.reset();
   EXPECT_EQ(withdrawal_outcome(site)->state, "under way");

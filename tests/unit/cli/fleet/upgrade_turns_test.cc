@@ -86,6 +86,8 @@ TEST_F(UpgradeTurnsOfThree, AnOfflineSiteWithAnOpenOrderOrOneFailureAmongManySto
   }
   EXPECT_THAT(turns().agents, ElementsAre("b", "c"));
   EXPECT_EQ(turns().stop, "");
+  EXPECT_THAT(turns().failed_offline, ElementsAre(testing::Pair(testing::_, 1U)));
+  EXPECT_THAT(turns(true).failed_offline, IsEmpty());
 }
 
 TEST_F(UpgradeTurnsOfThree, OnlyACommandForItsProcessorCallsAnOrderOff) {

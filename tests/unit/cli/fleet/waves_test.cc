@@ -43,13 +43,22 @@ TEST(Waves, ARepeatedCommandResumes) { EXPECT_THAT(wave_sizes(waves_of(9700, {30
 
 TEST(Waves, SitesThatHaveFailedMustPassBeforeAnyOtherGetsIt) {
   const auto repeated = [](std::size_t done, std::size_t retries) {
-    return Waves(std::vector<std::string>(1000 - done, "site"), {done, 1}, true, retries);
+    return Waves(std::vector<std::string>(1000 - done, "site"), {done, 1}, true, {retries, 0});
   };
   EXPECT_THAT(wave_sizes(repeated(0, 3), 100), ElementsAre(1));
   EXPECT_THAT(wave_sizes(repeated(20, 30), 100), ElementsAre(30));
   EXPECT_THAT(wave_sizes(repeated(100, 6), 100), ElementsAre(6));
   EXPECT_THAT(wave_sizes(repeated(20, 30), 0), ElementsAre(30, 50, 900));
   EXPECT_THAT(wave_sizes(repeated(97, 3), 100), ElementsAre(3, 900));
+}
+
+TEST(Waves, EarlierFailuresCountTogetherThoughSomeAreOfflineOrInAnotherWave) {
+  const auto repeated = [](std::size_t waiting, Waves::Failed earlier) {
+    return Waves(std::vector<std::string>(waiting, "site"), {91, 1}, true, earlier);
+  };
+  EXPECT_THAT(wave_sizes(repeated(904, {4, 5}), 100), ElementsAre(4));
+  EXPECT_THAT(wave_sizes(repeated(904, {4, 5}), 0), ElementsAre(4, 5, 895));
+  EXPECT_THAT(wave_sizes(repeated(859, {9, 0}), 100), ElementsAre(4, 5));
 }
 
 }  // namespace
