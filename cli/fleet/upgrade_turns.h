@@ -18,12 +18,12 @@ struct UpgradeCandidate {
 };
 
 struct UpgradeTurns {
-  Outcomes settled;                     // the sites that get no order
-  std::vector<std::string> agents;      // the others, in the order of their turns
-  std::set<std::string> retries;        // those of them at which the release has failed; they come first
+  Outcomes settled;                                   // the sites that get no order
+  std::vector<std::string> agents;                    // the others, in the order of their turns
+  std::set<std::string> retries;                      // those of them at which the release has failed; they come first
   std::map<std::string, std::size_t> failed_offline;  // how many more cannot try it again, by processor
-  std::vector<std::string> called_off;  // the sites whose open orders are withdrawn first
-  std::string stop;                     // why no site gets an order although some could take it
+  std::vector<std::string> called_off;                // the sites whose open orders are withdrawn first
+  std::string stop;                                   // why no site gets an order although some could take it
 };
 
 // `skip_failed` leaves out the sites at which the release has failed, so that they hold up no others.

@@ -230,10 +230,14 @@ class Daily(BuildingTest):
         stranger.agent.start()
         until(lambda: stranger.agent.must_run() or 'not recorded for its site' in answer_of(stranger.admin), 'it is told why')
         world.pass_marker()
+
+        def last_record():
+            return [value for key, value, _ in world.read('edgelog.fleet') if key == 'ams'][-1]
+
+        until(lambda: b'"online":true' in last_record(), 'ams is online')
         world.site.link.cut()
         try:
-            until(lambda: b'"online":false' in [value for key, value, _ in world.read('edgelog.fleet') if key == 'ams'][-1],
-                  'ams is offline')
+            until(lambda: b'"online":false' in last_record(), 'ams is offline')
             waiting = world.command('office-11', 18)
             silent = world.outcome(world.command('office-11', 19, topic='hurry'))
         finally:
