@@ -6,7 +6,7 @@
   upgrade      docs/upgrade.md: an installation from source of the last release, with data and a backlog
   arm64        the site's agent is the cross-compiled one, under qemu-user
   archive      docs/install.md: the site's agent is that of the archive; it is upgraded, moved, and replaced by the package
-  bacnet       docs/mappings.md: from a thermostat on BACnet to the log, with edgelog-bacnet as a service
+  bacnet       docs/bacnet.md: from a thermostat on BACnet to the log, with edgelog-bacnet as a service
 """
 import argparse
 import json
@@ -432,7 +432,7 @@ def archive(base, packages, agent):
 
 def bacnet(base, packages):
     (_, install), (_, (discover, *_)), (_, (_, *settings)), (_, start) = blocks(
-        'mappings.md', 'From a thermostat on BACnet to its chart')
+        'bacnet.md', 'From a thermostat on BACnet to its chart')
     with booted(base, SERVER, 'site-1') as (server, site), thermostat.beside(site):
         for system in (server, site):
             system.receive(packages)
