@@ -13,6 +13,8 @@ from tests.support import harness
 
 BLOCK = re.compile(r'^```(\w*)\n(.*?)^```$', re.M | re.S)
 SECONDS = 240
+NAMED_BY_RELEASES = ('backup', 'config', 'delivery', 'fleet', 'inputs', 'links', 'mappings', 'moving-to-kafka', 'reading-events',
+                     'security', 'sites', 'transactions', 'upgrade')
 
 
 def pages():
@@ -49,6 +51,11 @@ class Links(harness.TestCase):
         for folder in (harness.ROOT / 'docs', harness.ROOT / 'docs/internals/decisions'):
             index = folder / 'README.md'
             self.assertEqual(set(folder.glob('*.md')) - {index} - {file for file, _ in links(index)}, set())
+
+    def test_the_pages_that_released_programs_name_lead_somewhere(self):
+        docs = harness.ROOT / 'docs'
+        moved = re.findall(r'^\| `(\S+)\.md` \|', (docs / 'README.md').read_text(), re.M)
+        self.assertEqual([name for name in NAMED_BY_RELEASES if name not in moved and not (docs / f'{name}.md').exists()], [])
 
 
 class Troubleshooting(harness.TestCase):
