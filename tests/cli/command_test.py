@@ -51,6 +51,11 @@ class Arguments(unittest.TestCase):
             self.assertIn(text, world.run(*line.split(), code=code).stderr)
         self.assertNotIn('absent', world.run('topic', 'list').stdout)
 
+    def test_help_begins_with_the_commands_of_every_day(self):
+        _, _, first, *others, _, _ = world.run('--help').stdout.split('\n\n')
+        self.assertRegex(first, r'^Every day:\n  status ')
+        self.assertEqual([group for group in (first, *others) if not 1 <= group.count('\n') <= 15], [])
+
     def test_a_ca_that_was_not_copied_is_called_missing(self):
         login = world.folder / 'copied.toml'
         login.write_text('[kafka]\n"security.protocol" = "ssl"\n"ssl.ca.location" = "absent.pem"\n')
