@@ -33,7 +33,7 @@ class QuietBuildings(unittest.TestCase):
     def test_they_raise_no_alarm_and_no_warning_with_either_mapping(self):
         files = {profile: sorted((harness.SHARED_DATA / profile).glob(name)) for profile, name in RECORDINGS.items()}
         if not all(files.values()):
-            self.skipTest('the recordings are absent')
+            harness.skip(f'no recordings in {harness.SHARED_DATA}')
         files['nordwijk'] = [one_row_of_each_kind(files['nordwijk'])]
         mappings = [profile + suffix for profile in RECORDINGS for suffix in ('', '-2')]
         stack = Stack(world.bin, world.folder, BASE, [*mappings, 'last'], ['*'], world.log.brokers)
