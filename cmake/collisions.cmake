@@ -1,7 +1,7 @@
 # Exceptions to "one unit for each folder" (units.cmake). New code needs none: choose a name that is free in the folder.
 
-# Files that compile on their own.
-set(EDGELOG_COMPILED_ALONE
+# Files that compile on their own. The runner of the mutants names more.
+list(APPEND EDGELOG_COMPILED_ALONE
   common/config/flags.cc
   common/json/writer.cc  # so that a program that only writes JSON does not load simdjson
   tests/unit/edge-agent/adapters/power_cut_vfs.cc)

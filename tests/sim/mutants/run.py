@@ -5,7 +5,7 @@ Keeps a copy of the tree (build/mutants) with the simulator built in it, and for
 applies it, builds what changed, runs seeds of its kind until one fails, takes it back. A patch named
 KIND.NAME.patch is for the simulator KIND; without a KIND for the edge. Exit code 1 if one survives all seeds, or
 does not apply or build."""
-import argparse, os, pathlib, shutil, subprocess, sys, time
+import argparse, os, pathlib, re, shutil, subprocess, sys, time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -36,8 +36,9 @@ def copy_tree(to):
             path.unlink()
 
 
-def configure(tree, strict):
-    return run(['cmake', '--preset', 'release', f'-DEDGELOG_WERROR={"ON" if strict else "OFF"}'], tree)
+def configure(tree, strict, *more):
+    return run(['cmake', '--preset', 'release', f'-DEDGELOG_WERROR={"ON" if strict else "OFF"}', '-DEDGELOG_DEBIAN_ONLY=ON',
+                *more], tree)
 
 
 def is_strict(tree):
@@ -52,6 +53,20 @@ def build(tree, jobs):
     if built.returncode and '[-Werror' in built.stdout and is_strict(tree) and configure(tree, False).returncode == 0:
         return build(tree, jobs)
     return built
+
+
+def prepare(tree, patches, jobs):
+    """Builds the tree without a variant. The files that the patches change leave their folders' units, so that a variant
+    compiles one file instead of its whole folder."""
+    changed = {name for patch, _ in patches for name in re.findall(r'^\+\+\+ b/(\S+\.cc)', patch.read_text(), re.M)}
+    strict = os.environ.get('CI') == 'true'  # With the flags of ./run, ccache has the other objects of the release build.
+    for alone in sorted(changed), []:
+        ready = configure(tree, strict, f'-DEDGELOG_COMPILED_ALONE={";".join(alone)}')
+        if ready.returncode == 0:
+            ready = build(tree, jobs)
+        if ready.returncode == 0 or not alone:
+            return ready
+        print(f'a file does not compile alone, so whole folders are compiled:\n{ready.stdout[-3000:]}', flush=True)
 
 
 def failures(text):
@@ -117,9 +132,7 @@ def main():
     tree.mkdir(parents=True, exist_ok=True)
     began = time.monotonic()
     copy_tree(tree)
-    ready = configure(tree, is_strict(ROOT))  # With the same flags, ccache has every object of the release build.
-    if ready.returncode == 0:
-        ready = build(tree, options.jobs)
+    ready = prepare(tree, patches, options.jobs)
     if ready.returncode:
         print('the tree itself does not build\n' + ready.stdout[-3000:])
         return 1
