@@ -28,7 +28,7 @@ from tests.e2e.upgrade_sight import EVERYWHERE, PASSWORD, TOKENS, VIEWERS, Audie
 from tests.e2e.upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation, post
 from tests.support import buckets, harness, lake_readers
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.apart]
 
 PROGRAMS = ('edgelog', 'edgelog-agent', 'edgelog-broker', 'edgelog-connect', 'edgelog-gateway', 'edgelog-streams')
 PAGE = (harness.ROOT / 'docs/upgrade.md').read_text()

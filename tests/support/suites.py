@@ -26,11 +26,17 @@ def name_of(path):
     return '.'.join(path.relative_to(ROOT / 'tests').parts).removesuffix('_test.py')
 
 
+def part_of(item):
+    """The test's parameter, or else its class, or else its function."""
+    return item.callspec.id if hasattr(item, 'callspec') else item.nodeid.split('::')[1]
+
+
 def of(item):
     """The suites that run this test. The mark that is nearest to it decides its tier."""
     name = name_of(item.path)
     tier, options = next(((mark.name, mark.args) for mark in item.iter_markers() if mark.name in TIERS), ('check', ()))
-    tag = '.'.join(word.lstrip('-') for word in ([] if tier == 'check' else [tier]) + list(options))
+    part = [part_of(item)] if item.get_closest_marker('apart') else []
+    tag = '.'.join(word.lstrip('-') for word in ([] if tier == 'check' else [tier]) + list(options) + part)
     yield Suite(f'{name}:{tag}' if tag else name, item.path, tier, options)
     for mark in item.iter_markers('again'):
         yield Suite(f'{name}:{mark.args[0]}', item.path, mark.kwargs.get('tier', 'full'), mark.args[1:])
