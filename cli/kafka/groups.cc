@@ -14,6 +14,7 @@ namespace edgelog::cli {
 namespace {
 
 constexpr wire::Version last_with_one_group = 7;
+constexpr Duration groups_load_wait_max = seconds(5);
 
 using Positions = std::map<std::pair<std::string, PartitionIndex>, Position>;
 
@@ -160,6 +161,17 @@ void count_lag(Position& position, const Partition& partition) {
   position.lag = std::max<std::int64_t>(0, partition.end - position.committed - position.expired);
 }
 
+// A broker that has just taken groups over needs a moment to load them. An error code that remains is the caller's.
+Result<wire::ListGroupsResponse> list_groups_at(Cluster& cluster, NodeId node, Instant deadline) {
+  while (true) {
+    auto listed = cluster.ask<wire::ListGroupsResponse>(node, wire::ListGroupsRequest{});
+    const bool is_changing = listed && (listed->error_code == wire::ErrorCode::coordinator_load_in_progress ||
+                                        listed->error_code == wire::ErrorCode::not_coordinator);
+    if (!is_changing || io::boottime_now() >= deadline) return listed;
+    cluster.pause(milliseconds(100));
+  }
+}
+
 // Apache Kafka lists groups of newer kinds, but describes them only through requests of their own.
 Status refuse_other_kind(Cluster& cluster, const std::string& name) {
   for (const auto& [node, address] : cluster.brokers()) {
@@ -177,10 +189,11 @@ Status refuse_other_kind(Cluster& cluster, const std::string& name) {
 }  // namespace
 
 Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
+  const Instant deadline = io::boottime_now() + std::min(cluster.options().timeout, groups_load_wait_max);
   Status status = Ok{};
   std::map<std::string, Group> by_name;
   for (const auto& [node, address] : cluster.brokers()) {
-    const auto listed = cluster.ask<wire::ListGroupsResponse>(node, wire::ListGroupsRequest{});
+    const auto listed = list_groups_at(cluster, node, deadline);
     if (const Status told = listed ? check(listed->error_code, "list groups") : listed.error(); !told) status = told;
     if (!listed) continue;
     for (const auto& row : listed->groups) {

@@ -235,6 +235,22 @@ class Groups(unittest.TestCase):
             for words in (['list'], ['describe', 'partial']):
                 self.assertIn('incomplete', world.run('group', *words, '--brokers', address, code=1).stderr)
 
+    def test_groups_that_are_still_loading_are_awaited_and_never_taken_for_none(self):
+        world.topic('orders', [{'value': 'x'}])
+        world.commit('shipping', 'orders', [1])
+
+        def loading(times):
+            # A header, no throttling, COORDINATOR_LOAD_IN_PROGRESS and no groups.
+            refusals = iter(range(times))
+            return lambda api, answer: (answer[:5] + struct.pack('>ihbb', 0, 14, 1, 0)
+                                        if api == LIST_GROUPS and next(refusals, None) is not None else answer)
+
+        with relay(lambda *_: None, loading(1)) as address:
+            self.assertIn('shipping', world.run('group', 'list', '--brokers', address).stdout)
+        with relay(lambda *_: None, loading(1000)) as address:
+            self.assertIn('COORDINATOR_LOAD_IN_PROGRESS', world.run('group', 'list', '--brokers', address, code=1).stderr)
+        world.run('group', 'delete', 'shipping', '--yes')
+
     def test_a_share_group_is_named_as_such(self):
         world.topic('jobs', [{'value': 'x'}])
         world.commit('queue-1', 'jobs', [1])

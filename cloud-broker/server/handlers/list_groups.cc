@@ -1,6 +1,7 @@
 // ListGroups (16), versions 0-5: every group, or those in the given states (v4) of the given types (v5).
 // A state that is not known filters everything away, as in Kafka. Held until all that it shows is durable.
-#include "common/wire/list_groups.h"
+// Says 14 or 15 beside a list that is incomplete, so that no client takes a group for gone.
+#include "cloud-broker/server/handlers/list_groups.h"
 
 #include <algorithm>
 #include <cctype>
@@ -8,6 +9,7 @@
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/group_shared.h"
 #include "cloud-broker/server/handlers/handlers.h"
+#include "common/wire/list_groups.h"
 
 namespace edgelog::broker {
 
@@ -26,8 +28,22 @@ bool passes(const std::vector<std::string>& filter, const std::string& value) {
 
 }  // namespace
 
+wire::ErrorCode why_groups_are_missing(GroupService& groups, const Controller& controller, const ClusterView& cluster,
+                                       Store& store) {
+  const Topic* const topic = controller.find(offsets_topic);
+  for (std::int32_t index = 0; topic != nullptr && index < topic->partitions; ++index) {
+    const PartitionId id{topic->id, PartitionIndex{index}};
+    if (cluster.leading(id) == Leading::no || groups.coordinator(id.index) != nullptr) continue;
+    const Partition* const partition = store.find(id);
+    const bool is_damaged = partition != nullptr && !partition->damage().empty();
+    return is_damaged ? wire::ErrorCode::coordinator_not_available : wire::ErrorCode::coordinator_load_in_progress;
+  }
+  return wire::ErrorCode::none;
+}
+
 void handle_list_groups(World& world, const Context& context, const wire::ListGroupsRequest& request) {
   const auto collected = collect<wire::ListGroupsResponse>(world, context);
+  collected->response.error_code = why_groups_are_missing(world.groups, world.controller, world.cluster, world.store);
   for (const group::Coordinator* coordinator : world.groups.coordinators()) {
     for (const group::Listed& each : coordinator->list()) {
       if (!passes(request.states_filter, each.state) || !passes(request.types_filter, each.type)) continue;

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cloud-broker/server/group_service.h"
+#include "cloud-broker/server/handlers/list_groups.h"
 #include "cloud-broker/server/metadata_log.h"
 #include "tests/support/store_world.h"
 #include "tests/unit/cloud-broker/group/fake_topics.h"
@@ -129,6 +130,20 @@ TEST_F(Coordinators, TheNextLeaderHasWhatWasCommitted) {
       },
       [](ErrorCode) {});
   EXPECT_GE(offset, Offset{5});
+}
+
+TEST_F(Coordinators, NoListIsCompleteUntilEachLedPartitionIsLoaded) {
+  const BrokerSettings settings{};
+  const LoneBroker leads_all(settings, *world.store);
+  const auto missing = [&] { return why_groups_are_missing(*made, controller, leads_all, *world.store); };
+  EXPECT_EQ(missing(), ErrorCode::none);
+  lead({});  // as while an elected leader does not know yet what is committed
+  EXPECT_EQ(missing(), ErrorCode::coordinator_load_in_progress);
+  lead(LeaderEpoch{3});
+  do {
+    EXPECT_EQ(missing(), ErrorCode::coordinator_load_in_progress);
+  } while (made->load_some(at()));
+  EXPECT_EQ(missing(), ErrorCode::none);
 }
 
 TEST_F(Coordinators, AMemberThatWaitsIsSentToTheNextCoordinator) {

@@ -320,6 +320,16 @@ TEST_F(Groups, AGroupIsListedOnceItIsDurable) {
   EXPECT_TRUE(response<wire::ListGroupsResponse>(listed, wire::ListGroupsRequest::api.last).groups.empty());
 }
 
+TEST_F(Groups, ASingleBrokersListIsCompleteWithoutOffsetsAndAfterAStart) {
+  EXPECT_EQ(ask<wire::ListGroupsResponse>(wire::ListGroupsRequest{}).error_code, ErrorCode::none);
+  create_topic("a");
+  ask<wire::OffsetCommitResponse>(commit_request("", -1, 5));
+  restart();
+  const auto listed = ask<wire::ListGroupsResponse>(wire::ListGroupsRequest{});
+  EXPECT_EQ(listed.error_code, ErrorCode::none);
+  EXPECT_EQ(listed.groups.size(), 1U);
+}
+
 TEST_F(Groups, WhatWaitsForADiskThatStandsStillIsBounded) {
   create_topic("a");
   const Ticket commit = send(commit_request("", -1, 5), 9);
