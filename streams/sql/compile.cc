@@ -199,8 +199,8 @@ void mark_conditions(const std::vector<ResultItem>& items, std::vector<ResultFie
 }
 
 // If SQLite accepts a SELECT but not its rewritten form, the fault is ours, and must not stop a query that has run.
-Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& compiled) {
-  Draft draft(query);
+Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compiled) {
+  const Query& query = draft.query;
   TRY(rewrite(database, draft));
   if (!query.alarm.empty()) mark_conditions(draft.tree->cores.front().results, compiled.results);
   compiled.doubt = std::move(draft.first_doubt);
@@ -266,8 +266,10 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query, std::st
                            "a parameter such as ? or :name would be NULL; write its value, or join a table");
   if (!query.windows) TRY(check_without_window(database, query, compiled.reads));
   compiled.results = declared_results(compiled.statement.handle());
-  TRY(use_rewritten(database, query, compiled));
+  Draft draft(query);
+  TRY(use_rewritten(database, draft, compiled));
   compiled.takes_batches = !query.windows && takes_batches(database, compiled);
+  require_single_rows(draft, database, compiled.statement);  // Its DISTINCT and LIMIT do not hinder batches.
   return compiled;
 }
 

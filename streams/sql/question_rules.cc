@@ -1,7 +1,9 @@
 // Only a question gets these rules, because its author is there to read them. None changes a value: each one refuses
 // what PostgreSQL would read differently, says so, or lets differences.h watch an operand.
 #include <algorithm>
+#include <set>
 
+#include "streams/sql/api.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -35,6 +37,43 @@ bool makes_text(const Expression& expression) {
          (expression.form == Expression::Form::cast && !is_cast_to_number(expression));
 }
 
+// The arguments are the number of different rows, and the subquery as it was written.
+void call_is_only_row(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_int64(arguments[0]) <= 1) return sqlite3_result_int(context, 1);
+  const std::string message = fmt::format(
+      "{} stands for one value, but has several; choose one with max() or with ORDER BY and LIMIT 1, or write IN in "
+      "place of =",
+      text_of(arguments[1]));
+  sqlite3_result_error(context, message.c_str(), -1);
+  sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the question is wrong, not a record
+}
+
+// With ORDER BY or LIMIT, its author has chosen the row.
+bool may_give_any_row(const SelectTree& tree) {
+  if (tree.has_limit || !tree.order.empty()) return false;
+  const SelectCore& core = tree.cores.front();
+  const auto aggregates = [](const ResultItem& each) { return find_part(each.expression, is_aggregate) != nullptr; };
+  return tree.cores.size() > 1 || !core.group.empty() ||
+         (!core.from.empty() && std::ranges::none_of(core.results, aggregates));
+}
+
+// What json_extract() gives would turn from nested JSON into a text on its way through the check.
+bool may_give_nested_json(const Expression& subquery) {
+  return subquery.kind == Kind::from_json &&
+         !is_operation(plain(subquery.select->cores.front().results.front().expression), {"->>"});
+}
+
+std::vector<const Expression*> subqueries_to_check(const SelectTree& tree) {
+  std::vector<const Expression*> found;
+  std::set<const Expression*> sets;  // An operation is visited before its operands.
+  for_each_expression(tree, [&](const Expression& each) {
+    if (is_operation(each, {"in", "exists"})) sets.insert(&plain(each.operands.back()));
+    if (each.select && !sets.contains(&each) && may_give_any_row(*each.select) && !may_give_nested_json(each))
+      found.push_back(&each);
+  });
+  return found;
+}
+
 }  // namespace
 
 void note_compound_order(Draft& draft, const SelectTree& tree) {
@@ -61,6 +100,26 @@ Status check_question(Draft& draft, const Expression& expression, const Expressi
     for (const Expression& operand : expression.operands)
       if (is_numeric(operand.kind)) draft.call("noted_text", operand);
   return Ok{};
+}
+
+// The value passes as a plain column, which keeps its affinity. Older versions of SQLite cannot nest a subquery more
+// deeply if it uses an aggregate of the SELECT around it, so that one stays unchecked.
+void require_single_rows(Draft& draft, sqlite::Database& database, sqlite::Statement& statement) {
+  if (!draft.query.is_question()) return;
+  add_function(database, "is_only_row", 2, call_is_only_row);
+  for (const Expression* subquery : subqueries_to_check(*draft.tree)) {
+    std::string quoted;
+    for (const char letter : draft.written(*subquery))
+      quoted.append(letter == '\'' ? 2 : 1, letter == '\n' ? ' ' : letter);
+    draft.replace(subquery->first, "(SELECT * FROM (SELECT DISTINCT * FROM (");
+    draft.replace(subquery->last, fmt::format(") LIMIT 2) GROUP BY NULL HAVING is_only_row(count(*), '{}'))", quoted));
+    if (auto checked = database.prepare(draft.text())) {
+      statement = std::move(*checked);
+    } else {
+      draft.replace(subquery->first, "(");
+      draft.replace(subquery->last, ")");
+    }
+  }
 }
 
 }  // namespace edgelog::streams

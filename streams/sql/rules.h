@@ -42,6 +42,8 @@ Status check_joined_dates(const Draft& draft, const SelectCore& core);
 // question_rules.cc
 void note_compound_order(Draft& draft, const SelectTree& tree);
 Status check_question(Draft& draft, const Expression& expression, const Expression* parent);
+// Call it last. It replaces `statement` by one that fails if a subquery that stands for one value has several.
+void require_single_rows(Draft& draft, sqlite::Database& database, sqlite::Statement& statement);
 
 // division_rules.cc. The first two tell whether a value is computed from a column with the flag of the same name.
 bool is_reading(const Expression& expression);

@@ -60,6 +60,32 @@ class Ask(live.TestCase):
         groups = self.call('edgelog', 'group', 'list', '--show', 'all', '--names', '--brokers', self.stage.brokers)
         self.assertEqual((groups.returncode, groups.stdout), (0, ''))
 
+    def test_a_subquery_for_one_value_may_not_have_several(self):
+        of_key = 'SELECT DISTINCT key, (SELECT {} FROM climate b WHERE b.key = a.key {}) AS c FROM climate a ORDER BY key'
+        for sql in (of_key.format('temperature_c', ''),
+                    "SELECT count(*) FROM climate WHERE key = (SELECT key FROM climate WHERE key <> '' GROUP BY key)"):
+            self.assertEqual(self.ask(sql, '--json', code=1), '')
+            self.assertRegex(self.stderr, r'\(SELECT .*\) stands for one value, but has several; .*LIMIT 1')
+        for value, rest, expected in [
+            ('max(temperature_c)', '', (30, 26.5)),
+            ('temperature_c', 'ORDER BY time_ms DESC', (21, 26.5)),
+            ('temperature_c', 'AND temperature_c > 27', (30, None)),
+            ('upper(key)', '', ('A', 'B')),  # Its rows are equal.
+        ]:
+            self.assertEqual(self.rows(of_key.format(value, rest)), [*zip('ab', expected, strict=True)])
+        sets = 'SELECT count(*) FROM climate WHERE key IN (SELECT key FROM climate) AND EXISTS (SELECT key FROM climate)'
+        self.assertEqual(self.rows(sets), [(4,)])
+
+        rooms = self.folder / 'rooms.csv'
+        rooms.write_text('device,name\na,Hall\nb,Lab\n')
+        name = '(SELECT name FROM rooms WHERE device = key)'
+        each, newest = f'SELECT {name} FROM climate', f'SELECT {name}, max(time_ms) FROM climate WHERE temperature_c < 25'
+        self.assertEqual(sorted(self.rows(each, '--table', f'rooms={rooms}')), [('Hall',)] * 2 + [('Lab',)] * 2)
+        self.assertEqual(self.rows(newest, '--table', f'rooms={rooms}')[0][0], 'Hall')
+        rooms.write_text('device,name\na,Hall\nb,Lab\nb,Attic\n')
+        self.ask(each, '--table', f'rooms={rooms}', code=1)
+        self.assertIn(f'{name} stands for one value', self.stderr)
+
     def test_types_come_from_all_records_and_texts_stay_texts(self):
         self.stage.topic('odd-ones')
         for n in range(3000):
