@@ -6,6 +6,42 @@
 #include "common/wire/describe_acls.h"
 
 namespace edgelog::cli {
+namespace {
+
+enum class SiteViewers : std::uint8_t { none, some, hidden };  // hidden: this login may not read rights
+
+// It also asks without a password, because a certificate may be the login.
+Result<SiteViewers> find_site_viewers(Cluster& cluster) {
+  constexpr std::int8_t any = 1;
+  const wire::DescribeAclsRequest request{
+      static_cast<std::int8_t>(Resource::transactional_id), {}, any, {}, {}, any, any};
+  const auto response = cluster.ask<wire::DescribeAclsResponse>(Cluster::any_node, request);
+  if (!response && response.error().code == Code::unsupported) return SiteViewers::none;
+  if (!response) return response.error();
+  if (response->error_code == wire::ErrorCode::security_disabled) return SiteViewers::none;
+  if (response->error_code == wire::ErrorCode::cluster_authorization_failed) return SiteViewers::hidden;
+  TRY(check(response->error_code, "the rights of viewers"));
+  const bool found = std::ranges::any_of(response->resources, [](const auto& resource) {
+    const auto scope =
+        scope_of({Right{Resource::transactional_id, resource.resource_name, false, Operation::describe}});
+    return scope && !scope->sites.empty();
+  });
+  return found ? SiteViewers::some : SiteViewers::none;
+}
+
+// A register begins by confirming every report. The viewers' rights may be the only sign that there has been one.
+Status check_may_begin(Cluster& cluster, const SiteRegister::Records& changes) {
+  const auto is_mark = [](const auto& change) { return change.first == SiteRegister::mark_key; };
+  if (std::ranges::none_of(changes, is_mark)) return Ok{};
+  const auto viewers = find_site_viewers(cluster);
+  if (!viewers) return viewers.error();
+  if (*viewers != SiteViewers::hidden) return Ok{};
+  return Error{Code::io,
+               "there is no record of the agents' sites, and this login cannot tell whether it was lost, because it "
+               "may not read the rights of viewers; give it Describe on the cluster"};
+}
+
+}  // namespace
 
 SiteRegister read_sites(Cluster& cluster) {
   SiteRegister sites;
@@ -19,12 +55,14 @@ SiteRegister read_sites(Cluster& cluster) {
 
 Status store_sites(Cluster& cluster, const SiteRegister& sites) {
   if (!sites.changes().empty()) {
+    TRY(check_may_begin(cluster, sites.changes()));
     TRY(ensure_table(cluster, watch_topic));
     TableWriter writer(cluster, watch_topic);
     for (const auto& [key, value] : sites.changes()) writer.put(key, value);
     TRY(writer.flush());
   }
-  if (!sites.needs_copied_mark() || !cluster.topic(alerts_topic)) return Ok{};
+  // This process may be the only one that knows of a loss.
+  if ((!sites.needs_copied_mark() && !sites.is_lost()) || !cluster.topic(alerts_topic)) return Ok{};
   TableWriter alerts(cluster, alerts_topic);
   alerts.put(std::string(SiteRegister::mark_key), std::string(SiteRegister::mark_value));
   return alerts.flush();
@@ -41,21 +79,9 @@ Result<Viewers> read_viewers(Cluster& cluster) {
 }
 
 Result<bool> has_viewer_of_sites(Cluster& cluster) {
-  constexpr std::int8_t any = 1;
-  if (!cluster.options().security.login) return false;
-  const wire::DescribeAclsRequest request{
-      static_cast<std::int8_t>(Resource::transactional_id), {}, any, {}, {}, any, any};
-  const auto response = cluster.ask<wire::DescribeAclsResponse>(Cluster::any_node, request);
-  if (!response) return response.error();
-  if (response->error_code == wire::ErrorCode::security_disabled ||
-      response->error_code == wire::ErrorCode::cluster_authorization_failed)
-    return false;
-  TRY(check(response->error_code, "the rights of viewers"));
-  return std::ranges::any_of(response->resources, [](const auto& resource) {
-    const auto scope =
-        scope_of({Right{Resource::transactional_id, resource.resource_name, false, Operation::describe}});
-    return scope && !scope->sites.empty();
-  });
+  const auto viewers = find_site_viewers(cluster);
+  if (!viewers) return viewers.error();
+  return *viewers == SiteViewers::some;
 }
 
 }  // namespace edgelog::cli

@@ -162,6 +162,7 @@ void Survey::attribute_register(Snapshot& snapshot, bool complete, bool has_read
 
 // A topic that was deleted, created again or restored from a backup is read from its start.
 void Survey::forget_replaced(const std::vector<Topic>& topics) {
+  const bool had_register = site_register_.has_begun() || site_register_.is_lost();
   std::erase_if(followed_, [&](const auto& entry) {
     const Topic* topic = find_named(topics, entry.first);
     const auto went_back = [&next = entry.second.next](const Partition& partition) {
@@ -179,6 +180,9 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     caught_up_ = false;
     return true;
   });
+  // While the reports continue, this is the same log and no restored one, so a register that goes is lost.
+  if (had_register && followed_.contains(std::string(uplink::fleet_topic)))
+    site_register_.set_trace(SiteRegister::Trace::viewer);
 }
 
 Status Survey::read_on(const Topic& topic, const Reader::Visit& visit) {
