@@ -35,17 +35,42 @@ bool is_past_old_events(const EventFeed::Place& place) {
   return true;
 }
 
-// If this is the undeleted topic that had the id `former_id`, returns the end that came back of each partition.
-// docs/internals/formats.md describes the setting.
-Offsets undeleted_ends(const std::vector<TopicSetting>& settings, const std::string& former_id) {
-  const TopicSetting* const ids = find_named(settings, "edgelog.previous.ids");
-  if (!ids) return {};
+struct Undeletion {
+  std::string deleted_id;  // Empty if the events were set aside for another cause, such as the end of tiering.
+  Offsets ends;            // Of what came back, by partition. Empty for a topic that was not undeleted.
+};
+
+// docs/internals/formats.md describes the setting. Where it has no ends, the disk begins behind what came back.
+Result<Undeletion> undeletion_of(Cluster& cluster, const Topic& topic) {
+  const auto settings = topic_settings(cluster, topic.name);
+  if (!settings && settings.error().code == Code::timeout) return settings.error();
+  Undeletion undeletion;
+  const TopicSetting* const ids = settings ? find_named(*settings, "edgelog.previous.ids") : nullptr;
+  if (!ids) return undeletion;
   std::string_view last = std::string_view(ids->value).substr(ids->value.rfind(',') + 1);
   const std::string id = text::from_hex(text::take_until(last, ':')).value_or("");
-  if (text::base64url(as_bytes(id)) != former_id) return {};
-  Offsets ends;
-  while (!last.empty()) ends.push_back(text::number_in<std::int64_t>(text::take_until(last, ':')));
-  return ends;
+  if (!last.empty()) {
+    undeletion.deleted_id = text::base64url(as_bytes(id));
+    while (!last.empty()) undeletion.ends.push_back(text::number_in<std::int64_t>(text::take_until(last, ':')));
+    return undeletion;
+  }
+  for (const Partition& partition : topic.partitions) {
+    const auto on_disk = disk_start(cluster, topic.name, partition.index);
+    if (!on_disk) return on_disk.error();
+    undeletion.ends.push_back(*on_disk);
+  }
+  return undeletion;
+}
+
+// New events take the offsets of those that did not come back.
+EventFeed::Place place_after_undelete(EventFeed::Place place, const Topic& topic, const Offsets& ends) {
+  place.id = text::base64url(topic.id);
+  for (Offsets* offsets : {&place.next, &place.old})
+    for (std::size_t i = 0; i < std::min(offsets->size(), ends.size()); ++i)
+      (*offsets)[i] = std::min((*offsets)[i], ends[i]);
+  std::erase_if(place.ahead,
+                [&](const auto& entry) { return entry.first >= ends.size() || entry.second.to > ends[entry.first]; });
+  return place;
 }
 
 }  // namespace
@@ -101,27 +126,25 @@ bool EventFeed::has_read_old_events(const std::string& topic) const {
   return true;
 }
 
-// An undeleted topic has a new id, but its events have raised their alarms already. New events take the offsets of
-// those that did not come back.
+// An undeleted topic has a new id, and perhaps a new name, but its events have raised their alarms already. If its
+// place is gone, as when the old name is in use again, it is read from the end of what came back. At the first start
+// nothing has been raised yet.
 Status EventFeed::find_place(const Topic& topic) {
-  const auto former = places_.find(topic.name);
-  Offsets ends;
+  const bool has_run = has_read_all_ || !saved_.empty() || places_.contains(topic.name);
+  const auto undeletion = has_run ? undeletion_of(cluster_, topic) : Result<Undeletion>(Undeletion{});
+  if (!undeletion) return undeletion.error();
+  const Offsets& ends = undeletion->ends;
+  const auto former = std::ranges::find_if(places_, [&](const auto& entry) {
+    return !undeletion->deleted_id.empty() && entry.second.id == undeletion->deleted_id;
+  });
   if (former != places_.end()) {
-    const auto settings = topic_settings(cluster_, topic.name);
-    if (!settings && settings.error().code == Code::timeout) return settings.error();
-    if (settings) ends = undeleted_ends(*settings, former->second.id);
-  }
-  if (ends.empty()) {
-    add_place(topic);
+    places_.insert_or_assign(topic.name, place_after_undelete(former->second, topic, ends));
     return Ok{};
   }
-  Place& place = former->second;
-  place.id = text::base64url(topic.id);
-  for (Offsets* offsets : {&place.next, &place.old})
-    for (std::size_t i = 0; i < std::min(offsets->size(), ends.size()); ++i)
-      (*offsets)[i] = std::min((*offsets)[i], ends[i]);
-  std::erase_if(place.ahead,
-                [&](const auto& entry) { return entry.first >= ends.size() || entry.second.to > ends[entry.first]; });
+  add_place(topic);
+  Offsets& next = places_.at(topic.name).next;
+  for (std::size_t i = 0; i < std::min(next.size(), ends.size()); ++i)
+    if (topic.partitions[i].end - ends[i] <= history_offsets_max) next[i] = std::max(next[i], ends[i]);
   return Ok{};
 }
 

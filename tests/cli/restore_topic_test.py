@@ -4,7 +4,7 @@ import json
 from confluent_kafka import Producer
 
 from tests.broker.history_test import TIMEOUT, Single
-from tests.broker.tiered_test import keys_in
+from tests.broker.tiered_test import SHORT_TAIL, TIERED, keys_in
 from tests.cli.building import event
 from tests.cli.world import now_ms, report, until
 from tests.support.alerting import Webhook, start_watch
@@ -90,29 +90,51 @@ class OneTopic(Single):
         self.assertEqual([json.loads(line)['title'] for line in self.edgelog('alert', 'list', '--show', 'alarms', '--json')
                           .splitlines()], ['Water leak'])
 
-    def test_an_undelete_repeats_no_alarm(self):
-        def told():
-            return [one['title'] for post in hook.posts for one in post['opened']]
+    def told(self, change='opened'):
+        return [one['title'] for post in self.hook.posts for one in post[change]]
 
+    def delete_after_an_alarm(self, *topics):
+        """Each topic raises one, which ends. The watcher then runs again, and has only the history of these alarms."""
         def remembered():
             rows = map(json.loads, self.edgelog('consume', 'edgelog.alerts', '--json').splitlines())
             return any({row['key']: row['value'] for row in rows if row['key'].startswith('alarm/')}.values())
 
         self.edgelog('topic', 'create', 'edgelog.fleet', '--compact')
         self.send('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
-        hook = self.enterContext(Webhook())
-        watch = start_watch(self.bin, self.folder, self.bootstrap, hook.notify_table() + 'level = "alarm"\n')
+        self.hook = self.enterContext(Webhook())
+        watch = start_watch(self.bin, self.folder, self.bootstrap, self.hook.notify_table() + 'level = "alarm"\n')
         self.addCleanup(watch.stop)
-        self.send('history', [event('ams/back', now_ms(), event='forced')])
-        until(told, 'the alarm is told')
-        self.edgelog('alert', 'ack', 'ams/back')
-        until(lambda: any(post['resolved'] for post in hook.posts), 'its end is told')
-        until(lambda: 'can be undeleted' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
-        until(lambda: not remembered(), 'the alarm is only in the history')
-        watch.stop()  # A running one would remember the device for another minute.
-        self.edgelog('topic', 'delete', 'history', '--yes')
+        for topic in topics:
+            self.send(topic, [event(f'ams/door-of-{topic}', now_ms(), event='forced')])
+        until(lambda: len(self.told()) == len(topics), 'the alarms are told')
+        for topic in topics:
+            self.edgelog('alert', 'ack', f'ams/door-of-{topic}')
+        until(lambda: len(self.told('resolved')) == len(topics), 'their ends are told')
+        until(lambda: all('can be undeleted' in self.edgelog('topic', 'delete', topic, '--dry-run') for topic in topics),
+              'they are uploaded')
+        until(lambda: not remembered(), 'the alarms are only in the history')
+        watch.stop()  # A running one would remember the devices for another minute.
+        for topic in topics:
+            self.edgelog('topic', 'delete', topic, '--yes')
         watch.start()
+
+    def raise_a_leak(self, topic):
+        before = self.told().count('Water leak')
+        self.send(topic, [event(f'ams/cellar-of-{topic}', now_ms(), water_leak=True)])
+        until(lambda: self.told().count('Water leak') > before, f'the new alarm in {topic} is told')
+
+    def test_an_undelete_repeats_no_alarm(self):
+        self.delete_after_an_alarm('history')
         self.edgelog('topic', 'undelete', 'history')
-        self.send('history', [event('ams/cellar', now_ms(), water_leak=True)])
-        until(lambda: 'Water leak' in told(), 'the new alarm is told')
-        self.assertEqual(told(), ['Door forced', 'Water leak'])
+        self.raise_a_leak('history')
+        self.assertEqual(self.told(), ['Door forced', 'Water leak'])
+
+    def test_nor_does_one_under_another_name_whether_the_old_name_is_in_use_or_not(self):
+        self.create('reused', 1, *TIERED, *SHORT_TAIL)
+        self.delete_after_an_alarm('history', 'reused')
+        self.edgelog('topic', 'create', 'reused')
+        self.raise_a_leak('reused')
+        for topic in ('history', 'reused'):
+            self.edgelog('topic', 'undelete', topic, '--as', f'old-{topic}')
+            self.raise_a_leak(f'old-{topic}')
+        self.assertEqual(self.told(), ['Door forced'] * 2 + ['Water leak'] * 3)
