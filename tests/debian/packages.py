@@ -39,6 +39,31 @@ def blocks(page, heading):
     return [(text, textwrap.dedent(code).strip().splitlines()) for text, code in zip(parts[::2], parts[1::2], strict=False)]
 
 
+def quick_start_steps():
+    """("server" or "site", command) for each command after those that build the packages."""
+    steps = []
+    for text, commands in blocks('install.md', 'Quick start')[1:]:
+        place = re.findall(r'[Oo]n the (server|site)\b', text)
+        assert place, f'the page does not say on which machine to run {commands}'
+        steps += [(place[-1], command) for command in commands]
+    return steps
+
+
+def archive_commands():
+    (_, (unpack, install, enrol_site)), *_ = blocks('install.md', 'A site on any Linux')
+    return unpack, install, enrol_site
+
+
+def tar_commands():
+    (_, back_up), (_, restore) = blocks('reference.md', 'Copies with tar and snapshots')
+    return back_up, restore
+
+
+def check_pages():
+    """A release asks this before it compiles, so that a rewritten page does not end it hours later."""
+    assert quick_start_steps() and archive_commands() and tar_commands()
+
+
 def await_ready(system, port, status=200):
     ask = f'exec 3<>/dev/tcp/127.0.0.1/{port}; printf "GET /readyz HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3'
     until(f'{system.name}:{port} answers {status}', lambda: f' {status} ' in system.attempt(ask).stdout[:20],
@@ -59,6 +84,8 @@ class Events:
     def send(self, site, count=20):
         first = self.sent.get(site.name, 0)
         lines = ''.join(f'{{"count":{n}}}\n' for n in range(first, first + count))
+        # An agent that has just been restarted may not listen yet.
+        until(f'{site.name} listens', lambda: site.attempt(f'ss -Hltn sport = :{self.port}').stdout, site.journal)
         site.type(f'mosquitto_pub -p {self.port} {self.login} -q 1 -l -t events/doors/counter', lines)
         self.sent[site.name] = first + count
 
@@ -75,20 +102,17 @@ class Events:
 def type_quick_start(server, site):
     """Returns the password of the site's devices."""
     printed = password = ''
-    for text, commands in blocks('install.md', 'Quick start')[1:]:  # The first block builds the packages.
-        place = re.findall(r'[Oo]n the (server|site)\b', text)
-        assert place, f'the page does not say on which machine to run {commands}'
-        system = server if place[-1] == 'server' else site
-        for command in commands:
-            if 'EL1-...' in command:
-                told = system.type(command.replace('EL1-...', re.search(r'EL1-\S+', printed)[0]))
-                password = re.search(r'password +(\w+)', told)[1]
-                await_ready(site, 9590)  # a person takes longer than this to type the next line
-            elif ' consume ' in command:
-                until('the first event', lambda command=command: 'site-1/front' in server.attempt(command).stdout, site.journal)
-                return password
-            else:
-                printed += system.type(command.replace('PASSWORD', password))
+    for place, command in quick_start_steps():
+        system = server if place == 'server' else site
+        if 'EL1-...' in command:
+            told = system.type(command.replace('EL1-...', re.search(r'EL1-\S+', printed)[0]))
+            password = re.search(r'password +(\w+)', told)[1]
+            await_ready(site, 9590)  # a person takes longer than this to type the next line
+        elif ' consume ' in command:
+            until('the first event', lambda command=command: 'site-1/front' in server.attempt(command).stdout, site.journal)
+            return password
+        else:
+            printed += system.type(command.replace('PASSWORD', password))
     raise AssertionError('the quick start reads no event')
 
 
@@ -213,7 +237,7 @@ def quick_start(base, packages):
         events.send(site)
         events.check(server)
 
-        (_, back_up), (_, restore) = blocks('reference.md', 'Copies with tar and snapshots')
+        back_up, restore = tar_commands()
         server.type('\n'.join([*back_up, WIPE, INSTALL_SERVER]))
         events.send(site)
         server.type('\n'.join(restore))
@@ -393,7 +417,7 @@ def arm64(base, packages, agent):
 
 
 def archive(base, packages, agent):
-    (_, commands), *_ = blocks('install.md', 'A site on any Linux')
+    commands = archive_commands()
     with booted(base, SERVER, 'site-1') as (server, site):
         server.receive(packages)
         server.type(f'{INSTALL_SERVER}; sudo edgelog setup {SERVER}')

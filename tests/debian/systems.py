@@ -56,6 +56,8 @@ def prepare(base, release, packages, more, architectures=()):
     (base / 'etc/sudoers.d/admin').write_text('admin ALL=(ALL) NOPASSWD: ALL\n')
     (base / 'etc/machine-id').write_text('')
     shutil.copy('/etc/resolv.conf', base / 'etc')
+    for left in base.glob('tmp/*.deb'):  # by a download that failed
+        left.unlink()
     for package in packages:
         shutil.copy(package, base / 'tmp')
     foreign = ''.join(f'dpkg --add-architecture {name}; ' for name in architectures)

@@ -18,7 +18,7 @@ from pathlib import Path
 import machines
 from procs import Process, metrics, port_answers, ready, wait_until, write_text
 
-from tests.debian.packages import SERVER, blocks, packaged
+from tests.debian.packages import SERVER, archive_commands, packaged
 from tests.enrol.enrolled_server import EnrolledServer
 from tests.lake.house import TOPICS, generated_house
 from tests.portable import router
@@ -75,8 +75,7 @@ def check_refusals(site, install):
 
 def install_and_enrol(site, server):
     """Types the commands of the manual. Returns the devices' password."""
-    (_, commands), *_ = blocks('install.md', 'A site on any Linux')
-    unpack, install, enrol = (command.removeprefix('sudo ') for command in commands)
+    unpack, install, enrol = (command.removeprefix('sudo ') for command in archive_commands())
     site.type(unpack)
     check_refusals(site, install)
     site.type(f'touch edgelog-agent/lib/libolder.so.1; {unpack}')
