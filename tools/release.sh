@@ -9,10 +9,24 @@ version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
 out=build/releases/$version
 work=$out.untried
 steps=(packages-12 try-packages-12 packages-13 try-packages-13 archives try-archives image try-image)
-python=(env "PYTHONPATH=$PWD:$PWD/deploy" /usr/bin/python3)
+python=(env "PYTHONPATH=$PWD:$PWD/deploy:/usr/lib/python3/dist-packages" /usr/bin/python3)
 refuse() { echo "./run release: $1" >&2; exit "$2"; }
 
 is_done() { [ -e "$work/passed/$1" ]; }
+
+need_step() { is_done "$2" || refuse "the step $1 needs the step $2 first" 2; }
+
+need_debians() {
+  "${python[@]}" -c 'from tests.debian import systems; exit(not systems.possible())' ||
+    refuse "it boots Debians, which needs a writable cgroup2 hierarchy and network namespaces" 3
+  "${python[@]}" -c 'from tests.debian import packages; packages.check_pages()' ||
+    refuse "the trials cannot follow the manual; adapt tests/debian/packages.py to its pages" 2
+}
+
+need_emulator() {
+  "${python[@]}" -c 'from tests.portable import router; exit(not router.can_emulate())' ||
+    refuse "it runs the archives for ARM through a binfmt_misc of their own, which needs Linux 6.7 or later" 3
+}
 
 need_engine() {
   { docker info && docker compose version; } >/dev/null 2>&1 ||
@@ -29,10 +43,8 @@ need_free_ports() {
 check_needs() {
   case "$1" in
     packages-* | archives) [ "$(uname -m)" = x86_64 ] || refuse "it builds for amd64 and emulates arm64, which needs an x86-64 machine" 3 ;;
-    try-packages-* | try-archives)
-      "${python[@]}" -c 'from tests.debian import systems; exit(not systems.possible())' ||
-        refuse "it boots Debians, which needs a writable cgroup2 hierarchy and network namespaces" 3
-      ;;
+    try-packages-*) need_debians ;;
+    try-archives) need_debians; need_emulator ;;
     image) need_engine ;;
     try-image) need_engine; need_free_ports ;;
   esac
@@ -40,7 +52,7 @@ check_needs() {
 
 run_step() {
   local debian=${1##*-} built=${1#try-} folder processor
-  [ "$built" = "$1" ] || is_done "$built" || refuse "the step $1 needs the step $built first" 2
+  [ "$built" = "$1" ] || need_step "$1" "$built"
   rm -f "$work/passed/$1" "$work/passed/try-$built"
   case "$1" in
     packages-*)
@@ -61,15 +73,15 @@ run_step() {
       install -D -m 644 -t "$work/archives" "$folder"/edgelog-agent-"$version"-linux-{amd64,arm64,armhf}.tar.gz
       ;;
     try-archives)
-      ./run package --portable --arch armhf --test
-      ./run build release programs
+      need_step "$1" packages-12
+      ./run build package programs  # the server for these sites; on Debian, this machine's packages have compiled it
       for processor in amd64 arm64 armhf; do
-        "${python[@]}" -m tests.portable.archives "$processor" --archives "$work/archives"
+        "${python[@]}" -m tests.portable.archives "$processor" --archives "$work/archives" --bin build/package/bin
       done
-      "${python[@]}" -m tests.debian.packages archive --archives "$work/archives"
+      "${python[@]}" -m tests.debian.packages archive --archives "$work/archives" --packages "$work/debian12/amd64"
       ;;
     image)  # This step needs package sources, and its trial needs the engine's own networks.
-      "${python[@]}" -m tests.support.downloads testcontainers
+      "${python[@]}" -c 'from tests.compat import packages; packages.testcontainers()'
       docker build --network host --tag edgelog --tag "edgelog:$version" .
       docker save edgelog:latest "edgelog:$version" | gzip >"$work/image.tar.gz"
       ;;
@@ -107,8 +119,10 @@ for tag in $(git tag --points-at HEAD --list 'v*'); do
 done
 [ "$(id -u)" = 0 ] || refuse "it builds and boots other Debians, which needs root: use sudo" 3
 ./run packages base test deb chroot boot signing
-[ -n "${EDGELOG_SIGNING_KEY:-}" ] && gpg --batch --list-secret-keys -- "$EDGELOG_SIGNING_KEY" >/dev/null 2>&1 ||
-  refuse "set EDGELOG_SIGNING_KEY to a secret key of gpg, which signs the apt repository; \`gpg --quick-generate-key NAME\` makes one" 3
+# A key that has expired or wants a passphrase would otherwise fail only after the last trial.
+[ -n "${EDGELOG_SIGNING_KEY:-}" ] && gpg --batch --local-user "$EDGELOG_SIGNING_KEY" --sign </dev/null >/dev/null ||
+  refuse "set EDGELOG_SIGNING_KEY to a key of gpg that can sign without a passphrase. This makes one:
+  gpg --batch --passphrase '' --quick-generate-key NAME default sign never" 3
 
 if [ "$(cat "$work/commit" 2>/dev/null)" != "$commit" ]; then
   rm -rf "$work"

@@ -89,6 +89,16 @@ class Release(harness.TestCase):
         self.assertEqual(again.stdout, '')
         self.assertIn('still to do: try-packages-13;', again.stderr)
 
+    def test_the_archives_are_tried_with_the_packages_of_the_release(self):
+        self.assertIn('needs the step packages-12', self.command('tools/release.sh', 'archives', 'try-archives', code=2).stderr)
+        self.command('tools/release.sh', 'packages-12', 'try-archives')
+
+    def test_a_key_that_cannot_sign_is_refused_before_anything_is_built(self):
+        self.command('gpg', '--batch', '--passphrase', '', '--quick-generate-key', 'only certifies', 'ed25519', 'cert')
+        self.environment['EDGELOG_SIGNING_KEY'] = 'only certifies'
+        self.assertIn('that can sign', self.command('tools/release.sh', code=3).stderr)
+        self.assertFalse((self.tree / 'build/calls').exists())
+
     def test_another_commit_begins_again(self):
         self.command('tools/release.sh', 'packages-12')
         self.commit()

@@ -1,5 +1,6 @@
 """Programs and heartbeats report the version that CMakeLists.txt gives the project, from which packages take theirs."""
 import re
+import tomllib
 
 import base_port
 from procs import Stack, wait_until
@@ -14,6 +15,10 @@ class Version(harness.TestCase):
     def test_every_program_reports_it(self):
         for name in ('', '-agent', '-broker', '-connect', '-enrol', '-gateway', '-streams'):
             self.assertEqual(self.call(f'edgelog{name}', '--version').stdout, f'edgelog{name} {VERSION}\n')
+
+    def test_the_bacnet_reader_has_it(self):
+        project = tomllib.loads((harness.ROOT / 'edge-agent/bacnet/pyproject.toml').read_text())['project']
+        self.assertEqual(project['version'], VERSION)
 
     def test_the_server_learns_it_from_a_heartbeat(self):
         with Stack(self.bin, self.folder, base_port.choose(None, [0, 100, 200, 300, 500]), ['a1']) as stack:
