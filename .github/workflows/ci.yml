@@ -17,7 +17,7 @@ jobs:
   test:
     name: Debian ${{ matrix.debian }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     strategy:
       fail-fast: false
       matrix:
@@ -99,8 +99,8 @@ jobs:
         with:
           fetch-depth: 0
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Make room for six Debians and the image
-        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      - name: Make room for seven Debians and the image
+        run: sudo rm -rf /usr/local/lib/android /usr/local/.ghcup /usr/share/dotnet /opt/hostedtoolcache
       - run: sudo -H gpg --batch --import <<<"$SECRET_KEY"
         env:
           SECRET_KEY: ${{ secrets.EDGELOG_SECRET_KEY }}
