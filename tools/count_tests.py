@@ -26,7 +26,7 @@ def counts(status, output):
         return 0, 0, 1
     if good := re.search(r'^\[  PASSED  \] (\d+) tests?', output, re.M):
         left = re.search(r'^\[  SKIPPED \] (\d+) tests?', output, re.M)
-        return int(good[1]), 0, int(left[1]) if left else 0
+        return int(good[1]), int(good[1] == '0' and not left), int(left[1]) if left else 0  # It may have selected nothing.
     if ran := re.search(r'^Ran (\d+) tests? in ', output, re.M):
         left = re.search(r'skipped=(\d+)', output)
         left = int(left[1]) if left else 0

@@ -15,18 +15,16 @@ from tests.compat import kafka, packages
 from tests.support import harness
 
 try:
+    harness.postpone_import(__file__, 'bacnet_stacks')
     harness.make_importable(packages.bacnet_stacks()[0])
 except kafka.Unavailable as why:
     harness.skip(f'no BACnet stacks: {why}')
 
-import pytest
 from edgelog_bacnet import bbmd, discover, model, network, outbox, reader, trunks
 from edgelog_bacnet.network import NoAnswer, shortest_float32
 from edgelog_bacnet.points import BadFile, Device, ObjectId, Point, as_csv, read_points
 from edgelog_bacnet.poller import Poller, Schedule
 from edgelog_bacnet.readings import Refused, Sample, reading_of
-
-pytestmark = pytest.mark.needs('bacnet_stacks')
 
 INPUT = ObjectId('analog-input', 1)
 JAPANESE_NAME = b'\x75\x07\x01' + (932).to_bytes(2) + '室温'.encode('cp932')

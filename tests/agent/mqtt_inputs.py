@@ -268,8 +268,8 @@ def main() -> int:
     args = parser.parse_args()
     chosen = {f'site-{k}': one for k, one in enumerate(ALSO_ALONE if args.alone else SCENARIOS)
               if any(part in one.__name__ for part in args.only)}
-    if not chosen:
-        parser.error('no such scenario')
+    if unknown := [part for part in args.only if not any(part in one.__name__ for one in chosen.values())]:
+        parser.error(f'no scenario has {unknown[0]} in its name')
     with cloud(args, list(chosen)) as stack:
         for name, scenario in chosen.items():
             print(scenario.__name__, flush=True)

@@ -75,7 +75,7 @@ def main():
     parser.add_argument('names', nargs='*', help='parts of the names of scenarios')
     args = parser.parse_args()
     chosen = [each for each in SCENARIOS if args.all or any(name in each.__name__ for name in args.names)]
-    if args.names and not chosen:
+    if not all(any(name in each.__name__ for each in chosen) for name in args.names):
         parser.error('the scenarios are ' + ', '.join(each.__name__ for each in SCENARIOS))
     with tempfile.TemporaryDirectory(prefix='edgelog-streams-') as name, ThreadPoolExecutor(len(GENTLE)) as pool:
         log = kinds[args.log](args.bin, Path(name) / 'log', args.base_port, args.base_port + 200)

@@ -4,8 +4,7 @@
         text = relay.toml('log')     # the lines url, endpoint, region and credentials_file
 
 The servers come from conda-forge into .cache. A test in a network namespace of its own cannot download them, so it
-is registered with `THROUGH ${PYTHON3} tests/support/buckets.py`:
-
+has the mark `needs('buckets')`.
 
 A server that cannot be had ends the test as skipped, with a reason that begins "no S3 server".
 """

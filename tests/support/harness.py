@@ -14,8 +14,8 @@ import tempfile
 import time
 import unittest
 from collections import Counter, deque
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NoReturn, TypeVar
 
@@ -36,6 +36,10 @@ SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
 options = argparse.Namespace()  # those of tests/conftest.py; empty in a scenario program or a benchmark
 selected_files: set[Path] = set()
 cases_of_programs: Counter[str] = Counter()
+postponed_files: dict[Path, tuple[str, ...]] = {}
+
+if not __debug__:
+    sys.exit('PYTHONOPTIMIZE or -O removes the assertions of the tests, so that they would pass in any case; run without it')
 
 
 def use_options(given: argparse.Namespace) -> None:
@@ -72,6 +76,13 @@ def make_importable(folder: Path) -> None:
     """Lets this process import the packages that a test has downloaded, in preference to Debian's."""
     if str(folder) not in sys.path:
         sys.path.insert(0, str(folder))
+
+
+def postpone_import(file: str, *needs: str) -> None:
+    """For a test file that imports a download. It is one suite of ./run check, and finding the suites asks no registry."""
+    if options.write_suites:
+        postponed_files[Path(file)] = needs
+        skip('only its suite imports this file')
 
 
 def restart_under(*command: str) -> NoReturn:
@@ -126,6 +137,15 @@ class TestCase(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix='edgelog-test.'))
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
+
+    @contextmanager
+    def subTest(self, msg: object = '', **params: object) -> Iterator[None]:
+        """pytest ends a test at its first failed case, and would not say which one that is."""
+        try:
+            yield
+        except Exception as error:
+            error.add_note(f'in the case {msg} {params or ""}'.rstrip())
+            raise
 
     def start(self, name: str, *command: object) -> Process:
         """Starts a process whose output goes to NAME.log in the test's folder."""

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.harness import PYTHONPATH, ROOT
+from tests.support.harness import PYTHONPATH, ROOT, postponed_files
 
 TIERS = 'first', 'check', 'full'
 # These limits only end a suite that hangs.
@@ -62,7 +62,7 @@ class Writer:
                    *suite.options]
         if suite.tier != 'full' and not any(item.get_closest_marker('network') for item in items):
             command.insert(0, ROOT / 'tests/alone.sh')
-        if needs := arguments('needs', items):
+        if needs := postponed_files.get(suite.path) or arguments('needs', items):
             command[:0] = [sys.executable, '-m', 'tests.support.downloads', *needs, '--']
         # It ends a suite that hangs before ctest does, which would lose the output.
         return [sys.executable, ROOT / 'tools/failures.py', 'first', MINUTES[suite.tier] * 60, *command]
