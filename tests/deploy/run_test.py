@@ -235,3 +235,17 @@ class Faked(unittest.TestCase):
             while any(Path(f'/proc/{pid}').exists() for pid in pids.read_text().split()):
                 self.assertLess(time.monotonic(), until)
             pids.unlink()
+
+    def test_ci_installs_the_packages_of_check_during_the_tests_and_counts_both_commands(self):
+        (self.folder / '.ci').mkdir()
+        ci = shutil.copy(ROOT / '.ci/run', self.folder / '.ci')
+        os.mkfifo(self.folder / 'testing')
+        self.script.write_text('''#!/bin/sh
+case "$*" in
+  "packages check") timeout 120 cat testing && touch installed; exit 3 ;;
+  test) timeout 120 tee testing </dev/null && echo "1 passed, 0 failed, 2 skipped" ;;
+  check) [ -e installed ] && echo "10 passed, 0 failed, 0 skipped" ;;
+esac
+''')
+        done = run(script=ci)
+        self.assertEqual((done.returncode, done.stdout), (0, '11 passed, 0 failed, 2 skipped\n'), done.stderr)

@@ -39,7 +39,7 @@ edgelog_compile(test_cluster_scenarios tests ${cluster_scenario_sources} cluster
 target_link_libraries(test_cluster_scenarios PRIVATE edgelog_flags cloud-broker_server_handlers cloud-broker_cluster tests_support GTest::gtest_main)
 set_target_properties(test_cluster_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME unit.cloud-broker.cluster.scenarios COMMAND test_cluster_scenarios)
-set_tests_properties(unit.cloud-broker.cluster.scenarios PROPERTIES LABELS unit)
+set_tests_properties(unit.cloud-broker.cluster.scenarios PROPERTIES LABELS unit COST 100)  # The longest starts first.
 
 # What each sync of the broker's store is for: minutes under sanitizers, so only without them.
 if(NOT EDGELOG_SANITIZE)
@@ -49,5 +49,5 @@ if(NOT EDGELOG_SANITIZE)
   set_target_properties(test_power_cuts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_dependencies(simulators test_power_cuts)
   add_test(NAME sim.power_cuts COMMAND test_power_cuts)
-  set_tests_properties(sim.power_cuts PROPERTIES LABELS seeds TIMEOUT 3600)
+  set_tests_properties(sim.power_cuts PROPERTIES LABELS seeds TIMEOUT 3600 COST 1000)  # It has one thread, so it starts early.
 endif()
