@@ -6,38 +6,29 @@ gets the largest set that it includes anyway, directly or not. Headers also shar
 each includes the one before it anyway. A missing include still fails. A header is skipped if it has passed before with
 the same text, and the same text of everything of ours that it includes."""
 import functools
-import hashlib
 import itertools
-import re
 import subprocess
 import tempfile
 from pathlib import Path
 
+import includes
 import passed
 import sources
+from includes import Includes
 
 FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
          '-x', 'c++-header']
-INCLUDE = re.compile(r'^#include ([<"])(.+?)[>"]', re.M)
 HEADERS_PER_SET = 30
-Includes = frozenset[str]
 
 
 @functools.cache
 def system_includes(root: Path, header: Path) -> Includes:
-    found: set[str] = set()
-    for mark, name in INCLUDE.findall((root / header).read_text()):
-        if mark == '<':
-            found.add(name)
-        elif (root / name).exists():
-            found |= system_includes(root, Path(name))
-    return frozenset(found)
+    return frozenset(each[1:-1] for each in includes.of(root, header) if each.startswith('<'))
 
 
 @functools.cache
 def our_includes(root: Path, header: Path) -> frozenset[Path]:
-    direct = [Path(name) for mark, name in INCLUDE.findall((root / header).read_text()) if mark == '"' and (root / name).exists()]
-    return frozenset(direct).union(*(our_includes(root, each) for each in direct))
+    return frozenset(includes.ours(includes.of(root, header)))
 
 
 def chains_of(root: Path, headers: list[Path]) -> list[list[Path]]:
@@ -50,13 +41,6 @@ def chains_of(root: Path, headers: list[Path]) -> list[list[Path]]:
         else:
             chains.append([header])
     return chains
-
-
-@functools.cache
-def digest(root: Path, header: Path) -> bytes:
-    text = (root / header).read_text()
-    ours = [Path(name) for mark, name in INCLUDE.findall(text) if mark == '"' and (root / name).exists()]
-    return hashlib.sha256(text.encode() + b''.join(digest(root, each) for each in ours)).digest()
 
 
 def largest_within(wanted: Includes, sets: list[Includes]) -> Includes:
@@ -76,7 +60,8 @@ def sets_to_precompile(wanted: list[Includes]) -> list[Includes]:
 def check(root: Path) -> list[str]:
     compiler = [sources.tool('clang++-19', 'clang++'), *FLAGS]
     command = ' '.join(compiler).encode()
-    marks = {each: passed.mark('headers', command + digest(root, each)) for each in sources.cpp_files(root, endings=('.h',))}
+    marks = {each: passed.mark('headers', command + includes.digest(root, each))
+             for each in sources.cpp_files(root, endings=('.h',))}
     headers = [header for header, mark in marks.items() if not mark.exists()]
     if not headers:
         return []

@@ -1,11 +1,17 @@
 #!/usr/bin/env python3
 """clang-tidy over the C++ files that are newer than the release in new_files.py, with the checks of .clang-tidy. It reads
-them in the units of a configured build/release, and skips a unit whose preprocessed text passed before."""
+them in the units of a configured build/release. A unit is skipped if it has passed before with the same text, and the same
+text of everything of ours that it includes.
+
+Half of a unit's time would go to the standard library. So units share a run where their names cannot collide."""
+import functools
 import re
 import subprocess
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 
+import includes
 import new_files
 import passed
 import sources
@@ -13,6 +19,50 @@ import sources
 FLAGS = ['-std=c++20', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
          '-w', '-DEDGELOG_VERSION=""']
 SOURCE = re.compile(r'^#include "(.+\.cc)"\n', re.M)
+NAMESPACE = re.compile(r'^namespace (edgelog(?:::\w+)?)', re.M)
+SHARED_BYTES_MAX = 400_000  # of the sources in one run, which limits its memory
+
+
+@dataclass(frozen=True)
+class Unit:
+    path: Path
+    size: int
+    files: frozenset[Path]  # all of ours that it reads
+    namespaces: frozenset[str]  # in which a further name could change its meaning; none if it must run alone
+
+
+@functools.cache
+def namespaces_in(file: Path) -> frozenset[str]:
+    return frozenset(NAMESPACE.findall(file.read_text()))
+
+
+def describe(root: Path, path: Path) -> Unit:
+    included = includes.of(root, path)
+    own = [root / name for name in SOURCE.findall((root / path).read_text())]
+    opened = [namespaces_in(file) for file in own]
+    namespaces = frozenset(name for names in opened for name in names if all(opened))
+    if namespaces and included & {'<gtest/gtest.h>', '<gmock/gmock.h>'}:
+        namespaces |= {'edgelog::testing'}  # It would hide that of GoogleTest.
+    return Unit(path, sum(file.stat().st_size for file in own), frozenset(root / file for file in includes.ours(included)),
+                namespaces)
+
+
+def disturbs(one: Unit, other: Unit) -> bool:
+    return not other.namespaces or any(namespaces_in(file) & other.namespaces for file in one.files - other.files)
+
+
+def runs_of(units: list[Unit]) -> list[list[Path]]:
+    """Puts each unit into the first run that has room and no unit in conflict with it. The largest come first."""
+    runs: list[list[Unit]] = []
+    for unit in sorted(units, key=lambda each: -each.size):
+        for run in runs:
+            has_room = unit.size + sum(other.size for other in run) <= SHARED_BYTES_MAX
+            if has_room and not any(disturbs(unit, other) or disturbs(other, unit) for other in run):
+                run.append(unit)
+                break
+        else:
+            runs.append([unit])
+    return [[unit.path for unit in run] for run in runs]
 
 
 def complaints_in(output: str) -> list[str]:
@@ -45,29 +95,37 @@ def files_to_check(root: Path) -> list[Path]:
 
 
 def check(root: Path) -> list[str]:
-    files = files_to_check(root)
     tidy = sources.tool('clang-tidy-22', 'clang-tidy-19', 'clang-tidy')
-    clang = sources.tool('clang++-19', 'clang++')
-    rules = tidy.encode() + (root / '.clang-tidy').read_bytes()
+    rules = subprocess.check_output([tidy, '--version']) + ' '.join(FLAGS).encode() + (root / '.clang-tidy').read_bytes()
+    marks = {path: passed.mark('tidy', rules + includes.digest(root, path)) for path in units_of(root, files_to_check(root))}
 
-    def look(path: Path) -> list[str]:
-        text = subprocess.run([clang, *FLAGS, '-E', str(path)], cwd=root, capture_output=True, check=False)
-        mark = passed.mark('tidy', rules + text.stdout)
-        if text.returncode == 0 and mark.exists():
-            return []
+    def look(paths: list[Path]) -> list[str]:
+        path = paths[0]
+        if len(paths) > 1:
+            path = Path('build/tidy', f'with_{path.name}')
+            (root / path).write_text(''.join(f'#include "{each}"\n' for each in paths))
         run = subprocess.run([tidy, '--quiet', r'--header-filter=\.cc$', str(path), '--', *FLAGS], cwd=root,
                              capture_output=True, text=True, check=False)
         if run.returncode == 0:
-            mark.touch()
+            for each in paths:
+                marks[each].touch()
             return []
+        if len(paths) > 1:  # Only what a unit shows alone counts.
+            return [line for each in paths for line in look([each])]
         return complaints_in(run.stdout) or [f'{path}:1: clang-tidy failed: {run.stderr[-300:]}']
 
-    return [line for lines in sources.parallel(look, units_of(root, files)) for line in lines]
+    runs = runs_of([describe(root, path) for path, mark in marks.items() if not mark.exists()])
+    return [line for lines in sources.parallel(look, runs) for line in lines]
 
 
 def example(statement: str) -> dict[str, str]:
-    return {'.clang-tidy': (sources.ROOT / '.clang-tidy').read_text(), 'build/release/units/a.cc': '#include "common/a.cc"\n',
-            'common/a.cc': f'#include <string>\nauto f(std::string a, std::string& b) {{ b = std::move(a); {statement}; }}\n'}
+    """Two units that share a run. The statement is in the second."""
+    files = {'.clang-tidy': (sources.ROOT / '.clang-tidy').read_text()}
+    for name, last in (('a', 'return b.size()'), ('b', statement)):
+        files[f'build/release/units/{name}.cc'] = f'#include "common/{name}.cc"\n'
+        files[f'common/{name}.cc'] = (f'#include <string>\nnamespace edgelog::{name} {{\n'
+                                      f'auto f(std::string a, std::string& b) {{ b = std::move(a); {last}; }}\n}}\n')
+    return files
 
 
 EXAMPLES = [(example('return b.size()'), None), (example('return a.size()'), 'bugprone-use-after-move')]
