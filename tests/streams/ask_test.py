@@ -77,12 +77,12 @@ class Ask(live.TestCase):
         self.assertEqual(self.rows(sets), [(4,)])
 
         rooms = self.folder / 'rooms.csv'
-        rooms.write_text('device,name\na,Hall\nb,Lab\n')
+        rooms.write_text('name,device\nHall,a\nLab,b\n')
         name = '(SELECT name FROM rooms WHERE device = key)'
         each, newest = f'SELECT {name} FROM climate', f'SELECT {name}, max(time_ms) FROM climate WHERE temperature_c < 25'
         self.assertEqual(sorted(self.rows(each, '--table', f'rooms={rooms}')), [('Hall',)] * 2 + [('Lab',)] * 2)
         self.assertEqual(self.rows(newest, '--table', f'rooms={rooms}')[0][0], 'Hall')
-        rooms.write_text('device,name\na,Hall\nb,Lab\nb,Attic\n')
+        rooms.write_text('name,device\nHall,a\nLab,b\nAttic,b\n')
         self.ask(each, '--table', f'rooms={rooms}', code=1)
         self.assertIn(f'{name} stands for one value', self.stderr)
 
