@@ -160,7 +160,7 @@ class Estate(Installation):
 
     def open_alarms(self) -> dict[tuple[str, str], str]:
         """The id of each, by its site and title."""
-        rows = map(json.loads, self.edgelog('alert', 'list', '--show', 'alarms', '--json').splitlines())
+        rows = map(json.loads, self.answer('alert', 'list', '--show', 'alarms', '--json').splitlines())
         return {(row['site'], row['title']): row['id'] for row in rows if row['open']}
 
     def told(self, change: str) -> list[tuple[str, str]]:

@@ -14,7 +14,8 @@ import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterable
+import unittest
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 import pytest
@@ -64,18 +65,30 @@ class Upgrade(harness.TestCase):
         return (old or harness.skip(f'needs {self.commit} in git, or --old')).absolute()
 
     def run_upgrade(self) -> None:
+        self.perform('start the release', self.world.start)
+        self.perform('store a history', self.make_history)
+        self.perform('prepare the upgrade', self.prepare)
+        offline = self.world.sites[-1]
+        self.upgrade_servers(offline)
+        self.perform('finish the servers', self.finish_servers)
+        self.upgrade_sites(offline)
+        self.finish()
+
+    def perform(self, step: str, work: Callable[..., None], *arguments: object) -> None:
+        say(f'{time.strftime("%T")} step: {step}')
         try:
-            self.world.start()
-            offline = self.make_history()
-            self.prepare()
-            self.upgrade_servers(offline)
-            self.finish_servers()
-            self.upgrade_sites(offline)
-            self.finish()
-        except BaseException:
-            kept = shutil.copytree(self.folder / 'logs', tempfile.mkdtemp(prefix='edgelog-upgrade-'), dirs_exist_ok=True)
-            say(f'the logs are kept in {kept}')
+            work(*arguments)
+        except BaseException as error:
+            if not isinstance(error, unittest.SkipTest):
+                error.add_note(f'The step "{step}" failed. The logs are kept in {self.keep_logs()}')
             raise
+
+    def keep_logs(self) -> Path:
+        kept = Path(tempfile.mkdtemp(prefix='edgelog-upgrade-'))
+        for pattern in ('*.log', 'garage/*.log', 'logs/**/*.log'):
+            for log in self.folder.glob(pattern):
+                shutil.copy(log, kept / '-'.join(log.relative_to(self.folder).parts).removeprefix('logs-'))
+        return kept
 
     def interrupt(self, site: Site) -> None:
         """Keeps the site offline until windows have closed without it, so that its return corrects them."""
@@ -85,20 +98,19 @@ class Upgrade(harness.TestCase):
         site.link.restore()
         self.world.await_flow()
 
-    def make_history(self) -> Site:
-        """Lets the release store events and corrections. Returns the site that is offline from now on."""
+    def make_history(self) -> None:
+        """Lets the release store events and corrections. The last site is offline from now on."""
         self.world.await_flow()
         self.interrupt(self.world.sites[0])
         self.world.sites[-1].link.cut()
-        return self.world.sites[-1]
 
     def prepare(self) -> None:
         follow('edgelog-streams --queries /etc/edgelog/queries --check-config')
-        done = self.call('edgelog-streams', '--queries', self.folder / 'queries', '--check-config')
+        done = self.call('edgelog-streams', '--queries', self.folder / 'queries', '--check-config', '--brokers',
+                         self.world.brokers.bootstrap, *self.world.security.client_flags('streams'))
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def upgrade(self, process: Process) -> None:
-        say(f'{time.strftime("%T")}   {process.name}')
         stop_for_upgrade(process, self.bin)
         process.start()
 
@@ -110,10 +122,13 @@ class Upgrade(harness.TestCase):
             services = world.services(index)
             first = index * len(services) // 3
             for process in services[first:] + services[:first]:  # apt promises no order
-                self.upgrade(process)
-                self.check_step(offline)
+                self.perform(f'upgrade {process.name} on server {index + 1}', self.upgrade_service, process, offline)
             follow("when the upgraded broker's `/readyz` returns 200")
-            world.brokers.await_ready(index, TIMEOUT)
+            self.perform(f'wait for server {index + 1}', world.brokers.await_ready, index, TIMEOUT)
+
+    def upgrade_service(self, process: Process, offline: Site) -> None:
+        self.upgrade(process)
+        self.check_step(offline)
 
     def check_step(self, offline: Site | None) -> None:
         self.world.await_flow(without=offline)
@@ -124,17 +139,23 @@ class Upgrade(harness.TestCase):
     def upgrade_sites(self, offline: Site) -> None:
         follow('Upgrade the sites')
         for site in self.world.sites:
-            self.check_step(offline)
-            self.upgrade(site.agent)
-            for device in self.world.devices:
-                if device.site is site:  # The new agent must know a repeat of what the old one stored.
-                    harness.until(lambda device=device: device.attempt(1), f'{device.key} repeats an event', TIMEOUT)
+            self.perform(f'upgrade {site.agent_id}', self.upgrade_site, site, offline)
         offline.link.restore()
-        self.check_step(None)
+        self.perform(f'take the backlog of {offline.agent_id}', self.check_step, None)
+
+    def upgrade_site(self, site: Site, offline: Site) -> None:
+        self.upgrade(site.agent)
+        for device in self.world.devices:
+            if device.site is site:  # The new agent must know a repeat of what the old one stored.
+                harness.until(lambda device=device: device.attempt(1), f'{device.key} repeats an event', TIMEOUT)
+        self.check_step(offline)
 
     def finish(self) -> None:
-        self.await_health()
-        self.check_events()
+        self.perform('wait for health', self.await_health)
+        self.perform('count the events', self.check_events)
+        if self.world.history:
+            self.perform('read the lake', self.check_lake)
+            self.perform('restore the tier', self.check_tier)
 
     def replace_table_of_results(self) -> None:
         world = self.world
@@ -163,7 +184,7 @@ class Upgrade(harness.TestCase):
         self.assertEqual(self.empty_groups(), [], 'their lag would raise an alert later')
 
     def empty_groups(self) -> list[str]:
-        groups = map(json.loads, self.world.edgelog('group', 'list', '--json').splitlines())
+        groups = map(json.loads, self.world.answer('group', 'list', '--json').splitlines())
         return [group['name'] for group in groups if group['state'] == 'empty']
 
     def read(self, topic: str) -> list[dict]:
@@ -177,9 +198,9 @@ class Upgrade(harness.TestCase):
 
     def check_events(self) -> None:
         world = self.world
-        sent = world.stop_devices()
+        world.stop_devices()
         world.await_flow()
-        stored = self.read(TOPIC)
+        sent, stored = world.sent(), self.read(TOPIC)
         self.assert_once('the topic', events_of(stored), sent)
         self.assertEqual(sorted(events_of(stored), key=lambda event: event[0]), sorted(sent), 'the order of each device')
         self.assert_once('the results of copies', events_of(self.read('copies')), sent)
@@ -190,9 +211,6 @@ class Upgrade(harness.TestCase):
         for topic in world.edgelog('topic', 'list', '--show', 'all', '--names').split():
             if topic.endswith(('.gaps', '.dead-letters')):
                 self.assertEqual(self.read(topic), [], topic)
-        if world.history:
-            self.check_lake(sent)
-            self.check_tier(stored)
 
     def check_windows(self, stored: list[dict]) -> None:
         numbers, results = collections.defaultdict(list), collections.defaultdict(list)
@@ -207,33 +225,34 @@ class Upgrade(harness.TestCase):
         rows = self.world.database.sql(f'SELECT key, window_start_ms::bigint, events::bigint, total::bigint FROM {table}')
         self.assert_once(f'the table {table}', ((key, *map(int, values)) for key, *values in rows), expected)
 
-    def check_lake(self, sent: list[Event]) -> None:
+    def check_lake(self) -> None:
         table = lake_readers.Folder(self.world.lake / 'topics' / TOPIC)
         readers = {'DuckDB': lake_readers.duckdb_rows(table, 'SELECT * FROM {table}'),
                    'PyIceberg': lake_readers.pyiceberg_rows(table)}
         for reader, rows in readers.items():
             self.assert_once(f'the lake, by {reader}', ((f'{row["site"]}/{row["device"]}', int(row['number'])) for row in rows),
-                             sent)
+                             self.world.sent())
         self.assertEqual(lake_readers.pyiceberg_rows(lake_readers.Folder(self.world.lake / 'edgelog/gaps')), [])
 
-    def check_tier(self, stored: list[dict]) -> None:
+    def check_tier(self) -> None:
         """Reads the topic from a broker that has nothing but the bucket."""
         world, root = self.world, self.folder / 'rehearsal'
         self.assertGreater(tier_metric(world.brokers.admins(), 'downloaded_bytes_total'), 0)
-        ends = {record['partition']: record['offset'] + 1 for record in stored}
+        offsets = json.loads(world.answer('topic', 'describe', TOPIC, '--json'))['events']
+        restores: list[subprocess.CompletedProcess[str]] = []
 
         def has_everything() -> bool:
             shutil.rmtree(root, ignore_errors=True)
             write_text(root / 'etc/edgelog/broker.toml', '[remote]\n' + world.store.toml('log'))
-            self.report = world.attempt('restore', world.store.settings('log')['url'], '--root', root, '--data', root / 'data')
-            found = dict(re.findall(rf'{TOPIC}-(\d+): .*offset (\d+)', self.report.stdout))
-            return all(int(found.get(str(partition), 0)) >= end for partition, end in ends.items())
-        harness.until(has_everything, lambda: f'the bucket reaches {ends}: {self.report}', TIMEOUT, 2)
+            restores.append(world.attempt('restore', world.store.settings('log')['url'], '--root', root, '--data', root / 'data'))
+            afterwards = re.findall(rf'^ *{TOPIC} +\S+ +([\d,]+) ', restores[-1].stdout, re.M)
+            return restores[-1].returncode == 0 and any(int(count.replace(',', '')) >= offsets for count in afterwards)
+        harness.until(has_everything, lambda: f'the bucket has {offsets} offsets: {restores[-1]}', TIMEOUT, 2)
         address, admin = (f'127.0.0.1:{port}' for port in buckets.distinct_ports(2))
         broker = self.start('rehearsal', self.bin / 'edgelog-broker', '--data', root / 'data', '--listen', address, '--admin',
                             admin, *remote_flags(world.store.settings('log')))
         wait_until(lambda: ready(f'http://{admin}'), 'the restored broker is ready', TIMEOUT, [broker])
-        self.assert_once('the tier', events_of(records(address, TOPIC)), events_of(stored))
+        self.assert_once('the tier', events_of(records(address, TOPIC)), world.sent())
 
 
 class EstateUpgrade(Upgrade):
@@ -296,19 +315,19 @@ class EstateUpgrade(Upgrade):
             self.report(site, 'climate', 'hall', temperature_c=21.5)
             self.report(site, 'alarms', 'kitchen', smoke=True)
 
-    def make_history(self) -> Site:
+    def make_history(self) -> None:
         world = self.world
         self.furnish()
         self.check_console(0)
         harness.until(lambda: any(key.endswith('.batches') for key in world.store.objects('log')), 'an upload', TIMEOUT)
         self.unused_code = world.invite('box-4')
-        stolen = world.make_site(4, 'stolen')
-        stolen.stop()
+        self.stolen = world.make_site(4, 'stolen')
+        self.addCleanup(self.stolen.stop)
         world.servers[0].run('revoke', 'stolen')
-        offline = super().make_history()
+        super().make_history()
+        offline = world.sites[-1]
         harness.until(lambda: metrics(offline.admin).get('edgelog_agent_uplink_connected') == 0, 'the link is down', TIMEOUT)
         self.report(offline, 'alarms', 'cellar', water_leak=True)
-        return offline
 
     def finish_servers(self) -> None:
         self.await_alarms(*SMOKE)
@@ -319,10 +338,13 @@ class EstateUpgrade(Upgrade):
         harness.until(lambda: certificate.read_text() != before, 'an old agent renews at a new server', TIMEOUT)
 
     def finish(self) -> None:
-        self.check_console(1)
-        self.end_alarms()
+        self.perform('ask the viewers and tokens', self.check_console, 1)
+        self.perform('end the alarms', self.end_alarms)
         super().finish()
-        self.check_enrolment()
+        self.perform('enrol with an old code', self.check_enrolment)
+        self.perform('count the quiet topics', self.check_quiet_topics)
+
+    def check_quiet_topics(self) -> None:
         found = [(topic, record['key']) for topic in QUIET_TOPICS for record in self.read(topic)]
         self.assert_once('the quiet topics', found, self.reported)
 
@@ -348,6 +370,9 @@ class EstateUpgrade(Upgrade):
         late.start(TIMEOUT)
         self.report(late, 'climate', 'hall', temperature_c=19.5)
         harness.until(lambda: any(record['key'] == 'west/hall' for record in self.read('climate')), 'its event', TIMEOUT, 1)
+        self.stolen.agent.start()
+        wait_until(lambda: 'of stolen is revoked' in self.stolen.agent.log.read_text(), 'its renewal is refused', TIMEOUT,
+                   [self.stolen.agent])
         states = {**dict.fromkeys((*world.names, 'box-4'), 'enrolled'), 'stolen': 'revoked'}
         for index in range(3):
             harness.until(lambda index=index: world.enrolled(index) == states, lambda index=index: world.enrolled(index), TIMEOUT)
@@ -368,8 +393,8 @@ class From05(EstateUpgrade):
     def finish_servers(self) -> None:
         follow('Check `edgelog site list`')
         pairs = [(self.world.building(site), site.agent_id) for site in self.world.sites]
-        harness.until(lambda: all(re.search(rf'^{building}\s.*\s{agent}\s', self.world.edgelog('site', 'list'), re.M)
-                                  for building, agent in pairs), lambda: self.world.edgelog('site', 'list'), TIMEOUT, 1)
+        harness.until(lambda: all(re.search(rf'^{building}\s.*\s{agent}\s', self.world.answer('site', 'list'), re.M)
+                                  for building, agent in pairs), lambda: self.world.answer('site', 'list'), TIMEOUT, 1)
         super().finish_servers()
 
     def test_events_alarms_and_viewers_are_kept(self) -> None:
@@ -390,7 +415,7 @@ class From04(EstateUpgrade):
         super().finish_servers()
 
     def finish(self) -> None:
-        self.replace_table_of_results()
+        self.perform('replace the table of results', self.replace_table_of_results)
         super().finish()
 
     def test_events_alarms_and_tokens_are_kept(self) -> None:
@@ -422,7 +447,7 @@ class From03(Upgrade):
         self.world.edgelog('audit', '--enable')
 
     def finish(self) -> None:
-        self.replace_table_of_results()
+        self.perform('replace the table of results', self.replace_table_of_results)
         super().finish()
 
     def test_every_event_arrives_once(self) -> None:

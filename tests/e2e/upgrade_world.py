@@ -122,7 +122,7 @@ class Installation(contextlib.ExitStack):
             write_text(self.folder / f'queries/{name}.toml', f'{text}from.{TOPIC} = {{ number = "integer" }}\nto = "{name}"\n')
         self.streams = [self.start_worker('streams', i, '--queries', self.folder / 'queries', '--data',
                                           self.folder / f'streams{i + 1}') for i in range(3)]
-        wait_until(lambda: set(QUERIES) <= set(self.edgelog('topic', 'list', '--names').split()), 'the topics of the results',
+        wait_until(lambda: set(QUERIES) <= set(self.answer('topic', 'list', '--names').split()), 'the topics of the results',
                    TIMEOUT, self.streams)
         self.connects = [self.start_worker('connect', i, '--config', self.write_connect_config()) for i in range(3)]
         for k, name in enumerate(self.names):
@@ -199,6 +199,16 @@ class Installation(contextlib.ExitStack):
             raise Trouble(f'edgelog {" ".join(map(str, words))} ended with code {done.returncode}:\n{done.stdout}{done.stderr}')
         return done.stdout
 
+    def answer(self, *words: object) -> str:
+        """For a command that only reads. It rightly fails while its answer is incomplete, as during an election."""
+        attempts: list[subprocess.CompletedProcess[str]] = []
+
+        def is_complete() -> bool:
+            attempts.append(self.attempt(*words))
+            return attempts[-1].returncode == 0
+        harness.until(is_complete, lambda: attempts[-1], TIMEOUT, 1)
+        return attempts[-1].stdout
+
     def add_user(self, user: str) -> None:
         self.edgelog('user', 'add', user, *self.roles[user], '--password-file', self.security.password(user))
 
@@ -241,9 +251,11 @@ class Installation(contextlib.ExitStack):
             harness.until(lambda: self.rows_in_lake() >= rows,
                           lambda: f'{rows} rows in the lake; it has {self.rows_in_lake()}; {self.unready()}', TIMEOUT, 1)
 
-    def stop_devices(self) -> list[tuple[str, int]]:
-        """Returns the key and the number of each event that was sent."""
+    def stop_devices(self) -> None:
         for device in self.devices:
             device.over.set()
         wait_until(lambda: not any(device.is_alive() for device in self.devices), 'the last events are acknowledged', TIMEOUT)
+
+    def sent(self) -> list[tuple[str, int]]:
+        """The key and the number of each event that an agent has acknowledged."""
         return [(device.key, number) for device in self.devices for number in range(1, device.acknowledged + 1)]
