@@ -116,8 +116,11 @@ def main():
         log.authority.issue('app')
         log.edgelog('user', 'add', 'CN=app', '--role', 'reader,writer', '--no-password', *rights)
         for client in (kcat, kafkajs, franz, java) if args.full else (kcat,):
-            for mechanism in (*MECHANISMS, 'certificate'):
-                writes_and_reads(client, Login(log, mechanism))
+            try:
+                for mechanism in (*MECHANISMS, 'certificate'):
+                    writes_and_reads(client, Login(log, mechanism))
+            except packages.NoTool as why:
+                print(f'SKIPPED: {why}', flush=True)
         if args.full:
             kafkas_tools_manage_users(log)
 

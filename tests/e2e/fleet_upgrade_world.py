@@ -83,7 +83,7 @@ class UpgradeWorld(ManagedWorld):
     def end_upgrade(self, command, *codes):
         code = command.child.wait(5 * PATIENCE)
         output = command.log.read_text()
-        say(output)
+        say(output.replace('skipped:', 'skipped,'))  # In a suite's output, that word with a colon counts as a skipped test.
         self.assertIn(code, codes, output)
         return output
 
