@@ -141,17 +141,22 @@ def artemis():
     return made(f'artemis-{ARTEMIS}', install) / 'lib/*'
 
 
-def telegraf():
-    """Telegraf with only the plugins that docs/modbus.md needs. Compiling it takes about two minutes."""
+def telegraf(*plugins):
+    """Telegraf with only these plugins. Compiling it takes a few minutes."""
     def build(folder):
-        run('Telegraf', 'go', 'install', '-tags', 'custom,inputs.modbus,outputs.http,serializers.json,serializers.influx',
-            TELEGRAF, env={**os.environ, 'GOBIN': str(folder), 'CGO_ENABLED': '0'})
-    return made(TELEGRAF, build) / 'telegraf'
+        run('Telegraf', 'go', 'install', '-tags', ','.join(('custom', *plugins)), TELEGRAF,
+            env={**os.environ, 'GOBIN': str(folder), 'CGO_ENABLED': '0'})
+    return made('-'.join((TELEGRAF, *plugins)), build) / 'telegraf'
+
+
+def telegraf_consumer():
+    """The Telegraf that docs/kafka-tools.md needs."""
+    return telegraf('inputs.kafka_consumer', 'outputs.file', 'parsers.json', 'serializers.influx')
 
 
 def modbus_tools():
-    """Telegraf, and a folder from which this Python imports pymodbus."""
-    return telegraf(), from_pypi('pymodbus==3.8.6')
+    """The Telegraf that docs/modbus.md needs, and a folder from which this Python imports pymodbus."""
+    return telegraf('inputs.modbus', 'outputs.http', 'serializers.json', 'serializers.influx'), from_pypi('pymodbus==3.8.6')
 
 
 def bacnet_stacks():

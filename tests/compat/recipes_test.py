@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 
 import pytest
-from procs import Stack
+from procs import Stack, write_text
 
 from tests.compat import kafka, packages
 from tests.compat.secured import SecuredBroker
@@ -177,6 +177,41 @@ class MirrorMaker(Recipe):
         mirror.kill()
         self.write(agent, range(1000, 1500))
         self.await_copies(mirror.start())
+
+
+@pytest.mark.needs('telegraf_consumer')
+class Telegraf(Recipe):
+    def setUp(self):
+        self.telegraf = required(packages.telegraf_consumer)
+        super().setUp()
+
+    def test_each_reading_becomes_a_metric_of_its_device_and_a_restart_continues(self):
+        agent = self.start_site()
+        self.send(agent, [{'stream': 'climate', 'device': 'hall', 'battery_percent': 9}])  # The query waits for its topic.
+        write_text(self.folder / 'queries/readings.toml', re.search(r'```toml\n(.*?)```', section('Telegraf'), re.DOTALL)[1])
+        self.log.add_user('streams', 'streams', '--topics', 'climate', '--outputs', 'readings')
+        self.start('streams', self.bin / 'edgelog-streams', '--queries', self.folder / 'queries', '--admin', '127.0.0.1:0',
+                   '--data', self.folder / 'streams', '--brokers', self.log.brokers, '--kafka-config', self.log.config('streams'))
+        harness.until(lambda: 'readings' in self.log.edgelog('topic', 'list', '--names').split(), 'the results', SECONDS)
+        telegraf = self.follow('Telegraf', 'telegraf --config', f'{self.telegraf} --config')
+
+        def printed():
+            lines = re.findall(r'climate,device=(\S+),host=\S+,site=ams temperature_c=(\S+) (\d+)\n', telegraf.log.read_text())
+            return sorted((f'ams/{device}', float(degrees), int(ns) // 10**6) for device, degrees, ns in lines)
+
+        for count in (100, 200):
+            readings = [{'stream': 'climate', 'device': f'room-{number % 7}', 'temperature_c': number + 0.5}
+                        for number in range(count - 100, count)]
+            self.send(agent, [{'stream': 'climate', 'device': 'hall', 'temperature_c': 'unavailable'},
+                              {'stream': 'climate', 'device': 'hall', 'battery_percent': 9}, *readings])
+            harness.wait_until(lambda count=count: len(printed()) >= count, 'Telegraf prints them', SECONDS, [telegraf])
+            harness.until(lambda: json.loads(self.log.edgelog('group', 'describe', 'telegraf', '--json'))['lag'] == 0,
+                          'it commits its offsets', SECONDS, 1)
+            self.assertEqual(telegraf.stop(60), 0)
+            telegraf.start()
+        stored = [(key, json.loads(value).get('temperature_c'), ms)
+                  for _, key, value, ms, _ in Side(self.log.brokers, self.log.login('admin')).read('climate')]
+        self.assertEqual(printed(), sorted(row for row in stored if row[0] != 'ams/hall'))
 
 
 class NamedByHand(Recipe):
