@@ -31,7 +31,7 @@ import foreground
 from brokers import Brokers
 from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
 from flags import BROKERS, number, words
-from procs import Ports, Stack, Trouble, check_free, json_line, programs, say
+from procs import ROOT, Ports, Stack, Trouble, check_free, json_line, programs, say
 from security import Security
 from sites import Site
 
@@ -103,6 +103,9 @@ def main():
         ports = Ports(args.base_port)  # The usual busy ports are named before the build.
         check_free([ports.mqtt, ports.gateway_admin, *([] if args.brokers else [ports.kafka, ports.broker_admin])])
         bin_dir, folder = programs(args.bin), folder.absolute()
+        if not args.bin and (ROOT / 'run').exists():
+            say('These programs are less optimised than the packages, so they may be slower. To use the same build: '
+                './run build package && ./run up --bin build/package/bin')
         security = Security(bin_dir, folder / 'security') if args.secure else None
         brokers = cluster(args, bin_dir, folder, security)
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
