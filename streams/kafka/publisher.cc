@@ -7,7 +7,6 @@
 #include "common/rdkafka/topics.h"
 #include "common/text/event_columns.h"
 #include "common/text/iso8601.h"
-#include "common/uplink/commands.h"
 #include "common/uplink/names.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
@@ -26,23 +25,6 @@ void add_time_headers(const Output& result, std::vector<rdkafka::Header>& header
   if (!time || !time->offset_minutes) return;
   headers.emplace_back(text::TimeHeaders::time_name, std::to_string(time->wall().value()));
   headers.emplace_back(text::TimeHeaders::clock_name, "ok");
-}
-
-// Such a result gets the present time as its timestamp, so nobody could tell a late command from a new one.
-bool has_unknown_age(const Output& result, Millis now) {
-  return result.time < 0 || result.time > now + to_millis(uplink::command_ahead_max);
-}
-
-// Each task has a thread of its own.
-void warn_of_unknown_age(const Assignment& task) {
-  thread_local Instant due{};
-  const Instant now = io::boottime_now();
-  if (now < due) return;
-  due = now + seconds(3'600);
-  LOG(warning,
-      "{}: a record's time is missing or more than {} s ahead; its results get the present time, and are taken for no "
-      "command. Check the clocks of its producer and of this machine",
-      task.name(), to_millis(uplink::command_ahead_max) / 1'000);
 }
 
 }  // namespace
@@ -198,21 +180,14 @@ Status Publisher::send_results(const std::vector<Output>& results) {
     const Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
     const rdkafka::Outgoing record{std::nullopt, std::nullopt, partitions[i], timestamp};
     const bool is_newest = &result == &*newest;
-    const bool is_doubtful = !query_.windows && !result.corrects && has_unknown_age(result, now);
-    if (is_doubtful) warn_of_unknown_age(task_);
-    const auto own_headers = [&] {
-      std::vector<rdkafka::Header> headers = headers_of(result, is_newest);
-      if (is_doubtful) headers.emplace_back(correction_header, "1");
-      return headers;
-    };
     if (const auto partition = static_cast<std::size_t>(partitions[i]);
         partition < last.size() && last[partition] == &result)
-      held_[partitions[i]] = {result, record, own_headers()};
-    else if (!is_newest && !is_doubtful && !states_time_ && result.row == 0 && result.replaces == 0 &&
-             !result.corrects && !replay_.repeats(result.time))
+      held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
+    else if (!is_newest && !states_time_ && result.row == 0 && result.replaces == 0 && !result.corrects &&
+             !replay_.repeats(result.time))
       TRY(send(result, record, headers_));
     else
-      TRY(send(result, record, own_headers()));
+      TRY(send(result, record, headers_of(result, is_newest)));
   }
   return Ok{};
 }

@@ -1,7 +1,6 @@
 """Scenarios of daily operation. Each has topics of its own, so that they can share a log."""
 
 import datetime
-import json
 import re
 import sqlite3
 import subprocess
@@ -230,10 +229,6 @@ def a_clock_that_is_ahead_stops_nothing(stage):
     stage.start()
     copied, summed = stage.results('copied'), stage.results('summed')
     eventually(lambda: (copied.values('n'), summed.values('n')), ([1, 2, 4], [5]))
-    # The result from the future has the present time, so it needs the header that keeps it from being a command.
-    consumer, records = stage.results('copied').consumer, []
-    eventually(lambda: records.extend(one for one in consumer.consume(3, 0.05) if not one.error()) or len(records), 3)
-    assert [json.loads(one.value())['n'] for one in records if 'edgelog.correction' in dict(one.headers() or ())] == [2]
 
 
 def a_longer_window_gets_all_its_records(stage):
