@@ -39,9 +39,14 @@ def a_successor_does_not_wait_for_the_session_timeout(world: Connectors, postgre
 
 def group_of_copy(world: Connectors) -> tuple[str, int]:
     """The state of the sink's group, and the number of its members."""
+    from confluent_kafka import KafkaException
     from confluent_kafka.admin import AdminClient
     admin = AdminClient({'bootstrap.servers': world.brokers})
-    return next(((group.state, len(group.members)) for group in admin.list_groups('connect-copy', timeout=30)), ('', 0))
+    try:
+        groups = admin.list_groups('connect-copy', timeout=30)
+    except KafkaException as error:  # The broker may still be loading its groups.
+        return str(error), 0
+    return next(((group.state, len(group.members)) for group in groups), ('', 0))
 
 
 def copying_worker(world: Connectors, postgres: Postgres) -> Worker:

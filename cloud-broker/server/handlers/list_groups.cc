@@ -1,6 +1,6 @@
 // ListGroups (16), versions 0-5: every group, or those in the given states (v4) of the given types (v5).
 // A state that is not known filters everything away, as in Kafka. Held until all that it shows is durable.
-// Says 14 or 15 beside a list that is incomplete, so that no client takes a group for gone.
+// Says 14 beside a list that lacks groups which are still loading, so that no client takes a group for gone.
 #include "cloud-broker/server/handlers/list_groups.h"
 
 #include <algorithm>
@@ -35,8 +35,8 @@ wire::ErrorCode why_groups_are_missing(GroupService& groups, const Controller& c
     const PartitionId id{topic->id, PartitionIndex{index}};
     if (cluster.leading(id) == Leading::no || groups.coordinator(id.index) != nullptr) continue;
     const Partition* const partition = store.find(id);
-    const bool is_damaged = partition != nullptr && !partition->damage().empty();
-    return is_damaged ? wire::ErrorCode::coordinator_not_available : wire::ErrorCode::coordinator_load_in_progress;
+    // A damaged partition never loads, and a lasting error would hide the groups of all others from most clients.
+    if (partition == nullptr || partition->damage().empty()) return wire::ErrorCode::coordinator_load_in_progress;
   }
   return wire::ErrorCode::none;
 }

@@ -6,7 +6,7 @@
 
 namespace edgelog::broker {
 
-// Not none: this broker leads a partition of `__consumer_offsets` whose groups it has not loaded, or cannot load.
+// Not none: this broker leads a partition of `__consumer_offsets` whose groups it has yet to load.
 wire::ErrorCode why_groups_are_missing(GroupService& groups, const Controller& controller, const ClusterView& cluster,
                                        Store& store);
 
