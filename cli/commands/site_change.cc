@@ -79,6 +79,7 @@ void SiteChange::tell_effects() {
 }
 
 Status SiteChange::store(const std::string& cause) {
+  TRY(check_may_begin(call_->cluster(), sites_));  // A later refusal would lose the labels.
   TableWriter labels(call_->cluster(), std::string(fleet::sites_topic));
   for (const auto& [agent, its_labels] : before_->site_register->labels())
     if (!sites_.labels().contains(agent)) labels.put(fleet::key_of(fleet::Kind::labels, agent), std::nullopt);

@@ -29,18 +29,6 @@ Result<SiteViewers> find_site_viewers(Cluster& cluster) {
   return found ? SiteViewers::some : SiteViewers::none;
 }
 
-// A register begins by confirming every report. The viewers' rights may be the only sign that there has been one.
-Status check_may_begin(Cluster& cluster, const SiteRegister::Records& changes) {
-  const auto is_mark = [](const auto& change) { return change.first == SiteRegister::mark_key; };
-  if (std::ranges::none_of(changes, is_mark)) return Ok{};
-  const auto viewers = find_site_viewers(cluster);
-  if (!viewers) return viewers.error();
-  if (*viewers != SiteViewers::hidden) return Ok{};
-  return Error{Code::io,
-               "there is no record of the agents' sites, and this login cannot tell whether it was lost, because it "
-               "may not read the rights of viewers; give it Describe on the cluster"};
-}
-
 }  // namespace
 
 SiteRegister read_sites(Cluster& cluster) {
@@ -53,16 +41,28 @@ SiteRegister read_sites(Cluster& cluster) {
   return sites;
 }
 
+// A register begins by confirming every report. The viewers' rights may be the only sign that there has been one.
+Status check_may_begin(Cluster& cluster, const SiteRegister& sites) {
+  const auto is_mark = [](const auto& change) { return change.first == SiteRegister::mark_key; };
+  if (std::ranges::none_of(sites.changes(), is_mark)) return Ok{};
+  const auto viewers = find_site_viewers(cluster);
+  if (!viewers) return viewers.error();
+  if (*viewers != SiteViewers::hidden) return Ok{};
+  return Error{Code::io,
+               "there is no record of the agents' sites, and this login cannot tell whether it was lost, because it "
+               "may not read the rights of viewers; give it Describe on the cluster"};
+}
+
 Status store_sites(Cluster& cluster, const SiteRegister& sites) {
   if (!sites.changes().empty()) {
-    TRY(check_may_begin(cluster, sites.changes()));
+    TRY(check_may_begin(cluster, sites));
     TRY(ensure_table(cluster, watch_topic));
     TableWriter writer(cluster, watch_topic);
     for (const auto& [key, value] : sites.changes()) writer.put(key, value);
     TRY(writer.flush());
   }
   // This process may be the only one that knows of a loss.
-  if ((!sites.needs_copied_mark() && !sites.is_lost()) || !cluster.topic(alerts_topic)) return Ok{};
+  if (!sites.needs_copied_mark() || !cluster.topic(alerts_topic)) return Ok{};
   TableWriter alerts(cluster, alerts_topic);
   alerts.put(std::string(SiteRegister::mark_key), std::string(SiteRegister::mark_value));
   return alerts.flush();

@@ -7,7 +7,9 @@ namespace edgelog::cli {
 
 // Returns what is stored, as far as it can be read. A survey also adds labels and first reports.
 SiteRegister read_sites(Cluster& cluster);
-// Writes the register's changes(), and then the copy of its mark if edgelog.alerts exists.
+// Fails if the changes would begin a register, and this login cannot tell whether there has been one.
+Status check_may_begin(Cluster& cluster, const SiteRegister& sites);
+// Checks that too. Writes the register's changes(), and then the copy of its mark if edgelog.alerts exists.
 Status store_sites(Cluster& cluster, const SiteRegister& sites);
 
 // A log that is used without a login has none.

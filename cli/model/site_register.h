@@ -39,7 +39,7 @@ class SiteRegister {
 
   bool has_begun() const { return taken_over_; }
   bool is_lost() const { return !taken_over_ && trace_ != Trace::none; }
-  bool needs_copied_mark() const { return taken_over_ && trace_ != Trace::copied_mark; }
+  bool needs_copied_mark() const { return (taken_over_ || is_lost()) && trace_ != Trace::copied_mark; }
   // Null unless the agent serves a site now.
   const Assignment* present(std::string_view agent) const;
   bool knows(std::string_view agent) const { return by_agent_.contains(agent); }
