@@ -36,11 +36,11 @@ bool is_past_old_events(const EventFeed::Place& place) {
 }
 
 struct Undeletion {
-  std::string deleted_id;  // Empty if the events were set aside for another cause, such as the end of tiering.
-  Offsets ends;            // Of what came back, by partition. Empty for a topic that was not undeleted.
+  std::string deleted_id;  // Empty for a topic that was not undeleted.
+  Offsets ends;            // Of what came back, by partition.
 };
 
-// docs/internals/formats.md describes the setting. Where it has no ends, the disk begins behind what came back.
+// docs/internals/formats.md describes the setting.
 Result<Undeletion> undeletion_of(Cluster& cluster, const Topic& topic) {
   const auto settings = topic_settings(cluster, topic.name);
   if (!settings && settings.error().code == Code::timeout) return settings.error();
@@ -49,16 +49,9 @@ Result<Undeletion> undeletion_of(Cluster& cluster, const Topic& topic) {
   if (!ids) return undeletion;
   std::string_view last = std::string_view(ids->value).substr(ids->value.rfind(',') + 1);
   const std::string id = text::from_hex(text::take_until(last, ':')).value_or("");
-  if (!last.empty()) {
-    undeletion.deleted_id = text::base64url(as_bytes(id));
-    while (!last.empty()) undeletion.ends.push_back(text::number_in<std::int64_t>(text::take_until(last, ':')));
-    return undeletion;
-  }
-  for (const Partition& partition : topic.partitions) {
-    const auto on_disk = disk_start(cluster, topic.name, partition.index);
-    if (!on_disk) return on_disk.error();
-    undeletion.ends.push_back(*on_disk);
-  }
+  if (last.empty()) return undeletion;  // The events were set aside for another cause, such as the end of tiering.
+  undeletion.deleted_id = text::base64url(as_bytes(id));
+  while (!last.empty()) undeletion.ends.push_back(text::number_in<std::int64_t>(text::take_until(last, ':')));
   return undeletion;
 }
 
@@ -127,24 +120,19 @@ bool EventFeed::has_read_old_events(const std::string& topic) const {
 }
 
 // An undeleted topic has a new id, and perhaps a new name, but its events have raised their alarms already. If its
-// place is gone, as when the old name is in use again, it is read from the end of what came back. At the first start
-// nothing has been raised yet.
+// place is gone, as when the old name is in use again, nothing shows that they were all read. It is then read like a
+// new topic, since a repeated alarm does less harm than a missed one.
 Status EventFeed::find_place(const Topic& topic) {
   const bool has_run = has_read_all_ || !saved_.empty() || places_.contains(topic.name);
   const auto undeletion = has_run ? undeletion_of(cluster_, topic) : Result<Undeletion>(Undeletion{});
   if (!undeletion) return undeletion.error();
-  const Offsets& ends = undeletion->ends;
   const auto former = std::ranges::find_if(places_, [&](const auto& entry) {
     return !undeletion->deleted_id.empty() && entry.second.id == undeletion->deleted_id;
   });
-  if (former != places_.end()) {
-    places_.insert_or_assign(topic.name, place_after_undelete(former->second, topic, ends));
-    return Ok{};
-  }
-  add_place(topic);
-  Offsets& next = places_.at(topic.name).next;
-  for (std::size_t i = 0; i < std::min(next.size(), ends.size()); ++i)
-    if (topic.partitions[i].end - ends[i] <= history_offsets_max) next[i] = std::max(next[i], ends[i]);
+  if (former == places_.end())
+    add_place(topic);
+  else
+    places_.insert_or_assign(topic.name, place_after_undelete(former->second, topic, undeletion->ends));
   return Ok{};
 }
 

@@ -4,7 +4,7 @@ import json
 from confluent_kafka import Producer
 
 from tests.broker.history_test import TIMEOUT, Single
-from tests.broker.tiered_test import SHORT_TAIL, TIERED, keys_in
+from tests.broker.tiered_test import keys_in
 from tests.cli.building import event
 from tests.cli.world import now_ms, report, until
 from tests.support.alerting import Webhook, start_watch
@@ -93,8 +93,8 @@ class OneTopic(Single):
     def told(self, change='opened'):
         return [one['title'] for post in self.hook.posts for one in post[change]]
 
-    def delete_after_an_alarm(self, *topics):
-        """Each topic raises one, which ends. The watcher then runs again, and has only the history of these alarms."""
+    def delete_after_an_alarm(self):
+        """The alarm ends. The watcher then runs again, and has only its history."""
         def remembered():
             rows = map(json.loads, self.edgelog('consume', 'edgelog.alerts', '--json').splitlines())
             return any({row['key']: row['value'] for row in rows if row['key'].startswith('alarm/')}.values())
@@ -104,18 +104,14 @@ class OneTopic(Single):
         self.hook = self.enterContext(Webhook())
         watch = start_watch(self.bin, self.folder, self.bootstrap, self.hook.notify_table() + 'level = "alarm"\n')
         self.addCleanup(watch.stop)
-        for topic in topics:
-            self.send(topic, [event(f'ams/door-of-{topic}', now_ms(), event='forced')])
-        until(lambda: len(self.told()) == len(topics), 'the alarms are told')
-        for topic in topics:
-            self.edgelog('alert', 'ack', f'ams/door-of-{topic}')
-        until(lambda: len(self.told('resolved')) == len(topics), 'their ends are told')
-        until(lambda: all('can be undeleted' in self.edgelog('topic', 'delete', topic, '--dry-run') for topic in topics),
-              'they are uploaded')
-        until(lambda: not remembered(), 'the alarms are only in the history')
-        watch.stop()  # A running one would remember the devices for another minute.
-        for topic in topics:
-            self.edgelog('topic', 'delete', topic, '--yes')
+        self.send('history', [event('ams/back', now_ms(), event='forced')])
+        until(self.told, 'the alarm is told')
+        self.edgelog('alert', 'ack', 'ams/back')
+        until(lambda: self.told('resolved'), 'its end is told')
+        until(lambda: 'can be undeleted' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
+        until(lambda: not remembered(), 'the alarm is only in the history')
+        watch.stop()  # A running one would remember the device for another minute.
+        self.edgelog('topic', 'delete', 'history', '--yes')
         watch.start()
 
     def raise_a_leak(self, topic):
@@ -124,17 +120,13 @@ class OneTopic(Single):
         until(lambda: self.told().count('Water leak') > before, f'the new alarm in {topic} is told')
 
     def test_an_undelete_repeats_no_alarm(self):
-        self.delete_after_an_alarm('history')
+        self.delete_after_an_alarm()
         self.edgelog('topic', 'undelete', 'history')
         self.raise_a_leak('history')
         self.assertEqual(self.told(), ['Door forced', 'Water leak'])
 
-    def test_nor_does_one_under_another_name_whether_the_old_name_is_in_use_or_not(self):
-        self.create('reused', 1, *TIERED, *SHORT_TAIL)
-        self.delete_after_an_alarm('history', 'reused')
-        self.edgelog('topic', 'create', 'reused')
-        self.raise_a_leak('reused')
-        for topic in ('history', 'reused'):
-            self.edgelog('topic', 'undelete', topic, '--as', f'old-{topic}')
-            self.raise_a_leak(f'old-{topic}')
-        self.assertEqual(self.told(), ['Door forced'] * 2 + ['Water leak'] * 3)
+    def test_nor_does_one_under_another_name(self):
+        self.delete_after_an_alarm()
+        self.edgelog('topic', 'undelete', 'history', '--as', 'old-history')
+        self.raise_a_leak('old-history')
+        self.assertEqual(self.told(), ['Door forced', 'Water leak'])
