@@ -510,7 +510,37 @@ TEST_F(Groups, ADamagedOffsetsPartitionCostsItsGroupsOnly) {
   wire::OffsetFetchRequest fetch;
   fetch.groups.emplace_back().group_id = "g";
   EXPECT_EQ(ask<wire::OffsetFetchResponse>(fetch).groups.at(0).error_code, ErrorCode::coordinator_not_available);
+  // A lasting error would stop the alerts of `edgelog watch` about silent devices, which need a complete survey.
+  const auto listed = ask<wire::ListGroupsResponse>(wire::ListGroupsRequest{});
+  EXPECT_EQ(listed.error_code, ErrorCode::none);
+  ASSERT_EQ(listed.groups.size(), 1U);
+  EXPECT_EQ(listed.groups.at(0).group_id, "h");
   for (int i = 0; i < 3; ++i) later(seconds(60));
+}
+
+// A single broker does not take an I/O error for damage, but it does not load those groups again either.
+TEST_F(Groups, AnUnreadableOffsetsPartitionHidesNoOtherGroup) {
+  ASSERT_EQ(create_topic("a"), ErrorCode::none);
+  auto commit = commit_request("", -1, 5);
+  for (const char* id : {"g", "h"}) {
+    commit.group_id = id;
+    ASSERT_EQ(ask<wire::OffsetCommitResponse>(commit).topics.at(0).partitions.at(0).error_code, ErrorCode::none);
+  }
+  bool stopped = false;  // After a crash, the error would end the next start.
+  shard->close([&stopped](const Status& status) { stopped = static_cast<bool>(status); });
+  for (int i = 0; i < 10 && !stopped; ++i) settle();
+  ASSERT_TRUE(stopped);
+  kill();
+  const std::string partition =
+      "-" + std::to_string(group_partition("g", settings.controller.offsets_partitions)) + "/";
+  for (const std::string& file : disk.files())
+    if (file.find(partition) != std::string::npos && file.ends_with(".log")) disk.fail_reads(file);
+  ASSERT_NO_FATAL_FAILURE(start());
+  for (const Partition* each : shard->store().all()) EXPECT_EQ(each->damage(), "");
+  const auto listed = ask<wire::ListGroupsResponse>(wire::ListGroupsRequest{});
+  EXPECT_EQ(listed.error_code, ErrorCode::none);
+  ASSERT_EQ(listed.groups.size(), 1U);
+  EXPECT_EQ(listed.groups.at(0).group_id, "h");
 }
 
 }  // namespace
