@@ -30,10 +30,40 @@ def has_mark(topic):
     return any(json.loads(line)['key'] == 'serves' for line in printed('consume', topic).splitlines())
 
 
+def delete(*topics):
+    admin = AdminClient(world.kafka)
+    for deletion in admin.delete_topics(list(topics), operation_timeout=SECONDS).values():
+        deletion.result(SECONDS)
+
+
 class Register(unittest.TestCase):
-    def test_neither_hidden_rights_nor_the_deletion_of_both_topics_begins_it(self):
-        world.run('topic', 'create', 'edgelog.fleet', '--compact')
+    def setUp(self):
+        world.run('topic', 'create', 'edgelog.fleet', '--compact', '--if-absent')
         world.produce('edgelog.fleet', [report('ams', seen=now_ms())])
+        if left := {'edgelog.watch', 'edgelog.alerts'} & AdminClient(world.kafka).list_topics(timeout=SECONDS).topics.keys():
+            delete(*left)
+
+    def test_a_refused_move_keeps_the_labels_and_a_loss_is_marked_once(self):
+        for topic in ('edgelog.sites', 'edgelog.alerts'):
+            world.run('topic', 'create', topic, '--compact', '--if-absent')
+        world.produce('edgelog.sites', [{'key': 'labels/ams', 'value': json.dumps({'v': 1, 'labels': {'region': 'north'}})}])
+        labels = world.rows('consume', 'edgelog.sites')
+        move = 'agent', 'move', 'ams', '--site', 'amsterdam'
+        with relay(lambda *_: None, hide_rights) as address:
+            self.assertIn('cannot tell whether it was lost', world.run(*move, '--brokers', address, code=1).stderr)
+        self.assertEqual(world.rows('consume', 'edgelog.sites'), labels)
+        world.run(*move)
+        last = world.rows('consume', 'edgelog.sites')[-1]
+        self.assertEqual((last['key'], last['value']), ('labels/ams', None))
+
+        marks = world.rows('consume', 'edgelog.alerts')
+        self.assertEqual([row['key'] for row in marks], ['serves'])
+        delete('edgelog.watch')
+        world.run(*move)  # It stores the record as the watcher does after each survey.
+        self.assertIn('register_lost', printed('status'))
+        self.assertEqual(world.rows('consume', 'edgelog.alerts'), marks)
+
+    def test_neither_hidden_rights_nor_the_deletion_of_both_topics_begins_it(self):
         move = 'agent', 'move', 'ams', '--site', 'amsterdam'
         with relay(lambda *_: None, hide_rights) as address:
             self.assertIn('cannot tell whether it was lost', world.run(*move, '--brokers', address, code=1).stderr)
@@ -43,8 +73,6 @@ class Register(unittest.TestCase):
 
         self.addCleanup(start_watch(world.bin, world.folder, world.brokers, alert_after='1s').stop)
         until(lambda: has_mark('edgelog.alerts'), 'the watcher has read the record')
-        admin = AdminClient(world.kafka)
-        for deletion in admin.delete_topics(['edgelog.watch', 'edgelog.alerts'], operation_timeout=SECONDS).values():
-            deletion.result(SECONDS)
+        delete('edgelog.watch', 'edgelog.alerts')
         until(lambda: 'register_lost' in printed('status'), 'a command learns of the loss from the watcher')
         self.assertFalse(has_mark('edgelog.watch'))

@@ -93,17 +93,21 @@ class OneTopic(Single):
     def told(self, change='opened'):
         return [one['title'] for post in self.hook.posts for one in post[change]]
 
+    def watch_alarms(self):
+        self.edgelog('topic', 'create', 'edgelog.fleet', '--compact')
+        self.send('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
+        self.hook = self.enterContext(Webhook())
+        watch = start_watch(self.bin, self.folder, self.bootstrap, self.hook.notify_table() + 'level = "alarm"\n')
+        self.addCleanup(watch.stop)
+        return watch
+
     def delete_after_an_alarm(self):
         """The alarm ends. The watcher then runs again, and has only its history."""
         def remembered():
             rows = map(json.loads, self.edgelog('consume', 'edgelog.alerts', '--json').splitlines())
             return any({row['key']: row['value'] for row in rows if row['key'].startswith('alarm/')}.values())
 
-        self.edgelog('topic', 'create', 'edgelog.fleet', '--compact')
-        self.send('edgelog.fleet', [report('ams', seen=now_ms() + 3_600_000)])
-        self.hook = self.enterContext(Webhook())
-        watch = start_watch(self.bin, self.folder, self.bootstrap, self.hook.notify_table() + 'level = "alarm"\n')
-        self.addCleanup(watch.stop)
+        watch = self.watch_alarms()
         self.send('history', [event('ams/back', now_ms(), event='forced')])
         until(self.told, 'the alarm is told')
         self.edgelog('alert', 'ack', 'ams/back')
@@ -130,3 +134,18 @@ class OneTopic(Single):
         self.edgelog('topic', 'undelete', 'history', '--as', 'old-history')
         self.raise_a_leak('old-history')
         self.assertEqual(self.told(), ['Door forced', 'Water leak'])
+
+    def test_an_undelete_skips_no_unread_alarm_if_the_old_name_is_in_use_again(self):
+        watch = self.watch_alarms()
+        until(lambda: 'since_ms' in self.call('edgelog', 'consume', 'edgelog.alerts', '--brokers', self.bootstrap).stdout,
+              'the watcher has noted when it began')
+        watch.stop()
+        self.send('history', [event('ams/back', now_ms(), event='forced')])
+        until(lambda: '1 event in the bucket' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.edgelog('topic', 'create', 'history')
+        watch.start()
+        self.raise_a_leak('history')  # The new topic has now taken the place of the deleted one.
+        self.edgelog('topic', 'undelete', 'history', '--as', 'old-history')
+        until(lambda: 'Door forced' in self.told(), 'the unread alarm is told')
+        self.assertEqual(self.told(), ['Water leak', 'Door forced'])
