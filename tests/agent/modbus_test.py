@@ -15,7 +15,7 @@ from tests.agent.device_site import DeviceCase
 from tests.compat import kafka, packages
 from tests.support import harness
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.needs('modbus_tools')]
 
 REPEATS = 'edgelog_agent_repeats_total'
 

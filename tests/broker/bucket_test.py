@@ -6,8 +6,6 @@ import pytest
 
 from tests.support import buckets, harness, quirky_s3
 
-pytestmark = pytest.mark.needs('buckets')
-
 
 class Stores(harness.TestCase):
     def passes(self, store, tests, **environment):
@@ -18,6 +16,7 @@ class Stores(harness.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn('[       OK ]', done.stdout)
 
+    @pytest.mark.needs('seaweedfs')
     def test_seaweedfs(self):
         with buckets.SeaweedFS(self.folder) as store, buckets.Relay(store, fail_share=0.3) as relay:
             self.passes(store, 'Contract.*:*WrongKeys*')
@@ -26,11 +25,13 @@ class Stores(harness.TestCase):
             relay.dead = 'hang'
             self.passes(relay, '*Hangs')
 
+    @pytest.mark.needs('garage')
     def test_garage(self):
         with buckets.Garage(self.folder) as store:
             self.passes(store, 'Contract.*:*WrongKeys*:*WrongRegion', EDGELOG_TEST_BUCKET_OVERWRITES='1')
 
     @pytest.mark.full
+    @pytest.mark.needs('minio')
     def test_minio_with_and_without_versions(self):
         with buckets.MinIO(self.folder) as store:
             self.passes(store, 'Contract.*:*WrongKeys*', EDGELOG_TEST_BUCKET_MATCHES_ABSENT='1')

@@ -13,7 +13,7 @@ from tests.compat import packages
 from tests.compat.raw import Closed, Connection
 from tests.support import harness
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.needs('confluent_kafka')]
 
 BASE_PORT = 27_900
 LOADING, UNSUPPORTED_VERSION, FENCED = 14, 35, 110

@@ -124,6 +124,7 @@ class KafkaPython(FenceCase):
 
 
 @pytest.mark.full
+@pytest.mark.needs('kafka_go')
 class KafkaGo(KafkaPython):
     tells_position = False
 

@@ -12,5 +12,6 @@ def test_by_our_command():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka', 'confluent_kafka')
 def test_by_the_java_tool():
     scenario(PROGRAM, '--java')

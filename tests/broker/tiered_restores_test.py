@@ -232,6 +232,7 @@ class Erasure(OneBroker):
 
 
 @pytest.mark.full
+@pytest.mark.needs('garage')
 class Tls(OneBroker):
     def setUp(self):
         harness.TestCase.setUp(self)

@@ -33,8 +33,6 @@ from tests.compat import kafka
 from tests.support import buckets, harness
 from tests.support.harness import wait_until
 
-pytestmark = pytest.mark.needs('buckets')
-
 BASE, PATIENCE = 28_092, 180
 TIERED = 'remote.storage.enable=true', 'retention.ms=-1'
 SHORT_TAIL = 'local.retention.bytes=1', 'segment.bytes=1048576'
@@ -70,6 +68,7 @@ class Base(harness.TestCase):
         self.edgelog('topic', 'set', topic, *settings, '--yes')
 
 
+@pytest.mark.needs('apache_kafka', tier='full')
 class Faults(Base):
     DISK_MIB, RECORD_BYTES, PARTITIONS = 96, 20_000, 3
 
@@ -163,16 +162,19 @@ class Faults(Base):
         say(f'  {count * self.RECORD_BYTES >> 20} MiB read back; requests and faults: {dict(relay.counts)}')
 
     @pytest.mark.full
+    @pytest.mark.needs('seaweedfs')
     def test_seaweedfs(self):
         self.run_faults(buckets.SeaweedFS(self.folder))
 
     @pytest.mark.check('--short')
     @pytest.mark.again('long')
+    @pytest.mark.needs('garage')
     def test_garage(self):
         self.run_faults(buckets.Garage(self.folder))
 
 
 @pytest.mark.check('--short')
+@pytest.mark.needs('garage')
 class LostDisks(restore.Pipeline):
     def setUp(self):
         harness.TestCase.setUp(self)

@@ -15,21 +15,13 @@ except ImportError:  # Only ./run test --full installs it, but every run discove
 
 FLAGS = ('--headless', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
          '--disable-component-update', '--disable-sync', '--disable-dev-shm-usage')
-AXE = 'axe-core@4.10.3'
-
-
-def axe_source():
-    def install(folder):
-        folder.mkdir()
-        packages.run('axe-core', 'npm', 'install', '--no-audit', '--no-fund', '--prefix', str(folder), AXE)
-    return (packages.made(AXE, install) / 'node_modules/axe-core/axe.min.js').read_text()
 
 
 def require_browser():
     if not shutil.which('chromedriver') or not webdriver:
         harness.skip('install chromium-driver and python3-selenium')
     try:
-        axe_source()
+        packages.axe_core()
     except kafka.Unavailable as why:
         harness.skip(str(why))
 
@@ -73,7 +65,7 @@ class Browser:
     def violations(self):
         """Of axe-core's rules, and of the page's width."""
         if not self.run('return !!window.axe'):
-            self.run(axe_source())
+            self.run(packages.axe_core().read_text())
         found = self.run('return axe.run({preload: false, resultTypes: ["violations"]})'
                          '.then((all) => all.violations.map((v) => `${v.id}: ${v.nodes[0].html}`))')
         return found + ['too wide'] * self.run('return document.documentElement.scrollWidth > innerWidth')

@@ -12,7 +12,7 @@ from tests.cli.browser import Browser, Keys, require_browser
 from tests.cli.building import MARKUP, Sites, event, furnish, tell_health
 from tests.cli.world import BASE, now_ms, report, until, world
 
-pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world'), pytest.mark.needs('axe_core')]
 
 VIEWS = {  # and a text that shows that it has loaded
     '': 'Pipeline', 'agents': 'house-2', 'agents/depot': 'oldest events dropped', 'losses': 'Dead letters',

@@ -33,6 +33,7 @@ def check(programs, folder):
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_tls_and_scram(tmp_path):
     try:
         check(harness.options.bin, tmp_path)

@@ -10,7 +10,7 @@ from tests.cli.browser_test import InBrowser
 from tests.cli.building import MARKUP
 from tests.cli.world import BASE, now_ms, report, world
 
-pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world'), pytest.mark.needs('axe_core')]
 
 
 def heartbeat(agent, site, **more):

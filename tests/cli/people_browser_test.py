@@ -11,9 +11,9 @@ from tests.cli.estate import BASE, PROXY_SECRET, SOUTH, basic, bearer, estate, p
 from tests.compat import packages
 from tests.support import buckets, harness
 
-pytestmark = [pytest.mark.full, pytest.mark.usefixtures('furnished_estate')]
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures('furnished_estate'),
+              pytest.mark.needs('axe_core', 'oauth2_proxy', 'oidc_provider')]
 
-PROVIDER = 'oidc-provider@9.16.1'
 PROXY_PORT, PROVIDER_PORT, FOREIGN_PORT = BASE + 820, BASE + 821, BASE + 822
 # A foreign page tries every way that a browser allows. It cannot read the answers.
 FOREIGN_PAGE = """<h1>Another site</h1><script>
@@ -31,12 +31,8 @@ Promise.allSettled(tries).then(() => document.body.append('It has tried.'));
 
 def install():
     """Returns oauth2-proxy, and the folder of modules with the provider."""
-    def from_npm(folder):
-        folder.mkdir()
-        packages.run(PROVIDER, 'npm', 'install', '--no-audit', '--no-fund', '--prefix', str(folder), PROVIDER)
-    buckets.PACKAGES['oauth2-proxy'] = ('oauth2-proxy', '7.15.1')
     try:
-        return buckets.install('oauth2-proxy'), packages.made(PROVIDER, from_npm) / 'node_modules'
+        return buckets.install('oauth2-proxy'), packages.oidc_provider()
     except buckets.Unavailable as why:
         harness.skip(f'no oauth2-proxy: {why}')
 

@@ -18,7 +18,7 @@ from tests.compat.batches import batch
 from tests.support import harness
 from tests.support.alerting import MailServer
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.needs('axe_core')]
 
 ROOMS = {'0x00158d01': 'Kitchen', '0x00158d02': 'Archive', '0x00158d03': 'Meeting room'}
 

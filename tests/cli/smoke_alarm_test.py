@@ -9,7 +9,7 @@ from procs import get, metrics, port_answers, say
 from tests.cli.managed_world import ManagedWorld
 from tests.support import buckets, harness
 
-pytestmark = [pytest.mark.full, pytest.mark.again('apache_kafka', '--log', 'apache-kafka')]
+pytestmark = [pytest.mark.full, pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.needs('ntfy')]
 
 # As Zigbee2MQTT publishes it for an Aqara JY-GZ-01AQ.
 DETECTOR = {'battery': 100, 'buzzer_manual_alarm': False, 'linkquality': 102, 'smoke_density': 0, 'test': False, 'voltage': 3070}

@@ -16,10 +16,12 @@ def test_three_brokers():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka', 'franz_go', 'kafkajs')
 def test_three_brokers_and_all_clients():
     scenario(PROGRAM, '--nodes', '3', '--full')
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_apache_kafka():
     scenario(PROGRAM, '--target', 'apache')

@@ -12,5 +12,6 @@ def test_common_clients():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka', 'confluent_kafka', 'franz_go')
 def test_all_clients_on_both_logs():
     scenario(PROGRAM, '--consumers', '--full', '--target', 'both')

@@ -11,5 +11,6 @@ def test_common_clients():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka', 'franz_go', 'kafkajs')
 def test_all_clients():
     scenario(PROGRAM, '--full')

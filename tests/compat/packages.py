@@ -21,6 +21,9 @@ CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
 TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'
 PAHO_MQTT = 'paho-mqtt==2.1.0'
 TESTCONTAINERS = 'testcontainers==4.13.2'
+PYMONGO = 'pymongo==4.10.1'
+AXE_CORE = 'axe-core@4.10.3'
+OIDC_PROVIDER = 'oidc-provider@9.16.1'
 ARTEMIS = '2.57.0'
 CACHE = Path(kafka.CACHE).parent
 
@@ -53,21 +56,30 @@ def made(name, make):
     return folder
 
 
-def kafkajs():
-    """A folder in which Node.js finds kafkajs."""
+def from_npm(package, *flags):
+    """A folder in which Node.js finds a package and what it requires."""
     def install(folder):
         folder.mkdir()
-        run('kafkajs', 'npm', 'install', '--no-audit', '--no-fund', '--prefix', str(folder), KAFKAJS)
-    return made(KAFKAJS, install) / 'node_modules'
+        run(package, 'npm', 'install', '--no-audit', '--no-fund', *flags, '--prefix', str(folder), package)
+    return made(package, install) / 'node_modules'
+
+
+def kafkajs():
+    return from_npm(KAFKAJS)
+
+
+def oidc_provider():
+    return from_npm(OIDC_PROVIDER)
+
+
+def axe_core():
+    """The script that checks a page's accessibility."""
+    return from_npm(AXE_CORE) / 'axe-core/axe.min.js'
 
 
 def zigbee_converters():
     """The folder of Zigbee2MQTT's definitions of devices."""
-    def install(folder):
-        folder.mkdir()
-        run(ZIGBEE_CONVERTERS, 'npm', 'install', '--no-audit', '--no-fund', '--ignore-scripts', '--prefix', str(folder),
-            ZIGBEE_CONVERTERS)
-    return made(ZIGBEE_CONVERTERS, install) / 'node_modules/zigbee-herdsman-converters'
+    return from_npm(ZIGBEE_CONVERTERS, '--ignore-scripts') / 'zigbee-herdsman-converters'
 
 
 def franz_go():
@@ -172,6 +184,10 @@ def confluent_kafka():
 
 def paho_mqtt():
     return from_pypi(PAHO_MQTT)
+
+
+def pymongo():
+    return from_pypi(PYMONGO)
 
 
 def testcontainers():

@@ -15,6 +15,7 @@ from procs import Process, get, wait_until
 
 from tests.compat.kafka import CACHE, VERSION, Unavailable
 from tests.connect.world import free_port
+from tests.support.lake_readers import from_maven
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -54,6 +55,10 @@ def jars() -> str:
             raise Unavailable(f'{SOURCE.name}: {done.stdout}')
         os.utime(classes)
     return f'{classes}:{path}'
+
+
+def mongodb_connector() -> Path:
+    return from_maven('mongodb-connect-2.0.1', 'org.mongodb.kafka:mongo-kafka-connect:2.0.1')
 
 
 class KafkaConnect:

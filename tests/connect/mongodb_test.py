@@ -5,23 +5,19 @@ import subprocess
 import pytest
 from procs import get, port_answers
 
+from tests.compat import packages
 from tests.connect import kafka_connect
 from tests.connect.world import Connectors, free_port
-from tests.support import buckets, harness, lake_readers
+from tests.support import buckets, harness
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.needs('kafka_connect', 'mongodb', 'mongodb_connector', 'pymongo')]
 
 
 def fetch():
     """Returns MongoDB's server, the jars of its connector, and those of Kafka Connect."""
-    buckets.PACKAGES['mongod'] = ('mongodb', '8.0.23')
     try:
-        harness.make_importable(lake_readers.packages.from_pypi('pymongo==4.10.1'))
-        return (
-            buckets.install('mongod'),
-            lake_readers.from_maven('mongodb-connect-2.0.1', 'org.mongodb.kafka:mongo-kafka-connect:2.0.1'),
-            kafka_connect.jars(),
-        )
+        harness.make_importable(packages.pymongo())
+        return buckets.install('mongod'), kafka_connect.mongodb_connector(), kafka_connect.jars()
     except (buckets.Unavailable, kafka_connect.Unavailable) as why:
         harness.skip(f'no MongoDB: {why}')
 

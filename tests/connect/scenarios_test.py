@@ -16,5 +16,6 @@ def test_short_scenarios():
 
 
 @pytest.mark.full
+@pytest.mark.needs('kafka_connect')
 def test_the_house_and_the_java_worker():
     scenario(PROGRAM, '--full', 'house_is_copied_once_whoever_is_killed', 'the_java_worker_runs_on_our_log')

@@ -3,7 +3,7 @@ import pytest
 
 from tests.support.harness import scenario
 
-pytestmark = [pytest.mark.full, pytest.mark.apart, pytest.mark.lock('packages')]
+pytestmark = [pytest.mark.full, pytest.mark.apart, pytest.mark.network]
 
 
 @pytest.mark.parametrize('name', ['quick-start', 'cluster', 'upgrade', 'arm64', 'archive', 'bacnet'])

@@ -3,7 +3,7 @@ import pytest
 
 from tests.support.harness import scenario
 
-pytestmark = [pytest.mark.full, pytest.mark.lock('packages')]
+pytestmark = [pytest.mark.full, pytest.mark.network]
 
 
 def test_a_newcomer_follows_the_install_page():

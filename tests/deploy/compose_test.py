@@ -437,6 +437,7 @@ def main():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 @pytest.mark.parametrize('words', [[], ['--profile', 'kafka']], ids=['our_broker', 'apache_kafka'])
 def test_compose(words):
     scenario(__name__, *words)

@@ -20,7 +20,7 @@ from tests.compat import packages
 from tests.support import harness
 from tests.support.harness import ROOT, until
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.network]
 
 DEMO = {'COMPOSE_FILE': 'docker-compose.yml', 'EDGELOG_LOG': ''}  # whatever the checkout's .env says
 SERVER = {'COMPOSE_FILE': 'deploy/compose/server.yml', 'EDGELOG_HOST': 'localhost', 'EDGELOG_OPEN_FILES': '16384'}

@@ -1,4 +1,5 @@
 """Which tests run: ./run test takes any one test, and neither an empty selection nor the environment makes a run pass."""
+import json
 import os
 import subprocess
 import sys
@@ -39,6 +40,50 @@ class OneTest(Checkout):
         done = self.run_script('test', 'tests/support/agent.py')
         self.assertEqual(done.returncode, 2)
         self.assertIn('is a helper', done.stderr)
+
+    def test_the_named_python_shards_run_in_one_pool(self):
+        self.fake('cmake', 'touch "build/$2/build.ninja"')
+        self.fake('id', 'echo 0')  # --full needs packages that may be missing here
+        self.fake('apt-get', 'exit 0')
+        self.fake('ctest', 'echo "ctest $*" >&2')
+        (self.tree / 'tests').unlink()
+        write_text(self.tree / 'tests/shards.txt', 'one a.\ntwo b.\nother .\n')
+        write_text(self.tree / 'tests/conftest.py', 'import os\nos._exit(0)\n')
+        write_text(self.tree / 'tests/alone.sh', '#!/bin/sh\n').chmod(0o755)
+        done = self.run_script('test', '--full', 'one', 'two', EDGELOG_JOBS='3')
+        (pool,) = [line for line in done.stderr.splitlines() if '--output-junit' in line]
+        self.assertTrue(pool.endswith(' -L ^shard-(one|two)$ -j 6'), pool)
+
+
+class Suites(harness.TestCase):
+    """What ctest is told about a few real files."""
+
+    def setUp(self):
+        super().setUp()
+        files = 'broker/tiered', 'cli/api', 'lake/filter', 'debian/walk', 'deploy/containers'
+        done = pytest(*(f'tests/{name}_test.py' for name in files), f'--write-suites={self.folder}')
+        self.assertEqual(done.returncode, 0, done.stdout)
+
+    def listed(self, *flags):
+        tests = json.loads(subprocess.check_output(['ctest', '--test-dir', self.folder, '--show-only=json-v1', *flags]))['tests']
+        return {test['name']: (' '.join(test['command']), {each['name']: each['value'] for each in test['properties']})
+                for test in tests}
+
+    def test_a_suite_has_a_network_of_its_own_or_takes_turns_on_that_of_the_machine(self):
+        for name, (command, properties) in self.listed().items():
+            shares = name in ('debian.walk:full', 'deploy.containers:full')
+            self.assertEqual(('alone.sh' not in command, 'RESOURCE_LOCK' in properties), (shares, shares), name)
+
+    def test_marks_and_options_name_the_downloads(self):
+        suites = self.listed()
+        for name, wanted in (('broker.tiered:short', 'garage'), ('broker.tiered:long', 'apache_kafka garage'), ('cli.api', ''),
+                             ('cli.api:apache_kafka', 'apache_kafka'), ('lake.filter:spark', 'lake_readers spark_jars')):
+            self.assertEqual(suites[name][0].partition('tests.support.downloads ')[2].partition(' -- ')[0], wanted, name)
+
+    def test_only_the_long_suites_are_in_a_shard_and_each_in_one(self):
+        for name, (_, properties) in self.listed().items():
+            labels = properties['LABELS']
+            self.assertEqual(sum(label.startswith('shard-') for label in labels), labels.count('full'), name)
 
 
 class Selections(harness.TestCase):

@@ -14,7 +14,7 @@ import pytest
 from tests.support import buckets, harness
 from tests.support.quirky_s3 import QuirkyS3
 
-pytestmark = pytest.mark.needs('buckets')
+pytestmark = pytest.mark.needs('garage')
 
 
 class Setup(harness.TestCase):

@@ -463,6 +463,7 @@ class Mirror(BuildingTest):
 
 
 @pytest.mark.full
+@pytest.mark.needs('axe_core')
 class Page(BuildingTest):
     def test_the_devices_page_shows_commands_as_text(self):
         from tests.cli.browser import Browser, require_browser

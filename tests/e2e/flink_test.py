@@ -7,5 +7,6 @@ PROGRAM = 'tests.e2e.flink'
 
 
 @pytest.mark.full
+@pytest.mark.needs('flink')
 def test_averages_survive_a_kill():
     scenario(PROGRAM)

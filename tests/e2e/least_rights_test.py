@@ -16,5 +16,6 @@ def test_three_brokers():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_apache_kafka():
     scenario(PROGRAM, '--log', 'apache-kafka', 'users', 'pipeline', 'mistakes', 'move')

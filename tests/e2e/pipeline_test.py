@@ -12,5 +12,6 @@ def test_each_event_arrives_once_through_kills():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_three_nodes_of_apache_kafka():
     scenario(PROGRAM, '--short', '--log', 'apache-kafka', '--nodes', '3')

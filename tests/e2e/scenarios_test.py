@@ -12,5 +12,6 @@ def test_our_broker():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_apache_kafka():
     scenario(PROGRAM, '--log', 'apache-kafka')

@@ -255,6 +255,7 @@ class Upgrade(harness.TestCase):
         self.assert_once('the tier', events_of(records(address, TOPIC)), world.sent())
 
 
+@pytest.mark.needs('garage', 'lake_readers')
 class EstateUpgrade(Upgrade):
     """A release with enrolment, a lake, a tier, the console and `edgelog watch`."""
 

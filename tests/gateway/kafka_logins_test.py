@@ -7,5 +7,6 @@ PROGRAM = 'tests.gateway.kafka_logins'
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_each_login():
     scenario(PROGRAM)

@@ -122,6 +122,7 @@ class Unannounced(Limited):
 
 
 @pytest.mark.full
+@pytest.mark.needs('artemis')
 class Artemis(Limited):
     """Apache ActiveMQ Artemis, which shares no code with Mosquitto."""
 

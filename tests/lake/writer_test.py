@@ -278,6 +278,7 @@ class Erasing(LakeTest):
 
 
 @pytest.mark.full
+@pytest.mark.needs('garage', 'minio', 'seaweedfs')
 class Buckets(LakeTest):
     def test_lost_answers_wrong_keys_and_a_missing_bucket(self):
         store = self.enterContext(buckets.SeaweedFS(self.folder / 's3'))

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support import harness
 
-pytestmark = [pytest.mark.full, pytest.mark.apart, pytest.mark.network, pytest.mark.lock('packages')]
+pytestmark = [pytest.mark.full, pytest.mark.apart, pytest.mark.network]
 
 
 @pytest.mark.parametrize('processor', ['amd64', 'arm64', 'armhf'])

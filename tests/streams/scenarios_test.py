@@ -16,5 +16,6 @@ def test_all_on_a_cluster():
 
 
 @pytest.mark.full
+@pytest.mark.needs('apache_kafka')
 def test_all_on_apache_kafka():
     scenario(PROGRAM, '--all', '--log', 'apache-kafka')

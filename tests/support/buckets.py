@@ -4,7 +4,7 @@
         text = relay.toml('log')     # the lines url, endpoint, region and credentials_file
 
 The servers come from conda-forge into .cache. A test in a network namespace of its own cannot download them, so it
-has the mark `needs('buckets')`.
+has a mark such as `needs('seaweedfs')`.
 
 A server that cannot be had ends the test as skipped, with a reason that begins "no S3 server".
 """
@@ -34,7 +34,7 @@ from tests.support import harness
 
 CACHE = Path(os.environ.get('EDGELOG_CACHE', harness.ROOT / '.cache'))
 PACKAGES = {'weed': ('seaweedfs', '4.18'), 'garage': ('garage', '2.2.0'), 'minio': ('minio-server', '2025.01.20.14.49.07'),
-            'ntfy': ('ntfy', '2.17.0')}
+            'ntfy': ('ntfy', '2.17.0'), 'mongod': ('mongodb', '8.0.23'), 'oauth2-proxy': ('oauth2-proxy', '7.15.1')}
 # Garage prescribes this form.
 ACCESS_KEY, SECRET_KEY = 'GK' + '1a' * 12, '2b' * 32
 

@@ -10,26 +10,43 @@ import subprocess
 import sys
 
 from tests.compat import kafka, packages
+from tests.connect import kafka_connect
 from tests.e2e.readers_test import CLIENTS
-from tests.support import buckets, lake_readers
+from tests.support import buckets, harness, lake_readers
 
+
+def flink():
+    packages.run('Flink', sys.executable, str(harness.ROOT / 'examples/flink/run.py'), '--fetch')
+
+
+def by_name(*functions):
+    return {get.__name__: [get] for get in functions}
+
+
+FROM_CONDA = {'seaweedfs': 'weed', 'garage': 'garage', 'minio': 'minio', 'ntfy': 'ntfy', 'mongodb': 'mongod',
+              'oauth2_proxy': 'oauth2-proxy'}
+FROM_MAVEN = {
+    'apache_kafka': [kafka.jars],
+    'kafka_connect': [kafka_connect.jars],
+    **by_name(flink, kafka_connect.mongodb_connector, lake_readers.spark_jars, packages.artemis, packages.kafka_streams,
+              packages.mirror_maker),
+}
 DOWNLOADS = {
-    'buckets': [functools.partial(buckets.install, name) for name in buckets.PACKAGES],
+    **{name: [functools.partial(buckets.install, program)] for name, program in FROM_CONDA.items()},
+    **FROM_MAVEN,
     'lake_readers': [lake_readers.python_packages],
     'clients': list(CLIENTS.values()),
-    'apache_kafka': [kafka.jars],
-    **{get.__name__: [get] for get in (
-        lake_readers.spark_jars, packages.kafkajs, packages.franz_go, packages.kafka_go, packages.confluent_kafka,
-        packages.old_kafka_python, packages.kafka_streams, packages.artemis, packages.bacnet_stacks,
-        packages.zigbee_converters, packages.modbus_tools, packages.mirror_maker, packages.telegraf_consumer,
-        packages.testcontainers, packages.paho_mqtt)},
+    **by_name(packages.axe_core, packages.bacnet_stacks, packages.confluent_kafka, packages.franz_go, packages.kafka_go,
+              packages.kafkajs, packages.modbus_tools, packages.oidc_provider, packages.old_kafka_python, packages.paho_mqtt,
+              packages.pymongo, packages.telegraf_consumer, packages.testcontainers, packages.zigbee_converters),
 }
 
 
 def fetch(name):
     packages.CACHE.mkdir(parents=True, exist_ok=True)
-    with open(packages.CACHE / f'{name}.lock', 'w') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # Suites start side by side.
+    # Suites start side by side, and two Mavens must not write to their common repository at once.
+    with open(packages.CACHE / f'fetching-{"maven" if name in FROM_MAVEN else name}.lock', 'w') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
         for get in DOWNLOADS[name]:
             try:
                 get()

@@ -1,5 +1,6 @@
 """Groups the discovered tests into suites, which ctest runs side by side. A suite is the tests of one file that share a
 tier and options. Each gets a process of its own and, unless it needs the machine's, a network of its own."""
+import re
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,6 +12,8 @@ from tests.support.harness import PYTHONPATH, ROOT, postponed_files
 TIERS = 'first', 'check', 'full'
 # These limits only end a suite that hangs.
 MINUTES = {'first': 30, 'check': 30, 'full': 120}
+# The download that an option of pytest implies.
+IMPLIED = {'apache-kafka': 'apache_kafka', '--spark': 'spark_jars'}
 
 
 @dataclass(frozen=True)
@@ -42,12 +45,25 @@ def of(item):
         yield Suite(f'{name}:{mark.args[0]}', item.path, mark.kwargs.get('tier', 'full'), mark.args[1:])
 
 
-def arguments(mark, items):
-    return sorted({word for item in items for found in item.iter_markers(mark) for word in found.args})
+def downloads(suite, items):
+    marks = [mark for item in items for mark in item.iter_markers('needs') if mark.kwargs.get('tier', suite.tier) == suite.tier]
+    return sorted({name for mark in marks for name in mark.args} | {IMPLIED[word] for word in suite.options if word in IMPLIED})
+
+
+def keeps_network(items):
+    return any(item.get_closest_marker('network') for item in items)
+
+
+def labels(suite):
+    """The tier, the folder, and for a long suite the first row of tests/shards.txt that fits."""
+    yield from (suite.tier, suite.name.partition('.')[0])
+    if suite.tier == 'full':
+        rows = re.findall(r'^([a-z]\S*) (.+)', (ROOT / 'tests/shards.txt').read_text(), re.M)
+        yield next(f'shard-{name}' for name, patterns in rows if re.match('|'.join(patterns.split()), suite.name))
 
 
 class Writer:
-    """A plugin for pytest that writes the suites as ctest's tests. Their labels are the tier and the folder."""
+    """A plugin for pytest that writes the suites as ctest's tests."""
 
     def __init__(self, folder, programs):
         self.folder, self.programs, self.suites = folder, programs, {}
@@ -60,9 +76,9 @@ class Writer:
     def command(self, suite, items):
         command = [sys.executable, '-m', 'pytest', '-q', suite.path, f'--bin={self.programs}', f'--suite={suite.name}',
                    *suite.options]
-        if suite.tier != 'full' and not any(item.get_closest_marker('network') for item in items):
+        if not keeps_network(items):
             command.insert(0, ROOT / 'tests/alone.sh')
-        if needs := postponed_files.get(suite.path) or arguments('needs', items):
+        if needs := postponed_files.get(suite.path) or downloads(suite, items):
             command[:0] = [sys.executable, '-m', 'tests.support.downloads', *needs, '--']
         # It ends a suite that hangs before ctest does, which would lose the output.
         return [sys.executable, ROOT / 'tools/failures.py', 'first', MINUTES[suite.tier] * 60, *command]
@@ -80,11 +96,11 @@ class Writer:
         lines = []
         for suite, items in self.suites.items():
             properties = {
-                'LABELS': f'{suite.tier};{suite.name.partition(".")[0]}',
+                'LABELS': ';'.join(labels(suite)),
                 'TIMEOUT': (MINUTES[suite.tier] + 1) * 60,
                 'WORKING_DIRECTORY': ROOT,
                 'ENVIRONMENT': f'PYTHONPATH={PYTHONPATH}',
-                'RESOURCE_LOCK': ';'.join(arguments('lock', items)),
+                'RESOURCE_LOCK': 'network' if keeps_network(items) else '',
             }
             lines.append(f'add_test({" ".join(f"[=[{word}]=]" for word in [suite.name, *self.command(suite, items)])})')
             given = ' '.join(f'{name} [=[{value}]=]' for name, value in properties.items() if value)
