@@ -288,11 +288,6 @@ group::Coordinator* GroupService::coordinator(PartitionIndex index) {
   return number < shards_.size() ? shards_[number].coordinator.get() : nullptr;
 }
 
-bool GroupService::failed_to_load(PartitionIndex index) const {
-  const auto number = static_cast<std::size_t>(index.value());
-  return number < host_.size() && host_.refusal(number) == ErrorCode::coordinator_not_available;
-}
-
 std::vector<const group::Coordinator*> GroupService::coordinators() const {
   std::vector<const group::Coordinator*> all;
   for (const Shard& shard : shards_)

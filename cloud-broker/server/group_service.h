@@ -71,8 +71,6 @@ class GroupService {
             std::function<void(wire::ErrorCode)> done);
   // Of that partition, to apply a transaction marker that was just appended. Null unless it serves here.
   group::Coordinator* coordinator(PartitionIndex index);
-  // Whether loading that partition's groups has failed. After an I/O error the partition need not count as damaged.
-  bool failed_to_load(PartitionIndex index) const;
   // Every coordinator that works here, in order: lists and counts.
   std::vector<const group::Coordinator*> coordinators() const;
   std::vector<const Partition*> partitions() const;  // theirs

@@ -35,9 +35,8 @@ wire::ErrorCode why_groups_are_missing(GroupService& groups, const Controller& c
     const PartitionId id{topic->id, PartitionIndex{index}};
     if (cluster.leading(id) == Leading::no || groups.coordinator(id.index) != nullptr) continue;
     const Partition* const partition = store.find(id);
-    const bool never_loads = groups.failed_to_load(id.index) || (partition != nullptr && !partition->damage().empty());
-    // A lasting error would hide the groups of all other partitions from most clients.
-    if (!never_loads) return wire::ErrorCode::coordinator_load_in_progress;
+    // A damaged partition never loads, and a lasting error would hide the groups of all others from most clients.
+    if (partition == nullptr || partition->damage().empty()) return wire::ErrorCode::coordinator_load_in_progress;
   }
   return wire::ErrorCode::none;
 }

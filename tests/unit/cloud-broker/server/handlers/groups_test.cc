@@ -518,8 +518,8 @@ TEST_F(Groups, ADamagedOffsetsPartitionCostsItsGroupsOnly) {
   for (int i = 0; i < 3; ++i) later(seconds(60));
 }
 
-// A single broker does not take an I/O error for damage, but it does not load those groups again either.
-TEST_F(Groups, AnUnreadableOffsetsPartitionHidesNoOtherGroup) {
+// A single broker does not take an I/O error for damage, so only this answer lets `edgelog status` warn.
+TEST_F(Groups, TheListIsIncompleteWhileAnOffsetsPartitionIsUnreadable) {
   ASSERT_EQ(create_topic("a"), ErrorCode::none);
   auto commit = commit_request("", -1, 5);
   for (const char* id : {"g", "h"}) {
@@ -538,9 +538,7 @@ TEST_F(Groups, AnUnreadableOffsetsPartitionHidesNoOtherGroup) {
   ASSERT_NO_FATAL_FAILURE(start());
   for (const Partition* each : shard->store().all()) EXPECT_EQ(each->damage(), "");
   const auto listed = ask<wire::ListGroupsResponse>(wire::ListGroupsRequest{});
-  EXPECT_EQ(listed.error_code, ErrorCode::none);
-  ASSERT_EQ(listed.groups.size(), 1U);
-  EXPECT_EQ(listed.groups.at(0).group_id, "h");
+  EXPECT_EQ(listed.error_code, ErrorCode::coordinator_load_in_progress);
 }
 
 }  // namespace
