@@ -28,7 +28,7 @@ from tests.support.harness import free_port
 from procs import wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
-SECONDS = 120  # for everything to become healthy on a busy machine
+SECONDS = 120  # for each wait on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
 ONCE = {'secrets', 'users', 'invitations'}  # they end when their work is done
@@ -188,7 +188,7 @@ class Running:
         self.wanted = [*log, *BROKERS, *(name for name in compose['services'] if name not in APACHE)]
         self.compose, self.folder, self.loopback = compose, Path(folder), Loopback(compose, folder)
         self.environment = {**os.environ, 'PATH': f'{bin_dir}:/usr/bin:/usr/sbin:{os.environ["PATH"]}'}
-        self.processes, self.until = {}, time.monotonic() + SECONDS
+        self.processes = {}
 
     def log(self, name):
         return self.folder / (f'volumes/{name}/server.log' if name in APACHE else f'{name}.log')
@@ -233,6 +233,7 @@ class Running:
             assert self.processes[name].wait(SECONDS) == 0, f'{name} failed:\n{self.log(name).read_text()[-2000:]}'
             return
         words = self.compose['services'][name]['healthcheck']['test'][len(RARELY):]  # The script needs a container.
+        deadline = time.monotonic() + SECONDS
         while True:
             if name in APACHE and kafka.answers(self.loopback.port(name, APACHE[name])):  # as its image's nc sees it
                 return
@@ -240,7 +241,7 @@ class Running:
                                  text=True, env=self.environment_of(name))
             if run.returncode == 0:
                 return
-            if self.processes[name].poll() is not None or time.monotonic() > self.until:
+            if self.processes[name].poll() is not None or time.monotonic() > deadline:
                 raise AssertionError(f'{name} is not healthy: {run.stdout}\n{self.log(name).read_text()[-2000:]}')
             time.sleep(0.3)
 
@@ -267,8 +268,9 @@ class Running:
         places = [(topic, partition) for topic in ('doors', 'climate') for partition in range(3)]
         consumer.assign([TopicPartition(*place, 0) for place in places])
         seen, wanted, first, end = set(), {'house-1', 'house-2', 'house-3'}, {}, {}
+        deadline = time.monotonic() + SECONDS
         while seen != wanted or not all(end.get(place, 0) >= offset for place, offset in since.items()):
-            assert time.monotonic() < self.until, f'new events of {sorted(seen)} only; read up to {end}\n{self.log_tails()}'
+            assert time.monotonic() < deadline, f'new events of {sorted(seen)} only; read up to {end}\n{self.log_tails()}'
             for name, process in self.processes.items():
                 assert name in ONCE or process.poll() is None, f'{name} has ended:\n{self.log(name).read_text()[-2000:]}'
             message = consumer.poll(1)
