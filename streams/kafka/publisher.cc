@@ -217,12 +217,47 @@ Status Publisher::send(const Outbox& outbox) {
   return Ok{};
 }
 
+// The partitions of the results and dead letters in which any producer has a transaction open.
+Result<std::vector<Place>> Publisher::blocked_partitions() {
+  auto places = reader_.partitions(query_.to);
+  if (!places) return places;
+  // The topic of the dead letters may be missing or forbidden.
+  const auto letters = reader_.partitions(dead_letter_topic);
+  if (!letters && letters.error().code == Code::timeout) return letters.error();
+  if (letters) places->insert(places->end(), letters->begin(), letters->end());
+  const auto stable = offsets_from(reader_, *places, end_of_time);
+  if (!stable) return stable.error();
+  TRY(reader_.read_from({stable->begin(), stable->end()}));
+  const auto ends = reader_.high_watermarks();
+  TRY(reader_.read_from({}));
+  if (!ends) return ends.error();
+  std::erase_if(*places, [&](const Place& place) { return stable->at(place) >= ends->at(place); });
+  return places;
+}
+
+// librdkafka adds a partition to a transaction only for a record.
+Status Publisher::add_blocked_partitions() {
+  const auto places = blocked_partitions();
+  if (!places) return places.error();
+  for (const Place& place : *places)
+    TRY(writer_->send(place.topic, rdkafka::Outgoing{"edgelog.abort", "{}", place.partition}, {}));
+  return writer_->flush();
+}
+
+// The group has no offset for the result topic, so none can be pending there.
+bool Publisher::coordinator_answers() { return static_cast<bool>(rdkafka::read_offsets(reader_, {{query_.to, 0}})); }
+
 // Offsets of this producer can stay pending although its transaction has ended (a hanging transaction, KIP-890), and
 // then the broker gives out none. Only another marker in the group's partition ends that, so a failure leaves a
 // transaction with offsets open, which the destructor or the next start aborts.
+// Results that hang with the offsets need that marker too: they block every reader, and the next commit would publish
+// them beside their repetition. Results whose offsets were committed must not get it, so this first rules out that the
+// coordinator is merely away.
 Result<rdkafka::GroupOffsets> Publisher::committed() {
   auto stored = rdkafka::read_offsets(reader_, task_.inputs);
-  if (stored || !transactions_ || !transactions_->begin()) return stored;
+  if (stored || !transactions_ || !coordinator_answers()) return stored;
+  stored = rdkafka::read_offsets(reader_, task_.inputs);
+  if (stored || !coordinator_answers() || !transactions_->begin() || !add_blocked_partitions()) return stored;
   const rdkafka::PartitionList list(rd_kafka_topic_partition_list_new(1));
   const Place& place = task_.inputs.front();
   rd_kafka_topic_partition_list_add(list.get(), place.topic.c_str(), place.partition)->offset = 0;

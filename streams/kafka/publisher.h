@@ -44,6 +44,9 @@ class Publisher {
   Status ensure_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
   Result<Millis> input_retention();
   Status ensure_result_topic();
+  Result<std::vector<Place>> blocked_partitions();
+  Status add_blocked_partitions();
+  bool coordinator_answers();
   std::int32_t partition_of(const Output& result) const;
   std::vector<rdkafka::Header> headers_of(const Output& result, bool newest) const;
   Status send(const Output& result, rdkafka::Outgoing record, const std::vector<rdkafka::Header>& headers);

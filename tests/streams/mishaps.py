@@ -7,6 +7,7 @@ import sqlite3
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import ConfigResource
 
+from tests.compat.batches import batch
 from tests.streams.buildings import DAY, HOUR
 from tests.streams.stage import eventually, now, raw
 
@@ -141,7 +142,7 @@ def deleted_records_are_no_silence(stage):
 
 
 def hanging_offsets_do_not_stop_a_query(stage):
-    """Only Apache Kafka can be made to take offsets outside a transaction."""
+    """Only Apache Kafka can be made to take offsets and results outside a transaction."""
     if getattr(stage.log, 'name', '') != 'apache-kafka':
         return
 
@@ -153,27 +154,48 @@ def hanging_offsets_do_not_stop_a_query(stage):
         setting = {'name': 'transaction.partition.verification.enable', 'operation': 0, 'value': wanted}
         call('IncrementalAlterConfigs', 0, resources=[{'type': 4, 'name': '', 'configs': [setting]}])
 
-    def leave_offsets_pending():
-        name = 'edgelog-streams.unstuck'
+    def leave_hanging(query, result):
+        name = f'edgelog-streams.{query}'
         ids = call('InitProducerId', 1, transactional_id=name, timeout_ms=60_000)
+        if ids['error']:
+            return ids['error']
+        if result:
+            records = batch([result], ids['producer_id'], ids['epoch'], 0, [now()], [b'a'], attributes=transactional)
+            with raw.Connection(stage.log.port) as connection:
+                if error := connection.produce(query, records, transactional_id=name)['error']:
+                    return error
         topics = [{'name': 'stuck', 'partitions': [{'index': 0, 'offset': 2}]}]
         fields = {'transactional_id': name, 'group': name, 'producer_id': ids['producer_id'], 'epoch': ids['epoch']}
-        return ids['error'] or call('TxnOffsetCommit', 1, topics=topics, **fields)['topics'][0]['partitions'][0]['error']
+        return call('TxnOffsetCommit', 1, topics=topics, **fields)['topics'][0]['partitions'][0]['error']
 
+    transactional = 0x10
+    queries = {  # each with the result that hangs beside its offsets
+        'unstuck': ('SELECT n FROM stuck', None),
+        'unstuck-copy': ('SELECT n FROM stuck', b'{"n":2}'),
+        'unstuck-total': ("SELECT key, coalesce(previous(key, 'n'), 0) + 1 AS n FROM stuck", b'{"n":2}'),
+    }
     stage.topic('stuck')
-    stage.query('unstuck', 'SELECT n FROM stuck', 'from.stuck = { n = "integer" }')
+    for query, (sql, _) in queries.items():
+        stage.query(query, sql, 'from.stuck = { n = "integer" }')
     stage.send('stuck', {'n': 1})
     instance = stage.start()
-    found = stage.results('unstuck')
-    eventually(lambda: found.values('n'), [1])
+    found = {query: stage.results(query) for query in queries}
+
+    def await_results(wanted):
+        eventually(lambda: {query: found[query].values('n') for query in queries}, dict.fromkeys(queries, wanted))
+
+    await_results([1])
     assert instance.stop() == 0
     verify('false')
-    eventually(leave_offsets_pending, 0)
+    for query, (_, result) in queries.items():
+        eventually(lambda query=query, result=result: leave_hanging(query, result), 0)
     verify('true')
     stage.send('stuck', {'n': 2})
+    stage.send('stuck', {'n': 3})
+    stage.flush()
     instance.start()
     complaint(instance, 'read committed offsets')
-    eventually(lambda: found.values('n'), [1, 2])
+    await_results([1, 2, 3])
 
 
 def a_change_of_split_is_refused(stage):
