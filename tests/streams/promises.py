@@ -16,13 +16,32 @@ def send_events(stage, events, prefix=''):
     stage.flush()
 
 
+def kill_log(stage, instances):
+    """Apache Kafka 4.3 is killed only while transactions are open or complete. If it restarts between the markers of one,
+    it may never write the remaining ones (KAFKA-20734), and no client can tell which outcome they had."""
+    if getattr(stage.log, 'name', '') != 'apache-kafka':
+        stage.log.kill()
+        return
+
+    def ending():
+        (answer,) = stage.ask_each_broker('ListTransactions', states=['PrepareCommit', 'PrepareAbort'], producers=[], duration=-1)
+        return answer['error'] or answer['transactions']
+
+    for instance in instances:
+        instance.signal(signal.SIGSTOP)
+    eventually(ending, [])
+    stage.log.kill()
+    for instance in instances:
+        instance.signal(signal.SIGCONT)
+
+
 def faults(stage, instances):
     """Each step of the generator causes a fault or ends one."""
     for instance in instances:
         instance.kill()
         yield
         instance.start()
-        stage.log.kill()
+        kill_log(stage, instances)
         stage.log.start()
         yield
         for each in instances:
