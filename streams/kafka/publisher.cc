@@ -217,14 +217,11 @@ Status Publisher::send(const Outbox& outbox) {
   return Ok{};
 }
 
-// The partitions of the results and dead letters in which any producer has a transaction open.
+// The partitions of the results in which any producer has a transaction open. Dead letters are left to repeat: they are
+// rare, so one that hangs may belong to an earlier transaction, which nothing would compute again.
 Result<std::vector<Place>> Publisher::blocked_partitions() {
   auto places = reader_.partitions(query_.to);
   if (!places) return places;
-  // The topic of the dead letters may be missing or forbidden.
-  const auto letters = reader_.partitions(dead_letter_topic);
-  if (!letters && letters.error().code == Code::timeout) return letters.error();
-  if (letters) places->insert(places->end(), letters->begin(), letters->end());
   const auto stable = offsets_from(reader_, *places, end_of_time);
   if (!stable) return stable.error();
   TRY(reader_.read_from({stable->begin(), stable->end()}));
