@@ -160,8 +160,8 @@ def an_open_transaction_holds_windows_back(stage):
         producer.flush(60)
         if n == 100:
             producer.abort_transaction(60)
-    instance = stage.start().await_ready()
-    eventually(lambda: instance.json('/queries/held')['event_time_ms'], at)
+    instance = stage.start()  # It is not ready once the transaction has held it back for a while.
+    eventually(lambda: instance.json('/queries/held').get('event_time_ms'), at)
     time.sleep(1.5)  # gives a wrong implementation time to close the window
     producer.commit_transaction(60)
     found = stage.results('held')

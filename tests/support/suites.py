@@ -100,6 +100,8 @@ class Writer:
                 'TIMEOUT': (MINUTES[suite.tier] + 1) * 60,
                 'WORKING_DIRECTORY': ROOT,
                 'ENVIRONMENT': f'PYTHONPATH={PYTHONPATH}',
+                # Two suites share a core, but some of Kafka's tools allow themselves only ten seconds.
+                'PROCESSORS': 2 if suite.tier == 'full' and 'apache_kafka' in downloads(suite, items) else '',
                 'RESOURCE_LOCK': 'network' if keeps_network(items) else '',
             }
             lines.append(f'add_test({" ".join(f"[=[{word}]=]" for word in [suite.name, *self.command(suite, items)])})')
