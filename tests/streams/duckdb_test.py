@@ -22,8 +22,8 @@ ROOMS = [('Hall', 0), ('lab', 1), ('attic', 2), ('unused', 2)]
 
 SAME = [
     'SELECT site, device, count(*), count(temperature_c), avg(temperature_c) FROM climate GROUP BY 1, 2 ORDER BY 1, 2',
-    'SELECT device, max(temperature_c) AS top FROM climate GROUP BY device ORDER BY top DESC LIMIT 2',
-    'SELECT device, min(temperature_c) AS low FROM climate GROUP BY device ORDER BY low LIMIT 3',
+    'SELECT device, max(temperature_c) AS top FROM climate GROUP BY device ORDER BY top DESC, device LIMIT 2',
+    'SELECT device, min(temperature_c) AS low FROM climate GROUP BY device ORDER BY low, device LIMIT 3',
     'SELECT date(event_time) AS day, count(*) FROM climate GROUP BY day ORDER BY day',
     "SELECT count(*) FROM climate WHERE event_time >= '2024-10-27' AND event_time < '2024-10-28'",
     "SELECT count(*) FROM climate WHERE event_time BETWEEN '2024-10-26 08:00' AND '2024-10-27'",
