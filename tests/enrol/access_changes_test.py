@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from tests.enrol import enrolment_test as enrolment
 from tests.enrol.enrolment_test import BASE, PATIENCE, Case, Session
@@ -97,6 +98,27 @@ class Edits(Case):
         self.assertEqual(server.mosquitto.child.wait(PATIENCE), 1)
         self.assertIn('without access rules', server.mosquitto.log.read_text())
         await_reasons(server, 'Mosquitto does not run')
+
+
+class SimultaneousRevocations(Case):
+    def test_each_command_succeeds_though_all_take_the_sites_client_id(self):
+        server = self.first_server()
+        self.site(server, 'a')
+        state = ['-h', '127.0.0.1', '-p', str(server.gateway_port), '-u', 'gateway', '-P',
+                 (server.home / 'gateway.password').read_text().strip(), '-t', 'edgelog/1/state/a']
+        mosquitto = server.mosquitto_pid()
+        for _ in range(3):
+            subprocess.run(['mosquitto_pub', *state, '-q', '1', '-r', '-m', 'online'], check=True)
+            with ThreadPoolExecutor(4) as pool:
+                commands = [pool.submit(server.attempt, 'revoke', 'a') for _ in range(4)]
+                for _ in range(30):  # After each pause, Mosquitto finds several logins waiting.
+                    os.kill(mosquitto, signal.SIGSTOP)
+                    wait(commands, 0.05)
+                    os.kill(mosquitto, signal.SIGCONT)
+                    wait(commands, 0.001)
+            for command in commands:
+                self.assertEqual(command.result().returncode, 0, command.result().stderr)
+            self.assertEqual(subprocess.check_output(['mosquitto_sub', *state, '-C', '1', '-W', str(PATIENCE)]), b'offline\n')
 
 
 @pytest.mark.full
