@@ -143,7 +143,7 @@ def test_the_sites_page_says_when_it_needs_a_server(stack):
         connect(site.port, 'door').complete(Message('events/doors/front', '{"v":1}', 1, retain=True))
         assert hub.settle() == []
         wait_until(lambda: '&lt;hub&gt;' in get(f'{site.admin}/')[1], "the agent's page has the note", SECONDS)
-        assert ready(site.admin)
+        wait_until(lambda: ready(site.admin), 'the agent is ready despite the note', SECONDS)
         show = [options.bin / 'edgelog', 'agent', 'describe', 'note', '--brokers', stack.brokers]
         harness.until(lambda: 'install Mosquitto' in subprocess.run(show, capture_output=True, text=True, check=False).stdout,
                       'the server shows the note')

@@ -71,7 +71,8 @@ class Import(unittest.TestCase):
         self.assertIn('--drain 5m', ended.stderr)
 
     def test_a_drain_that_ends_too_early_fails(self) -> None:
-        ended = self.run_agent('cut off', events(50).encode(), '--drain', '1500ms', port=1)
+        # The first line of progress is due after a second. An agent that is held up until the drain ends prints none.
+        ended = self.run_agent('cut off', events(50).encode(), '--drain', '7s', port=1)
         self.assertEqual(ended.returncode, 1, ended.stderr)
         self.assertIn('waiting until the log has all events: 50 to go; uplink: ', ended.stderr)
         self.assertIn('the log does not have 50 events yet', ended.stderr)

@@ -114,10 +114,9 @@ class Connections(Input):
     def test_beyond_the_limit_a_post_gets_503_and_is_counted(self):
         self.start_agent(files=420)
         links = [self.connect() for _ in range(300)]
-        statuses = []
-        for link in links:
+        for link in links:  # One beyond the limit has 20 s for its request, so it must not wait for a hundred commits.
             link.sendall(POST)
-            statuses.append(status_of(link))
+        statuses = [status_of(link) for link in links]
         self.assertEqual((statuses.count(200), statuses.count(503)), (100, 200))
         for name in 'rejected', 'unavailable':
             self.await_metric(f'http_{name}_total{{input="in"}}', 200)
@@ -130,13 +129,17 @@ class Connections(Input):
 class Bodies(Input):
     def test_a_refused_body_costs_no_more_memory_than_an_accepted_one(self):
         def post(kind, body):
-            with closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=SECONDS)) as link:
-                link.request('POST', f'{PATH}?door=1', body, {'Content-Type': kind})
-                return link.getresponse().status
+            link.request('POST', f'{PATH}?door=1', body, {'Content-Type': kind})
+            answer = link.getresponse()
+            answer.read()
+            self.assertFalse(answer.will_close)
+            return answer.status
 
         def parts(count, head, content):
             return b'--b\r\nContent-Disposition: form-data; name="a"\r\n%s\r\n%s\r\n' % (head, content) * count + b'--b--'
         self.start_agent('query = "keep"')
+        # The agent frees a body after its answer. On another connection, the next body could arrive before that.
+        link = self.enterContext(closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=SECONDS)))
         size, form, multipart = 16 * MIB - 8192, 'application/x-www-form-urlencoded', 'multipart/form-data; boundary=b'
         self.assertEqual(post('application/json', (b'{"a":"%s"}\n' % (b'x' * 400_000) * 10).ljust(size)), 200)
         accepted = self.process_status('VmHWM')

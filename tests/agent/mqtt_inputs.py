@@ -77,7 +77,8 @@ def wills_are_events(stack: Stack, name: str, alone: bool = False) -> None:
         return event(value)._replace(properties=b'\x18\0\0' + short(seconds))
     with GuardedSite(stack, name, alone=alone).running() as site:
         watcher = watch(site)
-        silent = connect(site.port, 'door', 4, 'a', will=event('silent', 0), keep_alive=1)
+        # Mosquitto drops the device by itself if the proxy's ping is late by 3/4 of this, and that will is no event.
+        silent = connect(site.port, 'door', 4, 'a', will=event('silent', 0), keep_alive=1 if alone else 8)
         connect(site.port, 'door', 4, 'b', will=event('orderly')).ask(DISCONNECT)
         connect(site.port, 'door', 3, 'c', will=event('vanished', 2)).close()
         connect(site.port, 'door', 5, 'd', will=delayed('late', 1), clean=False).close()

@@ -83,8 +83,12 @@ def events(kafka: str) -> 'collections.Counter[tuple[str, int]]':
                                if 'edgelog.fence' not in headers)
 
 
+def lost(devices: Devices, found: 'collections.Counter[tuple[str, int]]') -> list[tuple[str, int]]:
+    return [(name, i) for name in devices.confirmed for i in range(CHUNK) if not found[name, i]]
+
+
 def judge(devices: Devices, found: 'collections.Counter[tuple[str, int]]', kills: int) -> str:
-    missing = [(name, i) for name in devices.confirmed for i in range(CHUNK) if not found[name, i]]
+    missing = lost(devices, found)
     twice = [event for event, count in found.items() if count > 1 and int(event[0][1:]) % 2 == 1]
     repeats = sum(count - 1 for count in found.values())
     say(f'  {len(devices.confirmed)} of {devices.made} devices confirmed, {sum(found.values())} events, {repeats} repeats')
@@ -118,7 +122,9 @@ def scene(args: argparse.Namespace, work: Path) -> str:
             devices.publish_for(args.pause)
             devices.finish()
             wait_until(lambda: ready(site.admin), 'the agent is ready', 60, [site.agent])
-            time.sleep(2)
+            # The backlog leaves out what still waits at the site's server.
+            with contextlib.suppress(Trouble):  # judge() names what is lost
+                wait_until(lambda: not lost(devices, events(stack.brokers)), 'the confirmed events arrive', 120, [site.agent])
             wait_until(lambda: metrics(site.admin).get('edgelog_agent_backlog_events') == 0, 'nothing is left', 60,
                        [site.agent])
             return judge(devices, events(stack.brokers), args.kills)
