@@ -7,6 +7,7 @@ outlives this process: a child gets SIGKILL from the kernel when its parent is g
 """
 import contextlib
 import ctypes
+import http.client
 import json
 import os
 import signal
@@ -205,14 +206,15 @@ def check_free(ports):
         raise Trouble(f'in use already: port {", ".join(taken)} of 127.0.0.1; choose another --base-port')
 
 
-def get(url, seconds=2):
-    """(status, text) of a GET; (0, reason) where nobody answers."""
+def get(url, seconds=20):
+    """(status, text) of a GET; (0, reason) where nobody answers. A closed port refuses at once, so only a server that is
+    slow or frozen takes up the time."""
     try:
         with DIRECT.open(url, timeout=seconds) as reply:
             return reply.status, reply.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode(errors='replace')
-    except OSError as error:
+    except (OSError, http.client.HTTPException) as error:  # The second: the server ended in the middle of its answer.
         return 0, str(error)
 
 
