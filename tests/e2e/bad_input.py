@@ -7,7 +7,6 @@ import base64
 import json
 import socket
 import subprocess
-import time
 
 from procs import Stack, Trouble, metrics, ready, say, wait_until
 from sites import Site
@@ -85,6 +84,11 @@ def read_letters(stack):
     return letters
 
 
+def read_events(stack):
+    return [(key.decode(), parse(value), headers) for *_, key, value, headers in read_topic(stack.brokers, TOPIC)
+            if 'edgelog.fence' not in headers]
+
+
 def over_mqtt(site):
     for i, (topic, payload, _) in enumerate(BAD.values()):
         publish(site, topic, payload)
@@ -146,14 +150,16 @@ def bad_input(faults):
 
 
 def judge(stack, site, count, wanted, letters_wanted):
-    time.sleep(1.1)  # the figures are of up to a second ago
+    # The agent's figures may be from before the last messages, so the log itself shows that those have come.
+    events_wanted = len(BAD) + len(LINES) + len(TIMES) + len(BARE)
+    wait_until(lambda: len(read_letters(stack)) >= letters_wanted and len(read_events(stack)) >= events_wanted,
+               'the log has the dead letters and the events', 60, [site.agent])
     wait_until(lambda: metrics(site.admin).get('edgelog_agent_backlog_events') == 0, 'all is in the log', 60, [site.agent])
     letters = judge_letters(stack)
     check(len(letters) == letters_wanted, f'{letters_wanted} dead letters, not {len(letters)}')
     check(metrics(site.admin)[count % 'site'] == wanted, 'each is counted once')
     check(metrics(site.admin)['edgelog_agent_input_unknown_topics_total{input="site"}'] == 1, 'so is a topic without a rule')
-    events = [(key.decode(), parse(value), headers) for *_, key, value, headers in read_topic(stack.brokers, TOPIC)
-              if 'edgelog.fence' not in headers]
+    events = read_events(stack)
     for device, source in (('good', BAD), ('lines', LINES)):
         numbers = [int(value['i']) for key, value, _ in events if key == f'site/{device}']
         check(numbers == list(range(len(source))), f'all events of device {device}, in order: {numbers}')
@@ -161,7 +167,7 @@ def judge(stack, site, count, wanted, letters_wanted):
     check(clocks == [clock for _, clock in TIMES.values()], f'what is said of absurd times: {clocks}')
     bare = [value['value'] for key, value, _ in events if key == 'site/bare']
     check(bare == list(BARE.values()), f'what is no JSON object is a value: {bare}')
-    check(len(events) == len(BAD) + len(LINES) + len(TIMES) + len(BARE), f'nothing else is an event: {len(events)}')
+    check(len(events) == events_wanted, f'nothing else is an event: {len(events)}')
     check(site.agent.running() and ready(site.admin), 'the agent goes on, and is ready')
     logged = sum(' W ' in line for line in open(site.agent.log, errors='replace'))
     check(0 < logged <= LOG_LINES_MAX, f'{logged} warnings for {letters_wanted} bad messages')

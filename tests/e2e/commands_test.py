@@ -248,12 +248,12 @@ class Daily(BuildingTest):
 
     def test_a_query_sends_its_first_results_and_no_corrections(self):
         world = self.world
-        world.topic('wishes')
+        # It is in the log before the query starts, so the clock cannot close its window first.
+        wished_ms = (now_ms() // 1000 + 1) * 1000
+        world.topic('wishes', [{'key': 'ams/office-8', 'value': '{"c":19}', 'timestamp': wished_ms}])
         query = world.start_query('wishes', 'sql = "SELECT key, max(c) AS setpoint FROM wishes GROUP BY key"\nto = "setpoints"\n'
                                             'from.wishes = { c = "number" }\nwindow = "1s"\nwait = "0s"\n')
         self.addCleanup(query.stop)
-        wished_ms = start_of_an_open_window()
-        world.produce('wishes', [{'key': 'ams/office-8', 'value': '{"c":19}', 'timestamp': wished_ms}])
         outcome, = until(lambda: world.outcomes('office-8'), 'the outcome')
         self.assertEqual((outcome['outcome'], outcome['sent_ms'], outcome['command']), ('published', wished_ms, {'setpoint': 19}))
         world.produce('wishes', [{'key': f'ams/{name}', 'value': '{"c":21}', 'timestamp': wished_ms}

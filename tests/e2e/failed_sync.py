@@ -100,7 +100,7 @@ class FailedSync(Faults):
             process.start()
             wait_until(lambda: not process.running() or port_answers(self.args.base_port), f'{what}: it serves', 30)
             if process.running():
-                writer = Writer(brokers, 'synced', 2000)
+                writer = Writer(brokers, 'synced', 2000, seconds=4)
             while process.running() and rounds < 40:
                 # A large one goes to the segment at once, small ones through the journal; pauses bring checkpoints.
                 writer.write(400 if rounds % 4 == 1 else 20)

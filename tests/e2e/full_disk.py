@@ -111,8 +111,9 @@ def broker_disk_full(faults):
         process, brokers, admin = faults.broker(disk.mount / 'log', '--disk_reserve', '8MiB')
         try:
             faults.started(process, admin)
-            writer = Writer(brokers, 'full')
-            while writer.failed == 0 and writer.next < 20_000:
+            writer = Writer(brokers, 'full', seconds=4)
+            # A slow broker lets values fail too, while it still has room and is ready.
+            while (writer.failed == 0 or ready(admin)) and writer.failed < 1000 and writer.next < 20_000:
                 writer.write(100)
                 process.must_run()
             check(writer.failed > 0, 'the disk fills up')
@@ -195,6 +196,7 @@ def fill(process, admin, feed):
         feed.more()
         process.must_run()
         check(feed.sent < 1_000_000, 'the disk fills up')
+    wait_until(lambda: 'space' in get(admin + '/readyz')[1], '/readyz follows the metric', 60, [process])
     status, reason = get(admin + '/readyz')
     check(status == 503 and 'space' in reason, f'/readyz names the disk: {status} {reason}')
     say(f'    full after {feed.durable} durable events: {reason.strip()[:200]}')

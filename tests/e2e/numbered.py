@@ -14,12 +14,13 @@ def check(holds, what):
 
 
 class Writer:
-    """Idempotent producer of numbered values; remembers what was acknowledged."""
+    """Idempotent producer of numbered values; remembers what was acknowledged. It gives up on a value after `seconds`."""
 
-    def __init__(self, brokers, topic, size=16_000):
+    def __init__(self, brokers, topic, size=16_000, seconds=60):
         self.topic, self.pad, self.next, self.acked, self.failed = topic, os.urandom(size), 0, set(), 0
+        self.seconds = seconds
         self.producer = Producer({'bootstrap.servers': brokers, 'enable.idempotence': True, 'linger.ms': 5,
-                                  'message.timeout.ms': 4000, 'compression.type': 'none'})
+                                  'message.timeout.ms': seconds * 1000, 'compression.type': 'none'})
 
     def _done(self, number, error):
         if error is None:
@@ -39,7 +40,7 @@ class Writer:
                 except BufferError:
                     self.producer.poll(0.1)
             self.producer.poll(0)
-        self.producer.flush(15)
+        self.producer.flush(self.seconds + 11)
 
 
 def read_numbers(brokers, topic, key=lambda value: struct.unpack('>q', value[:8])[0], partitions=1):

@@ -25,7 +25,7 @@ import sys
 import time
 from pathlib import Path
 from procs import (Process, Stopped, Trouble, has_librdkafka, port_is_free, programs, raise_when_stopped,
-                   say)
+                   say, wait_until)
 from tests.e2e.scene import Scene
 
 DIRECTORY = Path(__file__).resolve().parent
@@ -158,6 +158,7 @@ def model(args, seconds=60, rounds=2, least=1):
         scene.disturb(rounds)
         scene.finish(120)
         result = scene.verify(['doors', 'climate'], 'office', '--ledger', *ledgers)
+        wait_until(lambda: alarms(scene)['alarms_wrong'] == 0, 'the alarms match the readings', 120, [service])
         service.must_run()
         service.stop()
         result.update(alarms(scene))

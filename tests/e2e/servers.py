@@ -26,7 +26,7 @@ from pathlib import Path
 
 import foreground
 import machines
-from procs import Trouble, has_librdkafka, json_line, metrics, programs, ready, say, wait_until
+from procs import has_librdkafka, json_line, metrics, programs, ready, say, wait_until
 
 from tests.e2e.whole_servers import BOOTSTRAP, PARTITIONS, TOPIC, Server, Site, reasons, set_up
 from tests.support import harness
@@ -113,8 +113,8 @@ def restore(servers: list[Server], sites: list[Site]) -> None:
         server.restore()
     for server in servers:
         server.await_ready()
-        if (shards := metrics(server.gateway_admin)['edgelog_gateway_shards']) != 64:
-            raise Trouble(f'the only gateway of {server.name} serves {shards:.0f} of 64 shards')
+        wait_until(lambda server=server: metrics(server.gateway_admin).get('edgelog_gateway_shards') == 64,
+                   f'the only gateway of {server.name} serves all 64 shards', PATIENCE, [server.gateway])
     for site in sites:
         wait_until(lambda site=site: ready(site.admin), f'{site.name} is ready', PATIENCE, [site.agent])
 
