@@ -22,7 +22,9 @@ class Server:
             if self.process.poll() is not None:
                 raise RuntimeError(self.process.stderr.read().decode())
             try:
-                socket.create_connection(('127.0.0.1', port), 1).close()
+                with socket.create_connection(('127.0.0.1', port), 60) as probe:
+                    probe.shutdown(socket.SHUT_WR)
+                    probe.recv(1)  # Mosquitto reacts only when it has opened all its other ports too.
                 return
             except OSError:
                 continue

@@ -25,6 +25,13 @@ ROOT = Path(__file__).resolve().parents[2]
 
 BIN = None
 SECONDS = 60  # for anything to happen on a busy machine
+# The demo itself may count and end before a slow test has repeated a record.
+DEMO_THAT_AWAITS_A_REPEAT = '''import sys, demo
+from account import Account
+all_done = demo.Demo.all_done
+demo.Demo.all_done = lambda self: all_done(self) and Account(0, *self.reader.received()).duplicated > 0
+sys.exit(demo.main())
+'''
 
 
 def base_port():
@@ -130,13 +137,13 @@ class Up(unittest.TestCase):
         with mock.patch.dict(os.environ, http_proxy=f'http://127.0.0.1:{base + 1}', no_proxy=''):
             up = self.up(base)
             endpoints = up.endpoints()
-            healthy = subprocess.run([sys.executable, ROOT / 'deploy' / 'healthy.py', f'{endpoints["admin"][0]}/readyz'])
+            healthy = [sys.executable, ROOT / 'deploy' / 'healthy.py', f'{endpoints["admin"][0]}/readyz']
+            harness.until(lambda: subprocess.run(healthy).returncode == 0, 'healthy.py has an answer within its 3 s', SECONDS)
             agent = subprocess.run(
                 [BIN / 'edgelog-agent', '--id', 'site-1', '--data', up.folder / 'site-1', '--stdin', 'json',
                  '--drain', f'{SECONDS}s', '--uplink-port', str(base + 100),
                  '--uplink-password-file', f'{endpoints["passwords"]}/site-1.password'],
                 input='{"stream":"events","device":"front-door","open":true}\n', capture_output=True, text=True)
-        self.assertEqual(healthy.returncode, 0)
         self.assertEqual(agent.returncode, 0, agent.stderr)
 
     def test_secure_serves_the_administrator_and_nobody_else(self):
@@ -246,9 +253,9 @@ class Up(unittest.TestCase):
 
 
 class Demo(unittest.TestCase):
-    def demo(self, *flags, **more):
+    def demo(self, *flags, script='demo.py', **more):
         self.base = base_port()
-        return Script(self, 'demo.py', '--base-port', self.base, *flags, **more)
+        return Script(self, script, '--base-port', self.base, *flags, **more)
 
     def test_the_account(self):
         self.assertTrue(Account(10, 10, 10).holds)
@@ -299,7 +306,9 @@ class Demo(unittest.TestCase):
 
     def test_a_record_that_somebody_repeats_is_told_and_fails_it(self):
         from confluent_kafka import Consumer, Producer, TopicPartition
-        demo = self.demo('--seconds', 5)
+        script = Path(self.enterContext(tempfile.TemporaryDirectory()), 'waiting_demo.py')
+        script.write_text(DEMO_THAT_AWAITS_A_REPEAT)
+        demo = self.demo('--seconds', 5, script=script)
         demo.wait_for(demo.out, 'devices of 3 sites start')
         kafka = {'bootstrap.servers': f'127.0.0.1:{self.base}', 'log_level': 0}
         consumer = Consumer({**kafka, 'group.id': 'saboteur'})
@@ -308,7 +317,7 @@ class Demo(unittest.TestCase):
         while not (message := consumer.poll(1)) or message.error() or b'edgelog.fence' in dict(message.headers() or []):
             self.assertLess(time.monotonic(), until)
         consumer.close()
-        producer = Producer(kafka)
+        producer = Producer({**kafka, 'enable.idempotence': True})  # The demo kills a broker meanwhile.
         producer.produce('climate', message.value(), message.key(), message.partition(), headers=message.headers())
         self.assertEqual(producer.flush(SECONDS), 0)
         self.assertEqual(demo.process.wait(120), 1, demo.err.read_text())

@@ -291,6 +291,7 @@ class OneServer(Case):
         self.assertTrue(session.is_open())
         rogue.send()
         self.assertNotIn('connection lost', server.gateway.log.read_text())
+        rogue.stop()  # It would connect again and displace the next client, which has the same id.
         foreign = subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(server.mqtt_port), '-V', 'mqttv5', '-q', '1',
                                   '--cafile', rogue.files[0], '--cert', rogue.files[1], '--key', rogue.files[2],
                                   '-t', 'edgelog/1/state/victim', '-m', 'offline'], capture_output=True, text=True)
