@@ -52,6 +52,7 @@ class CommandRights(harness.TestCase):
         seen = until(lambda: estate.api('commands', 'keeper', key='north/lobby')['commands'], 'the caretaker sees one')
         self.assertEqual([(row['topic'], row['outcome'], json.loads(row['value'])) for row in seen],
                          [('setpoints', 'unknown', {'setpoint': 18})])
-        self.assertEqual(len(estate.api('commands', 'admin', key='south/vault')['commands']), 1)
+        southern = until(lambda: estate.api('commands', 'admin', key='south/vault')['commands'], 'the console lists it in time')
+        self.assertEqual(len(southern), 1)
         self.assertEqual(estate.api('commands', 'keeper', key='south/vault')['commands'], [])
         self.assertEqual(estate.api('commands', 'caretaker', key='north/lobby')['commands'], [])

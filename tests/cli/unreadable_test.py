@@ -29,6 +29,7 @@ from tests.support.installation import Installation, free_base_port
 from tests.support.quirky_s3 import QuirkyS3, refusal
 
 EVENTS, SECONDS = 300, 90
+BRIEFLY = '6s'  # for probes that wait in vain; a busy broker must still be able to answer their other requests
 MARK = 'only-in-the-bucket'
 # The console's threads read the log in turns. Each repeats the error of an outage until its next turn.
 AFTER_AN_OUTAGE = 'The log does not answer: ', 'The list of devices cannot be read: '
@@ -251,12 +252,12 @@ class Probes(harness.TestCase):
             outcomes = side_by_side(self.route_is_whole, probes, CONSOLE_READERS)
             return [probe[0] for probe, is_whole in zip(probes, outcomes, strict=True) if is_whole]
 
-        self.start_console('2s')
+        self.start_console(BRIEFLY)
         self.await_devices()
         return self.enterContext(concurrent.futures.ThreadPoolExecutor(1)).submit(whole_paths)
 
     def try_briefly(self, *commands):
-        return side_by_side(lambda words: self.edgelog(words, '2s'), commands)
+        return side_by_side(lambda words: self.edgelog(words, BRIEFLY), commands)
 
 
 class Bucket(Probes):
@@ -323,16 +324,16 @@ class Bucket(Probes):
         self.store.dead = True
         self.empty_the_cache()
         routes = self.begin_routes()
-        self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], '2s'), [])
+        self.assertEqual(self.commands_that_are_whole([*COMMANDS, AUDIT], BRIEFLY), [])
         consume, query, alerts, status, *counts = self.try_briefly(
             'consume doors', 'query "SELECT n FROM doors"', 'alert list', 'status', *COUNTS)
         self.assertIn('partition 0, offsets 0 to 300: the bucket has not', consume.stderr)
-        self.assertIn('partition 0, offsets 0 to 300: not delivered within 2 s', query.stderr)
+        self.assertIn('partition 0, offsets 0 to 300: not delivered within 6 s', query.stderr)
         self.assertRegex(alerts.stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
         self.assertIn('edgelog.gaps', status.stderr)
         for done in counts:
             self.assertRegex(done.stdout, f'{EVENTS + 1} events|an unknown number', done.args)
-        self.assertFalse(self.erasure_is_stored('2s'))
+        self.assertFalse(self.erasure_is_stored(BRIEFLY))
         self.assertIn('doors', self.must('topic list'))
         self.assertEqual(routes.result(), [])
         self.assertRegex(get(f'{self.console.url}/metrics', SECONDS)[1], r'(?m)^edgelog_unreadable_parts [1-9]')
@@ -403,7 +404,7 @@ class Leaderless(Probes):
         self.stop_broker(3)
         for done in self.try_briefly(*READERS_OF_STATE, AUDIT[0]):
             self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', r'(?s)^1 .*edgelog\.\w+', done.args)
-        self.start_console('2s')
+        self.start_console(BRIEFLY)
         until(lambda: self.ask('overview')[0] == 200, 'the console has a snapshot')
         for path in ROUTES_OF_STATE:
             status, answer = self.ask(path)
@@ -424,9 +425,9 @@ class Leaderless(Probes):
         self.assertEqual(len(self.commands_that_are_whole(COMMANDS, '60s')), len(COMMANDS))
         self.stop_broker(self.cluster.leader('doors'))
         routes = self.begin_routes()
-        whole = self.commands_that_are_whole(COMMANDS, '2s')  # The latest events may be in the other partitions.
+        whole = self.commands_that_are_whole(COMMANDS, BRIEFLY)  # The latest events may be in the other partitions.
         self.assertEqual([words for words in whole if not words.startswith(('alert', 'device'))], [])
-        self.assertFalse(self.erasure_is_stored('2s'))
+        self.assertFalse(self.erasure_is_stored(BRIEFLY))
         for done in self.try_briefly(*COUNTS):
             self.assertTrue('events' in done.stdout and not re.search(r'\d events', done.stdout), done)
         self.assertEqual([path for path in routes.result() if not path.startswith(('al', 'devices'))], [])

@@ -284,7 +284,7 @@ class Devices(Case):
         self.assertEqual(set(self.states().values()), {'site_away'})
         sites.beat(online=True)
         world.run('device', 'forget', 'ams/=1+1', '--yes')
-        until(lambda: metrics(watch.url)['edgelog_watch_devices'] == 9, 'it forgets the device')
+        until(lambda: metrics(watch.url).get('edgelog_watch_devices') == 9, 'it forgets the device')
         watch.stop()
         for topic in ('climate', 'doors'):
             world.run('topic', 'delete', topic, '--yes')
