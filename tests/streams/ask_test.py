@@ -184,11 +184,19 @@ class Ask(live.TestCase):
             done = self.call('edgelog-streams', '--queries', self.stage.dir, '--check-config', *flags)
             return done.returncode, done.stderr
 
+        def check_with_log():
+            """The check gives up on a broker that has not answered within three seconds."""
+            def answered():
+                code, said = check('--brokers', self.stage.brokers)
+                return 'the topics were not checked' not in said and (code, said)
+
+            return harness.until(answered, 'the check reaches the broker')
+
         self.stage.query('first', 'SELECT key FROM climate', 'from.climate = {}')
         self.stage.query('second', 'SELECT key FROM first', 'from.first = {}')
-        self.assertEqual(check('--brokers', self.stage.brokers), (0, ''))
+        self.assertEqual(check_with_log(), (0, ''))
         self.stage.query('typo', 'SELECT key FROM climat', 'from.climat = {}')
-        code, said = check('--brokers', self.stage.brokers)
+        code, said = check_with_log()
         self.assertEqual((code, 'typo.toml: the query would wait for the topic climat,' in said), (2, True), said)
         code, said = check('--brokers', f'127.0.0.1:{harness.free_port()}')
         self.assertEqual((code, 'the topics were not checked' in said), (0, True), said)

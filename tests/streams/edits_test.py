@@ -54,11 +54,15 @@ def other_windows_are_refused_even_without_offsets(stage):
     sums(stage, 'days', 'zoned', 'window = "1d"', ZONE)
     instance.reload()
     says(instance, 'days', 'were 1d and are now 1d in Europe/Amsterdam.*new topic')
-    status = subprocess.run(
-        [stage.bin / 'edgelog', 'status', '--brokers', stage.brokers, '--workers', instance.url.removeprefix('http://')],
-        capture_output=True, text=True, timeout=120, check=False,
-    )  # fmt: skip
-    assert status.returncode == 1 and 'are now 1d in Europe' in status.stdout, status
+
+    def status():
+        done = subprocess.run(
+            [stage.bin / 'edgelog', 'status', '--brokers', stage.brokers, '--workers', instance.url.removeprefix('http://')],
+            capture_output=True, text=True, timeout=120, check=False,
+        )  # fmt: skip
+        return done.returncode if 'are now 1d in Europe' in done.stdout else done
+
+    eventually(status, 1)  # The command gives a worker only two seconds to answer.
     assert instance.stop() == 0
     stage.delete_group('edgelog-streams.days')
     sums(stage, 'days', 'zoned', 'window = "1h"')

@@ -62,11 +62,14 @@ class Results:
     """Follows a result topic with read_committed."""
 
     def __init__(self, stage, topic):
-        eventually(lambda: topic in stage.admin.list_topics(timeout=60).topics)
+        # A second request could go to a broker that does not know the topic yet.
+        self.partitions = harness.until(
+            lambda: (found := stage.admin.list_topics(timeout=60).topics.get(topic)) and found.partitions, topic, 240, pause=0.2
+        )
         self.consumer = Consumer(
             {**stage.client, 'group.id': 'check', 'enable.auto.commit': False, 'isolation.level': 'read_committed'}
         )
-        self.consumer.assign([TopicPartition(topic, p, 0) for p in stage.admin.list_topics(topic, 60).topics[topic].partitions])
+        self.consumer.assign([TopicPartition(topic, p, 0) for p in self.partitions])
         self.records = []
 
     def all(self):

@@ -78,8 +78,11 @@ class Topics(harness.TestCase):
         eventually(lambda: len(stage.admin.list_topics(timeout=60).brokers), 3)
         stage.query('out', 'SELECT key FROM in1', 'from.in1 = {}')
         stage.start().await_ready()
-        stage.results('out')
-        self.assertEqual(len(stage.admin.list_topics('out', 60).topics['out'].partitions[0].replicas), 3)
-        topic = ConfigResource('topic', 'out')
-        setting = stage.admin.describe_configs([topic])[topic].result(60)['min.insync.replicas']
+        self.assertEqual(len(stage.results('out').partitions[0].replicas), 3)
+
+        def settings():
+            (answer,) = stage.admin.describe_configs([ConfigResource('topic', 'out')]).values()
+            return None if answer.exception(60) else answer.result()
+
+        setting = harness.until(settings, 'the broker that answers knows the topic')['min.insync.replicas']
         self.assertEqual((setting.value, setting.source), ('2', 1))  # 1: the topic's own setting

@@ -222,10 +222,10 @@ def a_backlog_is_merged_by_time(stage):
     instance, moves = stage.start(), stage.results('moves')
     eventually(lambda: len(moves.all()) > 0)
     instance.kill()
-    instance.start()
     for i in range(20):
         stage.send('doors', {'person': 'p'}, begin + count + i, key=f'{i % 2}/door', partition=i % 2)
         stage.flush()
+    instance.start()  # A task that has caught up would not wait for records that are an hour old.
     eventually(lambda: [value['site'] for _, value in moves.all()], ['0', '1'] * (count // 2 + 10))
 
 
@@ -240,7 +240,7 @@ def a_chain_waits_for_its_first_query(stage):
     other = Stage(stage.bin, stage.dir / 'other', stage.log, harness.free_port())
     other.query('far', 'SELECT sum(n) AS n FROM beats', 'from.beats = { n = "integer" }', *after)
     stage.start().await_ready()
-    begin = now() // 2000 * 2000 + 4000  # all are sent ahead of their time, so none is late
+    begin = now() // 2000 * 2000 + 10_000  # all are sent ahead of their time, so none is late
     for time in range(begin, begin + 6000, 500):
         for partition in (0, 1):
             stage.send('pulses', {'at': time}, key=f'k{partition}', partition=partition)
