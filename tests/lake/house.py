@@ -190,7 +190,7 @@ class Pipeline(contextlib.ExitStack):
             if turn > 200:
                 raise Trouble('the devices do not finish')
         played = datetime.now(UTC)
-        if max(self.rows_stored(0) + self.rows_stored(1)) >= total:
+        if max(harness.until(lambda: self.rows_stored(0) + self.rows_stored(1), 'a worker answers')) >= total:
             raise Trouble('the late site has delivered although its link is cut')
         late.link.restore()
         self.disturb(next(turns))

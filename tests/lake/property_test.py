@@ -8,6 +8,7 @@ The test does not know which column takes a value. It rebuilds each record from 
 
 import base64
 import datetime
+import itertools
 import json
 import random
 import re
@@ -273,8 +274,10 @@ class RandomRecords(LakeTest):
                 if step == 2:
                     self.assertNotIn('replace', self.operations(topic))
                     self.check_table(topic, records)
+            # How many more commits pass before the merge shows depends on timing, so they draw nothing from the seed.
+            repeats = itertools.cycle(records.copy())
             while 'replace' not in self.operations(topic):
-                records.append(random_record(chance, names))
+                records.append(next(repeats))
                 self.send(topic, records[-1:])
                 self.await_rows(topic, len(records))
             rows = self.check_table(topic, records)

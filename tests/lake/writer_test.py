@@ -243,7 +243,8 @@ class Erasing(LakeTest):
         from confluent_kafka import Producer
 
         self.world.create('doors')
-        self.await_state(self.worker('doors'), 'running')
+        worker = self.worker('doors')
+        self.await_state(worker, 'running')
         self.send('doors', numbered([7]))
         other = Producer(
             {'bootstrap.servers': self.world.brokers, 'transactional.id': 'other', 'transaction.timeout.ms': 600_000}
@@ -259,6 +260,7 @@ class Erasing(LakeTest):
         self.await_rows('doors', 0)
         other.commit_transaction(60)
         self.world.wait(lambda: self.total('doors') > 0, 'the other rows')
+        worker.process.stop()  # It goes on to delete this version of the table, which a reader may just have chosen.
         self.assertEqual(self.values('doors'), [8])
 
     @pytest.mark.full
