@@ -65,6 +65,7 @@ certificate_file = "{self.folder}/server.pem"\nkey_file = "{self.folder}/server.
 
     def await_rows(self, count):
         self.world.wait(lambda: sum(table['rows'] for table in self.surveyed() if table['current_until_ms']) == count, 'the rows')
+        self.world.expect(lambda: self.worker.state('all.catalog'), 'running')
 
     def place(self, table, token=ALL):
         return Catalog(f'https://127.0.0.1:{self.port}', token, table, self.authority)
@@ -144,7 +145,8 @@ class Catalogs(Lake):
                 connection.request('GET', '/api/v1/lake', headers={'Authorization': f'Bearer the-token-for-{right}'})
                 return connection.getresponse().read().decode()
         self.assertNotIn(ALL, page('state'))
-        lake, = json.loads(page('events'))['lakes']
+        # The console leaves out a worker that takes two seconds to answer.
+        lake, = harness.until(lambda: json.loads(page('events'))['lakes'], 'the lake')
         self.assertEqual([(table['name'], table['rows']) for table in lake['tables']], [('climate', 5100), ('doors', 100)])
         answer = lake_readers.shell_with_duckdb(
             lake['commands'][1], self.folder / 'analyst', 'SELECT sum(length(noise)) FROM lake.topics.climate;'

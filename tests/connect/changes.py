@@ -2,6 +2,7 @@
 import json
 
 from tests.connect.databases import Postgres, as_user
+from tests.connect.source_tables import copied
 from tests.connect.sources import ROOMS, equal, latest, source, until_topic
 from tests.connect.world import Connectors, until
 
@@ -39,7 +40,7 @@ def changes_follow_the_table_whoever_is_killed(world: Connectors, postgres: Post
     for turn, change in enumerate(changes):
         postgres.sql(change)
         if turn in (1, 4):
-            leader = next(worker for worker in workers if worker.state('rooms') == 'running')
+            leader = world.leader(workers, 'rooms')
             leader.process.kill()
             leader.start()
         elif turn == 2:
@@ -102,6 +103,7 @@ def a_table_from_a_backup_is_compared(world: Connectors, postgres: Postgres) -> 
     worker = world.worker(source(postgres.url, table='rooms', mode='changes')).start()
     postgres.sql("INSERT INTO rooms VALUES (1, 'kept')")
     world.wait(lambda: until_topic(world, 'rooms') and set(latest(world, 'rooms')) == {'1'}, 'the first row')
+    copied(world, postgres, 1)
     backup = postgres.directory / 'backup'
     postgres.kill()
     as_user(['cp', '-r', postgres.data, backup])

@@ -1,11 +1,11 @@
 """A PostgreSQL that a test starts for itself: as an unprivileged user, in a directory of its own, on a Unix socket."""
 import os
 import pwd
+import select
 import shutil
 import signal
 import subprocess
 import tempfile
-import time
 from pathlib import Path
 
 from procs import Process, Trouble, wait_until
@@ -77,7 +77,7 @@ class Postgres:
         assert self.programs
         # What a killed server leaves of its shared memory is cleared by the next start, once its children are gone.
         self.process = Process('postgres', [*unprivileged(), self.programs / 'postgres', '-D', self.data, *options],
-                               self.directory / 'log').start()
+                               self.directory / 'log', stdin=subprocess.PIPE).start()
         wait_until(self.answers, 'PostgreSQL answers', 60, [self.process])
         return self
 
@@ -97,11 +97,16 @@ class Postgres:
         return self.sql(text)[0][0]
 
     def kill(self) -> None:
-        """kill -9 of the server and its children, as the kernel does when memory is short."""
+        """kill -9 of the server. Returns when its children have noticed that and have ended too."""
         assert self.process and self.process.child
         os.killpg(self.process.child.pid, signal.SIGKILL)
         self.process.child.wait()
-        time.sleep(0.1)  # its children hold the shared memory until they are gone
+        # Each child has a process group of its own. They share the server's stdin, and a pipe reports the end of its readers.
+        with self.process.child.stdin as pipe:
+            ended = select.poll()
+            ended.register(pipe, select.POLLERR)
+            if not ended.poll(60_000):
+                raise Trouble('children of the killed PostgreSQL still run after 60 s')
 
     def stop(self) -> None:
         if self.process and self.process.running():

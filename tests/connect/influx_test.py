@@ -8,7 +8,7 @@ import pytest
 from procs import get
 
 from tests.connect import results
-from tests.connect.world import Connectors, free_port
+from tests.connect.world import LONG_SESSION, Connectors, free_port
 from tests.support import harness
 
 NOON = 1_782_907_200_000
@@ -24,7 +24,8 @@ class WithLog(harness.TestCase):
         self.url = f'http://127.0.0.1:{free_port()}'
 
     def sink(self, topic, path='/write?db=building', kind='influxdb', name='charts'):
-        return self.world.worker(f'[sink.{name}]\ntopics = ["{topic}"]\nurl = "{self.url}{path}"\nformat = "{kind}"\n')
+        return self.world.worker(f'[sink.{name}]\ntopics = ["{topic}"]\nurl = "{self.url}{path}"\nformat = "{kind}"\n'
+                                 + LONG_SESSION)
 
 
 class Influx(WithLog):
@@ -158,7 +159,8 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
                                    ('three', '/write?db=building', 'create the database')):
             worker = self.sink('doors', path, name=name).start()
             self.world.wait(lambda worker=worker, name=name, reason=reason: reason in worker.reason(name), reason)
-            self.assertEqual((get(worker.admin + '/readyz')[0], worker.metric('dead_letters_total', name)), (503, 0))
+            self.world.expect(lambda worker=worker: get(worker.admin + '/readyz')[0], 503)
+            self.assertEqual(worker.metric('dead_letters_total', name), 0)
         self.query('CREATE DATABASE building')
         self.world.wait(lambda: self.query('SELECT * FROM doors'), 'the point')
 

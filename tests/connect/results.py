@@ -67,7 +67,7 @@ def tables_follow_corrections_and_retractions(world: Connectors, postgres: Postg
             world.expect(lambda values=values, table=table: values(table), [6, 7, 8, 9, 11, 100])
         world.expect(lambda values=values: len(values('history')), 14)
     world.wait(lambda: 'sums over it are too high' in worker.reason('history0'), 'the notice')
-    assert (worker.state('history0'), worker.reason('current0'), late.reason('late1')) == ('running', '', '')
+    world.expect(lambda: (worker.state('history0'), worker.reason('current0'), late.reason('late1')), ('running', '', ''))
     assert not any(each['appended_corrections'] for each in worker.connectors().values())
 
 
@@ -98,8 +98,12 @@ def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: Connectors, 
     world.wait(lambda: 'a new name, a new table' in worker.reason('hourly'), 'the remedy')
     assert worker.connectors()['hourly']['appended_corrections'] == 5
     command = [world.bin / 'edgelog', 'status', '--brokers', world.brokers, '--workers', worker.admin.removeprefix('http://')]
-    status = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-    assert 'Corrected results count twice in 1 sink' in status.stdout and 'a new name and a new table' in status.stdout, status
+    wanted = ['Corrected results count twice in 1 sink', 'a new name and a new table']
+
+    def warnings() -> list[str]:  # The command leaves out a worker that takes two seconds to answer.
+        status = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+        return [text for text in wanted if text in status.stdout]
+    world.expect(warnings, wanted)
 
 
 def a_rejected_correction_still_removes_the_old_row(world: Connectors, postgres: Postgres) -> None:

@@ -1,7 +1,7 @@
 """Topics into PostgreSQL: what goes wrong in practice, and what the sink does then."""
 import json
 import os
-import threading
+from contextlib import closing
 
 from tests.connect.databases import Postgres
 from tests.connect.world import Connectors, until
@@ -112,6 +112,7 @@ def a_database_that_is_down_is_waited_for(world: Connectors, postgres: Postgres)
 
 def a_full_or_locked_database_is_waited_for(world: Connectors, postgres: Postgres) -> None:
     """No record goes to the dead letters, since it is not the record's fault."""
+    import psycopg2
     world.create('climate')
     postgres.sql("""CREATE TABLE climate (key text, at timestamptz, n float8, misfits jsonb);
         CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS
@@ -124,12 +125,10 @@ def a_full_or_locked_database_is_waited_for(world: Connectors, postgres: Postgre
     postgres.sql('DROP TRIGGER disk ON climate')
     world.wait(lambda: count(postgres, 'climate') == 10, 'it goes on')
     # A record with a new field, while somebody works on the table: the lock is awaited for 2 s, then it is tried again.
-    lock = threading.Thread(target=postgres.sql, args=['BEGIN; LOCK TABLE climate; SELECT pg_sleep(3); COMMIT'])
-    lock.start()
-    locked = "SELECT count(*) FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND relation = 'climate'::regclass"
-    world.wait(lambda: postgres.value(locked) == '1', 'the table is locked')
-    world.produce('climate', [('a', {'n': 10, 'new': 1})])
-    lock.join()
+    with closing(psycopg2.connect(postgres.url)) as owner:
+        owner.cursor().execute('LOCK TABLE climate')
+        world.produce('climate', [('a', {'n': 10, 'new': 1})])
+        world.wait(lambda: 'lock timeout' in worker.reason('climate'), 'the sink gives way')
     world.wait(lambda: count(postgres, 'climate') == 11, 'it goes on again')
     assert worker.metric('dead_letters_total', 'climate') == 0
 

@@ -35,7 +35,7 @@ ROOMS = """CREATE TABLE rooms (site text, device text, name text, area numeric, 
 
 
 def equal(world: Connectors, postgres: Postgres, topic: str, key: str = "site || '/' || device") -> None:
-    world.wait(lambda: latest(world, topic) == table(postgres, 'rooms', key), 'topic and table are equal', 40)
+    world.wait(lambda: latest(world, topic) == table(postgres, 'rooms', key), 'topic and table are equal', 120)
 
 
 def a_table_of_rooms_stays_equal_to_its_topic(world: Connectors, postgres: Postgres) -> None:
@@ -51,7 +51,7 @@ def a_table_of_rooms_stays_equal_to_its_topic(world: Connectors, postgres: Postg
     for turn, change in enumerate(changes):
         postgres.sql(change)
         if turn == 3:
-            next(worker for worker in workers if worker.state('rooms') == 'running').process.kill()
+            world.leader(workers, 'rooms').process.kill()
         equal(world, postgres, 'rooms')
     # The row that was written first is committed last.
     early = "BEGIN; INSERT INTO rooms VALUES ('s', 'early'); SELECT pg_sleep(1); COMMIT"

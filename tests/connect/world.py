@@ -8,8 +8,12 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from procs import Process, Trouble, get, metrics, wait_until
 
+from tests.support import harness
 from tests.support.installation import Installation
 from tests.support.installation import reserved_port as free_port
+
+# For a sink that sends records again when it has lost its session, which a pause of three seconds would otherwise end.
+LONG_SESSION = '[kafka]\n"session.timeout.ms" = 30000\n'
 
 
 class Worker:
@@ -86,6 +90,11 @@ class Connectors(Installation):
         # Most conditions start a program or read a topic, so they are asked only five times a second.
         wait_until(lambda: true_when() or time.sleep(0.2), what, seconds,
                    [worker.process for worker in self.workers if worker.process.running()])
+
+    def leader(self, workers: list[Worker], connector: str) -> Worker:
+        """The one that runs the connector. None does for a moment after a lock timeout, or during a rebalance."""
+        return harness.until(lambda: next((one for one in workers if one.state(connector) == 'running'), None),
+                             f'a worker runs {connector}')
 
     def expect(self, read: Callable[[], object], wanted: object) -> None:
         try:
