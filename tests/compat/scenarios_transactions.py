@@ -149,7 +149,7 @@ def transaction_fencing(p):
 
 @scenario
 def transaction_timeout(p):
-    topic, slow = p.topic('timeout'), Producer(p, timeout_ms=2000)
+    topic, slow = p.topic('timeout'), Producer(p, timeout_ms=8000)  # begin() must end within it, and waits for an fsync
     slow.begin(topic)
     poll(lambda: slow.described()['state'] == 'CompleteAbort')
     p.note('aborted', [slow.described()['epoch'], committed_view(p, topic)])

@@ -107,7 +107,8 @@ class Hostile(Case):
         self.assertGreaterEqual(grown('edgelog_broker_request_seconds_count{api="Fetch"}'), 1)
         self.assertGreaterEqual(grown('edgelog_broker_sync_seconds_count'), 1)
         self.assertGreater(grown('edgelog_broker_sync_seconds_sum'), 0)
-        self.assertEqual(after['edgelog_broker_sync_seconds_bucket{le="+Inf"}'], after['edgelog_broker_sync_seconds_count'])
+        syncs = 'edgelog_broker_sync_seconds'  # The page reads its lines one by one, and a sync may end between two.
+        self.until(lambda: (page := self.metrics())[syncs + '_bucket{le="+Inf"}'] == page[syncs + '_count'], 'the buckets to add up')
 
     def metrics(self):
         with urllib.request.urlopen(f'http://127.0.0.1:{self.target.port + 1}/metrics', timeout=30) as page: text = page.read().decode()

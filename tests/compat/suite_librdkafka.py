@@ -170,7 +170,7 @@ class Librdkafka(Base):
             sent = [(i % 6, None, b'%s %03d' % (name, i)) for i in range(120)]
             self.produce(topic, sent)
             return sorted(v for _, _, v in sent)
-        a, b, c = members = self.members(group, topic, 3, max_poll_interval_ms=6000, **config)
+        a, b, c = members = self.members(group, topic, 3, max_poll_interval_ms=8000, **config)
         self.settle(members, [2, 2, 2])
         self.assertEqual(send(b'one'), self.drain(members, 120))
         listed = {g.id: g for g in self.admin().list_groups(timeout=30)}

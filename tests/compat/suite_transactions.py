@@ -12,7 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.compat import kafka, packages
 from tests.compat.cases import Case
-from tests.compat.suite_kills import JAVA, Client
+from tests.compat.suite_kills import JAVA, Client, knows_leaders
 
 PARTITIONS = 3
 CLIENTS = Path(__file__).parent / 'clients'
@@ -32,6 +32,9 @@ class TransactionCase(Case):
         admin = AdminClient(self.settings())
         for made in admin.create_topics([NewTopic(name, partitions, self.target.nodes) for name in topics]).values():
             made.result(60)
+        # A consumer that asks a broker which has not yet heard of a topic may ask again only minutes later.
+        ports = [int(address.rpartition(':')[2]) for address in self.target.bootstrap.split(',')]
+        self.until(lambda: all(knows_leaders(port, name) for port in ports for name in topics), 'all brokers to know the topics')
 
     def package(self, get):
         try:

@@ -75,6 +75,12 @@ void Probe::publish(const std::string& mqtt_topic, Buffer payload, bool retain) 
 }
 
 void Probe::send(const std::string& topic, Buffer batch, std::optional<std::string> partition) {
+  {
+    // If insist() sent this batch twice, a second answer may be left, which would pass for the answer to this copy.
+    const auto name = Batches::name(topic, batch);
+    const std::lock_guard lock(mutex_);
+    std::erase_if(batches_, [&](const auto& earlier) { return earlier.batch == name; });
+  }
   io::UserProperties properties;
   if (partition) properties.emplace_back("p", *partition);
   loop_.post([this, to = uplink::up_topic(agent_, topic), batch = std::move(batch), properties] {
