@@ -127,7 +127,7 @@ class Reader(threading.Thread):
         from confluent_kafka import Consumer
         self.consumer = Consumer({'bootstrap.servers': brokers, 'group.id': GROUP, 'auto.offset.reset': 'earliest',
                                   'auto.commit.interval.ms': 500, 'session.timeout.ms': 10_000})
-        self.read: dict[int, dict[int, int]] = defaultdict(dict)
+        self.read: dict[int, dict[int, int]] = {partition: {} for partition in range(PARTITIONS)}
         self.conflicts: list[str] = []
         self.over = threading.Event()
 
@@ -233,7 +233,7 @@ class Faults:
             os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free - (4 << 20))
         admin = self.brokers.admins()[SMALL]
         # It first fills what it has reserved: up to a quarter of each segment, which takes some kilobytes a second.
-        reserved = max(path.stat().st_size for path in disk.glob('partitions/*/*.log')) / 4
+        reserved = max(stat.st_size for stat in harness.segment_stats(disk)) / 4
         wait_until(lambda: 'disk' in get(f'{admin}/readyz')[1], '/readyz names the disk', 20 + reserved / 4000)
         time.sleep(self.chance.uniform(4, 6))
         (disk / 'ballast').unlink()

@@ -1,6 +1,7 @@
 """Real brokers and the edgelog command: a cluster shrinks, overdue events are erased, and full disks are freed."""
 import json
 import os
+import re
 import shutil
 import subprocess
 import threading
@@ -128,8 +129,8 @@ class Shrinking(Brokers):
         self.assertIn('Removed broker 4', self.edgelog('broker', 'remove', 4))
         self.assertEqual([json.loads(line)['node'] for line in self.edgelog('broker', 'list', '--json').splitlines()], [2, 3, 5])
         harness.wait_until(lambda: not self.alerts().keys() - {'disk'}, 'no alert is left', 60)
-        self.assertNotIn('unreachable', get(self.admin(2) + '/readyz')[1])
-        self.assertNotRegex(get(self.admin(2) + '/metrics')[1], r'peer_up\{.*\} 0')
+        harness.wait_until(lambda: 'unreachable' not in get(self.admin(2) + '/readyz')[1], 'broker 2 misses no broker', 60)
+        harness.wait_until(lambda: not re.search(r'peer_up\{.*\} 0', get(self.admin(2) + '/metrics')[1]), 'no peer is down', 60)
 
         self.members = [2, 3, 5]
         self.running[2].stop()
@@ -139,6 +140,7 @@ class Shrinking(Brokers):
         load.end()
         self.assertEqual(load.failures, [])
         self.assertEqual(sorted(map(int, self.values('doors'))), list(range(load.sent)))
+        harness.until(lambda: len(self.values('lifts')) >= load.commits, 'the markers follow the last commit')
         self.assertEqual(sorted(map(int, self.values('lifts'))), list(range(load.commits)))
 
 

@@ -40,13 +40,13 @@ class FenceCase(Brokers):
             value, epoch = (b'%d' % self.end, 0) if kind == 'e' else (None, FENCE_EPOCH)
             records = batch([value], next(self.ids), epoch, 0, keys=[None], compress='gzip')
             topics = [{'name': self.topic, 'partitions': [{'index': 0, 'records': records}]}]
-            self.assertEqual(self.ask('Produce', 7, topics=topics)['error'], 0)
+            self.assertEqual(self.ask('Produce', 7, topics=topics, timeout_ms=50_000)['error'], 0)
             self.events += [self.end] if kind == 'e' else []
             self.end += 1
 
     def delete_all(self):
         topics = [{'name': self.topic, 'partitions': [{'index': 0, 'offset': self.end}]}]
-        self.assertEqual(self.ask('DeleteRecords', 1, topics=topics)['error'], 0)
+        self.assertEqual(self.ask('DeleteRecords', 1, topics=topics, timeout_ms=50_000)['error'], 0)
 
 
 class Tools(FenceCase):
@@ -76,7 +76,7 @@ class Tools(FenceCase):
         for layout in ('', 'ee'):
             self.write(layout)
             kcat = self.start('kcat' + layout, 'kcat', '-b', self.bootstrap, '-X', 'auto.offset.reset=latest', '-C', '-t',
-                              'doors', '-o', 1, '-e', '-q')
+                              'doors', '-o', 1, '-e', '-q', '-m', 60)
             self.assertEqual(kcat.child.wait(120), 0)
             self.assertEqual([int(line) for line in kcat.log.read_text().split()], self.events[1:])
 

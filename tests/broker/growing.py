@@ -46,8 +46,10 @@ def read(brokers: str, count: int) -> list[int]:
 
 def await_copies(cluster: Brokers) -> None:
     """Until no leader has anything left to copy to the others."""
-    wait_until(lambda: not any('Copying' in get(f'{admin}/readyz')[1] for admin in cluster.admins()),
-               'all data is copied', 60)
+    def has_copied(admin: str) -> bool:
+        status, text = get(f'{admin}/readyz')
+        return status == 200 and 'Copying' not in text
+    wait_until(lambda: all(map(has_copied, cluster.admins())), 'all data is copied', 60)
 
 
 def run(bin_dir: Path, data: Path, base_port: int) -> dict[str, object]:

@@ -2,6 +2,7 @@
 from brokers import Brokers
 from procs import get
 
+from tests.compat.raw import Connection
 from tests.support import harness
 
 
@@ -16,12 +17,18 @@ class Joining(harness.TestCase):
         self.cluster.processes[index].stop()
         return self.edgelog('restore', *words, '--root', self.folder, '--data', self.cluster.directory(index), '--yes')
 
+    def has_events(self, index):
+        with Connection(self.cluster.base_port + index) as client:
+            answer = client.call('DescribeProducers', 0, topics=[{'name': 'doors', 'partitions': [0]}])
+        return answer['topics'][0]['partitions'][0]['producers']
+
     def test_servers_that_join_one_by_one_copy_the_restored_log(self):
         self.cluster = Brokers(self.bin, self.folder, self.folder / 'logs', 29_292)
         self.addCleanup(self.cluster.stop)
         self.cluster.start()
         self.edgelog('topic', 'create', 'doors', '--partitions', 1)
         self.edgelog('produce', 'doors', stdin='saved\n')
+        harness.until(lambda: self.has_events(1), 'broker 2 has the event, which the others can commit without it')
         self.edgelog('backup', self.folder / 'file', '--root', self.folder)
         self.edgelog('produce', 'doors', stdin='later\n')
         self.assertIn('This server LEAVES its cluster', self.restore(0, self.folder / 'file'))

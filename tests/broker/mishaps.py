@@ -31,8 +31,8 @@ class Cluster(Brokers):
     written = 0
 
     def kcat(self, *arguments: str, text: str = '') -> str:
-        return subprocess.run(['kcat', '-b', self.bootstrap, '-t', 'numbers', *arguments], input=text, capture_output=True,
-                              text=True, timeout=90, check=True).stdout
+        return subprocess.run(['kcat', '-b', self.bootstrap, '-m', '60', '-t', 'numbers', *arguments], input=text,
+                              capture_output=True, text=True, timeout=90, check=True).stdout
 
     def write(self, count: int = 100, digits: int = 1) -> None:
         numbers = range(self.written, self.written + count)
@@ -46,7 +46,11 @@ class Cluster(Brokers):
             raise Trouble(f'read {len(read)} records, expected {self.written} in order')
 
     def leading(self) -> int:
-        return int(json.loads(self.kcat('-L', '-J'))['topics'][0]['partitions'][0]['leader']) - 1
+        def leader() -> int:
+            """0 during an election."""
+            partitions = json.loads(self.kcat('-L', '-J'))['topics'][0]['partitions']
+            return max(0, int(partitions[0]['leader'])) if partitions else 0
+        return harness.until(leader, 'the topic has a leader') - 1
 
     def expect_exit(self, index: int, words: list[str], code: int, says: str) -> None:
         """Runs the program on a broker's directory, without `cluster`."""
@@ -116,7 +120,7 @@ def cold_scrub(cluster: Cluster) -> None:
             os.fsync(file)
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     before = read_by_loop()
-    wait_until(lambda: metrics(cluster.admins()[0])['edgelog_cluster_scrubbed_bytes_total'] >= 16e6, 'the scrub', 180)
+    wait_until(lambda: metrics(cluster.admins()[0]).get('edgelog_cluster_scrubbed_bytes_total', 0) >= 16e6, 'the scrub', 180)
     if (read := read_by_loop() - before) > 6e6:
         raise Trouble(f'the loop read {read} bytes from the disk')
 

@@ -17,9 +17,10 @@ import time
 from pathlib import Path
 
 from brokers import Brokers
-from procs import Stopped, Trouble, get, has_librdkafka, programs, raise_when_stopped, say, wait_until
+from procs import Stopped, Trouble, has_librdkafka, programs, raise_when_stopped, say, wait_until
 
 from tests.broker.cluster import TOPIC, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, judge, make_topic
+from tests.broker.growing import await_copies
 from tests.broker.reassigning import ByHand, Mover, Plan, Tool, move
 from tests.compat import kafka
 from tests.support import harness
@@ -92,14 +93,11 @@ class FourBrokers(Brokers):
         self.processes[3].start()
         self.await_ready(3)
 
-    def await_copies(self) -> None:
-        wait_until(lambda: not any('opying' in get(f'{admin}/readyz')[1] for admin in self.admins()), 'all is copied')
-
 
 def use_fourth(brokers: FourBrokers, writer: Writer, mover: Mover) -> None:
     step(writer, 'a fourth broker')
     brokers.add_fourth()
-    brokers.await_copies()
+    await_copies(brokers)
     kept = brokers.directory(3) / 'partitions'
     before = len(list(kept.iterdir()))
     step(writer, 'to the fourth broker')
@@ -148,7 +146,7 @@ def run(bin_dir: Path, data: Path, base_port: int, java: bool) -> dict[str, obje
         move_in_vain(brokers, writer, mover, by_hand)
         use_fourth(brokers, writer, mover)
         result = finish(writer, reader)
-        brokers.await_copies()
+        await_copies(brokers)
         await_replicas(brokers)
     finally:
         brokers.stop()

@@ -182,7 +182,7 @@ class Sites(LinkCase):
             return [json.loads(line)['state'] for line in listed.splitlines()]
         self.wait(lambda: state() == ['throttled'], 'the site is listed as throttled')
         self.assertIn('held to the site rate: a1', self.call('edgelog', 'status', '--brokers', brokers).stdout)
-        self.wait(lambda: metrics(self.admin)['edgelog_agent_backlog_events'] == 2, 'one picture and the door have arrived')
+        self.wait(lambda: metrics(self.admin).get('edgelog_agent_backlog_events') == 2, 'one picture and the door have arrived')
         gateway.stop()
         self.start('faster', self.bin / 'edgelog-gateway', *flags)
         self.await_acknowledged(4)

@@ -2,6 +2,7 @@
 Java and takes no second each."""
 from __future__ import annotations
 
+import contextlib
 import json
 import tempfile
 from pathlib import Path
@@ -9,10 +10,12 @@ from pathlib import Path
 from procs import Trouble, wait_until
 
 from tests.compat import kafka
-from tests.compat.raw import Connection
+from tests.compat.raw import Closed, Connection
+from tests.support.harness import until
 
 Plan = dict[str, list[list[int]]]  # of a topic, the brokers of each partition, the preferred leader first
 COMMAND = 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand'
+LEADER_NOT_AVAILABLE, NOT_CONTROLLER = 5, 41
 
 
 def as_json(plan: Plan) -> dict[str, object]:
@@ -21,19 +24,20 @@ def as_json(plan: Plan) -> dict[str, object]:
 
 
 class ByHand:
-    """Asks the first of `ports` that answers."""
+    """Asks the first of `ports` that answers. Like any client, it asks again while a leader is being elected."""
 
     def __init__(self, ports: list[int]) -> None:
         self.ports = ports
 
     def call(self, api: str, version: int = 0, **fields: object) -> dict[str, object]:
-        for port in self.ports:
-            try:
-                with Connection(port) as client:
-                    return dict(client.call(api, version, **fields))
-            except OSError:
-                continue
-        raise Trouble('no broker answers')
+        def attempt() -> dict[str, object]:
+            for port in self.ports:
+                with contextlib.suppress(OSError, Closed), Connection(port) as client:
+                    answer = dict(client.call(api, version, **fields))
+                    if answer.get('error') != NOT_CONTROLLER:
+                        return answer
+            return {}
+        return until(attempt, f'a broker answers {api}')
 
     def alter(self, plan: Plan, *, cancel: bool = False) -> set[int]:
         """The errors of the partitions."""
@@ -46,7 +50,8 @@ class ByHand:
         return {partition['error'] for topic in answer['topics'] for partition in topic['partitions']}  # type: ignore[attr-defined]
 
     def execute(self, plan: Plan) -> None:
-        if errors := self.alter(plan) - {0}:
+        errors = until(lambda: LEADER_NOT_AVAILABLE not in (told := self.alter(plan)) and told, f'{plan} has leaders') - {0}
+        if errors:
             raise Trouble(f'{plan}: errors {errors}')
 
     def cancel(self, plan: Plan) -> None:

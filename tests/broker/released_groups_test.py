@@ -32,8 +32,10 @@ class Groups(Sample):
         stored = self.describe(group)
         self.assertEqual((stored['type'], [each['committed'] for each in stored['partition_list']]), (protocol, [offset]))
         self.edgelog('produce', topic, stdin='next\n')
+        # A heartbeat after the second member has joined would make this one give up its partition before it commits.
         classic = Consumer({'bootstrap.servers': self.bootstrap, 'group.id': group, 'auto.offset.reset': 'earliest',
-                            'client.id': 'old', 'enable.auto.commit': False, 'log_level': 0})
+                            'client.id': 'old', 'enable.auto.commit': False, 'log_level': 0,
+                            'heartbeat.interval.ms': 100_000, 'session.timeout.ms': 300_000})
         self.addCleanup(classic.close)
         classic.subscribe([topic])
         record = classic.poll(SECONDS)

@@ -19,7 +19,7 @@ TOPIC, LITERAL, ALL, ALLOW = 2, 3, 2, 3
 def kcat(log, protocol, properties, *words, lines=''):
     properties = properties | {'security.protocol': protocol, 'ssl.ca.location': log.authority.file}
     return subprocess.run(['kcat', '-b', log.addresses(protocol), *(f'-X{key}={value}' for key, value in properties.items()),
-                           *words], input=lines, capture_output=True, text=True, timeout=120, check=False)
+                           '-m', '60', *words], input=lines, capture_output=True, text=True, timeout=120, check=False)
 
 
 def allow(principal, topic):

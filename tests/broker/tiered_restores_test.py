@@ -77,6 +77,8 @@ class Transactions(OneBroker):
             self.transact(teller, 3, everywhere, commit=False)
             self.transact(clerk, 100, [('history', 0), ('copies', 1)])
             self.transact(teller, 4, [('history', 0)], group)
+        for topic, end in ('history', 10), ('copies', 4), ('states', 6):  # Fewer uploads can give the same report.
+            self.await_backup_of(end, topic=topic)
         expected = r'were aborted.*\n  teller: 2 commits from \S+ on, in (\S+ from offset \d+(, |\n)){3}(?!  |These)'
         wait_until(lambda: re.search(expected, report := self.rehearse('restored')) and 'clerk' not in report,
                    'only the two commits of teller are aborted', PATIENCE)

@@ -45,7 +45,7 @@ def remote_flags(settings):
 def keys_in(brokers, topic):
     """Each partition's committed keys, in order, as kcat reads them from the beginning."""
     done = subprocess.run(['kcat', '-b', brokers, '-C', '-t', topic, '-o', 'beginning', '-e', '-q', '-f', '%p %k\n', '-X',
-                           'check.crcs=true', '-X', 'auto.offset.reset=error'],
+                           'check.crcs=true', '-X', 'auto.offset.reset=error', '-m', '60'],
                           capture_output=True, text=True, timeout=900, check=True)
     found = collections.defaultdict(list)
     for partition, key in map(str.split, done.stdout.splitlines()):
@@ -140,7 +140,7 @@ class Faults(Base):
         self.bootstrap = cluster.start().bootstrap
         self.create('history', self.PARTITIONS, *TIERED, *(SHORT_TAIL if self.args.short else ()))
         total = 8 << 20 if self.args.short else 10 * self.DISK_MIB << 20
-        committed, self.faults_over = collections.defaultdict(list), threading.Event()
+        committed, self.faults_over = {partition: [] for partition in range(self.PARTITIONS)}, threading.Event()
         with ThreadPoolExecutor(1) as threads:
             producing = threads.submit(self.produce, total, committed)
             faults = ['replace', 'kill', 'freeze'] if self.args.short else ['kill', 'freeze', 'replace'] * 2 + ['replace']
@@ -154,7 +154,11 @@ class Faults(Base):
                 self.faults_over.set()
             producing.result()
         count = sum(map(len, committed.values()))
-        self.assertEqual(keys_in(self.bootstrap, 'history'), committed)
+
+        def read_all():  # A commit returns before its markers are written.
+            found = keys_in(self.bootstrap, 'history')
+            return sum(map(len, found.values())) >= count and found
+        self.assertEqual(harness.until(read_all, f'kcat reads {count} records', PATIENCE), committed)
         self.assertGreater(tier_metric(cluster.admins(), 'downloaded_bytes_total'), 0)
         self.assertGreater(sum(relay.counts[fault] for fault in relay.faults), 0)
         if not self.args.short:
@@ -224,13 +228,13 @@ class LostDisks(restore.Pipeline):
         before = self.consume(1000)
         uploaded = self.all_sent()
 
-        def is_all_in_the_bucket():
-            doors = re.search(r'doors +0 +([\d,]+) ', self.rehearsal_report())
+        def complete_report():
+            doors = re.search(r'doors +0 +([\d,]+) ', report := self.rehearsal_report())
             # The group has committed once.
             return doors and int(doors[1].replace(',', '')) >= uploaded.total() \
-                and any(b'billing' in path.read_bytes() for path in (self.folder / 'trial').rglob('*.log'))
-        wait_until(is_all_in_the_bucket, 'a backup names the events and the offsets', PATIENCE)
-        self.assertIn('leave the other servers alone', self.rehearsal_report())
+                and any(b'billing' in path.read_bytes() for path in (self.folder / 'trial').rglob('*.log')) and report
+        self.assertIn('leave the other servers alone',
+                      harness.until(complete_report, 'a backup names the events and the offsets', PATIENCE))
         self.relay.dead, dead_ms = 'drop', int(time.time() * 1000)
         self.send_batches(4)
         for index, broker in enumerate(self.cluster.processes):
@@ -319,7 +323,9 @@ class Restores(OneBroker):
         self.assertIn('not the sole owner', self.call('edgelog', 'topic', 'purge', 'history', '--yes', '--brokers',
                                                       rehearsal.address).stderr)
         self.assertLessEqual(own, self.objects())
-        self.assertIn('--generation', self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'x').stderr)
+        ambiguous = 'restore', self.bucket, '--root', self.folder / 'x', '--dry-run'
+        harness.until(lambda: '--generation' in self.call('edgelog', *ambiguous).stderr,
+                      "a restore needs a choice once the rehearsal's backup is the newer one", PATIENCE)
         rehearsal.stop()
 
         self.write(self.original, range(300, 400))

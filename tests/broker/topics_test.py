@@ -10,12 +10,14 @@ from brokers import Brokers
 from confluent_kafka import Producer
 from procs import metrics, wait_until
 
+from tests.broker.reassigning import ByHand
 from tests.compat.batches import batch
-from tests.compat.raw import Connection
+from tests.compat.raw import Closed, Connection
 from tests.support import harness
 
 PORT, SECONDS = 23_400, 90
-NOT_ENOUGH_REPLICAS, INVALID_CONFIG, POLICY_VIOLATION = 19, 40, 44
+NOT_ENOUGH_REPLICAS, TOPIC_ALREADY_EXISTS, INVALID_CONFIG, POLICY_VIOLATION = 19, 36, 40, 44
+ELECTION_ERRORS = 6, 41, 78  # NOT_LEADER_OR_FOLLOWER, NOT_CONTROLLER, OFFSET_NOT_AVAILABLE
 
 
 def call(api, version, **fields):
@@ -23,22 +25,36 @@ def call(api, version, **fields):
         return broker.call(api, version, **fields)
 
 
+def outside_elections(request):
+    """Repeats a request as any client would. A broker that pauses for two seconds causes elections."""
+    def attempt():
+        with contextlib.suppress(Closed):
+            answer = request()
+            return answer['error'] not in ELECTION_ERRORS and answer
+    return harness.until(attempt, 'broker 1 answers', SECONDS)
+
+
 def create(name, replicas=(1,), **settings):
     configs = [{'name': key.replace('_', '.'), 'value': str(value)} for key, value in settings.items()]
-    error = call('CreateTopics', 4, timeout_ms=60_000, topics=[{
-        'name': name, 'configs': configs, 'assignments': [{'index': 0, 'brokers': list(replicas)}]}])['topics'][0]['error']
-    if not error:
-        wait_until(lambda: not ask('ListOffsets', 5, name, timestamp=-1)['error'], 'broker 1 leads', SECONDS)
-    return error
+    topic = {'name': name, 'configs': configs, 'assignments': [{'index': 0, 'brokers': list(replicas)}]}
+    error = outside_elections(lambda: call('CreateTopics', 4, timeout_ms=60_000, topics=[topic])['topics'][0])['error']
+    if error not in (0, TOPIC_ALREADY_EXISTS):  # An attempt whose answer was lost may have created it.
+        return error
+    wait_until(lambda: not ask('ListOffsets', 5, name, timestamp=-1)['error'], 'broker 1 leads', SECONDS)
+    return 0
 
 
 def ask(api, version, topic, **fields):
-    return call(api, version, topics=[{'name': topic, 'partitions': [{'index': 0, **fields}]}])['topics'][0]['partitions'][0]
+    topics = [{'name': topic, 'partitions': [{'index': 0, **fields}]}]
+    timeout = {'timeout_ms': 50_000} if api in ('Produce', 'DeleteRecords') else {}
+    return outside_elections(lambda: call(api, version, topics=topics, **timeout)['topics'][0]['partitions'][0])
 
 
 def produce(topic, value, acks=-1):
-    with Connection(PORT) as broker:
-        return broker.produce(topic, batch([value]), acks=acks, timeout_ms=50_000)['error']
+    def request():
+        with Connection(PORT) as broker:
+            return broker.produce(topic, batch([value]), acks=acks, timeout_ms=50_000)
+    return outside_elections(request)['error']
 
 
 class Topics(unittest.TestCase):
@@ -94,7 +110,7 @@ class Topics(unittest.TestCase):
             for level in levels:
                 create(f'{codec}{level}', compression_type=codec, **{f'compression_{codec}_level': level})
                 self.assertEqual(produce(f'{codec}{level}', value), 0)
-                sizes.append(len(ask('Fetch', 11, f'{codec}{level}')['records']))
+                sizes.append(len(ask('Fetch', 11, f'{codec}{level}', max_bytes=1)['records']))
             self.assertLess(sizes[1], sizes[0], codec)
 
     def test_writes_need_as_many_replicas_as_the_topic_asks_for(self):
@@ -117,7 +133,7 @@ class Topics(unittest.TestCase):
         for offset in range(count):
             self.assertTrue(value in ask('Fetch', 11, 'cold', offset=offset, max_bytes=1000)['records'])
         self.drop_caches()
-        self.assertEqual(ask('AlterPartitionReassignments', 0, 'cold', replicas=[1, 2])['error'], 0)
+        ByHand([PORT]).execute({'cold': [[1, 2]]})
         wait_until(lambda: self.holds(b'the last cold record', 1), 'the copy', SECONDS)
         self.assertLess(self.read_by_the_loop() - before, count * len(value) / 10)
 
@@ -132,7 +148,7 @@ class Topics(unittest.TestCase):
         with Connection(PORT) as broker:
             fetch = broker.send('Fetch', 11, isolation=1, min_bytes=1, max_wait=SECONDS * 1000,
                                 topics=[{'name': 'undecided', 'partitions': [{'index': 0, 'offset': 0}]}])
-            wait_until(lambda: metrics(self.brokers.admins()[0])['edgelog_broker_parked_fetches'], 'the fetch waits')
+            wait_until(lambda: metrics(self.brokers.admins()[0]).get('edgelog_broker_parked_fetches'), 'the fetch waits')
             producer.commit_transaction(SECONDS)
             self.assertTrue(broker.receive('Fetch', 11, fetch)['topics'][0]['partitions'][0]['records'])
 
@@ -140,5 +156,5 @@ class Topics(unittest.TestCase):
         create('deleted')
         self.assertEqual(produce('deleted', b'to be forgotten'), 0)
         self.assertTrue(self.holds(b'to be forgotten'))
-        call('DeleteTopics', 3, names=['deleted'])
+        outside_elections(lambda: call('DeleteTopics', 3, names=['deleted'])['topics'][0])
         wait_until(lambda: not self.holds(b'to be forgotten'), 'its files are gone', SECONDS)

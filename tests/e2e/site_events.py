@@ -53,13 +53,14 @@ class SiteEvents(threading.Thread):
                 'disordered': sum(1 for one, other in itertools.pairwise(numbers) if other < one)}
 
     def _read(self) -> list[int]:
-        """Until nothing has come for 5 s, so that a copy at the end is seen too. One device is in one partition."""
+        """Reads all events, and on until nothing has come for 5 s, so that a copy at the end is seen too. One device is in
+        one partition."""
         from confluent_kafka import Consumer, TopicPartition
         reader = Consumer({'bootstrap.servers': self.stack.brokers, 'group.id': 'site', 'enable.auto.commit': False})
         reader.assign([TopicPartition(TOPIC, each, 0) for each in range(PARTITIONS)])
         numbers: list[int] = []
         heard = time.monotonic()
-        while time.monotonic() < heard + 5:
+        while time.monotonic() < heard + (5 if len(numbers) >= self.made else DRAIN_SECONDS):
             for message in reader.consume(1000, 0.2):
                 if not message.error():
                     numbers.append(json.loads(message.value())['number'])

@@ -10,7 +10,7 @@ from kafka import KafkaConsumer, TopicPartition  # noqa: E402
 brokers, topic, offset = sys.argv[1:]
 partition = TopicPartition(topic, 0)
 consumer = KafkaConsumer(bootstrap_servers=brokers, value_deserializer=json.loads, fetch_max_wait_ms=50,
-                         auto_offset_reset='none')
+                         auto_offset_reset='none', api_version_auto_timeout_ms=60_000)
 consumer.assign([partition])
 consumer.seek(partition, int(offset))
 position = None
