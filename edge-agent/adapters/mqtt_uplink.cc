@@ -285,7 +285,9 @@ void MqttUplink::check_server() {
 }
 
 void MqttUplink::say_goodbye() {
+  if (said_goodbye_) return;
   auto told = link_.publish(uplink::state_topic(agent_), as_bytes("offline"), true);
+  said_goodbye_ = static_cast<bool>(told);
   if (!told) LOG(debug, "uplink: {}", told.error().what);
 }
 
@@ -311,6 +313,7 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
 Result<std::uint64_t> MqttUplink::announce(const std::string& topic, Bytes payload,
                                            const uplink::Properties& properties, bool retain) {
   auto ticket = publish_confirmed(topic, payload, properties, retain, "");
+  if (ticket) said_goodbye_ = false;
   if (ticket && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
   if (ticket && uplink::question_in(properties)) watch_.asked(*ticket);
   return ticket;

@@ -30,7 +30,8 @@ class MqttUplink : public Uplink {
   Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                  bool retain) override;
   void listen_to_broadcast(bool wanted) override;
-  void say_goodbye();  // the state topic says offline: a will is for those who could not
+  // The state topic says offline, unless that is the last word already. A will is for those who could not.
+  void say_goodbye();
   // Why there is no connection, which subscriptions are refused, or that nothing comes; empty: all is well.
   const std::string& trouble() const { return !trouble_.empty() ? trouble_ : !refused_.empty() ? refused_ : silence_; }
   std::string packet_note() const { return link_.packet_note(); }
@@ -70,6 +71,8 @@ class MqttUplink : public Uplink {
   std::map<std::string, std::string> failures_;  // by server, since the last session
   std::uint64_t state_ticket_ = 0;
   bool denied_ = false;  // the server refused the state, and no gateway has answered since
+  // Nothing has been announced since the last goodbye.
+  bool said_goodbye_ = false;
   ServerWatch watch_;
   std::map<std::uint64_t, Untaken> untaken_;     // by ticket
   std::map<std::string, std::string> refusals_;  // by subject: why the server refused the latest publish
