@@ -113,8 +113,10 @@ class Tracking {
     const Instant now = io::boottime_now();
     if (current_at_ == never) current_at_ = now;
     if (current && *current) {
-      if (sites_known && now - current_at_ < unwatched_after)
+      if (sites_known && now - current_at_ < unwatched_after) {
         tracker_->pass(to_millis(now - current_at_), *sites.presences, io::wall_now().value());
+        knows_all_ = true;
+      }
       current_at_ = now;
       board_.readiness.clear("devices");
     } else if (now - current_at_ > unwatched_after) {
@@ -128,7 +130,7 @@ class Tracking {
     if (now >= evaluation_due_) {
       tracker_->update_states(sites_.putter());
       // A first reading is incomplete, and a digest goes out only once a day.
-      if (current_at_ != never && now - current_at_ < seconds(1)) publish_digests();
+      if (knows_all_ && now - current_at_ < seconds(1)) publish_digests();
       evaluation_due_ = now + evaluation_period;
     }
     tracker_->write_states(states_per_s * elapsed_ms / 1000, devices_.putter());
@@ -160,6 +162,7 @@ class Tracking {
   TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
   json::Reader json_;
   Instant current_at_ = never;  // when it last had read everything
+  bool knows_all_ = false;      // the tracker has had all events once, and was told which sites are present
   Instant written_at_{}, evaluation_due_{}, sweep_due_{}, saving_due_{};
 };
 
