@@ -28,6 +28,8 @@ class Engine {
   void reach(std::size_t input, std::int64_t offset);
   // Everything is taken that the partition had at `time`.
   void caught_up(std::size_t input, Millis time);
+  // No further window closes until a record or caught_up() tells the partition's time again.
+  void forget_time(std::size_t input) { inputs_[input].time = no_time; }
   // The queries that write this partition have come no further than `time`. end_of_time: no query writes it.
   void hold_at(std::size_t input, Millis time) { inputs_[input].held_at = time; }
   // With `early`, before the first record: a result that the task has written earlier.

@@ -81,7 +81,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
     const std::size_t input = inputs_[record.place];
     Event event = event_of(task_.query, reader_, record);
     event.corrects = passes_on && is_correction_or_early(reader_, record, event);
-    if (event.revision && upstream_.note(input, record, event)) follow_upstream();
+    if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
     if (passes_on && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
     if (merge_)
       merge_->add(input, event, now);
@@ -118,6 +118,17 @@ void Feed::follow_upstream() {
   followed_ = io::boottime_now();
   upstream_.refresh();
   for (std::size_t input = 0; input < partitions_.size(); ++input) engine_.hold_at(input, upstream_.event_time(input));
+}
+
+// Earlier probes did not know of this writer, so they say nothing about the results that it has committed since.
+void Feed::follow_new_writer() {
+  follow_upstream();
+  if (!task_.query.windows) return;
+  for (std::size_t input = 0; input < partitions_.size(); ++input) {
+    partitions_[input].mark.reset();
+    engine_.forget_time(input);
+  }
+  probed_ = {};
 }
 
 // Silence alone proves nothing: the broker may be unreachable, or an open transaction may hold back older records.

@@ -50,6 +50,7 @@ class Feed {
   std::int64_t fetched(std::size_t input) const;
   Status take_records(const std::function<Status()>& between);
   void follow_upstream();
+  void follow_new_writer();
   bool merge_waits_for_probe() const;
   Status pace();
   Status probe();
