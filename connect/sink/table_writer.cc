@@ -128,6 +128,7 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
 }
 
 Status TableWriter::write_part(Table& table, Records records) {
+  bool blamed = false;
   for (int changes = 0; going_on_();) {
     const Outcome outcome = try_write(table, records, false);
     switch (outcome.verdict) {
@@ -135,13 +136,14 @@ Status TableWriter::write_part(Table& table, Records records) {
       case Verdict::failed: return Error{Code::io, outcome.reason};
       case Verdict::fenced: return Error{Code::exists, outcome.reason};
       case Verdict::changed:
-        table.known = false;
+        table.known = blamed = false;
         if (++changes > 5) return Error{Code::io, outcome.reason};
         continue;
       case Verdict::rejected:
         if (records.size() == 1) {
-          TRY(blame(table, records, outcome));
-          continue;  // the record is skipped now, and its offset stored
+          TRY(blamed ? refuse(*records.front(), outcome.reason) : blame(table, records, outcome));
+          blamed = true;
+          continue;  // a refused record is skipped now, and its offset stored
         }
         TRY(write_part(table, records.first(records.size() / 2)));
         return write_part(table, records.subspan(records.size() / 2));
@@ -180,7 +182,8 @@ Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) 
     table.credit = later.size();
   }
   --table.credit;
-  return refuse(*record.front(), outcome.reason);
+  // The table may have been repaired since it rejected this record, so only a second rejection gives the record up.
+  return Ok{};
 }
 
 void TableWriter::note_accepted(Table& table) const {

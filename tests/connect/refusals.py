@@ -88,6 +88,16 @@ def a_table_that_breaks_unaltered_discards_no_record(world: Connectors, postgres
     dead(world, refers=1, gated=0, numbered=0, timed=0)
 
 
+def a_repair_after_a_refusal_saves_the_record(world: Connectors, postgres: Postgres) -> None:
+    """The table is repaired just when the sink tries the second record. A rollback does not take setval() back."""
+    postgres.sql('CREATE SEQUENCE repairs;' + trigger('climate', """IF NEW.n = 2 THEN PERFORM setval('repairs', 2); END IF;
+        IF (SELECT last_value FROM repairs) < 2 THEN RAISE 'closed'; END IF"""))
+    fill(world, climate=[('a', {'n': 1}), ('a', {'n': 2})])
+    world.worker(sink(postgres)).start()
+    world.expect(lambda: postgres.sql('SELECT n FROM climate ORDER BY n'), [['1'], ['2']])
+    dead(world, climate=0)
+
+
 def a_batch_that_takes_too_long_is_halved(world: Connectors, postgres: Postgres) -> None:
     postgres.sql("""CREATE TABLE climate (key text PRIMARY KEY); CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS
         $$ BEGIN IF count(*) > 2 FROM added THEN RAISE query_canceled; END IF; RETURN NULL; END $$;
@@ -107,4 +117,5 @@ def a_large_bad_record_is_set_aside_by_key(world: Connectors, postgres: Postgres
 
 ALL = [a_record_with_a_forbidden_value_needs_no_good_one, a_table_that_accepted_rows_is_trusted_after_a_restart,
        a_bad_table_does_not_discard_a_lone_record, a_large_bad_record_is_set_aside_by_key,
-       a_table_that_breaks_unaltered_discards_no_record, a_batch_that_takes_too_long_is_halved]
+       a_table_that_breaks_unaltered_discards_no_record, a_repair_after_a_refusal_saves_the_record,
+       a_batch_that_takes_too_long_is_halved]
