@@ -5,6 +5,7 @@ import io
 import json
 import re
 import shutil
+import time
 
 import pytest
 from procs import metrics
@@ -37,13 +38,15 @@ class Keeping(LakeTest):
         return lake_readers.pyiceberg_table(place).scan().to_arrow().to_pylist()
 
     def test_a_copy_follows_erasure_and_merging_but_not_a_loss(self):
-        worker, copy = self.begin(numbered(range(3)), numbered(range(3, 6))), self.folder / 'copy'
+        now = int(time.time() * 1000)  # Only files of one month are merged, and a month may end during the test.
+        worker = self.begin(numbered(range(3), timestamp=now), numbered(range(3, 6), timestamp=now))
+        copy = self.folder / 'copy'
         self.assertIn('6 rows; sent 2 files', self.lake_command(worker, 'copy', copy))
         self.assertIn('sent 0 files', self.lake_command(worker, 'copy', copy))
         self.lake_command(worker, 'copy', self.lake / 'inside', code=2)
         self.assertIn(f'The copy in {copy} has', self.lake_command(worker, 'erase', 'doors', '--where', 'n=4', '--yes'))
         for n in range(6, 15):
-            self.send('doors', numbered([n]))
+            self.send('doors', numbered([n], timestamp=now))
             self.await_rows('doors', n)
         self.world.wait(lambda: self.total('doors', 'data-files') < 5, 'a merge')
         self.assertIn('Deleted 1 row by requests', self.lake_command(worker, 'copy', copy))

@@ -217,7 +217,8 @@ class Questions(live.TestCase):
     def test_no_answer_differs_in_silence(self):
         for sql in SAME:
             with self.subTest(sql):
-                self.assertEqual(self.ask(sql), self.expected(sql))
+                before, answer, after = self.expected(sql), self.ask(sql), self.expected(sql)
+                self.assertIn(answer, (before, after))  # DuckDB's two answers differ if midnight passes in between.
                 self.assertRegex(self.stderr, r'\A(edgelog: climate: words in temperature_c .*\n)?\Z')
         for sql, note in NOTED:
             with self.subTest(sql):
