@@ -123,12 +123,12 @@ TEST(TcpClientTest, ALoneAddressHasTheCallersTime) {
 }
 
 TEST(TcpClientTest, ARefusalGoesOnToTheNextAtOnce) {
+  Backlog alive("127.0.0.1");  // It comes first, or it might get the port that `gone` has freed.
   Address nobody;
   {
     const Backlog gone("127.0.0.1");
     nobody = gone.address();
   }
-  Backlog alive("127.0.0.1");
   EXPECT_EQ(dial({nobody, alive.address()}), "opened");
   EXPECT_EQ(dial({nobody}), "connect: Connection refused");
   EXPECT_EQ(dial({}), "connect: no address");

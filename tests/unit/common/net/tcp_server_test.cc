@@ -265,15 +265,13 @@ TEST_F(TcpServerTest, InFlightIsBoundedAndGoesOnAfterwards) {
   for (int i = 0; i < 3; ++i) many += Client::frame("hold");
   for (int i = 0; i < 200; ++i) many += Client::frame(std::to_string(i));
   client.send_raw(many);
-  std::string answer;
-  while (answer != "go") {  // until the holds have arrived, `go` frees nothing
-    other.send("go");
-    answer = other.receive();
+  std::string held = "0";
+  while (held == "0" || held == "1" || held == "2") {  // Until the holds have arrived, `go` frees nothing.
+    other.send("count");
+    held = other.receive();
   }
-  for (int i = 0; i < 3; ++i) {
-    std::thread opener([&] { other.send("go"); });
-    opener.join();
-  }
+  ASSERT_EQ(held, "3");
+  other.send("go");
   for (int i = 0; i < 3; ++i) EXPECT_EQ(client.receive(), "held");
   for (int i = 0; i < 200; ++i) EXPECT_EQ(client.receive(), std::to_string(i));
 }

@@ -253,7 +253,7 @@ TYPED_TEST(MqttClientTest, ComesBackAfterTheServerWasKilledAndSubscribesAgain) {
   client->subscribe("t/#");
   // The server may not listen yet: `disconnected` tells of failed attempts too, so begin when it does.
   Alarm once(this->loop_, [&] { client->start(); });
-  for (int i = 0; i < 1000; ++i) {
+  for (const Instant limit = boottime_now() + seconds(60); boottime_now() < limit;) {
     const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     sockaddr_in at{};
     at.sin_family = AF_INET;
