@@ -34,6 +34,16 @@ void Outbox::settle() {
   ASSERT(oldest_ <= next_ && window_.end() <= next_ && window_.begin() >= oldest_);  // F1
 }
 
+void Outbox::sent(std::uint64_t number, Instant now) {
+  highest_sent_ = std::max(highest_sent_, number);
+  if (config_.kind == SourceKind::ring && window_.sendings(number) > 0) {
+    copied_through_ = highest_sent_;
+    // If the agent lacks the oldest event, it has refused all later ones.
+    if (number == window_.begin()) window_.resend_all();
+  }
+  window_.sent(number, now);
+}
+
 void Outbox::handed_over(std::uint64_t number) {
   if (config_.kind == SourceKind::ring || !window_.answered(number)) return;
   oldest_ = window_.begin();
@@ -51,6 +61,8 @@ std::optional<Notice> Outbox::confirmed(std::uint64_t through, Instant now) {
     settle();
     return std::nullopt;
   }
+  // F4: the agent answers a copy as it answers a hole, so sending again for that answer would never end.
+  if (!behind && copied_through_ && through <= *copied_through_) return std::nullopt;
   if (window_.empty() || now - resent_at_ < resend_gap) return std::nullopt;
   resent_at_ = now;
   window_.resend_all();

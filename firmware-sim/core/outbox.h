@@ -42,7 +42,7 @@ class Outbox {
 
   // The number to send now. The owner sends it and says so.
   std::optional<std::uint64_t> due(Instant now) const { return window_.due(now); }
-  void sent(std::uint64_t number, Instant now) { window_.sent(number, now); }
+  void sent(std::uint64_t number, Instant now);
   std::uint32_t sendings(std::uint64_t number) const { return window_.sendings(number); }
   Instant deadline() const { return window_.deadline(); }
   // The connection is new: what was on its way is not.
@@ -59,6 +59,8 @@ class Outbox {
   OutboxConfig config_;
   window::Window window_;
   std::uint64_t oldest_ = 1, next_ = 1, confirmed_ = 0;
+  std::uint64_t highest_sent_ = 0;
+  std::optional<std::uint64_t> copied_through_;  // highest_sent_ when an event was last sent again
   Instant resent_at_{};  // of the last "again from there"; several such answers arrive for one hole
 };
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+#include <utility>
 #include <vector>
 
 namespace edgelog::firmware {
@@ -52,6 +54,37 @@ TEST(Outbox, ARingSendsAgainAfterItsTime) {
   send_all(outbox, at(0));
   EXPECT_TRUE(send_all(outbox, at(1400)).empty());
   EXPECT_EQ(send_all(outbox, at(2600)), (std::vector<std::uint64_t>{1}));
+}
+
+TEST(Outbox, ARingThatRepeatsItsOldestEventRepeatsTheLaterOnesInOrder) {
+  Outbox outbox(ring(10, 4), 1);
+  outbox.make();
+  send_all(outbox, at(0));
+  outbox.make();
+  outbox.make();
+  send_all(outbox, at(1400));
+  EXPECT_EQ(send_all(outbox, at(2600)), (std::vector<std::uint64_t>{1, 2, 3}));
+}
+
+// The line loses nothing, takes a message every 40 ms and answers after 600 ms. Only the first event is sent twice.
+TEST(Outbox, OneCopyOnASlowLineDoesNotCauseCopiesForEver) {
+  constexpr std::uint64_t events = 1000, window = 32;
+  Outbox outbox(ring(events, window), 1);
+  for (std::uint64_t i = 0; i < events; ++i) outbox.make();
+  std::deque<std::pair<std::int64_t, std::uint64_t>> answers;  // when each arrives, and what it confirms
+  std::uint64_t taken = 0, sendings = 0;
+  for (std::int64_t now = 1000; outbox.stored() > 0; now += 40) {
+    for (; !answers.empty() && answers.front().first <= now; answers.pop_front())
+      ASSERT_FALSE(outbox.confirmed(answers.front().second, at(now)));
+    const auto number = outbox.due(at(now));
+    if (!number) continue;
+    outbox.sent(*number, at(now));
+    if (*number == taken + 1) ++taken;
+    answers.emplace_back(now + 600, taken);
+    if (++sendings == 1) answers.emplace_back(now + 600, taken);
+    ASSERT_LE(sendings, events + window) << taken << " events have arrived";
+  }
+  EXPECT_EQ(taken, events);
 }
 
 TEST(Outbox, ARingForgetsItsOldestAndSaysSoWhenAsked) {
