@@ -48,7 +48,7 @@ TEST(CommandTables, MistakesAreNamedByTheirKey) {
       {changed("fields.n", "field.n"), "command[0].fields"}};
   for (const auto& [text, expected] : mistakes) {
     AgentConfig config;
-    EXPECT_THAT(command_complaint(text, config), testing::HasSubstr(expected)) << text;
+    EXPECT_THAT(command_complaint(text, config), ::testing::HasSubstr(expected)) << text;
   }
 }
 
@@ -93,7 +93,7 @@ TEST(SiteCommands, ACrashAfterThePublishLeavesOneUnknownOutcomeInTheLog) {
     std::ranges::copy(bench.stored(), std::back_inserter(events));
     EXPECT_EQ(publishes, 1);
   }
-  EXPECT_THAT(events, testing::ElementsAre(testing::StartsWith(R"(ams/d {"outcome":"unknown")")));
+  EXPECT_THAT(events, ::testing::ElementsAre(::testing::StartsWith(R"(ams/d {"outcome":"unknown")")));
 }
 
 }  // namespace

@@ -9,10 +9,10 @@
 namespace edgelog::agent {
 namespace {
 
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::IsEmpty;
-using testing::SizeIs;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
 
 // `more` goes inside the event, and ends with a comma.
 std::string hikvision_entry(int serial, const std::string& more = "", int second = 0) {
@@ -92,7 +92,7 @@ TEST(Terminals, ADecisionIsNoRepeatOfTheRequestThatLedToIt) {
     terminal.post(fmt::format(R"({{"topic":"onvif:AccessControl/{}","timestamp":1699999000000,"message":)"
                               R"({{"source":{{"AccessPointToken":"a"}},"data":{{"IdentifierType":"pt:Card"}}}}}})",
                               kind));
-  EXPECT_THAT(terminal.stored(), testing::UnorderedElementsAre(HasSubstr("Request/Identifier"), HasSubstr("denied")));
+  EXPECT_THAT(terminal.stored(), ::testing::UnorderedElementsAre(HasSubstr("Request/Identifier"), HasSubstr("denied")));
 }
 
 TEST(Terminals, AnEventWithoutNumberOrPersonIsStoredOnce) {
@@ -229,15 +229,15 @@ TEST(MappingOptions, ABaseTopicReplacesTheUsualOneOrGoesInFront) {
   EXPECT_EQ(zigbee.republished.topic, "home/z2m/bridge/state");
   Captures captures;
   EXPECT_TRUE(zigbee.match("home/z2m/lock/set", captures)->ignore);
-  EXPECT_THAT(with_options("shelly-2", {"home", "", false}).filters(), testing::Contains("home/+/events/rpc"));
+  EXPECT_THAT(with_options("shelly-2", {"home", "", false}).filters(), ::testing::Contains("home/+/events/rpc"));
   EXPECT_NE(with_options("json", {"plant", "", false}).match("line", captures), nullptr);
 }
 
 TEST(MappingOptions, MistakesAreNamed) {
   Mapping mapping = std::move(*find_mapping("json"));
   for (const char* base : {"a/+/b", "{a}", "a//b", "/"})
-    EXPECT_THAT(apply_options({base, "", false}, mapping).error().what, testing::StartsWith("base_topic: "));
-  EXPECT_THAT(apply_options({"", "klingon", false}, mapping).error().what, testing::StartsWith("charset: "));
+    EXPECT_THAT(apply_options({base, "", false}, mapping).error().what, ::testing::StartsWith("base_topic: "));
+  EXPECT_THAT(apply_options({"", "klingon", false}, mapping).error().what, ::testing::StartsWith("charset: "));
 }
 
 }  // namespace
