@@ -3,12 +3,14 @@
 #include <malloc.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <memory>
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/config/nearest.h"
 #include "common/http/message.h"
 #include "common/io/process.h"
 #include "edge-agent/adapters/agent_config.h"
@@ -46,6 +48,15 @@ void keep_memory_small() {
   mallopt(M_ARENA_MAX, 2);
   mallopt(M_MMAP_THRESHOLD, 128 << 10);
   mallopt(M_TRIM_THRESHOLD, 128 << 10);
+}
+
+// True if `word` is close to a command, which this names. The parser of flags refuses all other words.
+bool suggest_command(const std::string& word) {
+  if (word.starts_with('-')) return false;
+  const std::string advice = config::did_you_mean(word, {"enrol", "listen", "manage", "try", "upgrades"});
+  if (advice.empty()) return false;
+  std::fputs(("edgelog-agent: \"" + word + "\" is no command" + advice + "\n").c_str(), stderr);
+  return true;
 }
 
 class AgentProcess {
@@ -236,6 +247,7 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "listen") return agent::run_listen_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "upgrades")
     return upgrade::run_upgrades_command(argc - 1, argv + 1, agent::compiled_version);
+  if (argc > 1 && agent::suggest_command(argv[1])) return config::exit_bad_config;
   agent::keep_memory_small();
   const fleet::Version version = upgrade::own_version(agent::compiled_version);
   const auto launched = upgrade::launch(argv, version);

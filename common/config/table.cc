@@ -28,6 +28,13 @@ struct DocumentState {
   std::set<const toml::node*> ignored;                        // read elsewhere, with all below
   std::map<const toml::node*, std::set<std::string>> absent;  // keys that somebody looked for in each table
   std::vector<std::string> complaints;
+  // For each absent key, the first table that could have it, even if the file lacks that table. Arrays are left out.
+  std::map<std::string, std::string> homes;
+
+  void note_absent(const toml::node* table, const std::string& path, std::string_view key) {
+    if (table != nullptr) absent[table].emplace(key);
+    if (path.find('[') == std::string::npos) homes.emplace(key, path);
+  }
 
   void complain(std::size_t line, std::string_view key, std::string_view what) {
     if (complaints.size() >= complaints_max) return;
@@ -64,6 +71,18 @@ std::vector<std::pair<std::string, const toml::node*>> in_order(const toml::tabl
   return members;
 }
 
+// A key of the same table comes first. Otherwise the key may stand in the wrong table.
+std::string advice_on_key(const DocumentState& state, const std::string& key, const std::vector<std::string>& absent) {
+  if (std::string advice = did_you_mean(key, absent); !advice.empty()) return advice;
+  std::vector<std::string> known;
+  known.reserve(state.homes.size());
+  for (const auto& [name, table] : state.homes) known.push_back(name);
+  const std::optional<std::string> meant = nearest(key, known);
+  if (!meant) return {};
+  const std::string& home = state.homes.at(*meant);
+  return fmt::format("; did you mean {} {}?", *meant, home.empty() ? "above the first table" : "in [" + home + "]");
+}
+
 void find_unread(DocumentState& state, const toml::node& node, const std::string& path) {
   if (state.ignored.contains(&node)) return;
   if (const auto* table = node.as_table()) {
@@ -73,7 +92,7 @@ void find_unread(DocumentState& state, const toml::node& node, const std::string
       if (state.read.contains(member))
         find_unread(state, *member, name);
       else if (!state.ignored.contains(member))
-        state.complain(line_of(*member), name, "unknown key" + did_you_mean(key, absent));
+        state.complain(line_of(*member), name, "unknown key" + advice_on_key(state, key, absent));
     }
   } else if (const auto* array = node.as_array()) {
     for (std::size_t i = 0; i < array->size(); ++i)
@@ -88,12 +107,11 @@ std::string Table::path(std::string_view key) const {
 }
 
 const void* Table::find(std::string_view key) const {
-  if (!node_) return nullptr;
-  const toml::node* node = node_of(node_).as_table()->get(key);
+  const toml::node* node = node_ ? node_of(node_).as_table()->get(key) : nullptr;
   if (node)
     state_->read.insert(node);
   else
-    state_->absent[&node_of(node_)].emplace(key);
+    state_->note_absent(static_cast<const toml::node*>(node_), prefix_, key);
   return node;
 }
 
@@ -127,9 +145,8 @@ std::vector<std::string> Table::keys() const {
 }
 
 bool Table::has(std::string_view key) const {
-  if (!node_) return false;
-  if (node_of(node_).as_table()->contains(key)) return true;
-  state_->absent[&node_of(node_)].emplace(key);
+  if (node_ && node_of(node_).as_table()->contains(key)) return true;
+  state_->note_absent(static_cast<const toml::node*>(node_), prefix_, key);
   return false;
 }
 

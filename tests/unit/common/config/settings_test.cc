@@ -101,6 +101,14 @@ TEST(Settings, UnknownKeysAndTablesAreErrorsAndAllAreNamed) {
             "x.toml:4: other: unknown key");
 }
 
+TEST(Settings, AKeyInTheWrongTableGetsItsPlace) {
+  EXPECT_EQ(refused("port = 1"), "x.toml:1: port: unknown key; did you mean port in [uplink]?");
+  EXPECT_EQ(refused("[uplink]\nlingre = 1"), "x.toml:2: uplink.lingre: unknown key; did you mean linger in [stream]?");
+  EXPECT_EQ(refused("[uplink]\nlisten = 1"),
+            "x.toml:2: uplink.listen: unknown key; did you mean listen above the first table?");
+  EXPECT_EQ(refused("retension = 1"), "x.toml:1: retension: unknown key");
+}
+
 TEST(Settings, BadFlagsAreNamed) {
   EXPECT_EQ(refused("", {{"uplink.port", "70000"}}),
             "--uplink-port: expected an integer from 1 to 65535, got \"70000\"");
