@@ -285,18 +285,13 @@ void MqttUplink::check_server() {
 }
 
 // The DISCONNECT that follows suppresses the will. So if the send window is full, the goodbye goes at QoS 0, which
-// needs no place. The server does not retain that one, and a later call tries the window again.
+// needs no place.
 void MqttUplink::say_goodbye() {
-  if (goodbye_ == Goodbye::retained) return;
+  if (said_goodbye_) return;
   const std::string topic = uplink::state_topic(agent_);
   const auto told = link_.publish(topic, as_bytes("offline"), true);
-  if (told) {
-    goodbye_ = Goodbye::retained;
-    return;
-  }
-  LOG(debug, "uplink: {}", told.error().what);
-  if (goodbye_ == Goodbye::unsaid && link_.publish_unconfirmed(topic, as_bytes("offline"), {}))
-    goodbye_ = Goodbye::unretained;
+  said_goodbye_ = told || link_.publish_unconfirmed(topic, as_bytes("offline"), {}, true);
+  if (!said_goodbye_) LOG(debug, "uplink: {}", told.error().what);
 }
 
 bool MqttUplink::connected() const { return link_.connected(); }
@@ -321,7 +316,7 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
 Result<std::uint64_t> MqttUplink::announce(const std::string& topic, Bytes payload,
                                            const uplink::Properties& properties, bool retain) {
   auto ticket = publish_confirmed(topic, payload, properties, retain, "");
-  if (ticket) goodbye_ = Goodbye::unsaid;
+  if (ticket) said_goodbye_ = false;
   if (ticket && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
   if (ticket && uplink::question_in(properties)) watch_.asked(*ticket);
   return ticket;

@@ -37,8 +37,6 @@ class MqttUplink : public Uplink {
   std::string packet_note() const { return link_.packet_note(); }
 
  private:
-  enum class Goodbye : std::uint8_t { unsaid, unretained, retained };
-
   struct Untaken {        // a publish without its PUBACK
     std::string subject;  // the stream of a batch or look, else the MQTT topic
     std::size_t bytes;
@@ -72,8 +70,9 @@ class MqttUplink : public Uplink {
   std::string refused_, silence_;
   std::map<std::string, std::string> failures_;  // by server, since the last session
   std::uint64_t state_ticket_ = 0;
-  bool denied_ = false;                // the server refused the state, and no gateway has answered since
-  Goodbye goodbye_ = Goodbye::unsaid;  // since the last announcement
+  bool denied_ = false;  // the server refused the state, and no gateway has answered since
+  // Nothing has been announced since the last goodbye.
+  bool said_goodbye_ = false;
   ServerWatch watch_;
   std::map<std::uint64_t, Untaken> untaken_;     // by ticket
   std::map<std::string, std::string> refusals_;  // by subject: why the server refused the latest publish

@@ -180,9 +180,9 @@ Result<std::uint64_t> ServerLink::publish(const std::string& topic, Bytes payloa
 }
 
 std::optional<std::uint64_t> ServerLink::publish_unconfirmed(const std::string& topic, Bytes payload,
-                                                             const io::UserProperties& properties) {
+                                                             const io::UserProperties& properties, bool retain) {
   if (!connected_) return std::nullopt;
-  const auto ticket = client_->publish_unconfirmed(topic, payload, properties);
+  const auto ticket = client_->publish_unconfirmed(topic, payload, properties, retain);
   return ticket ? std::optional(*ticket) : std::nullopt;
 }
 

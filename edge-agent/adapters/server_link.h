@@ -35,7 +35,7 @@ class ServerLink {
                                 const io::UserProperties& properties = {});
   // At QoS 0, without `published`. Nothing where that is not possible: use publish() then.
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
-                                                   const io::UserProperties& properties);
+                                                   const io::UserProperties& properties, bool retain = false);
   // These four are of the present connection, and need one.
   const mqtt::ServerLimits& limits() const { return client_->limits(); }
   io::Transfer transfer() const { return client_->transfer(); }

@@ -638,13 +638,14 @@ Result<std::uint64_t> MqttClient::publish(const std::string& topic, Bytes payloa
 }
 
 Result<std::uint64_t> MqttClient::publish_unconfirmed(const std::string& topic, Bytes payload,
-                                                      const UserProperties& properties) {
+                                                      const UserProperties& properties, bool retain) {
   auto& s = *state_;
   if (!connected()) return Error{Code::closed, "publish " + topic + ": not connected"};
   if (!s.limits.fits(topic, encoded_bytes(properties), payload.size()))
     return Error{Code::invalid, "publish " + topic + ": above the server's packet limit"};
   try {
-    s.paho->publish(::mqtt::message::create(topic, payload.data(), payload.size(), 0, false, to_paho(properties)));
+    s.paho->publish(::mqtt::message::create(topic, payload.data(), payload.size(), 0, retain && s.limits.retain,
+                                            to_paho(properties)));
   } catch (const ::mqtt::exception& error) {
     return Error{Code::closed, "publish " + topic + ": " + error.what()};
   }

@@ -77,7 +77,7 @@ class MqttClient {
                                 const UserProperties& properties = {}, int qos = 1);
   // At QoS 0: it takes no place, and `published` never names the ticket. Code::invalid: above the packet limit.
   Result<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
-                                            const UserProperties& properties = {});
+                                            const UserProperties& properties = {}, bool retain = false);
 
   const mqtt::ServerLimits& limits() const;  // of the latest connection
   // Whether a failure since the last session was the server's, as opposed to the path's. Without

@@ -21,21 +21,24 @@ class GoodbyeTest : public ::testing::Test {
     if (edgelog::testing::mosquitto_path().empty()) GTEST_SKIP() << "no mosquitto here";
     server_ = std::make_unique<edgelog::testing::Mosquitto>();
     guard_.wake_at(io::boottime_now() + seconds(120));
-    io::MqttOptions options;
-    options.port = server_->port();
-    options.client_id = "gateway";
-    options.keep_alive = seconds(300);
+    options_.port = server_->port();
+    options_.client_id = "gateway";
+    options_.keep_alive = seconds(300);
+    ASSERT_TRUE(start_gateway());
+    site_ =
+        std::make_unique<MqttUplink>(loop_, options_, std::vector<ServerName>{{"127.0.0.1", options_.port}}, "edge-1");
+    site_->start(*bench_.driver);
+    ASSERT_TRUE(run_until([this] { return site_->connected(); }));
+  }
+
+  bool start_gateway() {
     io::MqttHandlers handlers;
     handlers.message = [this](const io::MqttMessage& message) { heard_.emplace_back(as_text(message.payload)); };
-    gateway_ = std::make_unique<io::MqttClient>(loop_, options, handlers);
+    gateway_ = std::make_unique<io::MqttClient>(loop_, options_, handlers);
     gateway_->subscribe(uplink::state_topic("edge-1"), 0);
     gateway_->subscribe(uplink::heartbeat_topic("edge-1"), 0);
     gateway_->start();
-    ASSERT_TRUE(run_until([this] { return gateway_->connected(); }));
-    site_ =
-        std::make_unique<MqttUplink>(loop_, options, std::vector<ServerName>{{"127.0.0.1", options.port}}, "edge-1");
-    site_->start(*bench_.driver);
-    ASSERT_TRUE(run_until([this] { return site_->connected(); }));
+    return run_until([this] { return gateway_->connected(); });
   }
 
   bool run_until(const std::function<bool()>& done) {
@@ -60,6 +63,7 @@ class GoodbyeTest : public ::testing::Test {
 
   Bench bench_{"json"};
   std::unique_ptr<edgelog::testing::Mosquitto> server_;
+  io::MqttOptions options_;
   io::Loop loop_;
   bool hangs_ = false;
   io::Alarm guard_{loop_, [this] { hangs_ = true; }};
@@ -84,6 +88,13 @@ TEST_F(GoodbyeTest, PassesAFullSendWindowOnce) {
   site_->say_goodbye();
   ASSERT_TRUE(deliver_heartbeat("end"));
   EXPECT_THAT(heard_, ::testing::ElementsAre("offline", "end"));
+
+  // A gateway that starts later reads it too.
+  heard_.clear();
+  gateway_.reset();
+  ASSERT_TRUE(start_gateway());
+  ASSERT_TRUE(deliver_heartbeat("later"));
+  EXPECT_THAT(heard_, ::testing::ElementsAre("offline", "later"));
 }
 
 }  // namespace
