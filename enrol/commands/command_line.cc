@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/config/flags.h"
+#include "common/config/nearest.h"
 #include "common/io/files.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/service.h"
@@ -102,6 +103,12 @@ std::vector<std::string> flags_of(const Command& command) {
   return text::split(std::string(command.flags) + " dir", ' ');
 }
 
+std::vector<std::string> command_names() {
+  std::vector<std::string> names;
+  for (const Command& command : all_commands) names.emplace_back(command.name);
+  return names;
+}
+
 void print_overview(std::FILE* to) {
   fmt::print(to, "edgelog-enrol: gives sites their certificates, and takes them away.\n\nCommands:\n");
   for (const Command& command : all_commands)
@@ -169,7 +176,11 @@ int run_command_line(int argc, const char* const* argv) {
   const auto* const command = std::ranges::find(all_commands, name, &Command::name);
   if (command == std::end(all_commands)) {
     const bool asked = name == "--help" || name == "-h";
-    print_overview(asked ? stdout : stderr);
+    const std::string advice = name.empty() || name.starts_with('-') ? "" : config::did_you_mean(name, command_names());
+    if (advice.empty())
+      print_overview(asked ? stdout : stderr);
+    else
+      fmt::print(stderr, "edgelog-enrol: \"{}\" is no command{}\n", name, advice);
     return asked ? 0 : 2;
   }
   Status status = parse_and_run(*command, argc - 1, argv + 1);
