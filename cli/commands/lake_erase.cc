@@ -334,11 +334,13 @@ Status LakeErasure::run() {
   if (call_.has("csv")) return list_rows(lakes);
   if (call_.has("dry-run") || !call_.has("yes")) {
     const auto lines = preview(lakes);
-    if (call_.has("dry-run") && call_.has("json"))
-      return call_.done(fmt::format("{}", fmt::join(lines, "\n")),
-                        {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}});
+    if (call_.has("dry-run") && call_.has("json")) {
+      TRY(call_.done(fmt::format("{}", fmt::join(lines, "\n")),
+                     {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}}));
+      return lakes.check_complete();
+    }
     for (const std::string& line : lines) call_.has("dry-run") ? print_line(printable(line)) : tell(printable(line));
-    if (call_.has("dry-run")) return Ok{};
+    if (call_.has("dry-run")) return lakes.check_complete();
   }
   std::vector<std::string> phrases;
   for (const auto& [field, value] : conditions_)
@@ -353,7 +355,8 @@ Status LakeErasure::run() {
   }
   TRY(lakes.topic().send(requests_));
   TRY(lakes.await(awaited_, timeout_));
-  return report(lakes);
+  TRY(report(lakes));
+  return lakes.check_complete();
 }
 
 }  // namespace

@@ -101,7 +101,8 @@ Status lake_erasures(Call& call) {
   Lakes lakes(call.cluster());
   TRY(lakes.find(*timeout));
   if (call.has("repeat")) TRY(repeat_requests(call, lakes, *timeout));
-  return print_requests(call, lakes);
+  TRY(print_requests(call, lakes));
+  return lakes.check_complete();
 }
 
 }  // namespace edgelog::cli

@@ -186,6 +186,14 @@ Status refuse_other_kind(Cluster& cluster, const std::string& name) {
   return Ok{};
 }
 
+// The leader of each partition that stores groups. There is none before the first group.
+std::vector<NodeId> coordinators_of(const Cluster& cluster) {
+  std::vector<NodeId> leaders;
+  if (const Topic* const topic = find_named(cluster.topics(), "__consumer_offsets"))
+    for (const Partition& partition : topic->partitions) leaders.push_back(partition.leader);
+  return leaders;
+}
+
 }  // namespace
 
 Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
@@ -209,6 +217,23 @@ Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
     if (const Group* from = find_named(groups, members_group_of(group.name)); from && from->internal())
       adopt_members(group, *from);
   return status;
+}
+
+// As in Apache Kafka, each broker lists only the groups that it coordinates, and reports no error for the others.
+Status read_all_groups(Cluster& cluster, std::vector<Group>& groups) {
+  return cluster.retrying([&]() -> Status {
+    const std::vector<NodeId> before = coordinators_of(cluster);
+    groups.clear();
+    TRY(read_groups(cluster, groups));
+    TRY(cluster.refresh());
+    const std::vector<NodeId> after = coordinators_of(cluster);
+    if (std::ranges::any_of(after, [&](NodeId node) { return !cluster.brokers().contains(node); }))
+      return Error{Code::timeout,
+                   "a partition of __consumer_offsets, which stores groups, has no leader; start its brokers, or "
+                   "restore it if their logs say that it is damaged"};
+    if (after != before) return Error{Code::timeout, "groups moved to another broker while they were listed"};
+    return Ok{};
+  });
 }
 
 Result<Group> read_group(Cluster& cluster, const std::string& name) {

@@ -8,6 +8,10 @@ namespace edgelog::cli {
 
 // Appends the groups of every broker that answers, by name and without lag. An error means that some may be missing.
 Status read_groups(Cluster& cluster, std::vector<Group>& groups);
+// For a caller that must overlook no group. It retries, refreshes the cluster's topics, and also fails while a
+// partition of `__consumer_offsets` has no leader, provided that the login may see that topic. It replaces `groups`
+// either way.
+Status read_all_groups(Cluster& cluster, std::vector<Group>& groups);
 Result<Group> read_group(Cluster& cluster, const std::string& name);
 // What the group has stored beside each of its offsets.
 Result<std::vector<std::string>> read_offset_metadata(Cluster& cluster, const std::string& group);

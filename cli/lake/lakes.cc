@@ -38,7 +38,7 @@ std::string reader_sentence(const std::string& group, const std::string& topics)
 }  // namespace
 
 Status Lakes::find(Duration timeout) {
-  if (const Status read = read_groups(cluster_, groups_); !read) groups_problem_ = read.error().what;
+  if (const Status read = read_all_groups(cluster_, groups_); !read) groups_problem_ = read.error().what;
   auto queries = read_query_links(cluster_, groups_);
   if (queries)
     queries_ = std::move(*queries);
@@ -56,6 +56,14 @@ Status Lakes::find(Duration timeout) {
     if ((std::ranges::none_of(groups_, is_silent) && !may_follow) || io::boottime_now() > until) return Ok{};
     show_progress("Waiting for the lakes to name their tables");
   }
+}
+
+Status Lakes::check_complete() const {
+  if (groups_problem_.empty()) return Ok{};
+  return Error{Code::io,
+               printable(fmt::format("a lake, query or consumer may have been overlooked, since not all groups "
+                                     "could be read: {}. Run this command again when they can",
+                                     groups_problem_))};
 }
 
 std::vector<std::string> Lakes::with_table(const std::string& table) const {

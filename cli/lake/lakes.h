@@ -16,6 +16,8 @@ class Lakes {
 
   // Reads the consumer groups and the topic of requests, and gives running lakes a moment to describe themselves.
   Status find(Duration timeout);
+  // Fails if find() may have missed a group. Commands ask last, so that the lakes that are known obey in any case.
+  Status check_complete() const;
   ErasureTopic& topic() { return topic_; }
   const ErasureTopic& topic() const { return topic_; }
   // The lakes that have a table, and all tables that they have.

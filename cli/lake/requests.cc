@@ -70,8 +70,12 @@ Status note_landmarks(Cluster& cluster, const std::vector<Range>& ranges, lake::
 Result<bool> may_have_requests(Cluster& cluster) {
   if (cluster.topic(lake::erasures_topic)) return true;
   std::vector<Group> groups;
-  if (const Status read = cluster.retrying([&] { return groups.clear(), read_groups(cluster, groups); }); !read)
-    return Error{read.error().code, "cannot tell whether a lake has requests to erase: " + read.error().what};
+  if (const Status read = read_all_groups(cluster, groups); !read)
+    return Error{
+        read.error().code,
+        fmt::format("cannot tell whether a lake has requests to erase: {}. If there has never been a lake, run "
+                    "`edgelog topic create {} --partitions 1 --compact` and try again",
+                    read.error().what, lake::erasures_topic)};
   return std::ranges::any_of(groups, [](const Group& group) {
     return group.name.starts_with(lake::group_prefix) && group.name.ends_with(lake::group_suffix);
   });

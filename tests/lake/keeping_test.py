@@ -124,6 +124,26 @@ class Keeping(LakeTest):
         self.assertEqual(self.total('visits'), 3, 'it keeps its own retention')
 
     @pytest.mark.full
+    def test_an_erasure_fails_while_a_damaged_partition_hides_a_group(self):
+        worker = self.begin(numbered([1, 7]))
+        self.assertEqual(self.edgelog('group', 'seek', 'billing', '--topic', 'doors', '--to', 'end', '--yes').returncode, 0)
+        worker.process.stop()
+        self.world.broker.stop()
+        [segment] = [path for path in self.world.folder.glob('**/partitions/**/*.log') if b'billing' in path.read_bytes()]
+        segment.write_bytes(segment.read_bytes().replace(b'billing', b'bilking'))
+        self.world.broker.start()  # It serves the other partitions, but never becomes ready.
+        worker.start()
+        self.await_state(worker, 'running')
+
+        erase = ['erase', 'doors', '--where', 'n=7', '--worker-config', worker.file]
+        for words in ([*erase, '--dry-run'], [*erase, '--yes'], ['erasures']):
+            done = self.edgelog('lake', *words, '--timeout', '6s')
+            self.assertEqual(done.returncode, 1, done.stdout)
+            self.assertRegex(done.stderr, 'may have been overlooked.*__consumer_offsets')
+            self.assertIn('doors', done.stdout)
+        self.assertEqual(self.values('doors'), [1], 'the lake that is known obeys all the same')
+
+    @pytest.mark.full
     def test_a_request_survives_a_restore_and_spares_a_later_topic(self):
         worker = self.begin(numbered([1, 7]))
         backup = self.folder / 'backup'
