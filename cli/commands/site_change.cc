@@ -58,6 +58,14 @@ Status explain_default_sites(Call& call, const Snapshot& before) {
   return Ok{};
 }
 
+Status store_label_copies(Cluster& cluster, const SiteRegister& sites) {
+  if (sites.label_copies().empty()) return Ok{};
+  TRY(ensure_table(cluster, watch_topic));
+  TableWriter writer(cluster, watch_topic);
+  for (const auto& [key, value] : sites.label_copies()) writer.put(key, value);
+  return writer.flush();
+}
+
 }  // namespace
 
 Result<SiteChange> SiteChange::begin(Call& call, const Snapshot& before) {
@@ -79,7 +87,8 @@ void SiteChange::tell_effects() {
 }
 
 Status SiteChange::store(const std::string& cause) {
-  TRY(check_may_begin(call_->cluster(), sites_));  // A later refusal would lose the labels.
+  TRY(check_may_begin(call_->cluster(), sites_));  // A refused command must change nothing.
+  TRY(store_label_copies(call_->cluster(), sites_));
   TableWriter labels(call_->cluster(), std::string(fleet::sites_topic));
   for (const auto& [agent, its_labels] : before_->site_register->labels())
     if (!sites_.labels().contains(agent)) labels.put(fleet::key_of(fleet::Kind::labels, agent), std::nullopt);

@@ -173,10 +173,11 @@ void SiteRegister::end_assignments(const std::string& agent, std::optional<std::
   std::shared_ptr<const fleet::Labels> left_behind = labels == labels_.end() ? nullptr : labels->second;
   while (const Assignment* open = present(agent)) {
     Assignment ended = *open;
-    ended.ended = true;
-    ended.report_ms = report_ms.value_or(unknown);
     ended.labels_ms = now_ms;
     ended.labels = std::exchange(left_behind, nullptr);
+    if (ended.labels) label_copies_.emplace_back(assignment_key(ended), encode_assignment(ended));  // still open
+    ended.ended = true;
+    ended.report_ms = report_ms.value_or(unknown);
     change(std::move(ended));
     labels_.erase(agent);
   }

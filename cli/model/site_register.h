@@ -36,6 +36,9 @@ class SiteRegister {
   void release(const Agent& agent, std::int64_t now_ms);
   // The records that the log lacks, in the order in which they must be written.
   const Records& changes() const { return changes_; }
+  // The present assignments of the agents that leave, with their labels. Write these before the labels are removed, so
+  // that each site keeps its labels even if changes() are never written.
+  const Records& label_copies() const { return label_copies_; }
 
   bool has_begun() const { return taken_over_; }
   bool is_lost() const { return !taken_over_ && trace_ != Trace::none; }
@@ -58,7 +61,7 @@ class SiteRegister {
   std::size_t size_ = 0;
   bool taken_over_ = false;
   Trace trace_ = Trace::none;
-  Records changes_;
+  Records changes_, label_copies_;
 };
 
 // Code::invalid unless an agent can have this as its setting `site`.

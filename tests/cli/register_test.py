@@ -2,12 +2,13 @@
 import json
 import struct
 import subprocess
+import threading
 import unittest
 
 import pytest
 from confluent_kafka.admin import AdminClient
 
-from tests.cli.relay import DESCRIBE_ACLS, relay
+from tests.cli.relay import DESCRIBE_ACLS, INIT_PRODUCER_ID, PRODUCE, relay
 from tests.cli.world import SECONDS, now_ms, report, until, world
 from tests.support.alerting import start_watch
 
@@ -16,8 +17,12 @@ pytestmark = pytest.mark.usefixtures('opened_world')
 CLUSTER_AUTHORIZATION_FAILED = struct.pack('>h', 31)
 
 
+def denied(answer):
+    return answer[:9] + CLUSTER_AUTHORIZATION_FAILED + answer[11:]
+
+
 def hide_rights(api, answer):
-    return answer[:9] + CLUSTER_AUTHORIZATION_FAILED + answer[11:] if api == DESCRIBE_ACLS else answer
+    return denied(answer) if api == DESCRIBE_ACLS else answer
 
 
 def printed(*words):
@@ -62,6 +67,32 @@ class Register(unittest.TestCase):
         world.run(*move)  # It stores the record as the watcher does after each survey.
         self.assertIn('register_lost', printed('status'))
         self.assertEqual(world.rows('consume', 'edgelog.alerts'), marks)
+
+    def test_an_interrupted_move_leaves_the_building_its_labels(self):
+        world.run('topic', 'create', 'edgelog.sites', '--compact', '--if-absent')
+        for agent, region in (('former', 'north'), ('present', 'south')):
+            world.run('agent', 'move', agent, '--site', 'clinic')
+            value = json.dumps({'v': 1, 'labels': {'region': region}})
+            world.produce('edgelog.sites', [{'key': f'labels/{agent}', 'value': value}])
+        world.run('agent', 'move', 'former', '--site', 'mill')
+        removed = threading.Event()
+
+        def note_removal(api, request):
+            if api == PRODUCE and b'labels/present' in request:
+                removed.set()
+
+        def refuse_next_writer(api, answer):
+            return denied(answer) if api == INIT_PRODUCER_ID and removed.is_set() else answer
+
+        def labels(site):
+            return json.loads(world.run('site', 'describe', site, '--json').stdout)['labels']
+
+        move = 'agent', 'move', 'present', '--site', 'school'
+        with relay(note_removal, refuse_next_writer) as address:
+            self.assertIn('get a producer id', world.run(*move, '--brokers', address, code=1).stderr)
+        self.assertEqual(labels('clinic'), {'region': 'south'})
+        world.run(*move)
+        self.assertEqual((labels('clinic'), labels('school')), ({'region': 'south'}, {}))
 
     def test_neither_hidden_rights_nor_the_deletion_of_both_topics_begins_it(self):
         move = 'agent', 'move', 'ams', '--site', 'amsterdam'

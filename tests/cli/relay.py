@@ -7,7 +7,7 @@ from socket import create_connection
 
 from tests.cli.world import BASE
 
-FETCH, LIST_OFFSETS, LIST_GROUPS, DESCRIBE_ACLS = 1, 2, 16, 29
+PRODUCE, FETCH, LIST_OFFSETS, LIST_GROUPS, INIT_PRODUCER_ID, DESCRIBE_ACLS = 0, 1, 2, 16, 22, 29
 
 
 def read_frame(stream):

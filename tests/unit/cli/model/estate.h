@@ -45,6 +45,12 @@ class Estate {
     sites.assign(agent, site, now_ms += 1000);
     store(sites);
   }
+  // The command fails after it has removed the agent's labels.
+  void interrupt_move(const std::string& agent, const std::string& site) {
+    SiteRegister sites = *survey().site_register;
+    sites.assign(agent, site, now_ms += 1000);
+    remove_labels(sites);
+  }
   void rebuild() {
     const Snapshot before = survey();
     SiteRegister sites = *before.site_register;
@@ -76,8 +82,12 @@ class Estate {
 
  private:
   void store(const SiteRegister& sites) {
+    remove_labels(sites);
     for (const auto& [key, value] : sites.changes()) watched[key] = value;
     if (sites.needs_copied_mark()) trace_ = SiteRegister::Trace::copied_mark;
+  }
+  void remove_labels(const SiteRegister& sites) {
+    for (const auto& [key, value] : sites.label_copies()) watched[key] = value;
     std::erase_if(sites_, [&](const auto& record) {
       return record.first.starts_with("labels/") && !sites.labels().contains(record.first.substr(7));
     });

@@ -47,6 +47,20 @@ TEST_F(Sites, AnAgentThatReturnsBringsNoOldLabelsBack) {
   EXPECT_FALSE(sees(scope("region=north"), "a1", "clinic/ward"));
 }
 
+TEST_F(Sites, AnInterruptedMoveLeavesTheBuildingItsLabels) {
+  move("a1", "mill");
+  move("a2", "clinic");
+  label("a2", "south");
+  interrupt_move("a2", "school");
+  EXPECT_EQ(survey().site_register->present("a2")->site, "clinic");
+  EXPECT_FALSE(sees(scope("region=north"), "a2", "clinic/ward"));
+  EXPECT_EQ(labels_text(labels_of(presence_of(survey()), "clinic")), "region=south");  // They route its alarms.
+
+  move("a2", "school");
+  EXPECT_TRUE(sees(scope("region=south"), "a2", "clinic/ward"));
+  EXPECT_FALSE(sees(scope("region=south"), "a2", "school/gym"));
+}
+
 TEST_F(Sites, AWordThatNamedBoxAndBuildingStaysWithTheBuilding) {
   connect("ams-1", "ams-1");
   move("ams-1", "rtm-2");
