@@ -151,7 +151,7 @@ TEST(Outbox, DeliversAllOverALineThatLosesAndRepeats) {
           ASSERT_FALSE(heard && outbox.confirmed(taken, at(now)));
         }
       }
-      ++now;
+      now += 10;
       ASSERT_LT(now, 10'000'000) << "seed " << seed;
     }
     EXPECT_EQ(taken, 200u);
