@@ -3,10 +3,19 @@
 // Exits with 0 once the library has nothing left to deliver.
 #include <MQTTClient.h>
 
+#include <cstring>
 #include <iostream>
 #include <string>
 
 namespace {
+
+// Paho also puts its own negative codes into this enum, and C++ may not read those as its values.
+int code_of(const MQTTResponse& response) {
+  int code = 0;
+  static_assert(sizeof code == sizeof response.reasonCode);
+  std::memcpy(&code, &response.reasonCode, sizeof code);
+  return code;
+}
 
 class PahoDevice {
  public:
@@ -26,10 +35,9 @@ class PahoDevice {
     const int bytes = static_cast<int>(payload.size());
     for (int code = MQTTCLIENT_FAILURE; code != MQTTCLIENT_SUCCESS;) {
       stay_connected();
-      code =
-          version_ == MQTTVERSION_5
-              ? MQTTClient_publish5(client_, topic.c_str(), bytes, payload.data(), qos, 0, nullptr, nullptr).reasonCode
-              : MQTTClient_publish(client_, topic.c_str(), bytes, payload.data(), qos, 0, nullptr);
+      code = version_ == MQTTVERSION_5
+                 ? code_of(MQTTClient_publish5(client_, topic.c_str(), bytes, payload.data(), qos, 0, nullptr, nullptr))
+                 : MQTTClient_publish(client_, topic.c_str(), bytes, payload.data(), qos, 0, nullptr);
       if (code != MQTTCLIENT_SUCCESS) MQTTClient_yield();
     }
   }
@@ -64,7 +72,7 @@ class PahoDevice {
     const MQTTResponse response = MQTTClient_connect5(client_, &options, &properties, nullptr);
     MQTTResponse_free(response);
     MQTTProperties_free(&properties);
-    return response.reasonCode == MQTTREASONCODE_SUCCESS;
+    return code_of(response) == MQTTREASONCODE_SUCCESS;
   }
 
   const int version_;
