@@ -82,6 +82,9 @@ class Hostile(Case):
             many[-1].sendall(struct.pack('>i', 90 << 20) + b'\0' * 3000)
         with Connection(self.target.port) as other: self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
         for s in many: s.close()
+        # The broker notices each close only when that frame gets its memory. Until all have had theirs, it closes
+        # connections whose large frames arrive slowly, which would hit the next test.
+        self.until(lambda: self.metrics()['edgelog_broker_connection_memory_bytes'] < 90 << 20, 'the frames to be dropped', 300)
 
     def test_many_topics_in_one_request(self):
         """Each is checked against all others in time that does not grow with their number."""
