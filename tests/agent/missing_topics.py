@@ -15,6 +15,8 @@ from tests.e2e.verify import read_topic
 from tests.support import harness
 
 AGENT, BASE, SECONDS = 'site-1', 14_000, 90
+# An agent believes only after a minute that a topic of the same leader epoch lacks its events, and asks up to 75 s apart.
+DOUBT_SECONDS = 60 + 75
 INPUT, ADMIN = BASE + 400, f'http://127.0.0.1:{BASE + 500}'
 
 
@@ -27,11 +29,11 @@ def post(topic: str, number: int) -> None:
 def check(stack: Stack, agent: Process, data: Path) -> None:
     admin = AdminClient({'bootstrap.servers': stack.brokers, 'log_level': 0})
 
-    def arrives(topic: str, number: int) -> None:
+    def arrives(topic: str, number: int, seconds: int = SECONDS) -> None:
         def there() -> bool:
             return topic in admin.list_topics(timeout=SECONDS).topics and any(
                 json.loads(value) == {'n': number} for _, _, _, value, _ in read_topic(stack.brokers, topic) if value)
-        wait_until(there, f'event {number} is in {topic}', SECONDS, [agent])
+        wait_until(there, f'event {number} is in {topic}', seconds, [agent])
 
     def is_ready(what: str) -> None:
         wait_until(lambda: ready(ADMIN), f'ready {what}', SECONDS, [agent])
@@ -56,7 +58,7 @@ def check(stack: Stack, agent: Process, data: Path) -> None:
     wait_until(lambda: 'edgelog topic set doors --partitions' in get(ADMIN + '/readyz')[1], 'it names the remedy', SECONDS)
     assert not ready(ADMIN)
     admin.create_partitions([NewPartitions('doors', 16)])['doors'].result(SECONDS)
-    arrives('doors', 3)
+    arrives('doors', 3, DOUBT_SECONDS + SECONDS)
     is_ready('once the partition is back')
 
     agent.stop()
