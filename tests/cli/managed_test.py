@@ -7,7 +7,7 @@ import time
 import urllib.request
 
 import pytest
-from procs import metrics, ready
+from procs import metrics
 
 from tests.cli.managed_world import ManagedWorld, Traffic, mapping
 from tests.support.thermostat import command_table
@@ -183,11 +183,6 @@ class Stops(ManagedWorld):
 class Transport(ManagedWorld):
     def of_gateway(self, name):
         return metrics(self.server.gateway_admin).get(f'edgelog_gateway_{name}_total', 0)
-
-    def restart_gateway(self):
-        self.server.gateway.kill()
-        self.server.gateway.start()
-        self.until(lambda: ready(self.server.gateway_admin), 'the gateway is ready')
 
     def test_a_new_gateway_asks_only_for_what_the_log_lacks(self):
         site, unchanged = self.site('a1').start(), self.site('a2', managed=False).start()

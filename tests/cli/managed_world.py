@@ -118,6 +118,11 @@ class ManagedWorld(harness.TestCase):
         pause = threading.Event()  # most conditions start a process, so they are asked less often
         harness.wait_until(lambda: condition() or pause.wait(0.15), what, PATIENCE, processes)
 
+    def restart_gateway(self):
+        self.server.gateway.kill()
+        self.server.gateway.start()
+        self.until(lambda: ready(self.server.gateway_admin), 'the gateway is ready')
+
     def subscriber(self, name='site', mapping_name='json', more='', port=None):
         return f'[[input]]\nname = "{name}"\nmapping = "{mapping_name}"\nport = {port or self.hub_port}\n{more}\n'
 

@@ -210,6 +210,7 @@ class Mistakes(UpgradeWorld):
             self.assertIn('upgrade to 10.2.0 is queued', self.edgelog('agent', 'list').stdout)
             for download in self.downloads():
                 self.write_site_record(f'download/{download}', None)
+            self.restart_gateway()  # A running one may know the download for another second.
             second.process.start()
             self.until(lambda: self.statuses()['a2']['state'] == 'waiting', 'a2 waits for its download')
             self.assertIn('1 withdrawn', self.upgrade(0, '--withdraw', '--yes'))
