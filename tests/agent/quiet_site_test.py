@@ -68,7 +68,7 @@ class QuietSite(SiteCase):
         self.cloud.log.start()
         self.until(lambda: self.of_gateway('site_calls_total') > calls, 'the site is called for the new leader epoch')
         self.deliver('doors')
-        self.assertEqual(self.last_record()['pulse_ms'], 900_000)
+        self.until(lambda: self.last_record().get('pulse_ms') == 900_000, 'the fleet shows a pulse of 15 minutes')
         self.assertEqual(self.agent.metric('fences_total'), 0)
 
     def test_on_a_metered_link_a_door_overtakes_a_reading(self):
