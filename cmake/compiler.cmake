@@ -31,9 +31,9 @@ if(EDGELOG_SANITIZE)
   if(EDGELOG_SANITIZE STREQUAL "thread")
     # ThreadSanitizer does not know fences; Asio's are beside the mutexes that order everything here.
     target_compile_definitions(edgelog_flags INTERFACE BOOST_ASIO_DISABLE_FENCED_BLOCK)
-    add_library(c11_threads STATIC tests/c11_threads.cc)
-    target_link_libraries(edgelog_flags INTERFACE c11_threads)
-    target_link_options(edgelog_flags INTERFACE LINKER:-u,thrd_create)  # Only librdkafka refers to it.
+    add_library(tsan_support STATIC tests/c11_threads.cc tests/tsan_accept.cc)
+    # Its callers are shared libraries, for which the linker would take nothing from an archive.
+    target_link_libraries(edgelog_flags INTERFACE "$<LINK_LIBRARY:WHOLE_ARCHIVE,tsan_support>")
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Beside a shared ASan, UBSan ignores its log_path, and ./run would miss the reports of background processes.
     target_link_options(edgelog_flags INTERFACE -static-libasan -static-libubsan)
