@@ -17,11 +17,13 @@ class Hostile(Case):
         if cls.target.name != 'edgelog': raise unittest.SkipTest('of cloud-broker only')
 
     def tearDown(self):
-        with Connection(self.target.port) as other: self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
+        # ThreadSanitizer takes several times the program's own memory, and up to a minute for a test's queued requests.
+        with open(f'/proc/{self.target.process.pid}/exe', 'rb') as f: allowance = 8 if b'__tsan_init' in f.read() else 1
+        with Connection(self.target.port) as other:
+            other.socket.settimeout(allowance * other.socket.gettimeout())
+            self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
         with open(f'/proc/{self.target.process.pid}/status') as f: status = f.read()
-        with open(f'/proc/{self.target.process.pid}/exe', 'rb') as f: own = b'__tsan_init' not in f.read()
-        # ThreadSanitizer's own memory is several times that of the program.
-        self.assertLess(int(status.split('VmHWM:')[1].split()[0]) << 10, MEMORY_MAX if own else 8 * MEMORY_MAX)
+        self.assertLess(int(status.split('VmHWM:')[1].split()[0]) << 10, allowance * MEMORY_MAX)
 
     def topic(self, partitions=20):
         name = self.unique('hostile')
