@@ -190,7 +190,8 @@ std::string talk(std::shared_ptr<TlsContext> mine, std::shared_ptr<TlsContext> s
   talk.loop = &loop;
   talk.client = &client;
   Alarm guard(loop, [&] { loop.stop(); });
-  guard.wake_at(boottime_now() + seconds(30));
+  // The alarm only ends a hang. A busy emulator needs a minute to encrypt so much.
+  guard.wake_at(boottime_now() + seconds(600));
   client.dial({"127.0.0.1", server.port()}, talk);
   loop.run();
   return talk.said;

@@ -39,15 +39,16 @@ class MqttClientTest : public ::testing::Test {
     if (mosquitto_path().empty()) GTEST_SKIP() << "no mosquitto here";
   }
   // Runs the loop until stop(); a test that hangs fails by this alarm.
+  // A busy emulator needs minutes for 10,000 messages.
   void run() {
     bool late = false;
     Alarm guard(loop_, [&] {
       late = true;
       loop_.stop();
     });
-    guard.wake_at(boottime_now() + seconds(60));
+    guard.wake_at(boottime_now() + seconds(600));
     loop_.run();
-    ASSERT_FALSE(late) << "nothing happened for 60 s";
+    ASSERT_FALSE(late) << "the test has not ended in ten minutes";
   }
   Loop loop_;
 };
