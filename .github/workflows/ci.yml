@@ -1,4 +1,4 @@
-# Checks every change on both Debians, runs the long tests each week, and drafts a release for a tag.
+# Checks every change on both Debians, runs the long tests and tries a release each week, and drafts a release for a tag.
 name: CI
 
 on:
@@ -51,8 +51,8 @@ jobs:
       names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v7
-      - id: list
-        run: echo "names=$(./run test --shards | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+      - id: list  # The shards' container has no Docker engine, so the job "release" runs the tests of "containers".
+        run: echo "names=$(./run test --shards | grep -vx containers | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   full:
     name: ${{ matrix.shard }}
@@ -88,7 +88,7 @@ jobs:
           SHARD: ${{ matrix.shard }}
 
   release:
-    if: startsWith(github.ref, 'refs/tags/v')
+    if: github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 360
@@ -101,13 +101,17 @@ jobs:
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Make room for seven Debians and the image
         run: sudo rm -rf /usr/local/lib/android /usr/local/.ghcup /usr/share/dotnet /opt/hostedtoolcache
-      - run: sudo -H gpg --batch --import <<<"$SECRET_KEY"
+      - if: github.ref_type != 'tag'
+        run: sudo -H gpg --batch --passphrase '' --quick-generate-key weekly-trial default sign never
+      - if: github.ref_type == 'tag'
+        run: sudo -H gpg --batch --import <<<"$SECRET_KEY"
         env:
           SECRET_KEY: ${{ secrets.EDGELOG_SECRET_KEY }}
       - run: sudo -H EDGELOG_SIGNING_KEY="$KEY" ./run release
         env:
-          KEY: ${{ vars.EDGELOG_SIGNING_KEY }}
-      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "$NOTES" "build/releases/${GITHUB_REF_NAME#v}"/{*.deb,*.tar.gz,SHA256SUMS*}
+          KEY: ${{ github.ref_type != 'tag' && 'weekly-trial' || vars.EDGELOG_SIGNING_KEY }}
+      - if: github.ref_type == 'tag'
+        run: gh release create "$GITHUB_REF_NAME" --draft --notes "$NOTES" "build/releases/${GITHUB_REF_NAME#v}"/{*.deb,*.tar.gz,SHA256SUMS*}
         env:
           NOTES: >-
             docs/upgrade.md lists what has changed. Download only the packages for your Debian (deb12 or deb13) and
