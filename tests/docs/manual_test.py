@@ -54,8 +54,7 @@ class Links(harness.TestCase):
 
     def test_the_pages_that_released_programs_name_lead_somewhere(self):
         docs = harness.ROOT / 'docs'
-        moved = re.findall(r'^\| `(\S+)\.md` \|', (docs / 'README.md').read_text(), re.M)
-        self.assertEqual([name for name in NAMED_BY_RELEASES if name not in moved and not (docs / f'{name}.md').exists()], [])
+        self.assertEqual([name for name in NAMED_BY_RELEASES if not (docs / f'{name}.md').exists()], [])
 
 
 class Troubleshooting(harness.TestCase):
