@@ -440,16 +440,16 @@ def archive(base, packages, agent):
         site.power_off()
         site.boot()
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
-        assert 'Restarted the service' in site.type('sudo edgelog-agent/install')
+        assert 'Restarted the service' in site.type(commands[1])
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
 
         site.type('sudo /opt/edgelog-agent/install --remove; sudo mv /var/lib/edgelog-agent /srv/events; '
                   'sudo sed -i s,/var/lib/edgelog-agent,/srv/events, /etc/edgelog/agent.toml')
-        assert 'Started the service' in site.type('sudo edgelog-agent/install')
+        assert 'Started the service' in site.type(commands[1])
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
 
         site.type('sudo useradd edgelog; sudo apt install ./edgelog-agent_*.deb')
-        assert 'a package has installed' in site.refusal('sudo edgelog-agent/install')
+        assert 'a package has installed' in site.refusal(commands[1])
         site.type('sudo /opt/edgelog-agent/install --remove')
         send_and_check('/usr/bin/edgelog-agent')
 

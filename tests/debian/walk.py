@@ -2,7 +2,7 @@
 
 The laptop makes the apt repository and plays the devices. The server installs from that repository, and the site from
 the agent's archive. Then come a first event, a mail on smoke, a setpoint and a backup. This process is the web server and
-the mail server.
+the mail server. The page's commands run under umask 027, as on a hardened machine, where others cannot read a new file.
 """
 import argparse
 import contextlib
@@ -12,6 +12,7 @@ import platform
 import re
 import shutil
 import ssl
+import stat
 import sys
 import tempfile
 import threading
@@ -40,9 +41,9 @@ class Reader:
 
     def steps(self, heading):
         """(machine, command) for each command of that section. A block of TOML becomes a command that appends it."""
-        machine_of, steps = {'server': self.server, 'site': self.site, 'checkout': self.laptop}, []
+        machine_of, steps = {'server': self.server, 'site': self.site, 'checkout': self.laptop, 'laptop': self.laptop}, []
         for text, lines in blocks('install.md', heading):
-            places = re.findall(r'\b[OoIi]n (?:the|a) (server|site|checkout)\b', text)
+            places = re.findall(r'\b[OoIi]n (?:the|a) (server|site|checkout|laptop)\b', text)
             assert places, f'the page does not say on which machine to run {lines}'
             if lines[0] == 'toml':
                 file = re.findall(r'`(/etc/\S+\.toml)`', text)[-1]
@@ -65,13 +66,27 @@ class Reader:
         if command.startswith('mosquitto_'):  # A real device is another machine.
             login = '-P {} -h {}'.format(self.told(r'^  password +(\w+)'), self.told(r'^  host +(\S+)'))
             system, command = self.laptop, command.replace('-P PASSWORD', login)
-        printed = system.type(command, stdin)
+        printed = system.type(f'umask 027; {command}', stdin)
         self.printed += printed
         return printed
 
     def follow(self, steps):
         for step in steps:
             self.type(*step)
+
+
+class PublicFiles(SimpleHTTPRequestHandler):
+    """Serves only what every user may read, as a web server with a user of its own does."""
+
+    # HTTP/1.0 closes the socket without ending TLS, which Debian 13's apt reports as "unexpected eof while reading".
+    protocol_version = 'HTTP/1.1'
+
+    def send_head(self):
+        file = Path(self.translate_path(self.path))
+        way = [path for path in (file, *file.parents) if Path(self.directory) in path.parents and path.exists()]
+        if all(path.stat().st_mode & stat.S_IROTH for path in way):
+            return super().send_head()
+        return self.send_error(403)
 
 
 @contextlib.contextmanager
@@ -88,7 +103,7 @@ def web_and_mail(folder, clients):
         context.load_cert_chain(keys / 'server.pem', keys / 'server.key')
         mail = MailServer(465, keys, login=MAIL_LOGIN)
         mail.controller.hostname = machines.HERE
-        files = functools.partial(SimpleHTTPRequestHandler, directory=folder)
+        files = functools.partial(PublicFiles, directory=folder)
         with mail, ThreadingHTTPServer((machines.HERE, 443), files) as web:
             web.socket = context.wrap_socket(web.socket, server_side=True)
             threading.Thread(target=web.serve_forever, daemon=True).start()
@@ -114,7 +129,8 @@ def first_event(reader):
         step for step in reader.steps('Quick start') if step[1].startswith(('sudo edgelog ', 'mosquitto_pub ')))
     reader.follow([*reader.steps('An apt repository'), setup, invite, *reader.steps('A site on any Linux')])
     await_ready(reader.site, 9590)
-    reader.follow([(reader.laptop, 'sudo apt install mosquitto-clients'), publish])
+    reader.server.type('test -r /etc/apt/sources.list.d/edgelog.list')  # `apt download` runs without sudo.
+    reader.type(*publish)
     until('the first event', lambda: 'site-1/front' in reader.server.attempt(consume).stdout, reader.site.journal)
     assert reader.type(reader.server, consume).count('site-1/front') == 1
 
@@ -150,6 +166,7 @@ def backup(reader):
     """The nightly backup must work too, so its time is moved to the next minute."""
     reader.follow(reader.steps('Back up, and choose how long events stay'))
     server, file = reader.server, '/backup/edgelog.backup'
+    server.refusal('command -v sendmail')  # cron recommends a mail server.
     server.type(f'sudo rm {file}; sudo sed -i "s/^0 2 /* * /" /etc/cron.d/edgelog-backup')
     until('cron has made a backup', lambda: server.attempt(f'sudo test -e {file}').returncode == 0,
           lambda: server.attempt('sudo journalctl --unit cron --no-pager').stdout)
