@@ -1,6 +1,8 @@
 // From arguments to a command, its help, and its exit code.
 #include <fmt/core.h>
 
+#include <span>
+
 #include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
@@ -15,17 +17,42 @@
 namespace edgelog::cli {
 namespace {
 
-// The flags of all commands, so that a flag may stand before the command's name.
-Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& call) {
+// For each flag of these commands, whether it stands without a value.
+std::map<std::string, bool> flags_of(std::span<const Command> some) {
   std::map<std::string, bool> is_switch;
-  for (const Command& command : commands())
+  for (const Command& command : some)
     for (const Flag& flag : command.all_flags())
       if (command.run) is_switch.emplace(flag.name, flag.value.empty());
+  return is_switch;
+}
+
+Result<config::Flags> parse_flags(const std::map<std::string, bool>& is_switch, int argc, const char* const* argv,
+                                  std::vector<std::string>& words) {
   std::vector<config::FlagSpec> specs;
   specs.reserve(is_switch.size());
   for (const auto& [name, alone] : is_switch) specs.push_back({name, "--" + name, alone, !alone});
-  auto parsed = config::parse_flags(specs, argc, argv, &call.words);
-  if (!parsed) return Error{Code::invalid, parsed.error().what + " (--help lists all flags)"};
+  return config::parse_flags(specs, argc, argv, &words);
+}
+
+// The nearest flag of all may be one that the named command refuses, so this parses again with only that command's.
+std::optional<Error> refusal_by_named_command(int argc, const char* const* argv) {
+  for (int first = 1; first < argc; ++first) {
+    std::vector<std::string> rest(argv + first, argv + argc), words;
+    const Command* command = take_command(rest);
+    if (command == nullptr || !command->run) continue;
+    const auto parsed = parse_flags(flags_of({command, 1}), argc, argv, words);
+    return parsed ? std::nullopt : std::optional(parsed.error());
+  }
+  return std::nullopt;
+}
+
+// It takes the flags of all commands, so that a flag may stand before the command's name.
+Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& call) {
+  const std::map<std::string, bool> is_switch = flags_of(commands());
+  auto parsed = parse_flags(is_switch, argc, argv, call.words);
+  if (!parsed)
+    return Error{Code::invalid,
+                 refusal_by_named_command(argc, argv).value_or(parsed.error()).what + " (--help lists all flags)"};
   for (const auto& [name, value] : parsed->each) {
     const Result<bool> on = is_switch.at(name) ? config::parse_boolean(value) : true;
     if (!on) return Error{Code::invalid, fmt::format("--{}: {}", name, on.error().what)};

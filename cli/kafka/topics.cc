@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "common/config/nearest.h"
 #include "common/wire/create_partitions.h"
 #include "common/wire/create_topics.h"
 #include "common/wire/delete_topics.h"
@@ -100,6 +101,20 @@ Status change_topic(Cluster& cluster, const std::string& topic, const auto& requ
     }
     return Ok{};
   });
+}
+
+// A broker names a setting that it does not know, but not the nearest. Any topic lists them all.
+Status with_nearest_setting(Cluster& cluster, Status outcome, const SettingChanges& changes) {
+  if (outcome || cluster.topics().empty()) return outcome;
+  const Error& refusal = outcome.error();
+  for (const auto& [name, value] : changes) {
+    if (refusal.what.find(fmt::format("Unknown topic config name: {} ", name)) == std::string::npos) continue;
+    std::vector<std::string> known;
+    if (const auto settings = topic_settings(cluster, cluster.topics().front().name))
+      for (const TopicSetting& setting : *settings) known.push_back(setting.name);
+    return Error{refusal.code, refusal.what + config::did_you_mean(name, known)};
+  }
+  return outcome;
 }
 
 }  // namespace
@@ -208,7 +223,8 @@ Status create_topic(Cluster& cluster, const NewTopic& topic) {
   wire::CreateTopicsRequest request{{{topic.name, topic.partitions, topic.replicas}}, cluster.timeout_ms()};
   for (const auto& [name, value] : topic.settings)
     if (value) request.topics[0].configs.push_back({name, value});
-  TRY(change_topic(cluster, topic.name, request, &wire::CreateTopicsResponse::topics));
+  const Status created = change_topic(cluster, topic.name, request, &wire::CreateTopicsResponse::topics);
+  TRY(with_nearest_setting(cluster, created, topic.settings));
   TRY(cluster.refresh());
   return cluster.retrying([&]() -> Status {
     if (offsets_at(cluster, topic.name, at_end)) return Ok{};
@@ -221,7 +237,8 @@ Status change_settings(Cluster& cluster, const std::string& topic, const Setting
   request.resources.push_back({topic_resource, topic, {}});
   for (const auto& [name, value] : changes)
     request.resources[0].configs.push_back({name, value ? set_operation : delete_operation, value});
-  return change_topic(cluster, topic, request, &wire::IncrementalAlterConfigsResponse::topics);
+  const Status changed = change_topic(cluster, topic, request, &wire::IncrementalAlterConfigsResponse::topics);
+  return with_nearest_setting(cluster, changed, changes);
 }
 
 Status add_partitions(Cluster& cluster, const std::string& topic, std::int32_t total) {

@@ -1,6 +1,8 @@
 """edgelog-bacnet without a building: the file of points, units and faults, devices that refuse groups, and the outbox."""
 import asyncio
+import contextlib
 import gzip
+import io
 import itertools
 import json
 import socket
@@ -20,7 +22,7 @@ try:
 except kafka.Unavailable as why:
     harness.skip(f'no BACnet stacks: {why}')
 
-from edgelog_bacnet import bbmd, discover, model, network, outbox, reader, trunks
+from edgelog_bacnet import bbmd, discover, main, model, network, outbox, reader, trunks
 from edgelog_bacnet.network import NoAnswer, shortest_float32
 from edgelog_bacnet.points import BadFile, Device, ObjectId, Point, as_csv, read_points
 from edgelog_bacnet.poller import Poller, Schedule
@@ -74,6 +76,12 @@ class Files(unittest.TestCase):
                               env={'PYTHONPATH': f'{packages.bacnet_stacks()[0]}:{harness.ROOT / "edge-agent/bacnet"}',
                                    'PYTHONDONTWRITEBYTECODE': '1'})
         self.assertEqual((done.returncode, done.stderr), (0, 'standard input: 1100 points of 1 devices\n'))
+
+    def test_a_mistyped_flag_gets_the_nearest(self):
+        said = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        with mock.patch.object(sys, 'argv', ['edgelog-bacnet', 'run', 'points.csv', '--evry', '5m']):
+            self.assertRaises(SystemExit, main.arguments)
+        self.assertIn('did you mean --every?', said.getvalue())
 
     def test_a_name_is_no_formula_and_comes_back_unchanged(self):
         data = as_csv([{'device': '=1+1', 'point': '-5, "cold"', 'value': -5.0, 'device_id': 1, 'object': INPUT}])

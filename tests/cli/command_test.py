@@ -51,6 +51,14 @@ class Arguments(unittest.TestCase):
             self.assertIn(text, world.run(*line.split(), code=code).stderr)
         self.assertNotIn('absent', world.run('topic', 'list').stdout)
 
+    def test_a_mistyped_flag_or_setting_gets_the_nearest_that_its_command_takes(self):
+        world.topic('misspelt')
+        for line, code, nearest in (('consume misspelt --form 2h', 2, '--from'), ('--timeout 1m audit --form 2h', 2, '--from'),
+                                    ('alert mute ams --form 2h', 2, '--for'),
+                                    ('topic set misspelt retension.ms=9', 1, 'retention.ms'),
+                                    ('topic create misspelt-too cleanup.polcy=compact', 1, 'cleanup.policy')):
+            self.assertIn(f'did you mean {nearest}?', world.run(*line.split(), code=code).stderr)
+
     def test_help_begins_with_the_commands_of_every_day(self):
         _, _, first, *others, _, _ = world.run('--help').stdout.split('\n\n')
         self.assertRegex(first, r'^Every day:\n  status ')

@@ -1,6 +1,7 @@
 """Reads BACnet/IP devices and posts their values to an edgelog agent. It never writes to a device."""
 import argparse
 import asyncio
+import difflib
 import logging
 import os
 import re
@@ -73,7 +74,7 @@ def interface(name: str) -> str:
     return name
 
 
-def command_line() -> argparse.ArgumentParser:
+def arguments() -> argparse.Namespace:
     plain = argparse.RawDescriptionHelpFormatter
     parser = argparse.ArgumentParser('edgelog-bacnet', description=__doc__, epilog=EXAMPLES, formatter_class=plain)
     commands = parser.add_subparsers(dest='command', required=True)
@@ -99,7 +100,12 @@ def command_line() -> argparse.ArgumentParser:
     for command in (finding, checking, running):
         command.add_argument('--charset', type=charset, default='',
                              help='the encoding of names, in devices and in the file, that are not UTF-8')
-    return parser
+    args, unknown = parser.parse_known_args()
+    if unknown:
+        command = commands.choices[args.command]
+        nearest = difflib.get_close_matches(unknown[0].partition('=')[0], re.findall(r'--[\w-]+', command.format_usage()), 1, 0.7)
+        command.error(f'unrecognized arguments: {" ".join(unknown)}' + (f'; did you mean {nearest[0]}?' if nearest else ''))
+    return args
 
 
 async def print_points(args: argparse.Namespace) -> int:
@@ -157,7 +163,7 @@ def name_of_standard_input() -> str:
 
 
 def main() -> int:
-    args = command_line().parse_args()
+    args = arguments()
     logging.basicConfig(level=logging.INFO, format='%(message)s')
     if args.command == 'discover':
         try:
