@@ -96,6 +96,7 @@ Status alert_list(Call& call) {
                      count_text(std::ssize(rows))));
   if (!fetched) tell("edgelog: some devices and values are missing: " + fetched.error().what);
   if (!fetched && fetched.error().code == Code::timeout) call.exit_code = 1;
+  if (snapshot->watch.paused) return Error{Code::io, fmt::format("this list is old, because {}", paused_watch_text)};
   if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
   return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
                                      duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
@@ -110,6 +111,8 @@ Status await_ends(Call& call, const std::set<std::string>& ids) {
     const auto snapshot = survey.take();
     TRY(snapshot);
     if (snapshot->unreadable.empty() && std::ranges::none_of(snapshot->alarms, is_chosen)) return Ok{};
+    if (snapshot->watch.paused)
+      return Error{Code::io, fmt::format("the acknowledgement is stored, but {}", paused_watch_text)};
     show_progress("Waiting for edgelog watch");
   }
   return Error{Code::timeout,

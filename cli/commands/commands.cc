@@ -232,7 +232,7 @@ std::vector<Command> backup_commands() {
     {"restore", "[FILE|BUCKET]", "Bring back this server from a backup file and its bucket, or one topic", restore_command,
      {{"topic", "TOPIC", "only copy this topic of FILE into a new topic of the running cluster"},
       {"as", "TOPIC", "the name of that new topic"},
-      {"take-over", "", "this is no rehearsal: run connectors and queries, and own the bucket; also later, alone"},
+      {"take-over", "", "this is no rehearsal: send alarms, run connectors and queries, and own the bucket; also later, alone"},
       {"from-running", "", "take the bucket over although its cluster still runs; that one stops uploading"},
       {"as-of-file", "", "restore only what FILE knew; by default the bucket adds what came later"},
       {"keep", "file|bucket", "which of the two counts where they cannot be joined"},

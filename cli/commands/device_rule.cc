@@ -160,6 +160,7 @@ Status set_device_rule(Call& call) {
     tell_reach(*reach, first);
   else
     tell("edgelog: warning: the field was not checked against the latest values: " + reach.error().what);
+  if (snapshot->watch.paused) return Error{Code::io, fmt::format("the rule is stored, but {}", paused_watch_text)};
   if (snapshot->watch.stopped(snapshot->at_ms))
     return Error{Code::io, "the rule is stored, but raises nothing until `edgelog watch` runs again"};
   const std::string what = find_alarm_kind(first.alarm) ? fmt::format("the alarm \"{}\"", first.title()) : "an alarm";

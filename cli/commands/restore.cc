@@ -81,7 +81,8 @@ std::vector<std::string> next_steps(const backup::RestoreOptions& options, const
   lines.emplace_back("Sites report the events that were lost: edgelog losses. Restart your own Kafka clients.");
   if (restoration.restores_settings() && !options.choices.take_over)
     lines.emplace_back(
-        "Connectors and queries are PAUSED. Unless this is a rehearsal: sudo edgelog restore --take-over");
+        "Alarms, alerts, connectors and queries are PAUSED. Unless this is a rehearsal: sudo edgelog restore "
+        "--take-over");
   else if (restoration.uses_bucket() && !options.choices.take_over)
     lines.emplace_back("Earlier objects are only read. Unless this is a rehearsal: sudo edgelog restore --take-over");
   return lines;

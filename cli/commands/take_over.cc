@@ -86,10 +86,13 @@ Status take_over_command(Call& call, const backup::Path& root) {
   const std::string of_bucket = has_bucket ? " Any history in a bucket now belongs to this cluster." : "";
   const backup::Path pause = root / backup::settings_folder / worker::pause_file;
   if (::unlink(pause.c_str()) != 0)
-    return errno == ENOENT ? call.done("Nothing is paused on this server." + of_bucket)
-                           : io::system_error("remove", pause);
+    return errno == ENOENT
+               ? call.done("Nothing is paused on this server. A restore pauses only the server that read the file." +
+                           of_bucket)
+               : io::system_error("remove", pause);
   TRY(backup::sync_folder(pause.parent_path()));
-  return call.done("This server has taken over: its connectors and queries start within a few seconds." + of_bucket);
+  return call.done(
+      "This server has taken over: its alarms, alerts, connectors and queries start within a few seconds." + of_bucket);
 }
 
 }  // namespace edgelog::cli

@@ -111,12 +111,12 @@ Result<Act> plan_acknowledgement(Visit& visit, const Object& form) {
   const Notice& alarm = **found;
   if (alarm.is_still_on())
     return Error{Code::locked, "This alarm is still on. It ends when its device or query says that it is over."};
-  const bool watched = !visit.snapshot.watch.stopped(visit.snapshot.at_ms);
+  const bool watched = !visit.snapshot.watch.misses_alarms(visit.snapshot.at_ms);
   const Acknowledgement acknowledgement{visit.visitor.name, *note, true};
   return Act{alerts_topic, acknowledgement_key(alarm.cause, acknowledgement), encode(acknowledgement),
              fmt::format("{}, alarm {}", alarm.subject, alarm.cause),
              watched ? "Acknowledged. The alarm ends in a moment."
-                     : "Your acknowledgement is stored, but takes effect only when edgelog watch runs again."};
+                     : "Your acknowledgement is stored, but takes effect only when alarms are watched again."};
 }
 
 Result<Act> plan_mute(Visit& visit, const Object& form) {

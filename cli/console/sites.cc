@@ -10,7 +10,7 @@ Status write_site(Document& out, Visit& visit) {
   TRY(site);
   visit.entry.site = site->name;
   describe(out, *site);
-  out.put("watched", snapshot.watch.written_ms >= 0 && !snapshot.watch.stopped(snapshot.at_ms));
+  out.put("watched", snapshot.watch.written_ms >= 0 && !snapshot.watch.misses_alarms(snapshot.at_ms));
   out.put_rows("serving", site->agents, [&](const Agent* agent) { describe(out, *agent); });
   const auto mutes = std::ranges::equal_range(snapshot.mutes, site->name, {}, &Mute::site);
   out.put_rows("mutes", mutes, [&](const Mute& mute) {

@@ -30,6 +30,8 @@ constexpr Rule critical_rules[] = {
      "Sites keep their events meanwhile."},
     {"gateway", "No heartbeats through {}", "gateway", "agents?show=offline",
      "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
+    {"paused", "Alarms are paused after a restore", "", "",
+     "Unless this is a rehearsal, run `sudo edgelog restore --take-over` on the restored server."},
     {"two_clusters", "Two clusters claim one bucket", "", "topics",
      "Stop the copy, and run `edgelog restore --take-over` on the cluster that stays. Neither deletes until then."},
     {"held_name", "Events wait for a deleted topic", "", "topics",
@@ -225,6 +227,7 @@ void examine_fleet(const Snapshot& snapshot, Findings& findings) {
 void examine_devices(const Snapshot& snapshot, Findings& findings) {
   const WatchState& watch = snapshot.watch;
   if (watch.stopped(snapshot.at_ms)) findings.push_back({"watch", "", "it has stopped", watch.written_ms});
+  if (watch.paused) findings.push_back({"paused", "", "none is raised or sent"});
   for (const std::string& problem : watch.problems) findings.push_back(finding_by_reason("watch", "", problem));
   if (watch.unusable_devices > 0)
     findings.push_back({std::string(unusable_kind), "", plural(watch.unusable_devices, "device")});

@@ -181,7 +181,7 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
     out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
   }
   if (snapshot.watch.written_ms >= 0) {
-    out.add("edgelog_watch_up", !snapshot.watch.stopped(snapshot.at_ms) && snapshot.watch.problems.empty(),
+    out.add("edgelog_watch_up", !snapshot.watch.misses_alarms(snapshot.at_ms) && snapshot.watch.problems.empty(),
             "1 if edgelog watch follows the events and can send its alerts.");
     out.add("edgelog_devices", totals.devices, "Devices of all sites.");
     out.add("edgelog_devices_silent", totals.silent_devices, "Devices that are quiet for longer than usual.");

@@ -181,6 +181,7 @@ View view_of(const Snapshot& all, const Scope& scope) {
     own.unreadable.emplace_back("the server has lost its record of the sites; tell your operator");
   own.watch.written_ms = all.watch.written_ms;
   own.watch.destinations = all.watch.destinations;
+  own.watch.paused = all.watch.paused;
 
   add_buildings(view, all, scope);
   hide_other_senders(view, all);

@@ -67,6 +67,7 @@ void Watched::add(const EventView& record) {
       state_.uncovered.emplace_back(site.text.substr(0, problem_bytes_max));
     state_.pipeline_uncovered = told.is_true("pipeline_uncovered");
     state_.unusable_devices = std::max<std::int64_t>(0, told.count("unusable_devices"));
+    state_.paused = told.is_true("paused");
   }
   if (!record.key().starts_with(watch_site_prefix)) return;
   const std::string name(record.key().substr(watch_site_prefix.size(), 256));

@@ -10,6 +10,9 @@ inline constexpr const char* devices_topic = "edgelog.devices";
 inline constexpr const char* alerts_topic = "edgelog.alerts";
 inline constexpr const char* watch_group = "edgelog-watch";
 inline constexpr std::string_view watch_state_key = "state", watch_site_prefix = "site/";
+inline constexpr const char* paused_watch_text =
+    "alarms are paused after a restore. Unless this is a rehearsal, run on the restored server: "
+    "sudo edgelog restore --take-over";
 
 struct WatchState {
   static constexpr std::int64_t period_ms = 30'000;  // it is written at least this often
@@ -21,8 +24,10 @@ struct WatchState {
   std::vector<std::string> uncovered;  // the first of them
   bool pipeline_uncovered = false;     // each destination has labels, so none hears of what belongs to no site
   std::int64_t unusable_devices = 0;   // have a field that looks like an alarm and raises none
+  bool paused = false;                 // Its server was restored and has not taken over, so it raises no alarm.
 
   bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
+  bool misses_alarms(std::int64_t now_ms) const { return paused || stopped(now_ms); }
 };
 
 struct SiteDevices {

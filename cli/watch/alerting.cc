@@ -198,6 +198,7 @@ class Alerting {
       out.put_texts("troubles", problems);
       put_coverage(out, sites);
       out.put("unusable_devices", term_->alerts.unusable_devices());
+      out.put("paused", paused_);
     });
     if (text == term_->state_text && io::boottime_now() < term_->state_due) return Ok{};
     term_->state.put(std::string(watch_state_key), text);

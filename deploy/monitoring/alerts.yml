@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: "An open transaction has blocked read_committed consumers on {{ $labels.instance }} for 20 minutes"
           cause: "Its coordinator cannot reach the partition, or no longer knows the transaction."
-          remedy: "The broker's /readyz names it. Abort it as docs/reference.md describes."
+          remedy: "The broker's /readyz names it. Abort it as docs/reference.md#transactions describes."
 
       - alert: EdgelogUnderReplicated
         expr: sum by (instance) (kafka_topic_partition_under_replicated_partition) > 0
@@ -221,7 +221,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Alerts or devices are not watched"
-          cause: "`edgelog watch` has stopped, cannot read the events, or cannot reach a destination."
+          cause: "`edgelog watch` has stopped, is paused after a restore, cannot read the events, or cannot reach a destination."
           remedy: "`edgelog status` names the cause."
 
       - alert: EdgelogSiteBehind

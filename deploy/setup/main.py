@@ -13,8 +13,10 @@ examples:
   sudo edgelog setup log2.example.org --join CODE
 """
 import argparse
+import difflib
 import fcntl
 import os
+import re
 import sys
 from pathlib import Path
 
@@ -43,6 +45,15 @@ def host_names(text: str) -> list[str]:
     return list(dict.fromkeys(host_name(name) for name in text.split(',') if name))
 
 
+def refuse_unknown_flags(parser: argparse.ArgumentParser) -> None:
+    """argparse names no nearest flag, and would take the value of an unknown one for the host."""
+    known = ['--help', *re.findall(r'--[\w-]+', parser.format_usage())]
+    for typed in (word.partition('=')[0] for word in sys.argv[1:] if word.startswith('--')):
+        if not any(flag.startswith(typed) for flag in known):
+            advice = ''.join(f'; did you mean {flag}?' for flag in difflib.get_close_matches(typed, known, 1, 0.7))
+            parser.error(f'there is no flag {typed}{advice}')
+
+
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog='edgelog setup', description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -58,6 +69,7 @@ def arguments() -> argparse.Namespace:
                         'to broker.toml and restarts the broker. For a member of the cluster it only prints the command')
     growth.add_argument('--join', metavar='CODE', help='join the server that printed this code')
     bucket.add_arguments(parser)
+    refuse_unknown_flags(parser)
     return parser.parse_args()
 
 
@@ -135,7 +147,11 @@ def make_server(place: Place, names: list[str], remote: bucket.Remote, *, with_l
 
 
 def report(place: Place) -> None:
-    print(f'\n{place.host} is ready.\n')
+    if (ETC / 'paused').exists():
+        print(f'\n{place.host} runs, but its alarms, alerts, connectors and queries are PAUSED after the restore.\n'
+              'Unless this is a rehearsal: sudo edgelog restore --take-over\n')
+    else:
+        print(f'\n{place.host} is ready.\n')
     enrolment, events = (address.rpartition(':')[2] for address in server.site_addresses())
     print(f'  Sites         ports {events} and {enrolment}; add one: sudo edgelog agent invite NAME')
     if server.has_our_logins():

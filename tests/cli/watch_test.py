@@ -91,9 +91,15 @@ class Alerts(Case):
         started = now_ms()
         until(lambda: 'paused after a restore' in get(f'{watch.url}/readyz')[1] and now_ms() > started + 2500, 'it says why')
         self.assertEqual(alert_test(hook.notify_table()).returncode, 1)
+        until(lambda: 'Alarms are paused after a restore' in self.status(), 'the command reports the pause')
+        self.assertIn('restore --take-over', world.run('alert', 'list', code=1).stderr)
+        limit = world.run('device', 'set', 'ams/cold*', '--field', 'c', '--above', '8', code=1)
+        self.assertIn('the rule is stored, but alarms are paused', limit.stderr)
         self.assertEqual((hook.posts, hook.pings), ([], 0))
         paused.unlink()
         until(lambda: titles(hook) and hook.pings, 'the alert and a ping arrive')
+        until(lambda: 'after a restore' not in self.status(), 'the command no longer reports the pause')
+        self.assertNotIn('after a restore', str(hook.posts))
 
 
 @pytest.mark.full

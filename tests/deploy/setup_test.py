@@ -3,11 +3,13 @@ systemd is a stand-in; tests/debian/packages_test.py runs the whole command."""
 import contextlib
 import io
 import socket
+import sys
 import tomllib
 from pathlib import Path
 from unittest import mock
 
 import machine
+import main
 import server
 import texts
 import workers
@@ -70,6 +72,26 @@ class Setup(harness.TestCase):
         self.assertEqual(self.settings('broker')['advertised_listeners'], [f'public={NAME}:9093'])
         self.assertEqual(self.settings('client')['brokers'], [f'{NAME}:9093'])
         self.assertRaisesRegex(machine.SetupError, f'names this server {NAME}', server.present_place, ADDRESS)
+
+    def test_a_restored_server_is_not_called_ready_before_its_take_over(self):
+        server.make_site_ca(ADDRESS, [])
+        self.enterContext(mock.patch.multiple(main, ETC=self.folder, bucket=mock.DEFAULT, lake=mock.DEFAULT))
+
+        def report():
+            with contextlib.redirect_stdout(io.StringIO()) as printed:
+                main.report(self.place)
+            return printed.getvalue()
+        self.assertIn('is ready', report())
+        (self.folder / 'paused').touch()
+        self.assertNotIn('is ready', report())
+        self.assertIn('restore --take-over', report())
+
+    def test_a_mistyped_flag_gets_the_nearest(self):
+        with mock.patch.object(sys, 'argv', ['setup', '--buckt', 's3://acme/log', NAME]):
+            self.assertRaises(SystemExit, main.arguments)
+        self.assertIn('no flag --buckt; did you mean --bucket?', self.said.getvalue())
+        with mock.patch.object(sys, 'argv', ['setup', NAME, '--name=other.example.org']):
+            self.assertEqual(main.arguments().names, ['other.example.org'])
 
     def test_a_name_that_only_the_sites_were_given_stays(self):
         server.make_site_ca(ADDRESS, [])

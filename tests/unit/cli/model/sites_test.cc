@@ -132,6 +132,16 @@ TEST_F(Sites, ALostRegisterShowsNothingUntilItIsRebuilt) {
   EXPECT_TRUE(sees(scope("farm"), "a4", "farm/gate"));
 }
 
+TEST_F(Sites, AViewerLearnsThatAlarmsArePaused) {
+  Snapshot all = survey();
+  EXPECT_FALSE(view_of(all, scope("clinic")).snapshot.watch.misses_alarms(all.at_ms));
+  all.watch.paused = true;
+  const View view = view_of(all, scope("clinic"));
+  EXPECT_TRUE(view.snapshot.watch.misses_alarms(all.at_ms));
+  ASSERT_FALSE(view.snapshot.alerts.empty());
+  EXPECT_EQ(view.snapshot.alerts[0].kind, "paused");
+}
+
 TEST_F(Sites, ASiteIsFoundByItsNameAndThenByItsPresentAgents) {
   move("clinic", "school");
   move("a1", "mill");
