@@ -91,6 +91,8 @@ class Estate:
         self.agents = {}
         for name, device, person, degrees in (('north', 'lobby', 'Alice', 21.5), ('south', 'vault', 'Mallory', 77.5)):
             self.start_agent(name)
+            # A fault that opens before the log knows its agent belongs to no site, and here faults open after a second.
+            until(lambda name=name: name in self.run('agent', 'list', '--json').stdout, f'the log knows {name}')
             self.send(name, *({'stream': 'climate', 'device': device, 'temperature_c': degrees, 'n': n} for n in range(30)),
                       {'stream': 'climate', 'device': f'{device}-smoke', 'smoke': True},
                       {'stream': 'doors', 'device': f'{device}-door', 'event': 'forced', 'person': person},
@@ -102,7 +104,8 @@ class Estate:
         until(lambda: self.api('overview', 'admin')['devices']['devices'] == 6, 'the overview counts all devices')
         until(lambda: self.api('alarms', 'admin')['matching'] == 4, 'the console lists all alarms')
         until(lambda: len(self.api('losses', 'admin')['losses']) == 2, 'the console lists both dead letters')
-        until(lambda: self.has_fault('north') and self.has_fault('south'), 'the history has a fault of each site')
+        until(lambda: self.has_fault('north') and self.has_fault('south'),
+              lambda: f'the history has a fault of each site: {self.api("alerts", "admin")}\n{self.watch.tail()}')
         until(lambda: 'climate' in self.request('/api/v1/agents/north', basic('admin'))[1], 'a heartbeat names the streams')
         until(lambda: len(self.api('devices', 'caretaker')['devices']) == 3, 'the caretaker has devices')
 
