@@ -14,7 +14,7 @@ import time
 import urllib.request
 
 import pytest
-from procs import DIRECT, metrics
+from procs import DIRECT, get, metrics
 
 from tests.agent.link_site import ACKNOWLEDGED, LinkCase
 from tests.connect import house
@@ -100,8 +100,10 @@ class SmallMtu(ThinCase):
         self.start_agent()
         self.post('cams', 100_000)
         self.await_acknowledged(1)
-        note = f'drops large packets, so the agent uses TCP segments of {segment_bytes} bytes'
-        self.wait_long(lambda: note in self.described(), 'the cause is named')
+        note = 'drops large packets, so the agent uses TCP segments of'
+        self.wait_long(lambda: f'{note} {segment_bytes} bytes' in get(f'{self.admin}/readyz')[1], 'the site names the size')
+        # A site reports a changed wording only after 15 minutes, so the server may still name the size that it tried first.
+        self.wait_long(lambda: note in self.described(), 'the server names the cause')
         self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])
 
     def test_a_backlog_crosses_a_path_that_drops_packets_above_1400_bytes(self):
