@@ -53,7 +53,8 @@ class Play:
         answer = client.ask(client.hello(f'{user}{self.seed}', user, self.chance.random() < 0.5, will, password=password))
         if password == 'wrong':
             return answer, client.answer(), client.close()
-        client.messages = [one for one in client.settle() if not is_raised(one)]
+        # A server may keep or drop QoS 0 for an absent client. Without the proxy, Mosquitto 2.0.21 keeps a client's will.
+        client.messages = [one for one in client.settle() if one.qos > 0 and not is_raised(one)]
         replaced, self.clients[user], self.wills[user] = self.clients.get(user), client, will
         if replaced:
             replaced.close()
