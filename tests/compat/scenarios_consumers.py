@@ -229,7 +229,11 @@ def consumer_migration(p):
     p.note('a classic group is not described', described(p, group))
     p.note('consumer meets classic member', member.in_full()['error'])
     p.call('LeaveGroup', 2, group=group, member=joined['member'])
-    member.accept(1)
+
+    def is_stable():  # Apache Kafka may begin another assignment, which ends only with a later heartbeat.
+        member.accept(1)
+        return listed(p, group)[0]['state'] == 'Stable'
+    poll(is_stable)
     p.note('converted', [listed(p, group), offset_of(p, group, topic)])
     p.note('another kind of member', p.join(group, type='connect', **classic)['error'])
 
