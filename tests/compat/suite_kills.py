@@ -29,6 +29,12 @@ def knows_leaders(port, topic):
     return any(each['name'] == topic and all(one['leader'] >= 0 for one in each['partitions']) for each in listed)
 
 
+def names_controller(port):
+    with Connection(port) as broker:
+        answer = broker.call('Metadata', 10, topics=[])
+    return answer['controller'] in [each['id'] for each in answer['brokers']]
+
+
 class Client:
     """A writer and a reader, each a process whose output is kept."""
 
@@ -217,8 +223,14 @@ class Elections(Case):
                                  timeout_ms=30_000)
         self.assertEqual({each['error'] for each in answer['topics'][0]['partitions']}, {0, ELECTION_NOT_NEEDED})
         self.assertEqual(strangers(), [])
+        self.until(lambda: all(names_controller(self.target.brokers.base_port + index) for index in range(3)),
+                   'every broker to name a controller', 30)
+        # The tool allows itself 30 s, which Java can spend on loading its classes when the machine is busy.
+        settings = Path(self.target.data) / 'election.properties'
+        settings.write_text('default.api.timeout.ms=180000\nrequest.timeout.ms=90000\n')
         done = kafka.java('org.apache.kafka.tools.LeaderElectionCommand', '--bootstrap-server', self.target.bootstrap,
-                          '--election-type', 'preferred', '--topic', 'elections', '--partition', '0', timeout=120)
+                          '--command-config', str(settings), '--election-type', 'preferred', '--topic', 'elections',
+                          '--partition', '0', timeout=300)
         self.assertIn('Valid replica already elected for partitions', done.stdout)
 
 
