@@ -78,7 +78,8 @@ class Hostile(Case):
         for c in many: c.close()
 
     def test_frames_that_do_not_end(self):
-        many = []
+        def connections(): return self.metrics()['edgelog_broker_connections']
+        many, before = [], connections()
         for _ in range(500):
             many.append(socket.create_connection(('127.0.0.1', self.target.port)))
             many[-1].sendall(struct.pack('>i', 90 << 20) + b'\0' * 3000)
@@ -86,7 +87,8 @@ class Hostile(Case):
         for s in many: s.close()
         # The broker notices each close only when that frame gets its memory. Until all have had theirs, it closes
         # connections whose large frames arrive slowly, which would hit the next test.
-        self.until(lambda: self.metrics()['edgelog_broker_connection_memory_bytes'] < 90 << 20, 'the frames to be dropped', 300)
+        self.until(lambda: connections() <= before, 'the frames to be dropped', 300)
+        self.assertLess(self.metrics()['edgelog_broker_connection_memory_bytes'], 90 << 20)
 
     def test_many_topics_in_one_request(self):
         """Each is checked against all others in time that does not grow with their number."""
