@@ -4,9 +4,11 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "cloud-broker/group/types.h"
 #include "cloud-broker/server/caller.h"
+#include "common/base/assert.h"
 #include "common/base/bytes.h"
 #include "common/base/time.h"
 #include "common/port/clients.h"
@@ -30,6 +32,16 @@ struct Context {
   std::shared_ptr<const Amendment> amendment = {};  // from the API's rule (handlers/guard.h)
   At at;
   MutableBytes frame;  // the request; valid while its handler runs
+
+  // `change` gets the response just before it is sent, after the changes that were asked for earlier.
+  template <class Response, class Change>
+  void amend(Change change) {
+    ASSERT(Response::api.key == api->key);
+    amendment = std::make_shared<const Amendment>([earlier = amendment, change = std::move(change)](void* response) {
+      if (earlier) (*earlier)(response);
+      change(*static_cast<Response*>(response));
+    });
+  }
 
   // The same bytes as `view`, which points into the frame, to be stamped in place.
   MutableBytes writable(Bytes view) const {

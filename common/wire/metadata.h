@@ -89,6 +89,7 @@ struct MetadataResponse {
   std::vector<Topic> topics;
   std::int32_t cluster_authorized_operations = not_asked;
   ErrorCode error_code = ErrorCode::none;
+  std::vector<Uuid> padding;  // Only our broker sends this tag, and clients skip it.
   static void describe(auto& v, auto& m) {
     v.field(m.throttle_time_ms, since(3));
     v.field(m.brokers);
@@ -97,7 +98,7 @@ struct MetadataResponse {
     v.field(m.topics);
     v.field(m.cluster_authorized_operations, only(8, 10));
     v.field(m.error_code, since(13));
-    v.tags();
+    v.tags(tag(10'000, only(9, 9), m.padding));
   }
 };
 

@@ -25,6 +25,25 @@ class Topics(harness.TestCase):
                 apis = connection.call('ApiVersions', 3, software=software, software_version='2.8.0')['apis']
                 self.assertEqual([api['last'] >= 10 for api in apis if api['key'] == 3], [has_ids], software)
 
+    def test_an_answer_without_topic_ids_is_not_smaller(self):
+        with raw.Connection(int(self.stage().brokers.split(':')[1])) as connection:
+            def size(version):
+                connection.send('Metadata', version, topics=[{'name': f't{n}'} for n in range(100)], auto_create=False)
+                return len(connection.read_exactly(int.from_bytes(connection.read_exactly(4))))
+
+            self.assertGreaterEqual(size(9), size(10))
+
+    def test_a_query_reads_many_small_topics(self):
+        stage, names = self.stage(), [f'in{n}' for n in range(30)]
+        for name in names:
+            stage.topic(name)
+            stage.send(name, {'n': int(name[2:])})
+        stage.flush()
+        select = ' UNION ALL '.join(f'SELECT n FROM {name}' for name in names)
+        stage.query('out', select, *(f'from.{name} = {{ n = "integer" }}' for name in names))
+        instance, found = stage.start(), stage.results('out')
+        eventually(lambda: instance.must_run() or sorted(found.values('n')), list(range(30)))
+
     def test_the_program_survives_topics_that_return_at_once(self):
         stage = self.stage()
         names = [f'in{n}' for n in range(6)]

@@ -38,14 +38,6 @@ void Guard::deny(Operation operation, Resource resource, std::string_view name) 
   world_.audit.denied(context_.at.now, *context_.caller, {context_.api->name, operation, resource, name});
 }
 
-void Guard::add_amendment(Amendment amendment) {
-  context_.amendment = std::make_shared<const Amendment>(
-      [earlier = context_.amendment, amendment = std::move(amendment)](void* response) {
-        if (earlier) (*earlier)(response);
-        amendment(response);
-      });
-}
-
 ErrorCode denial_of(Resource resource) {
   switch (resource) {
     case Resource::topic: return ErrorCode::topic_authorization_failed;

@@ -53,11 +53,9 @@ class Guard {
     return false;
   }
 
-  // `change` gets the handler's response just before it is sent, after the changes that were asked for earlier.
   template <class Response, class Change>
   void amend(Change change) {
-    ASSERT(Response::api.key == context_.api->key);
-    add_amendment([change = std::move(change)](void* response) { change(*static_cast<Response*>(response)); });
+    context_.amend<Response>(std::move(change));
   }
 
   // Removes each item for which `denial` gives an answer. False: none is left, and the request has been answered.
@@ -88,8 +86,6 @@ class Guard {
   }
 
  private:
-  void add_amendment(Amendment amendment);
-
   World& world_;
   Context& context_;
   const Permit permit_;

@@ -135,10 +135,19 @@ void answer_known(World& world, std::vector<Wanted>& wanted, const std::shared_p
   }
 }
 
+// librdkafka parses an answer into four times its size. In version 9 that is too little for topics with short names
+// and at most one partition, so each topic gets as many bytes as its id takes in later versions. They are counted
+// last, because the client's rights add and remove topics.
+Context with_padding(Context context) {
+  if (context.version == 9)
+    context.amend<Response>([](Response& response) { response.padding.resize(response.topics.size()); });
+  return context;
+}
+
 }  // namespace
 
 void handle_metadata(World& world, const Context& context, const wire::MetadataRequest& request) {
-  const auto collected = collect<Response>(world, context);
+  const auto collected = collect<Response>(world, with_padding(context));
   const auto wanted = std::make_shared<std::vector<Wanted>>();
   const bool all = !request.topics || (context.version == 0 && request.topics->empty());
   if (all) {
