@@ -29,7 +29,7 @@ struct Context {
   std::int32_t correlation_id = 0;
   std::string client_id = {};
   std::shared_ptr<const Caller> caller;
-  std::shared_ptr<const Amendment> amendment = {};  // from the API's rule (handlers/guard.h)
+  std::shared_ptr<const Amendment> amendment = {};  // from the API's rule or its handler
   At at;
   MutableBytes frame;  // the request; valid while its handler runs
 

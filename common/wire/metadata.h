@@ -89,7 +89,7 @@ struct MetadataResponse {
   std::vector<Topic> topics;
   std::int32_t cluster_authorized_operations = not_asked;
   ErrorCode error_code = ErrorCode::none;
-  std::vector<Uuid> padding;  // Only our broker sends this tag, and clients skip it.
+  std::vector<Uuid> padding;  // A tag of our own, which clients skip. The broker's handler gives the reason.
   static void describe(auto& v, auto& m) {
     v.field(m.throttle_time_ms, since(3));
     v.field(m.brokers);

@@ -135,9 +135,9 @@ void answer_known(World& world, std::vector<Wanted>& wanted, const std::shared_p
   }
 }
 
-// librdkafka parses an answer into four times its size. In version 9 that is too little for topics with short names
-// and at most one partition, so each topic gets as many bytes as its id takes in later versions. They are counted
-// last, because the client's rights add and remove topics.
+// librdkafka parses an answer into a buffer of four times its size. In version 9 that is too little for topics with
+// short names and at most one partition, so each topic gets as many bytes as its id takes in later versions. The
+// topics are counted last, because the client's rights add and remove some.
 Context with_padding(Context context) {
   if (context.version == 9)
     context.amend<Response>([](Response& response) { response.padding.resize(response.topics.size()); });
