@@ -55,12 +55,20 @@ struct Golden {
   Version version;
 };
 
+// Kafka does not know the tag that pads our Metadata 9, so it must be read as empty.
+std::string expected_text(const AnyMessage& message, const Golden& golden) {
+  std::string text = golden.text;
+  if (message.api->key == metadata_api.key && !message.is_request && golden.version == 9)
+    text.insert(text.size() - 1, ", []");
+  return text;
+}
+
 void compare(const AnyMessage& message, const Golden& golden) {
   SCOPED_TRACE(title(message, golden.version) + " " + golden.hex);
   const Buffer bytes = from_hex(golden.hex);
   Image read;
   ASSERT_TRUE(message.again(bytes, golden.version, read));
-  EXPECT_EQ(read.text, golden.text);
+  EXPECT_EQ(read.text, expected_text(message, golden));
   if (golden.kind.ends_with('u')) return;  // it has a tag that we do not keep
   EXPECT_EQ(read.bytes, bytes);
 }
