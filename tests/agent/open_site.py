@@ -13,7 +13,8 @@ from procs import Process, find_mosquitto, port_answers, wait_until
 from tests.support import harness
 
 ELSEWHERE, WARNING = '192.0.2.1', 'without a user name'
-ENTER = ['unshare', '--net', '--map-root-user', 'sh', '-c',
+# Root needs no user namespace, and cannot make one in a chroot.
+ENTER = ['unshare', '--net', *([] if os.geteuid() == 0 else ['--map-root-user']), 'sh', '-c',
          f'PATH=$PATH:/usr/sbin; ip link set lo up && ip address add {ELSEWHERE}/32 dev lo && exec "$@"', 'sh']
 
 
