@@ -1,14 +1,16 @@
-"""A site that asks for its topics, with real processes. With --released DIR, also beside the programs of a release."""
+"""A site that asks for its topics, with real processes, also beside the programs of 0.3 or those of --released DIR."""
 import json
 
 import pytest
 from procs import metrics, ready
 
+from tests.broker.upgrading import build_release
 from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.installation import Installation, free_base_port
 
 AGENT, PATIENCE = 'site-1', 90
+RELEASE = '79aa7bc'  # 0.3 is the last release whose sites do not ask for their topics.
 
 
 class SiteCase(harness.TestCase):
@@ -85,12 +87,13 @@ class QuietSite(SiteCase):
 class BesideARelease(SiteCase):
     @classmethod
     def setUpClass(cls):
-        if not cls.args.released:
-            harness.skip('needs --released')
+        cls.released = cls.args.released or build_release(RELEASE, ('edgelog-agent', 'edgelog-gateway'))
+        if not cls.released:
+            harness.skip(f'needs {RELEASE} in git, or --released')
 
     def test_a_released_agent_gets_new_topics_from_a_new_gateway(self):
         self.stack.start()
-        self.start_agent(self.args.released)
+        self.start_agent(self.released)
         self.deliver('doors')
         self.until(lambda: self.of_gateway('heartbeats_total') > 4, 'the broadcast has only named topics by now')
         self.deliver('climate')
@@ -99,7 +102,7 @@ class BesideARelease(SiteCase):
         self.assertEqual(self.of_gateway('site_lists_total'), 0)
 
     def test_a_new_agent_follows_gateways_through_an_upgrade_and_back(self):
-        self.stack.gateways[0].command[0] = str(self.args.released / 'edgelog-gateway')
+        self.stack.gateways[0].command[0] = str(self.released / 'edgelog-gateway')
         self.stack.start()
         self.start_agent(self.bin)
         self.deliver('doors')
@@ -107,6 +110,6 @@ class BesideARelease(SiteCase):
         self.restart_gateway(self.bin)
         self.until(lambda: self.of_gateway('site_lists_total') > 0, 'the agent has a list of its own')
         self.deliver('climate')
-        self.restart_gateway(self.args.released)
+        self.restart_gateway(self.released)
         self.deliver('energy')
         self.assertEqual(self.agent_log().count('listening for the list'), 2)
