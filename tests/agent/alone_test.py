@@ -63,7 +63,7 @@ def test_real_clients_lose_nothing(stack, fault, request):
     log, hang = stack.data / fault / 'log', stack.data / fault / 'hang'
     synced.mkdir()
     site.agent.environment = {'LD_PRELOAD': str(options.bin.parent / 'tests/libsync_shim.so'), 'EDGELOG_SYNC_COPY': str(synced),
-                              'EDGELOG_SYNC_HANG': str(hang), 'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+                              'EDGELOG_SYNC_HANG': str(hang), 'ASAN_OPTIONS': harness.ASAN_WITH_PRELOAD}
     clients = [Process(name, command, stack.logs / f'{fault}-{name}.log', stdin=subprocess.PIPE)
                for name, command in real_clients(site.port).items()]
 

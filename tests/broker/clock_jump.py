@@ -75,7 +75,7 @@ def main() -> None:
         subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=JUMPING, text=True, check=True)
         broker = CloudBroker(args.bin, directory, 19092, 19292)
         broker.process.environment = {'LD_PRELOAD': str(library), 'JUMPED': str(jumped),
-                                      'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+                                      'ASAN_OPTIONS': harness.ASAN_WITH_PRELOAD}
         try:
             broker.start()
             check(broker, jumped)

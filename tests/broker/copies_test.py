@@ -9,6 +9,7 @@ from confluent_kafka.admin import AdminClient
 
 from tests.broker.clock_jump import JUMPING
 from tests.broker.disks_test import Brokers
+from tests.support import harness
 
 
 class OldBackup(Brokers):
@@ -16,7 +17,7 @@ class OldBackup(Brokers):
         super().setUp()
         library, jumped = self.folder / 'jumping.so', self.folder / 'jumped'
         subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=JUMPING, text=True, check=True)
-        self.wrapper = ['env', f'LD_PRELOAD={library}', f'JUMPED={jumped}', 'ASAN_OPTIONS=verify_asan_link_order=0']
+        self.wrapper = ['env', f'LD_PRELOAD={library}', f'JUMPED={jumped}', f'ASAN_OPTIONS={harness.ASAN_WITH_PRELOAD}']
         self.file, self.root = self.folder / 'server.backup', self.folder / 'root'
         self.root.mkdir()
         self.prepare(1)

@@ -148,7 +148,7 @@ class Overdue(Brokers):
     def test_a_restored_backup_keeps_its_events_until_one_command_erases_them(self):
         library, jumped = self.folder / 'jumping.so', self.folder / 'jumped'
         subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=JUMPING, text=True, check=True)
-        self.wrapper = ['env', f'LD_PRELOAD={library}', f'JUMPED={jumped}', 'ASAN_OPTIONS=verify_asan_link_order=0']
+        self.wrapper = ['env', f'LD_PRELOAD={library}', f'JUMPED={jumped}', f'ASAN_OPTIONS={harness.ASAN_WITH_PRELOAD}']
         self.prepare(3)
         self.launch(1, 2, 3)
         self.await_ready(1, 2, 3)

@@ -172,7 +172,7 @@ def hung_disk(cluster: Cluster) -> None:
     shim = Path(cluster.processes[0].command[0]).parents[1] / 'tests' / 'libsync_shim.so'
     for index, process in enumerate(cluster.processes):
         process.environment = {'LD_PRELOAD': str(shim), 'EDGELOG_SYNC_HANG': str(cluster.data / f'hang{index}'),
-                               'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+                               'ASAN_OPTIONS': harness.ASAN_WITH_PRELOAD}
     cluster.start().write()
     hung = cluster.leading()
     (cluster.data / f'hang{hung}').touch()

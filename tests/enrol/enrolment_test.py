@@ -192,7 +192,7 @@ class Case(unittest.TestCase):
         library = self.dir / 'clock.so'
         if not library.exists():
             subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=SHIFTED_CLOCK, text=True, check=True)
-        return {'LD_PRELOAD': str(library), 'SHIFT_S': str(int(seconds)), 'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+        return {'LD_PRELOAD': str(library), 'SHIFT_S': str(int(seconds)), 'ASAN_OPTIONS': harness.ASAN_WITH_PRELOAD}
 
     def assert_refused(self, done, reason):
         self.assertEqual(done.returncode, 2, done.stderr)

@@ -26,6 +26,8 @@ __all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'options', 'parser', 
 ROOT = Path(__file__).resolve().parents[2]
 # For Pythons that a test starts. Debian's packages come before any that pip has installed beside them.
 PYTHONPATH = f'{ROOT}:{ROOT}/deploy:/usr/lib/python3/dist-packages'
+# For a program with LD_PRELOAD. It keeps the options of ./run, so that a report of that program counts too.
+ASAN_WITH_PRELOAD = 'verify_asan_link_order=0:' + os.environ.get('ASAN_OPTIONS', '')
 
 Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
