@@ -1,6 +1,6 @@
 """Small requests that ask for much, and clients that behave badly, on a live broker: each is answered with an error
 or closed, its memory stays bounded, and others are served. Of cloud-broker only."""
-import socket, struct, unittest, urllib.request
+import contextlib, socket, struct, unittest, urllib.request
 from tests.compat.batches import batch
 from tests.compat.cases import Case
 from tests.compat.raw import Closed, Connection, uvarint
@@ -78,17 +78,18 @@ class Hostile(Case):
         for c in many: c.close()
 
     def test_frames_that_do_not_end(self):
-        def connections(): return self.metrics()['edgelog_broker_connections']
-        many, before = [], connections()
+        many = []
         for _ in range(500):
-            many.append(socket.create_connection(('127.0.0.1', self.target.port)))
+            many.append(socket.create_connection(('127.0.0.1', self.target.port), timeout=300))
             many[-1].sendall(struct.pack('>i', 90 << 20) + b'\0' * 3000)
         with Connection(self.target.port) as other: self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
-        for s in many: s.close()
+        for s in many:
+            with contextlib.suppress(OSError): s.shutdown(socket.SHUT_WR)  # The broker may have closed it already.
         # The broker notices each close only when that frame gets its memory. Until all have had theirs, it closes
         # connections whose large frames arrive slowly, which would hit the next test.
-        self.until(lambda: connections() <= before, 'the frames to be dropped', 300)
-        self.assertLess(self.metrics()['edgelog_broker_connection_memory_bytes'], 90 << 20)
+        for s in many:
+            with s, contextlib.suppress(ConnectionResetError): self.assertEqual(s.recv(1), b'')
+        self.until(lambda: self.metrics()['edgelog_broker_connection_memory_bytes'] < 90 << 20, 'their memory to be freed')
 
     def test_many_topics_in_one_request(self):
         """Each is checked against all others in time that does not grow with their number."""
