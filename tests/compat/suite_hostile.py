@@ -18,7 +18,9 @@ class Hostile(Case):
 
     def tearDown(self):
         # ThreadSanitizer takes several times the program's own memory, and up to a minute for a test's queued requests.
-        with open(f'/proc/{self.target.process.pid}/exe', 'rb') as f: allowance = 8 if b'__tsan_init' in f.read() else 1
+        # AddressSanitizer triples the peak, mostly because it keeps freed memory in quarantine.
+        with open(f'/proc/{self.target.process.pid}/exe', 'rb') as f: program = f.read()
+        allowance = 8 if b'__tsan_init' in program else 2 if b'__asan_init' in program else 1
         with Connection(self.target.port) as other:
             other.socket.settimeout(allowance * other.socket.gettimeout())
             self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
