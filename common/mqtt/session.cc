@@ -226,6 +226,8 @@ bool Session::handle(const Frame& frame, std::size_t missing_bytes) {
     if (!decode(frame, version_, packet)) return fail(fmt::format("it sent a malformed {}", name(frame.type)));
     act(packet);
   };
+  if ((frame.type == Type::suback || frame.type == Type::unsuback) && handlers_.subscriptions_changed)
+    handlers_.subscriptions_changed();
   switch (frame.type) {
     case Type::publish: {
       Publish packet;

@@ -57,6 +57,7 @@ struct SessionHandlers {
   std::function<void(bool kept)> subscribed;
   std::function<void(const Refusals&)> refused;  // whenever they change; a new connection has none
   std::function<void(std::uint64_t ticket, std::uint8_t reason)> published;
+  std::function<void()> subscriptions_changed;  // at each SUBACK and UNSUBACK, in order with the messages
 };
 
 // Why a connection is of no use any more.

@@ -45,6 +45,15 @@ class Trials(ManagedWorld):
         self.assert_nothing_lost()
         self.assertEqual(site.log().count('input site: connected'), 1)
 
+    def test_changed_filters_of_a_quiet_input_do_not_fail_the_next_trial(self):
+        site = self.site('a1').start()
+        self.until(site.ready, 'the input has subscribed')
+        self.write_fleet([site], OWN, own=RENAMES)
+        self.apply(0)
+        self.write_fleet([site], OWN, own=mapping())
+        self.apply(0, trial='12s')  # The agent waits ten seconds for its test message.
+        self.assertNotIn('delivers nothing', site.log())
+
     def test_an_input_comes_and_goes_and_http_follows_its_mapping(self):
         port = self.next_port()
         web = f'[[input]]\nname = "web"\nkind = "http"\nlisten = "127.0.0.1:{port}"\n'
@@ -166,6 +175,21 @@ class Stops(ManagedWorld):
         site.process.kill()
         site.start()
         self.assertEqual(site.report().get('running'), good)
+
+    def test_a_message_that_equals_the_last_one_that_waited_is_kept(self):
+        site = self.site('a1').start()
+        # A filter without a wildcard gets no test message, which would come between the two.
+        self.write_fleet([site], '[[input]]\nname = "site"\nfilters = ["events/doors/bell"]\n')
+        self.apply(0)
+        site.process.stop()
+        device = self.device()
+        self.publish(device, 'events/doors/bell', {'rings': True})
+        site.start()
+        self.until(site.ready, 'the input has subscribed')
+        self.publish(device, 'events/doors/bell', {'rings': True})
+        self.publish(device, 'events/doors/bell', {'rings': False})
+        self.until(lambda: ('a1/bell', {'rings': False}) in self.await_events('doors', 2), 'the last one has come')
+        self.assertEqual([value['rings'] for _, value in self.await_events('doors', 2)], [True, True, False])
 
     def test_a_renamed_input_gets_the_messages_that_waited_for_it(self):
         site = self.site('a1', managed=False).start()

@@ -54,6 +54,9 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
       test_timeout_(loop, [this] { evaluate_test(); }),
       test_again_(loop, [this] { send_test_messages(); }),
       snapshots_end_(loop, [this] { snapshots_ended(); }) {
+  const mqtt::SessionOptions session = session_options();
+  for (const mqtt::SessionOptions::Filter& filter : session.filters) copies_.add_filter(filter.text);
+  for (const std::string& former : session.former_filters) copies_.add_filter(former);
   driver_.add_input(identity_, *this);
 }
 
@@ -68,6 +71,7 @@ io::SessionLinkHandlers MqttInput::handlers() {
     evaluate_test();
   };
   out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) { published(ticket, reason); };
+  out.session.subscriptions_changed = [this] { copies_.subscriptions_changed(); };
   out.disconnected = [this](const std::string& why) { ended(why); };
   out.received = [this] { received(); };
   return out;
@@ -126,7 +130,7 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
   for (const std::string& text : wanted) {
     mqtt::SessionOptions::Filter filter = filter_for(text);
     filter.id = changes_;
-    session_.subscribe(filter);
+    subscribe(filter);
   }
   for (const std::string& filter : filters_)
     if (!listed(wanted, filter)) session_.unsubscribe(filter);
@@ -138,7 +142,12 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
 
 void MqttInput::subscribe_to_discovery() {
   if (filters_.empty()) return;
-  for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) session_.subscribe(filter);
+  for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) subscribe(filter);
+}
+
+void MqttInput::subscribe(const mqtt::SessionOptions::Filter& filter) {
+  copies_.add_filter(filter.text);
+  session_.subscribe(filter);
 }
 
 void MqttInput::received() {
@@ -153,7 +162,9 @@ void MqttInput::received() {
 bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (stopping_) return false;
   if (!options_.filters_change || arrival_of(packet) == Arrival::snapshot) return take(packet, payload_bytes);
-  if (!copies_.is_copy(packet) && !take(packet, payload_bytes)) return false;
+  // Test messages are all equal, and a second one does no harm.
+  const bool is_copy = copies_.is_copy(packet) && !is_test(packet.topic, as_text(packet.payload));
+  if (!is_copy && !take(packet, payload_bytes)) return false;
   copies_.passed(packet);
   return true;
 }

@@ -50,6 +50,7 @@ class MqttInput : public Inlet {
   std::vector<mqtt::SessionOptions::Filter> discovery_filters() const;
   io::SessionLinkHandlers handlers();
   void subscribe_to_discovery();
+  void subscribe(const mqtt::SessionOptions::Filter& filter);
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
