@@ -3,6 +3,7 @@
 A test file is named NAME_test.py, and pytest finds it by that name. Its classes derive from harness.TestCase."""
 import argparse
 import os
+import random
 import re
 import shlex
 import shutil
@@ -31,6 +32,7 @@ ASAN_WITH_PRELOAD = 'verify_asan_link_order=0:' + os.environ.get('ASAN_OPTIONS',
 
 Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
+OWN_PORTS = range(61_000, 65_500)  # By default Linux gives lower ones to programs that bind to any port, as agents do.
 LATEST_PORTS: deque[int] = deque(maxlen=1000)
 # Recorded buildings; docs/internals/testing.md says where to get them. A test that needs them skips if they are absent.
 SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
@@ -120,14 +122,15 @@ def segment_stats(data: Path) -> list[os.stat_result]:
 
 
 def free_port() -> int:
-    """The kernel may offer a port again while its server has not started, so this returns none of the latest again."""
-    while True:
-        with socket.socket() as probe:
-            probe.bind(('127.0.0.1', 0))
-            port = int(probe.getsockname()[1])
-        if port not in LATEST_PORTS:
+    """A port stays unbound until its server starts, so this returns none of the latest again."""
+    for port in random.SystemRandom().sample(OWN_PORTS, 100):
+        if port in LATEST_PORTS:
+            continue
+        with socket.socket() as probe, suppress(OSError):
+            probe.bind(('127.0.0.1', port))
             LATEST_PORTS.append(port)
             return port
+    raise OSError(f'found no free port from {OWN_PORTS[0]} to {OWN_PORTS[-1]} on 127.0.0.1')
 
 
 class TestCase(unittest.TestCase):
