@@ -66,6 +66,8 @@ class Site:
 
     def send(self, count, stream='doors'):
         if not self.process.running():
+            child = self.process.child
+            assert not child or child.stdin.closed, f'{self.name} exited with {child.returncode}\n{self.process.tail()}'
             self.process.start()
         self.process.write(*({'stream': stream, 'device': 'd', 'n': n} for n in range(self.sent, self.sent + count)))
         self.sent += count
