@@ -34,6 +34,8 @@ Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
 OWN_PORTS = range(61_000, 65_500)  # By default Linux gives lower ones to programs that bind to any port, as agents do.
 LATEST_PORTS: deque[int] = deque(maxlen=1000)
+PORT_CLAIMS: deque[socket.socket] = deque()
+MAX_PORT_CLAIMS = 200  # Each takes a file descriptor, of which a process may have only 1,024.
 # Recorded buildings; docs/internals/testing.md says where to get them. A test that needs them skips if they are absent.
 SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
 
@@ -121,10 +123,24 @@ def segment_stats(data: Path) -> list[os.stat_result]:
     return found
 
 
+def claim_port(port: int) -> bool:
+    """Keeps tests in other processes from choosing the port. The kernel frees the name when this process ends."""
+    claim = socket.socket(socket.AF_UNIX)
+    try:
+        claim.bind(f'\0edgelog-test-port-{port}')
+    except OSError:
+        claim.close()
+        return False
+    PORT_CLAIMS.append(claim)
+    if len(PORT_CLAIMS) > MAX_PORT_CLAIMS:
+        PORT_CLAIMS.popleft().close()
+    return True
+
+
 def free_port() -> int:
-    """A port stays unbound until its server starts, so this returns none of the latest again."""
+    """A port stays unbound until its server starts, so this returns none that any running test has chosen lately."""
     for port in random.SystemRandom().sample(OWN_PORTS, 100):
-        if port in LATEST_PORTS:
+        if port in LATEST_PORTS or not claim_port(port):
             continue
         with socket.socket() as probe, suppress(OSError):
             probe.bind(('127.0.0.1', port))
