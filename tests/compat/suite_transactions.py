@@ -200,8 +200,9 @@ class AllTransactions(Transactions):
         settings = Path(self.target.data) / 'streams.properties'
         settings.write_text(f'bootstrap.servers={self.target.bootstrap}\nprocessing.guarantee=exactly_once_v2\n'
                             f'state.dir={self.target.data}/streams\ncommit.interval.ms=1000\ntransaction.timeout.ms=60000\n')
-        smoke = [*JAVA, jars, '-Xmx384m', 'org.apache.kafka.streams.tests.StreamsSmokeTest', settings]
-        application, driver = self.start(*smoke, 'process'), self.start(*smoke, 'run')
+        java = [*JAVA, jars, '-Xmx384m']
+        application = self.start(*java, 'org.apache.kafka.streams.tests.StreamsSmokeTest', settings, 'process')
+        driver = self.start(*java, CLIENTS / 'SmokeDriver.java', self.target.bootstrap)
         for turn in range(self.kills):
             self.until(lambda: self.target.metric('edgelog_broker_open_transactions') or driver.poll() is not None,
                        'a transaction', 300)
