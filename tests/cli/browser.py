@@ -15,6 +15,7 @@ except ImportError:  # Only ./run test --full installs it, but every run discove
 
 FLAGS = ('--headless', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
          '--disable-component-update', '--disable-sync', '--disable-dev-shm-usage')
+SCRIPT_SECONDS = 600  # This only ends a script that hangs. axe-core computes for seconds, and other suites share the processor.
 
 
 def require_browser():
@@ -35,7 +36,7 @@ class Browser:
         options.add_experimental_option('prefs', {'download.default_directory': str(downloads or profile)})
         options.set_capability('goog:loggingPrefs', {'browser': 'SEVERE'})
         self.driver = webdriver.Chrome(service=Service(shutil.which('chromedriver')), options=options)
-        self.driver.set_script_timeout(SECONDS)
+        self.driver.set_script_timeout(SCRIPT_SECONDS)
         self.run = self.driver.execute_script
 
     def resize(self, width, theme='light'):
