@@ -49,17 +49,21 @@ void add_subscription_id(Properties& properties, std::uint32_t id) {
   insert_varint(properties.others, properties.others.size(), id);
 }
 
-std::uint32_t only_subscription_id(const Properties& properties) {
-  std::uint32_t id = 0;
+SubscriptionIds subscription_ids(const Properties& properties) {
+  SubscriptionIds ids;
   for (Reader reader(properties.others, Version::v5); !reader.rest_.empty();) {
     const std::uint32_t property = reader.varint();
-    if (property == subscription_id && id != 0) return 0;
     if (property == subscription_id)
-      id = reader.varint();
+      ids = {ids.count + 1, reader.varint()};
     else if (!reader.skip_value(property))
       break;
   }
-  return id;
+  return ids;
+}
+
+std::uint32_t only_subscription_id(const Properties& properties) {
+  const SubscriptionIds ids = subscription_ids(properties);
+  return ids.count == 1 ? ids.last : 0;
 }
 
 void finish_packet(Buffer& packet, std::size_t start, Type type, std::uint8_t flags, std::size_t more) {

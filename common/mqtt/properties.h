@@ -43,6 +43,10 @@ struct Properties {
   }
 };
 
+struct SubscriptionIds {
+  std::uint32_t count = 0, last = 0;
+};
+SubscriptionIds subscription_ids(const Properties& properties);
 void add_subscription_id(Properties& properties, std::uint32_t id);
 std::uint32_t only_subscription_id(const Properties& properties);  // 0: there are none, or several
 

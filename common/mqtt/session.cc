@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/mqtt/filter_ids.h"
+
 namespace edgelog::mqtt {
 namespace {
 
@@ -12,10 +14,6 @@ constexpr std::size_t packet_overhead_max = 160 << 10;  // header, topic, and pr
 constexpr std::size_t in_flight_default = 20;           // what a server of MQTT 3.1.1 takes is not told: Mosquitto's
 constexpr std::size_t kept_bytes_max = 1 << 20;         // of the send buffer, after a large packet
 constexpr std::uint8_t retain_handling_never = 2 << 4, retain_as_published = 1 << 3;
-// With Retain As Published, a snapshot and a new retained message have the same flag. So such a filter is subscribed to
-// twice, first for its snapshots and then for what follows, and the identifier tells them apart. Both need the option,
-// because Mosquitto 2.0 changes only QoS and identifier of a subscription that it has.
-constexpr std::uint32_t snapshot_id = 268'435'455, following_id = snapshot_id - 1;  // the largest that MQTT allows
 constexpr std::uint8_t unacceptable_version_3 = 0x01, unsupported_version_5 = 0x84;
 
 }  // namespace
@@ -115,8 +113,8 @@ void Session::send_subscribe(std::vector<std::string> wanted) {
     std::map<std::uint32_t, std::vector<std::string>> by_id;  // an identifier belongs to a whole SUBSCRIBE
     for (std::string& text : group) {
       const SessionOptions::Filter& filter = filters_.at(text);
-      const std::uint32_t id = !identifies_ ? 0 : filter.follows_retained ? snapshot_id : filter.id;
-      if (id == snapshot_id) awaiting_snapshots_.insert(text);
+      const std::uint32_t id = identifies_ && filter.identified ? filter_id(text) | snapshot_id_bit : 0;
+      if (id != 0 && filter.follows_retained) awaiting_snapshots_.insert(text);
       by_id[id].push_back(std::move(text));
     }
     for (auto& [id, texts] : by_id) send_subscribe(std::move(texts), id);
@@ -124,6 +122,9 @@ void Session::send_subscribe(std::vector<std::string> wanted) {
   subscriptions_answered();
 }
 
+// With Retain As Published, a snapshot and a new retained message have the same flag. So such a filter is subscribed to
+// twice, first for its snapshots and then for what follows, and the identifier tells them apart. Both need the option,
+// because Mosquitto 2.0 changes only QoS and identifier of a subscription that it has.
 void Session::send_subscribe(std::vector<std::string> group, std::uint32_t id) {
   Subscribe packet;
   packet.id = next_id();
@@ -131,9 +132,9 @@ void Session::send_subscribe(std::vector<std::string> group, std::uint32_t id) {
   for (const std::string& text : group) {
     const SessionOptions::Filter& filter = filters_.at(text);
     unsigned choice = static_cast<unsigned>(filter.qos);
-    const bool follows = identifies_ && filter.follows_retained;
+    const bool follows = id != 0 && filter.follows_retained;
     if (follows) choice |= retain_as_published;
-    if (version_ == Version::v5 && (!filter.retained || (follows && id != snapshot_id)))
+    if (version_ == Version::v5 && (!filter.retained || (follows && !is_snapshot_id(id))))
       choice |= retain_handling_never;
     packet.subscriptions.push_back({filter.text, static_cast<std::uint8_t>(choice)});
   }
@@ -141,19 +142,11 @@ void Session::send_subscribe(std::vector<std::string> group, std::uint32_t id) {
   asked_[packet.id] = std::move(group);
 }
 
-void Session::follow_snapshots(const std::vector<std::string>& granted) {
-  std::map<std::uint32_t, std::vector<std::string>> by_id;
-  for (const std::string& text : granted) {
-    const std::uint32_t id = filters_.at(text).id;
-    by_id[id == 0 ? following_id : id].push_back(text);
-  }
-  for (auto& [id, texts] : by_id) send_subscribe(std::move(texts), id);
-}
-
-// A server that gives its snapshots no identifier must not make them look new.
+// A server that gives its snapshots no identifier must not make them look new. Only a new message has several.
 bool Session::is_snapshot(const Publish& packet) const {
-  const std::uint32_t id = only_subscription_id(packet.properties);
-  return packet.retain && (id == 0 || id == snapshot_id);
+  if (!packet.retain) return false;
+  const SubscriptionIds ids = subscription_ids(packet.properties);
+  return ids.count == 0 || (ids.count == 1 && is_snapshot_id(ids.last));
 }
 
 void Session::subscriptions_answered() {
@@ -226,8 +219,6 @@ bool Session::handle(const Frame& frame, std::size_t missing_bytes) {
     if (!decode(frame, version_, packet)) return fail(fmt::format("it sent a malformed {}", name(frame.type)));
     act(packet);
   };
-  if ((frame.type == Type::suback || frame.type == Type::unsuback) && handlers_.subscriptions_changed)
-    handlers_.subscriptions_changed();
   switch (frame.type) {
     case Type::publish: {
       Publish packet;
@@ -294,10 +285,14 @@ void Session::on_connack(const Connack& packet) {
   if (const auto& assigned = packet.properties.assigned_client_id; assigned && options_.client_id.empty())
     options_.client_id = *assigned;
   phase_ = Phase::subscribing;
+  // The new filters come first, so that no message falls between them and the former ones. A server that ends the
+  // connection at a SUBSCRIBE may have a limit on subscriptions, and needs the room.
+  const bool needs_room = subscriptions_.is_careful();
+  if (!needs_room) send_subscribe(subscriptions_.filters());
   if (kept_)
     for (const auto& group : limits_.subscribe_packets(options_.former_filters, options_.former_filters.size()))
       send_unsubscribe(group);
-  send_subscribe(subscriptions_.filters());
+  if (needs_room) send_subscribe(subscriptions_.filters());
 }
 
 void Session::on_suback(const Suback& packet) {
@@ -305,17 +300,17 @@ void Session::on_suback(const Suback& packet) {
   if (!question) return;
   const std::vector<std::string>& asked = question.mapped();
   if (packet.reasons.size() != asked.size()) return fail("it answered another number of subscriptions");
-  std::vector<std::string> granted;
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto filter = filters_.find(asked[i]);
     const bool optional = filter != filters_.end() && filter->second.optional;
     const int reason = std::to_integer<int>(packet.reasons[i]);
     if (reason == 0 && filter != filters_.end() && filter->second.qos != Qos::at_most_once) weak_filter_ = asked[i];
     subscriptions_.answered(asked[i], optional ? 0 : reason);
-    if (awaiting_snapshots_.erase(asked[i]) > 0 && reason < reason_failed && filter != filters_.end())
-      granted.push_back(asked[i]);
+    const bool follows = awaiting_snapshots_.erase(asked[i]) > 0;
+    if (reason >= reason_failed || filter == filters_.end()) continue;
+    if (handlers_.granted) handlers_.granted(asked[i]);
+    if (follows) send_subscribe({asked[i]}, filter_id(asked[i]));
   }
-  follow_snapshots(granted);
   subscriptions_answered();
 }
 

@@ -29,10 +29,10 @@ struct SessionOptions {
   struct Filter {
     std::string text;
     Qos qos = Qos::at_least_once;
-    bool retained = false;  // the server also sends what it retains
-    bool optional = false;  // nobody is told that it was refused
-    std::uint32_t id = 0;   // its subscription identifier, if the server has those; 0: none
-    // With `retained`: new messages keep their RETAIN flag if tells_retained(), so ask is_snapshot() instead.
+    bool retained = false;    // the server also sends what it retains
+    bool optional = false;    // nobody is told that it was refused
+    bool identified = false;  // its messages carry its filter_id(), if the server has subscription identifiers
+    // With `retained` and `identified`: new messages keep their RETAIN flag if tells_retained(), so ask is_snapshot().
     bool follows_retained = false;
   };
   std::vector<Filter> filters;
@@ -57,7 +57,7 @@ struct SessionHandlers {
   std::function<void(bool kept)> subscribed;
   std::function<void(const Refusals&)> refused;  // whenever they change; a new connection has none
   std::function<void(std::uint64_t ticket, std::uint8_t reason)> published;
-  std::function<void()> subscriptions_changed;  // at each SUBACK and UNSUBACK, in order with the messages
+  std::function<void(const std::string& filter)> granted;  // at each SUBACK, in order with the messages
 };
 
 // Why a connection is of no use any more.
@@ -135,7 +135,6 @@ class Session {
   void connect();
   void send_subscribe(std::vector<std::string> wanted);
   void send_subscribe(std::vector<std::string> group, std::uint32_t id);
-  void follow_snapshots(const std::vector<std::string>& granted);
   void subscriptions_answered();
   void ping(Ping what);
   void on_pingresp();

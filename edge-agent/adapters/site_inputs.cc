@@ -80,8 +80,7 @@ io::MqttOptions SiteInputs::server_of(const Input& input, const InputConfig& con
 }
 
 void SiteInputs::open_subscriber(Input& input, const InputConfig& config) {
-  const MqttInputOptions options{server_of(input, config), input.filters, config.session_expiry,
-                                 config_.manage.enabled};
+  const MqttInputOptions options{server_of(input, config), input.filters, config.session_expiry};
   input.probe = std::make_unique<TopicProbe>(ports_.loop, options.server, input.intake);
   input.mqtt = std::make_unique<MqttInput>(ports_.loop, options, notes_, input.intake, ports_.driver);
   ports_.board.add(input.intake, input.mqtt.get());

@@ -88,6 +88,10 @@ Outcome Intake::deliver_subscribed(std::string_view topic, const Payload& payloa
   return outcome;
 }
 
+bool Intake::is_old_snapshot(std::string_view topic, Bytes payload, std::uint64_t subscriptions) const {
+  return judge_arrival(notes_, topic, payload, Arrival::snapshot, subscriptions).old;
+}
+
 void Intake::snapshots_ended(std::uint64_t subscriptions) {
   std::string entry = snapshots_complete(notes_, subscriptions);
   if (entry.empty()) return;

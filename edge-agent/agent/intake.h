@@ -68,6 +68,7 @@ class Intake {
   // The same for a subscriber. A snapshot is an event if its state has changed meanwhile: see retained_states.h.
   Outcome deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
                              std::uint64_t subscriptions);
+  bool is_old_snapshot(std::string_view topic, Bytes payload, std::uint64_t subscriptions) const;
   void snapshots_ended(std::uint64_t subscriptions);
   bool follows_all_retained() const { return notes_.values().size() + 1 < retained_topics_max; }
   // The payloads of one request, in one transaction with its receipt. If the receipt is known, they count as repeated.

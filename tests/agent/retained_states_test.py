@@ -60,6 +60,29 @@ class Retained(DeviceCase):
         self.agent.start()
         self.assertEqual(history(), later)
 
+    def test_a_message_that_fits_two_filters_is_stored_once(self):
+        def ring_twice(number, *flags):
+            for _ in range(2):
+                self.publish('events/doors/front', json.dumps({'n': number}), *flags)
+
+        def history():
+            return [value['n'] for _, value in self.stored('doors', 'events/doors/{}')]
+
+        ring_twice(1, '-r')
+        filters = 'filters = ["events/doors/+", "events/+/front"]'
+        self.start_site(f'[[input]]\nmapping = "json"\nport = {self.site_port}\n{filters}\n', ['doors'])
+        ring_twice(1, '-r', '-q', '1')
+        ring_twice(2)
+        self.assertEqual(history(), [1, 1, 2, 2])
+
+        self.assertEqual(self.agent.stop(60), 0)
+        ring_twice(3, '-q', '1')
+        ring_twice(4, '-r')  # Only the retained state outlasts the agent's absence.
+        self.agent.start()
+        self.await_ready()
+        ring_twice(4, '-r')
+        self.assertEqual(history(), [1, 1, 2, 2, 3, 3, 4, 4, 4])
+
     def test_a_detector_is_known_from_its_retained_discovery_also_after_a_restart(self):
         state = 'hall/binary_sensor/optical/state'
         self.publish('homeassistant/binary_sensor/hall/optical/config', json.dumps({'dev_cla': 'smoke', 'stat_t': state}), '-r')

@@ -1,58 +1,39 @@
 #pragma once
-// While an input's filters change, an old and a new one may both fit a topic. Mosquitto then sends the message once
-// for each, one copy right behind the other. Their subscription identifiers tell a copy from a second, equal message.
-#include <algorithm>
+// Two filters of an input may both fit a topic. Mosquitto then sends the message once for each, one copy right behind
+// the other. A message is a copy if it equals the one before, and comes by an overlapping filter that has not brought
+// that one yet. Its subscription identifier names the filter. Pure.
+#include <array>
 #include <cstdint>
 #include <set>
 #include <string>
-#include <string_view>
+#include <utility>
+#include <vector>
 
-#include "common/base/hash.h"
 #include "common/mqtt/packets.h"
-#include "edge-agent/agent/topic_pattern.h"
 
 namespace edgelog::agent {
 
 class MessageCopies {
  public:
-  bool is_copy(const mqtt::Publish& packet) const {
-    return !subscriptions_.empty() && !subscriptions_.contains(subscription_of(packet)) && digest(packet) == digest_ &&
-           fits_two_filters(packet.topic);
-  }
-  // Every message that has been dealt with, copies too.
-  void passed(const mqtt::Publish& packet) {
-    if (!is_copy(packet)) subscriptions_.clear();
-    subscriptions_.insert(subscription_of(packet));
-    digest_ = digest(packet);
-  }
-  // A new subscription cannot bring a copy of a message that came before it.
-  void subscribing(std::uint32_t id) {
-    if (!subscriptions_.empty()) subscriptions_.insert(id);
-  }
-  // The subscription that brought the last message may bring the next one under another identifier.
-  void subscriptions_changed() { subscriptions_.clear(); }
-  // A filter is never removed, because its messages may still wait at the server.
-  void add_filter(const std::string& filter) { filters_.insert(filter); }
+  // The server has, or had, all of these at the same time. None is forgotten, since its messages may still wait there.
+  void subscribed_together(const std::vector<std::string>& filters);
+  // A filter that is new to the server brings no copy of a message that came before its first SUBACK.
+  void adding(const std::string& filter);
+  void granted(const std::string& filter);
+
+  bool is_copy(const mqtt::Publish& packet) const;
+  // Call this for every message that has been dealt with, copies too.
+  void passed(const mqtt::Publish& packet);
 
  private:
-  // The identifiers alone prove no copy, since a SUBACK can overtake the messages that wait at the server.
-  bool fits_two_filters(std::string_view topic) const {
-    const auto may_fit = [&](const std::string& filter) {
-      return filter.starts_with("$share/") || filters_meet(filter, topic);
-    };
-    return std::ranges::count_if(filters_, may_fit) > 1;
-  }
-  static std::uint32_t subscription_of(const mqtt::Publish& packet) {
-    return mqtt::only_subscription_id(packet.properties);
-  }
-  // Not std::hash, which has only 32 bits on ARMv7: a collision would drop a message.
-  static std::uint64_t digest(const mqtt::Publish& packet) {
-    return 31 * fnv1a(packet.topic) + fnv1a(as_text(packet.payload));
-  }
+  struct LastMessage {
+    std::uint64_t digest = 0;
+    std::vector<std::uint32_t> filters;  // that have brought it, in their order, or never will
+  };
 
-  std::uint64_t digest_ = 0;               // of the last message
-  std::set<std::uint32_t> subscriptions_;  // that have brought it, or never will
-  std::set<std::string> filters_;
+  std::array<LastMessage, 2> last_;  // by QoS, since a message with QoS 0 can overtake a copy that waits
+  std::set<std::pair<std::uint32_t, std::uint32_t>> overlaps_;
+  std::set<std::string> adding_;
 };
 
 }  // namespace edgelog::agent

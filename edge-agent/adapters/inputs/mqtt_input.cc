@@ -54,9 +54,13 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
       test_timeout_(loop, [this] { evaluate_test(); }),
       test_again_(loop, [this] { send_test_messages(); }),
       snapshots_end_(loop, [this] { snapshots_ended(); }) {
-  const mqtt::SessionOptions session = session_options();
-  for (const mqtt::SessionOptions::Filter& filter : session.filters) copies_.add_filter(filter.text);
-  for (const std::string& former : session.former_filters) copies_.add_filter(former);
+  std::vector<std::string> old_and_new = filters_;
+  if (const SessionNote* before = notes_.find(identity_); before != nullptr && before->filters != filters_) {
+    old_and_new.insert(old_and_new.end(), before->filters.begin(), before->filters.end());
+    // The note may list filters that the server no longer has, so each one may be new there.
+    for (const std::string& filter : filters_) copies_.adding(filter);
+  }
+  copies_.subscribed_together(old_and_new);
   driver_.add_input(identity_, *this);
 }
 
@@ -71,14 +75,14 @@ io::SessionLinkHandlers MqttInput::handlers() {
     evaluate_test();
   };
   out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) { published(ticket, reason); };
-  out.session.subscriptions_changed = [this] { copies_.subscriptions_changed(); };
+  out.session.granted = [this](const std::string& filter) { copies_.granted(filter); };
   out.disconnected = [this](const std::string& why) { ended(why); };
   out.received = [this] { received(); };
   return out;
 }
 
 mqtt::SessionOptions::Filter MqttInput::filter_for(const std::string& text) const {
-  return {.text = text, .retained = true, .follows_retained = !intake_.mapping().snapshots};
+  return {.text = text, .retained = true, .identified = true, .follows_retained = !intake_.mapping().snapshots};
 }
 
 // Those that the input's own filters lack. They are optional, since an older access list does not allow them.
@@ -126,12 +130,13 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
                          [&](const std::string& filter) { return !listed(known->filters, filter); });
     notes_.put(identity_, std::move(note));
   }
-  copies_.subscribing(++changes_);
-  for (const std::string& text : wanted) {
-    mqtt::SessionOptions::Filter filter = filter_for(text);
-    filter.id = changes_;
-    subscribe(filter);
+  for (const std::string& filter : wanted) {
+    if (listed(filters_, filter)) continue;
+    filters_.push_back(filter);
+    copies_.adding(filter);
+    session_.subscribe(filter_for(filter));
   }
+  copies_.subscribed_together(filters_);
   for (const std::string& filter : filters_)
     if (!listed(wanted, filter)) session_.unsubscribe(filter);
   filters_ = std::move(wanted);
@@ -142,12 +147,7 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
 
 void MqttInput::subscribe_to_discovery() {
   if (filters_.empty()) return;
-  for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) subscribe(filter);
-}
-
-void MqttInput::subscribe(const mqtt::SessionOptions::Filter& filter) {
-  copies_.add_filter(filter.text);
-  session_.subscribe(filter);
+  for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) session_.subscribe(filter);
 }
 
 void MqttInput::received() {
@@ -160,12 +160,14 @@ void MqttInput::received() {
 
 // What cannot be taken now stays in the connection, and behind that at the server.
 bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
-  if (stopping_) return false;
-  if (!options_.filters_change || arrival_of(packet) == Arrival::snapshot) return take(packet, payload_bytes);
   // Test messages are all equal, and a second one does no harm.
   const bool is_copy = copies_.is_copy(packet) && !is_test(packet.topic, as_text(packet.payload));
-  if (!is_copy && !take(packet, payload_bytes)) return false;
-  copies_.passed(packet);
+  if (stopping_ && !is_copy) return false;  // The next run could not tell that a copy is one.
+  // An old snapshot was not published just now, so it has no copies. The intake still notes that the server retains it.
+  const bool is_old =
+      session_.is_snapshot(packet) && intake_.is_old_snapshot(packet.topic, packet.payload, subscriptions_digest());
+  if ((is_old || !is_copy) && !take(packet, payload_bytes)) return false;
+  if (is_copy || !is_old) copies_.passed(packet);
   return true;
 }
 

@@ -22,7 +22,6 @@ struct MqttInputOptions {
   io::MqttOptions server;
   std::vector<std::string> filters;  // empty: those of the mapping
   Duration session_expiry = seconds(86'400);
-  bool filters_change = false;  // subscribe_to() may be called, in this run or an earlier one
 };
 
 class MqttInput : public Inlet {
@@ -32,7 +31,7 @@ class MqttInput : public Inlet {
   void start();
   void stop();  // takes nothing more; what was taken is still acknowledged
   bool all_acknowledged() const { return session_.unacknowledged() == 0; }
-  // Changes the filters without ending the connection. A message that fits an old and a new one is taken once.
+  // Changes the filters without ending the connection. MessageCopies handles their overlap.
   void subscribe_to(const std::vector<std::string>& filters);
 
   void durable(std::uint64_t message) override;
@@ -50,7 +49,6 @@ class MqttInput : public Inlet {
   std::vector<mqtt::SessionOptions::Filter> discovery_filters() const;
   io::SessionLinkHandlers handlers();
   void subscribe_to_discovery();
-  void subscribe(const mqtt::SessionOptions::Filter& filter);
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
@@ -79,8 +77,7 @@ class MqttInput : public Inlet {
   io::Alarm test_timeout_, test_again_, snapshots_end_;
   WindowGuess window_;
   MessageCopies copies_;
-  std::uint32_t changes_ = 0;  // of the filters
-  std::uint64_t asked_ = 0;    // when the messages up to this one are durable, durable() is called
+  std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called
   bool stopping_ = false;
   // Messages to this client that show whether the server lets it read: by topic, the ticket.
   std::map<std::string, std::uint64_t, std::less<>> tests_;

@@ -60,10 +60,10 @@ struct Server {
     Connack connack;
     connack.session_present = session_kept;
     say(connack);
+    answer_subscribe({1, 0});
     if (session_kept) {
       EXPECT_EQ(next<Unsubscribe>().filters.at(0), "old/#");
     }
-    answer_subscribe({1, 0});
   }
   void answer_subscribe(std::vector<std::uint8_t> reasons) {
     const auto subscribe = next<Subscribe>();
@@ -97,7 +97,7 @@ TEST(Session, AsksTheServerToKeepItsSessionForADay) {
 TEST(Session, TellsSnapshotsFromNewRetainedMessagesByASecondSubscribe) {
   Server server;
   server.accept(false);
-  server.session->subscribe({.text = "states/#", .retained = true, .follows_retained = true});
+  server.session->subscribe({.text = "states/#", .retained = true, .identified = true, .follows_retained = true});
   // Grants the next SUBSCRIBE, and returns whether a retained message under it counts as a snapshot.
   const auto grant = [&](std::uint8_t options) {
     const auto subscribe = server.next<Subscribe>();
@@ -119,6 +119,9 @@ TEST(Session, TellsSnapshotsFromNewRetainedMessagesByASecondSubscribe) {
   Publish without_identifier;
   without_identifier.retain = true;
   EXPECT_TRUE(server.session->is_snapshot(without_identifier));
+  Publish of_two_filters = without_identifier;
+  for (const std::uint32_t id : {2U, 4U}) add_subscription_id(of_two_filters.properties, id);
+  EXPECT_FALSE(server.session->is_snapshot(of_two_filters));
 }
 
 TEST(Session, AcknowledgesInOrderAndOnlyWhatItIsToldTo) {

@@ -3,51 +3,70 @@
 #include <gtest/gtest.h>
 
 #include <initializer_list>
-#include <string>
+
+#include "common/mqtt/filter_ids.h"
 
 namespace edgelog::agent {
 namespace {
 
-// Delivers one message by each of these subscriptions, and returns how many deliveries count as no copy.
-int taken_of_one_message(MessageCopies& copies, std::initializer_list<std::uint32_t> subscriptions) {
-  int taken = 0;
-  for (const std::uint32_t id : subscriptions) {
-    mqtt::Publish packet;
-    packet.topic = "events/doors/bell";
-    mqtt::add_subscription_id(packet.properties, id);
-    taken += !copies.is_copy(packet);
-    copies.passed(packet);
+struct Copies : ::testing::Test {
+  // Delivers an equal message by each of these subscriptions, and returns how many deliveries count as no copy.
+  int taken(std::initializer_list<std::uint32_t> subscriptions, mqtt::Qos qos = mqtt::Qos::at_least_once) {
+    int count = 0;
+    for (const std::uint32_t id : subscriptions) {
+      mqtt::Publish packet;
+      packet.topic = "events/doors/bell";
+      packet.qos = qos;
+      mqtt::add_subscription_id(packet.properties, id);
+      count += !copies.is_copy(packet);
+      copies.passed(packet);
+    }
+    return count;
   }
-  return taken;
-}
 
-MessageCopies with_filters(const std::string& one, const std::string& other) {
   MessageCopies copies;
-  copies.add_filter(one);
-  copies.add_filter(other);
-  return copies;
+  std::uint32_t doors = mqtt::filter_id("events/doors/+"), all = mqtt::filter_id("events/#");
+};
+
+TEST_F(Copies, SubscribingAgainNeitherDropsNorDoublesAMessage) {
+  copies.subscribed_together({"events/#", "events/doors/+"});
+  EXPECT_EQ(taken({all, all | mqtt::snapshot_id_bit, all}), 3);
+  copies.granted("events/doors/+");
+  EXPECT_EQ(taken({doors | mqtt::snapshot_id_bit}), 0);
 }
 
-TEST(MessageCopies, AnEqualMessageCountsAfterItsSubscriptionHasGotAnotherIdentifier) {
-  MessageCopies copies = with_filters("events/#", "events/doors/+");
-  EXPECT_EQ(taken_of_one_message(copies, {1, 2}), 1);
-  copies.subscriptions_changed();
-  copies.subscribing(4);
-  EXPECT_EQ(taken_of_one_message(copies, {3}), 1);
+TEST_F(Copies, FiltersThatTheServerNeverHadTogetherBringNoCopies) {
+  copies.subscribed_together({"events/doors/+", "events/+/front"});
+  copies.subscribed_together({"events/#"});
+  EXPECT_EQ(taken({doors, all}), 2);
 }
 
-TEST(MessageCopies, ATopicThatFitsOneFilterHasNoCopies) {
-  MessageCopies copies = with_filters("events/lifts/+", "events/doors/+");
-  for (const std::uint32_t id : {1U, 2U, 3U}) EXPECT_EQ(taken_of_one_message(copies, {id}), 1);
+TEST_F(Copies, TheIdentifiersOfAnOlderAgentProveNoCopy) {
+  copies.subscribed_together({"events/#", "events/doors/+"});
+  EXPECT_EQ(taken({1, 2, all}), 3);
 }
 
-TEST(MessageCopies, EqualMessagesBeforeDuringAndAfterAChangeOfFiltersEachCountOnce) {
+TEST_F(Copies, AMessageWithQos0MayComeBetweenTwoCopies) {
+  copies.subscribed_together({"events/#", "events/doors/+"});
+  EXPECT_EQ(taken({doors}), 1);
+  EXPECT_EQ(taken({doors, all}, mqtt::Qos::at_most_once), 1);
+  EXPECT_EQ(taken({all}), 0);
+}
+
+TEST_F(Copies, ASharedFilterOverlapsToo) {
+  copies.subscribed_together({"$share/group/events/#", "events/doors/+"});
+  EXPECT_EQ(taken({doors, mqtt::filter_id("$share/group/events/#")}), 1);
+}
+
+TEST_F(Copies, EqualMessagesBeforeDuringAndAfterAChangeOfFiltersEachCountOnce) {
   for (const int during : {0, 1, 2}) {
-    MessageCopies copies = with_filters("events/#", "events/doors/+");
-    EXPECT_EQ(taken_of_one_message(copies, {1}), 1);
-    copies.subscribing(2);
-    for (int i = 0; i < during; ++i) EXPECT_EQ(taken_of_one_message(copies, {2, 1}), 1);
-    EXPECT_EQ(taken_of_one_message(copies, {2}), 1) << during << " messages while both filters fit";
+    copies = {};
+    copies.subscribed_together({"events/#", "events/doors/+"});
+    copies.adding("events/#");
+    EXPECT_EQ(taken({doors}), 1);
+    copies.granted("events/#");
+    for (int i = 0; i < during; ++i) EXPECT_EQ(taken({all, doors}), 1);
+    EXPECT_EQ(taken({all}), 1) << during << " messages while both filters fit";
   }
 }
 
