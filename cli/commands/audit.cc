@@ -6,6 +6,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/kafka/sites.h"
 #include "cli/kafka/topics.h"
 #include "cli/kafka/trail.h"
 #include "common/csv/writer.h"
@@ -97,8 +98,15 @@ Status enable_audit(Call& call) {
   TRY(call.await_cluster());
   const auto changed = enable_trail(call.cluster());
   if (!changed) return changed.error();
-  return call.done(fmt::format("The audit trail is enabled; the rights of {} changed", plural(*changed, "user")),
-                   {{"users", *changed}});
+  // `edgelog setup` runs this command after each upgrade, as an administrator.
+  const auto marked = mark_old_viewers(call.cluster());
+  if (!marked)
+    return Error{marked.error().code, fmt::format("the audit trail is enabled, but the viewers from 0.5 cannot be "
+                                                  "marked as upgraded: {}; repeat this command",
+                                                  marked.error().what)};
+  const std::int64_t users = *changed + *marked;
+  return call.done(fmt::format("The audit trail is enabled; the rights of {} changed", plural(users, "user")),
+                   {{"users", users}});
 }
 
 }  // namespace

@@ -177,7 +177,7 @@ std::vector<Command> user_commands() {
       {"from", "TIME", "an age (30d), a time (09:30, 2026-12-17T09:30:00Z) or start; default: start"},
       {"to", "TIME", "only entries before this"}, {"csv", "", "print a table for a spreadsheet"},
       {"semicolons", "", "with --csv: separate cells by semicolons"},
-      {"enable", "", "start the trail, and let consoles and lakes write it; brokers of 0.4 cannot return afterwards"}},
+      {"enable", "", "start the trail, and update the rights of older logins; brokers of 0.4 cannot return afterwards"}},
      {"--user caretaker-north --topic doors --from 30d", "--site amsterdam-west --from 7d", "--action download --csv > downloads.csv", "--enable"}},
   };
 }

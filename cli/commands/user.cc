@@ -195,11 +195,8 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
 // A misspelt site or topic is no error, since it may come later. Without `edgelog watch`, nobody may have recorded the
 // agents' sites yet, and a viewer must not depend on what they report later.
 Status record_sites_for(Cluster& cluster, const Scope& scope) {
-  const auto all =
-      Survey(cluster, {.fleet = true, .losses = false}, [](const std::string&, std::int64_t) { return true; }).take();
+  const auto all = survey_and_store_sites(cluster);
   TRY(all);
-  if (!all->site_register) return Error{Code::io, joined(all->unreadable)};
-  TRY(store_sites(cluster, *all->site_register));
   if (all->site_register->is_lost())
     tell("edgelog: warning: the record of the agents' sites is lost; see `edgelog site rebuild --dry-run`");
   else if (view_of(*all, scope).snapshot.buildings.empty())

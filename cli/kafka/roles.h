@@ -58,6 +58,10 @@ Result<Rights> rights_of(const Grant& grant);
 
 // A viewer has this right, so that no other rule lets it read over Kafka.
 inline const Right deny_all_topics{Resource::topic, "*", false, Operation::all, false};
+// On a viewer from 0.5, it shows that there has been a register of sites. It is a Deny rule, because 0.5 refuses to
+// change a viewer with an Allow that it does not know, and `user add --replace` keeps Deny rules.
+inline const Right register_mark{Resource::transactional_id, "edgelog.view.recorded", false, Operation::describe,
+                                 false};
 // Returns the scope that these rights hold, or nothing if they are not a viewer's.
 std::optional<Scope> scope_of(const Rights& rights);
 // Returns whether they allow anything besides a viewer's scope.

@@ -1,8 +1,10 @@
 #include "cli/kafka/sites.h"
 
 #include "cli/kafka/follower.h"
+#include "cli/kafka/survey.h"
 #include "cli/kafka/table_writer.h"
 #include "cli/kafka/users.h"
+#include "cli/model/format.h"
 #include "common/wire/describe_acls.h"
 
 namespace edgelog::cli {
@@ -24,7 +26,7 @@ Result<SiteViewers> find_site_viewers(Cluster& cluster) {
   const bool found = std::ranges::any_of(response->resources, [](const auto& resource) {
     const auto scope =
         scope_of({Right{Resource::transactional_id, resource.resource_name, false, Operation::describe}});
-    return scope && !scope->sites.empty();
+    return resource.resource_name == register_mark.name || (scope && !scope->sites.empty());
   });
   return found ? SiteViewers::some : SiteViewers::none;
 }
@@ -66,6 +68,31 @@ Status store_sites(Cluster& cluster, const SiteRegister& sites) {
   TableWriter alerts(cluster, alerts_topic);
   alerts.put(std::string(SiteRegister::mark_key), std::string(SiteRegister::mark_value));
   return alerts.flush();
+}
+
+Result<Snapshot> survey_and_store_sites(Cluster& cluster) {
+  auto all =
+      Survey(cluster, {.fleet = true, .losses = false}, [](const std::string&, std::int64_t) { return true; }).take();
+  TRY(all);
+  if (!all->site_register) return Error{Code::io, joined(all->unreadable)};
+  TRY(store_sites(cluster, *all->site_register));
+  return all;
+}
+
+Result<std::int64_t> mark_old_viewers(Cluster& cluster) {
+  auto users = read_users(cluster);
+  TRY(users);
+  std::erase_if(*users, [](const auto& entry) {
+    const auto scope = scope_of(entry.second.rights);
+    return !scope || !scope->sites.empty() || entry.second.rights.contains(register_mark);
+  });
+  // A mark that came before the register would make the upgrade look like a loss.
+  if (!users->empty()) TRY(survey_and_store_sites(cluster));
+  for (const auto& [name, user] : *users) {
+    TRY(change_user(cluster, name, {.before = user, .added = {register_mark}}));
+    TRY(await_user(cluster, name, [](const User& now) { return now.rights.contains(register_mark); }));
+  }
+  return std::int64_t{std::ssize(*users)};
 }
 
 Result<Viewers> read_viewers(Cluster& cluster) {

@@ -29,6 +29,12 @@ def report(agent, *, seen, online=True, received=0, sent=0, state='flowing', top
         **more})}
 
 
+def site_report(agent, site):
+    """A record of edgelog.sites in which the agent of report() names its site."""
+    return {'key': f'report/{agent}', 'value': json.dumps({
+        'v': 1, 'received_ms': now_ms(), 'report': {'version': '0.1.0', 'run': '1', 'site': site}})}
+
+
 class SharedInstallation(Installation):
     """It exists before the options are known, so that a file can import it."""
 
