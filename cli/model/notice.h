@@ -63,7 +63,7 @@ struct Notice {
   fleet::Labels labels = {};          // of the site, when it was first told
   bool open = true;
   std::int64_t ended_ms = unknown;
-  std::string ended_by = {};  // empty: it is over; otherwise "ack", "repeat" or "rule"
+  std::string ended_by = {};  // empty: it is over; otherwise "ack", "repeat", "rule", or for a fault "site"
   std::string acknowledged_by = {};
   std::int64_t id = 0, opened_id = 0;  // of its last change and its opening; 0: no destination is to hear of it yet
   AlarmFacts alarm = {};

@@ -102,8 +102,10 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   const Audience& audience = destination.audience;
   if (!is_free(line, destination)) return;
   News news = journal.news_for(audience);
-  const bool changed = !news.empty();
   const bool keeps_state = destination.format == Format::alertmanager;
+  // A fault that has only gained its site is not over.
+  if (!keeps_state) std::erase_if(news.resolved, [](const Notice& notice) { return notice.ended_by == "site"; });
+  const bool changed = !news.empty();
   // What is repeated must not keep the news from a receiver that has refused all of it together.
   if (keeps_state && io::boottime_now() >= line.repost_at && !(line.brief && changed)) {
     news.opened = journal.open_for(audience);

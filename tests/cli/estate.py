@@ -91,8 +91,6 @@ class Estate:
         self.agents = {}
         for name, device, person, degrees in (('north', 'lobby', 'Alice', 21.5), ('south', 'vault', 'Mallory', 77.5)):
             self.start_agent(name)
-            # A fault that opens before the log knows its agent belongs to no site, and here faults open after a second.
-            until(lambda name=name: name in self.run('agent', 'list', '--json').stdout, f'the log knows {name}')
             self.send(name, *({'stream': 'climate', 'device': device, 'temperature_c': degrees, 'n': n} for n in range(30)),
                       {'stream': 'climate', 'device': f'{device}-smoke', 'smoke': True},
                       {'stream': 'doors', 'device': f'{device}-door', 'event': 'forced', 'person': person},

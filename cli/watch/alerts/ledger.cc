@@ -28,7 +28,7 @@ void Ledger::update(const Observation& observation, const SiteFacts& facts, Now 
   Found found;
   for (const Finding& finding : observation.findings) found.try_emplace(fault_key(finding), &finding);
   adopt_earlier_records(found, facts);
-  weigh_suspects(found, observation, now);
+  weigh_suspects(found, observation, facts, now);
   time_absences(found, observation, now);
   updated_ms_ = now.steady_ms;
   const std::vector<Due> changes = waiting_changes(facts, now);
@@ -38,7 +38,7 @@ void Ledger::update(const Observation& observation, const SiteFacts& facts, Now 
   for (const auto& [key, waited_ms] : changes) {
     if (waited_ms < wait_ms_) continue;
     if (suspects_.contains(key))
-      open(key, id, facts);
+      open(key, id, facts, now);
     else
       resolve(key, id, now);
   }
@@ -68,8 +68,21 @@ void Ledger::adopt_earlier_records(const Found& found, const SiteFacts& facts) {
   for (const std::string& key : replaced) journal_.erase(key);
 }
 
+// An unknown agent has no site, and until its first report it is assumed to serve the site of its own name. A recorded
+// site never leaves the register, so its faults stay there when the agent moves.
+bool Ledger::may_open(const std::string& key, const Found& found, const SiteFacts& facts) const {
+  const Notice* notice = journal_.find(key);
+  if (!notice || !notice->open) return true;
+  const auto again = found.find(key);
+  if (again == found.end() || again->second->site.empty() || again->second->site == notice->site) return false;
+  for (const char* kind : {"register_lost", "unreadable"})  // The new site may be no more than the agent's claim.
+    if (found.contains(fault_key({kind, ""}))) return false;
+  return notice->site.empty() || (notice->site == notice->subject && !facts.sites.contains(notice->site));
+}
+
 // A site that is away for three minutes out of four must be reported, so a short return takes back only its own length.
-void Ledger::weigh_suspects(const Found& found, const Observation& observation, Now now) {
+void Ledger::weigh_suspects(const Found& found, const Observation& observation, const SiteFacts& facts, Now now) {
+  std::erase_if(suspects_, [&](const auto& entry) { return !may_open(entry.first, found, facts); });
   const std::int64_t passed_ms = now.steady_ms - updated_ms_.value_or(now.steady_ms);
   // A subject whose reason keeps changing is broken all the same, so a cause takes over from one that has just gone.
   std::map<std::string, Suspect> gone;
@@ -85,8 +98,7 @@ void Ledger::weigh_suspects(const Found& found, const Observation& observation, 
   }
   std::erase_if(suspects_, [](const auto& entry) { return !entry.second.found && entry.second.weight_ms <= 0; });
   for (const auto& [key, finding] : found) {
-    const Notice* notice = journal_.find(key);
-    if ((notice && notice->open) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
+    if (!may_open(key, found, facts) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
     if (!suspects_.contains(key))
       suspects_.emplace(key, Suspect{*finding, finding->since_ms > 0 ? finding->since_ms : now.wall_ms, 0, true});
     if (finding->kind == muted_kind) suspects_.at(key).weight_ms = 2 * wait_ms_;  // It is no passing fault.
@@ -132,12 +144,28 @@ bool Ledger::is_time_to_tell(const std::vector<Due>& changes, std::int64_t stead
   return !more_soon || longest_ms >= 2 * wait_ms_;
 }
 
-void Ledger::open(const std::string& key, std::int64_t id, const SiteFacts& facts) {
-  const Suspect& suspect = suspects_.at(key);
+void Ledger::open(const std::string& key, std::int64_t id, const SiteFacts& facts, Now now) {
+  Suspect& suspect = suspects_.at(key);
+  if (const Notice* earlier = journal_.find(key); earlier && earlier->open) {
+    suspect.since_ms = earlier->since_ms;
+    supersede(key, id, now);
+  }
   Notice& notice = journal_.notices()[key] = notice_of(suspect.finding, suspect.since_ms, id, facts);
   if (suspect.flaps) notice.note += notice.note.empty() ? "comes and goes" : "; comes and goes";
   journal_.store(key);
   suspects_.erase(key);
+}
+
+// Alertmanager knows an alert by its labels, and would keep the one without the site firing for a week.
+void Ledger::supersede(const std::string& key, std::int64_t id, Now now) {
+  const std::string copy_key = fmt::format("{}/{}", key, id);
+  Notice& copy = journal_.notices()[copy_key] = *journal_.find(key);
+  copy.open = false;
+  copy.id = id;
+  copy.opened_id = 0;  // Nobody is to be told that they missed it.
+  copy.ended_ms = now.wall_ms;
+  copy.ended_by = "site";
+  journal_.store(copy_key);
 }
 
 void Ledger::resolve(const std::string& key, std::int64_t id, Now now) {

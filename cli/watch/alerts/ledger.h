@@ -25,7 +25,8 @@ struct SiteFacts {
 class Ledger {
  public:
   // A fault opens once it was found for `wait_ms` longer than it was absent, and resolves once it was absent for
-  // `wait_ms` without a break. It does not open while its site is muted.
+  // `wait_ms` without a break. It does not open while its site is muted. One that opened before its agent's site was
+  // known opens again with that site, by the same rules.
   Ledger(Journal& journal, std::int64_t wait_ms) : journal_(journal), wait_ms_(wait_ms) {}
 
   void update(const Observation& observation, const SiteFacts& facts, Now now);
@@ -33,7 +34,7 @@ class Ledger {
   void name_device(const Finding& finding, const std::string& key);
 
  private:
-  // A finding that is not open yet.
+  // A finding that is not open yet, or not at its site.
   struct Suspect {
     Finding finding;
     std::int64_t since_ms;
@@ -48,11 +49,13 @@ class Ledger {
   using Found = std::map<std::string, const Finding*>;  // by the key of its record
 
   void adopt_earlier_records(const Found& found, const SiteFacts& facts);
-  void weigh_suspects(const Found& found, const Observation& observation, Now now);
+  bool may_open(const std::string& key, const Found& found, const SiteFacts& facts) const;
+  void weigh_suspects(const Found& found, const Observation& observation, const SiteFacts& facts, Now now);
   void time_absences(const Found& found, const Observation& observation, Now now);
   std::vector<Due> waiting_changes(const SiteFacts& facts, Now now) const;
   bool is_time_to_tell(const std::vector<Due>& changes, std::int64_t steady_ms) const;
-  void open(const std::string& key, std::int64_t id, const SiteFacts& facts);
+  void open(const std::string& key, std::int64_t id, const SiteFacts& facts, Now now);
+  void supersede(const std::string& key, std::int64_t id, Now now);
   void resolve(const std::string& key, std::int64_t id, Now now);
 
   Journal& journal_;

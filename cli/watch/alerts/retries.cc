@@ -8,7 +8,8 @@ namespace edgelog::cli {
 namespace {
 
 std::string alert_identity(const Notice& notice) {
-  return fmt::format("{}\n{}\n{}\n{}", notice.kind, notice.subject, notice.cause, labels_text(notice.labels));
+  return fmt::format("{}\n{}\n{}\n{}\n{}", notice.kind, notice.subject, notice.cause, notice.site,
+                     labels_text(notice.labels));
 }
 
 }  // namespace
