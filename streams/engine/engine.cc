@@ -186,17 +186,26 @@ void Engine::reach(std::size_t input, std::int64_t offset) {
   inputs_[input].position = std::max(position(input), offset);
 }
 
-void Engine::caught_up(std::size_t input, Millis time) { inputs_[input].time = std::max(inputs_[input].time, time); }
+void Engine::caught_up(std::size_t index, Millis time) {
+  Input& input = inputs_[index];
+  input.caught_up = std::max(input.caught_up, time);
+  input.time = std::max(input.time, time);
+}
 
 bool Engine::restoring() const {
   return std::any_of(inputs_.begin(), inputs_.end(),
                      [](const Input& input) { return input.position < input.saved.offset; });
 }
 
+// A backlog that does not fit would stop the query for good, whereas a window that closes early only gets late records.
+Millis Engine::time(std::size_t input) const {
+  return store_.half_full() ? inputs_[input].time : inputs_[input].complete_until();
+}
+
 Millis Engine::event_time() const {
-  Millis time = end_of_time;
-  for (const Input& input : inputs_) time = std::min({time, input.time, input.held_at});
-  return time;
+  Millis slowest = end_of_time;
+  for (std::size_t i = 0; i < inputs_.size(); ++i) slowest = std::min({slowest, time(i), inputs_[i].held_at});
+  return slowest;
 }
 
 Millis Engine::done() const { return std::max(done_, windows_ ? open_ : event_time()); }
@@ -213,6 +222,8 @@ Result<bool> Engine::close_next() {
     done_ = std::max(done_, first_unfinished);
     return false;
   }
+  const Millis needed = windows_.end_of(next) + query_.after;
+  for (const Input& input : inputs_) has_closed_early_ |= input.complete_until() < needed;
   TRY(evaluator_.run_window(store_, next));
   TRY(open_from(windows_.next(next)));
   TRY(make_room());

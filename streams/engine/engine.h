@@ -29,7 +29,7 @@ class Engine {
   // Everything is taken that the partition had at `time`.
   void caught_up(std::size_t input, Millis time);
   // No further window closes until a record or caught_up() tells the partition's time again.
-  void forget_time(std::size_t input) { inputs_[input].time = no_time; }
+  void forget_time(std::size_t input) { inputs_[input].time = inputs_[input].caught_up = no_time; }
   // The queries that write this partition have come no further than `time`. end_of_time: no query writes it.
   void hold_at(std::size_t input, Millis time) { inputs_[input].held_at = time; }
   // With `early`, before the first record: a result that the task has written earlier.
@@ -48,8 +48,11 @@ class Engine {
   Checkpoint checkpoint(std::size_t input) const;
   bool restoring() const;
   std::int64_t position(std::size_t input) const { return inputs_[input].position; }
-  Millis time(std::size_t input) const { return inputs_[input].time; }
+  // How far the partition has been read. If queries write it, its records tell that only while the store is half full.
+  Millis time(std::size_t input) const;
   Millis event_time() const;  // that all inputs have reached
+  // Whether a window has closed, for lack of room, before another query's results were known to be read.
+  bool has_closed_early() const { return has_closed_early_; }
   Millis open() const { return open_; }
   // All results before this time have been in the outbox, except corrections.
   Millis done() const;
@@ -67,8 +70,12 @@ class Engine {
   struct Input {
     Checkpoint saved;  // `offset` and `from` stay as they were at the start
     std::int64_t position = 0;
-    Millis time = no_time, held_at = end_of_time;
+    Millis time = no_time;  // of the newest record, or `caught_up` if that is later
+    Millis caught_up = no_time, held_at = end_of_time;
     std::deque<Need> needs = {};  // of the open windows; offsets and times ascend
+
+    // A query's results are not in time order: it takes its partitions in turns, or has a task for each.
+    Millis complete_until() const { return held_at == end_of_time ? time : caught_up; }  // S10
   };
   // A record on its way into the windows of each source that reads it.
   struct Arrival {
@@ -101,7 +108,7 @@ class Engine {
   Millis done_ = no_time;
   Millis next_preview_ = end_of_time, previewed_until_ = no_time;
   bool has_new_rows_ = false;  // since the last round of previews began
-  bool past_deleted_ = false;
+  bool past_deleted_ = false, has_closed_early_ = false;
   Ranges dirty_;
   Counts counts_;
   std::uint64_t before_start_ = 0;  // late records for the windows of an earlier name

@@ -56,10 +56,18 @@ Status WindowStore::relieve() {
   return written_.spill(scratch_);
 }
 
-bool WindowStore::piling_up() const {
+std::size_t WindowStore::overhead_bytes() const {
   std::size_t overhead = sessions_.overhead_bytes();
   for (const View& view : views_) overhead += view.overhead_bytes();
-  return scratch_.bytes() > query_.scratch / 32 || overhead > query_.memory / 8;
+  return overhead;
+}
+
+bool WindowStore::piling_up() const {
+  return scratch_.bytes() > query_.scratch / 32 || overhead_bytes() > query_.memory / 8 || half_full();
+}
+
+bool WindowStore::half_full() const {
+  return scratch_.bytes() > scratch_.capacity() / 2 || overhead_bytes() > query_.memory / 2;
 }
 
 std::size_t WindowStore::rows() const {

@@ -36,12 +36,15 @@ class WindowStore {
   Status relieve();
   // Whether so many rows wait that it is time to stop reading ahead.
   bool piling_up() const;
+  // Whether the rows take half of `memory`, of `scratch`, or of the room on the disk.
+  bool half_full() const;
 
   std::size_t rows() const;
   std::size_t scratch_bytes() const { return scratch_.bytes(); }
 
  private:
   std::size_t resident_bytes() const;  // without sessions
+  std::size_t overhead_bytes() const;  // that stay in memory when the rows are in scratch files
 
   const Query& query_;
   Scratch scratch_;

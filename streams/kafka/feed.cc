@@ -47,7 +47,7 @@ std::size_t Feed::index_of(const Place& place) const {
 Status Feed::step(Duration wait, const std::function<Status()>& between) {
   const bool hurry = merge_waits_for_probe();
   const bool probe_due = io::boottime_now() - probed_ >= (hurry ? probe_interval_for_merge : probe_interval);
-  if (probe_due || merge_) TRY(pace());
+  if (probe_due || merge_ || engine_.store().half_full()) TRY(pace());
   if (probe_due) {
     if (io::boottime_now() - followed_ >= probe_interval) follow_upstream();
     TRY(probe());
@@ -98,11 +98,16 @@ void Feed::advance() {
     Partition& partition = partitions_[input];
     const bool all_taken = !merge_ || merge_->empty(input);
     if (all_taken) engine_.reach(input, offset);
-    if (!partition.mark || offset < partition.mark->offset) continue;
-    if (merge_) merge_->complete(input, partition.mark->time);
-    if (all_taken) engine_.caught_up(input, std::min(partition.mark->time, partition.mark->written_until));
-    partition.mark.reset();
-    partition.caught_up |= all_taken;
+    std::optional<Mark>& mark = partition.fetched_mark;
+    if (partition.mark && offset >= partition.mark->offset) {
+      if (merge_) merge_->complete(input, partition.mark->time);
+      if (all_taken || !mark) mark = partition.mark;
+      partition.mark.reset();
+    }
+    if (!mark || engine_.position(input) < mark->offset) continue;
+    engine_.caught_up(input, std::min(mark->time, mark->written_until));
+    mark.reset();
+    partition.caught_up = true;
   }
 }
 

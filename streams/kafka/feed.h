@@ -41,6 +41,7 @@ class Feed {
   };
   struct Partition {
     std::optional<Mark> mark;
+    std::optional<Mark> fetched_mark;  // an earlier one, whose last records may still wait in the merge
     std::int64_t end = 0;
     std::int64_t probed_position = -1;
     Instant moved{};

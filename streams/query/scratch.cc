@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <system_error>
@@ -26,6 +28,7 @@ struct ScratchFile {
 namespace {
 
 constexpr std::size_t scratch_files_max = 64;
+constexpr std::size_t measure_interval_bytes = 1 << 20;
 
 Error scratch_error(const std::string& what) {
   const int code = errno;
@@ -63,6 +66,12 @@ Result<std::shared_ptr<ScratchFile>> Scratch::writable_file() {
   return file;
 }
 
+void Scratch::measure_capacity(const ScratchFile& file) {
+  struct statvfs disk = {};
+  if (::fstatvfs(file.descriptor, &disk) != 0 || disk.f_blocks == 0) return;  // A ramfs reports no size.
+  capacity_ = std::min<std::size_t>(bytes_max_, *bytes_ + disk.f_bavail * disk.f_frsize);
+}
+
 Status Scratch::spill(Bucket& bucket) {
   const std::size_t size = bucket.tail.size();
   if (size == 0) return Ok{};
@@ -73,6 +82,7 @@ Status Scratch::spill(Bucket& bucket) {
   const auto opened = writable_file();
   if (!opened) return opened.error();
   ScratchFile& file = **opened;
+  if (file.size == 0 || file.size % measure_interval_bytes + size >= measure_interval_bytes) measure_capacity(file);
   for (std::size_t done = 0; done < size;) {
     const ssize_t written =
         ::pwrite(file.descriptor, bucket.tail.data() + done, size - done, static_cast<off_t>(file.size + done));

@@ -1,5 +1,6 @@
 #include "streams/runtime/task.h"
 
+#include "common/base/log.h"
 #include "common/io/loop.h"
 #include "streams/kafka/resume.h"
 
@@ -121,6 +122,11 @@ Status Task::compute_windows() {
     progress_.select_time = io::boottime_now() - now;
     TRY(deliver());
   }
+  if (engine_->has_closed_early() && !std::exchange(warned_of_backlog_, true))
+    LOG(warning,
+        "{}: the backlog of another query's results takes half of `scratch`, of `memory` or of the free disk; closing "
+        "the oldest windows now, so some of their records may count as late; raise that limit to avoid this",
+        task_.name());
   return Ok{};
 }
 

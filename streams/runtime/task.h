@@ -68,7 +68,7 @@ class Task {
   std::string retention_problem_;
   bool is_read_ = false;  // by another query of the directory
   Uncommitted uncommitted_;
-  bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
+  bool windows_due_ = false, saw_late_ = false, has_worked_ = false, warned_of_backlog_ = false;
 };
 
 }  // namespace edgelog::streams
