@@ -140,13 +140,19 @@ void SiteInputs::stop() {
 }
 
 void SiteInputs::tend() {
-  for (Input& input : inputs_)
+  for (Input& input : inputs_) {
     if (input.probe) input.probe->tend(io::boottime_now());
-  inputs_.remove_if([](const Input& input) { return input.fate == Fate::closing && input.mqtt->all_acknowledged(); });
+    if (input.mqtt) input.mqtt->tend();
+  }
+  inputs_.remove_if([](const Input& input) {
+    return input.fate == Fate::closing && input.mqtt->all_acknowledged() && !input.mqtt->connected();
+  });
 }
 
 bool SiteInputs::idle() const {
-  return std::ranges::all_of(inputs_, [](const Input& input) { return !input.proxy || input.proxy->idle(); });
+  return std::ranges::all_of(inputs_, [](const Input& input) {
+    return (!input.proxy || input.proxy->idle()) && (!input.mqtt || !input.mqtt->connected());
+  });
 }
 
 const StdinInput* SiteInputs::stdin_input() const {

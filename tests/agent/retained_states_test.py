@@ -1,11 +1,12 @@
-"""What a subscribing agent makes of the messages that a real Mosquitto has retained. The rule itself is tested in
-tests/unit/edge-agent/adapters/retained_states_test.cc."""
+"""What a subscribing agent makes of the messages that a real Mosquitto has retained or queued. The rule for states is
+tested in tests/unit/edge-agent/adapters/retained_states_test.cc."""
 import json
 import subprocess
 
-from procs import find_mosquitto, port_answers, write_text
+from procs import find_mosquitto, metrics, port_answers, write_text
 
 from tests.agent.device_site import DeviceCase
+from tests.agent.mqtt_wire import Client, Message
 from tests.support import harness
 
 
@@ -13,7 +14,7 @@ class Retained(DeviceCase):
     def setUp(self):
         super().setUp()
         self.site_port, self.marks = harness.free_port(), 0
-        settings = f'listener {self.site_port} 127.0.0.1\nallow_anonymous true\n'
+        settings = f'listener {self.site_port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages 0\n'
         self.start('site', find_mosquitto(), '-c', write_text(self.folder / 'site.conf', settings))
         self.wait(lambda: port_answers(self.site_port), "the site's server listens")
 
@@ -31,6 +32,9 @@ class Retained(DeviceCase):
         self.publish(marker_topic.format(f'mark{self.marks}'), '{"n":1}', '-q', '1')
         events = self.await_events(topic, lambda found: any(f'mark{self.marks}' in key for key, _, _ in found), 'all is stored')
         return [(key, value) for key, value, _ in events if 'mark' not in key]
+
+    def messages_read(self):
+        return sum(value for name, value in metrics(self.admin).items() if 'input_messages_total' in name)
 
     def test_only_a_state_that_has_changed_is_stored(self):
         def leak(name, wet, *flags):
@@ -82,6 +86,23 @@ class Retained(DeviceCase):
         self.await_ready()
         ring_twice(4, '-r')
         self.assertEqual(history(), [1, 1, 2, 2, 3, 3, 4, 4, 4])
+
+    def test_a_stop_in_the_middle_of_a_backlog_doubles_nothing(self):
+        self.subscribe('json', 'doors')
+        numbers = list(range(60_000))
+        device = Client(self.site_port)
+        self.addCleanup(device.close)
+        device.ask(device.hello('door', ''))
+        self.assertEqual(self.agent.stop(60), 0)
+        for number in numbers:
+            device.ask(device.publish(Message('events/doors/front', json.dumps({'n': number}), 1)))
+        for _ in range(3):
+            self.agent.start()
+            self.wait(lambda: self.messages_read() > 0, 'the agent reads the backlog')
+            self.assertEqual(self.agent.stop(60), 0)
+        self.agent.start()
+        stored = [value['n'] for _, value in self.stored('doors', 'events/doors/{}')]
+        self.assertEqual((len(stored), len(set(stored))), (len(numbers), len(numbers)))
 
     def test_a_detector_is_known_from_its_retained_discovery_also_after_a_restart(self):
         state = 'hall/binary_sensor/optical/state'

@@ -9,6 +9,8 @@
 namespace edgelog::io {
 namespace {
 
+constexpr Duration leave_timeout = seconds(2);
+
 mqtt::SessionOptions with_login(mqtt::SessionOptions session, const MqttOptions& server) {
   session.client_id = server.client_id;
   session.user = server.user;
@@ -79,6 +81,15 @@ void SessionLink::close() {
   redial_.wake_at(never);
 }
 
+void SessionLink::leave() {
+  if (!session_.accepted()) return close();
+  closed_ = leaving_ = true;
+  session_.say_goodbye();
+  alarm_.wake_at(boottime_now() + leave_timeout);
+  link_.flush();
+  link_.read_on();  // The closed session discards what comes, and the server keeps it.
+}
+
 std::size_t SessionLink::receive(Bytes bytes) {
   const std::size_t used = session_.received(boottime_now(), bytes);
   if (closed_) return used;
@@ -109,6 +120,7 @@ void SessionLink::check_session() {
 }
 
 void SessionLink::lost(const std::string& reason) {
+  leaving_ = false;
   if (closed_) return;
   give_up_at_ = never;
   const bool accepted = session_.accepted();
@@ -131,6 +143,8 @@ void SessionLink::retry_later(const std::string& why, Culprit culprit) {
 }
 
 void SessionLink::on_alarm() {
+  leaving_ = false;
+  if (closed_) return link_.close();
   alarm_at_ = never;
   if (boottime_now() >= give_up_at_) {
     link_.close();

@@ -28,6 +28,10 @@ class SessionLink {
   void start();
   void resume() { link_.read_on(); }  // offers the message again that the owner could not take
   void close();                       // sends DISCONNECT; no handler runs afterwards
+  // Like close(), but gives the server a moment to end the connection. A socket that is closed while messages arrive
+  // answers with a reset, and the server then discards the acknowledgements that it has not read.
+  void leave();
+  bool leaving() const { return leaving_; }
   mqtt::Session& session() { return session_; }
   bool server_failed() const { return retry_.server_failed(); }
 
@@ -50,7 +54,7 @@ class SessionLink {
   Instant alarm_at_ = never, give_up_at_ = never, patient_until_{};
   enum class Progress : std::uint8_t { dialling, reached, subscribed } progress_ = Progress::dialling;
   std::string shortfall_;  // as it was logged last
-  bool closed_ = false;
+  bool closed_ = false, leaving_ = false;
 };
 
 }  // namespace edgelog::io

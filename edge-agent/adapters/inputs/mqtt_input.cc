@@ -118,6 +118,10 @@ void MqttInput::stop() {
   stopping_ = true;
 }
 
+void MqttInput::tend() {
+  if (stopping_ && all_acknowledged()) link_.leave();
+}
+
 void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
   std::vector<std::string> wanted;
   for (const std::string& filter : filters)

@@ -31,6 +31,8 @@ class MqttInput : public Inlet {
   void start();
   void stop();  // takes nothing more; what was taken is still acknowledged
   bool all_acknowledged() const { return session_.unacknowledged() == 0; }
+  void tend();  // after stop(), ends the connection once all is acknowledged
+  bool connected() const { return session_.accepted() || link_.leaving(); }
   // Changes the filters without ending the connection. MessageCopies handles their overlap.
   void subscribe_to(const std::vector<std::string>& filters);
 
