@@ -238,7 +238,8 @@ def enable_audit(config: Path, login: Path) -> None:
     try:
         run('edgelog', 'audit', '--enable', '--timeout', '2m')
     except SetupError as refusal:
-        say(f'The audit trail is not started. Run this command again once all brokers run this version.\n{refusal}')
+        say('`edgelog audit --enable` has not finished. It needs all brokers to run this version. Correct the cause below, '
+            f'and run this command again.\n{refusal}')
         return
     settings = machine.read_toml(config)
     if 'logins' not in settings and settings.get('kafka_config') == str(login):
