@@ -191,6 +191,10 @@ std::size_t ByteLink::unsent() const { return state_->out.size() - state_->sent;
 
 void ByteLink::flush() { state_->flush(); }
 
+void ByteLink::end_writing() {
+  if (state_->stream) state_->stream->end_writing();
+}
+
 bool ByteLink::paused() const { return state_->paused; }
 
 void ByteLink::pause() { state_->paused = true; }

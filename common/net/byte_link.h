@@ -53,6 +53,7 @@ class ByteLink {
   void send(Bytes bytes);
   std::size_t unsent() const;  // bytes that the system has not taken yet
   void flush();                // writes now what can be written: before close()
+  void end_writing();          // as in Stream; call it once nothing is unsent
 
   // While paused nothing is read, so that TCP slows the other side down.
   void pause();

@@ -32,6 +32,8 @@ class Stream {
   virtual Moved write(std::span<const Bytes> pieces) = 0;
   // Sends TCP's delayed ACK now. A peer with Nagle's algorithm would hold its next bytes for 40 ms.
   virtual void acknowledge() {}
+  // The peer reads the end of the stream behind what was written, and can still write.
+  virtual void end_writing() {}
   // Why it ended, where more is known than that.
   virtual std::string problem() const { return {}; }
   // A read ended by a reset or another error of the network, and not because the peer closed the connection.

@@ -1,5 +1,7 @@
 #pragma once
 // The plain TCP stream. Included by the adapters of common/net only, since it shows Asio.
+#include <sys/socket.h>
+
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <span>
@@ -18,6 +20,7 @@ class TcpStream final : public Stream {
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override;
+  void end_writing() override { ::shutdown(descriptor(), SHUT_WR); }
   bool broken() const override { return broken_; }
   int descriptor() { return socket_.native_handle(); }
 

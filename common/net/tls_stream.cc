@@ -44,6 +44,7 @@ class TlsStream final : public Stream {
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override { tcp_->acknowledge(); }
+  void end_writing() override { tcp_->end_writing(); }
   std::string problem() const override { return problem_; }
   bool broken() const override { return broken_; }
   bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }

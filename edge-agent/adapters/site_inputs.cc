@@ -143,6 +143,7 @@ void SiteInputs::tend() {
   for (Input& input : inputs_) {
     if (input.probe) input.probe->tend(io::boottime_now());
     if (input.mqtt) input.mqtt->tend();
+    if (input.proxy) input.proxy->leave();
   }
   inputs_.remove_if([](const Input& input) {
     return input.fate == Fate::closing && input.mqtt->all_acknowledged() && !input.mqtt->connected();
@@ -151,7 +152,8 @@ void SiteInputs::tend() {
 
 bool SiteInputs::idle() const {
   return std::ranges::all_of(inputs_, [](const Input& input) {
-    return (!input.proxy || input.proxy->idle()) && (!input.mqtt || !input.mqtt->connected());
+    return (!input.proxy || input.proxy->has_left()) && (!input.socket || input.socket->idle()) &&
+           (!input.mqtt || !input.mqtt->connected());
   });
 }
 

@@ -9,7 +9,7 @@
 namespace edgelog::io {
 namespace {
 
-constexpr Duration leave_timeout = seconds(2);
+constexpr Duration leave_timeout = seconds(4);
 
 mqtt::SessionOptions with_login(mqtt::SessionOptions session, const MqttOptions& server) {
   session.client_id = server.client_id;
@@ -143,7 +143,9 @@ void SessionLink::retry_later(const std::string& why, Culprit culprit) {
 }
 
 void SessionLink::on_alarm() {
-  leaving_ = false;
+  if (std::exchange(leaving_, false))
+    LOG(warning, "{}: the server has not ended the connection in time; it may send its last messages again",
+        address_of(server_));
   if (closed_) return link_.close();
   alarm_at_ = never;
   if (boottime_now() >= give_up_at_) {

@@ -17,6 +17,7 @@ constexpr std::size_t proxy_unsent_max = 256 << 10;  // to one side of a connect
 constexpr std::size_t proxy_stalled_max = 4 << 10;   // of packets that wait for the server: likewise
 constexpr std::size_t proxy_strangers_max = 1024;    // connections that have not logged in at an OwnServer
 constexpr Duration proxy_tend_period = seconds(2);
+constexpr Duration proxy_reading_time = seconds(2);  // that a stop gives a device for its last acknowledgement
 
 // Everything by which a server may recognise a client. Only the same login may replace a connection unchecked.
 std::string login_of(const mqtt::Connect& hello) {
@@ -118,7 +119,7 @@ struct MqttProxy::Connection {
                     alarm_at = never;
                     proxy.mark(number);
                   }};
-  Instant alarm_at = never;
+  Instant alarm_at = never, reads_until{};
   ProxyStore::ClientRef client;                  // once the server accepted it
   std::string login;                             // in newest_
   std::uint64_t predecessor = 0, successor = 0;  // connections with the same login
@@ -197,6 +198,25 @@ bool MqttProxy::idle() const {
   return store_.idle() && std::all_of(connections_.begin(), connections_.end(), [](const auto& entry) {
            const Connection& c = *entry.second;
            return !c.client || (c.client->in_flight.idle() && !c.session.waits_for_server());
+         });
+}
+
+void MqttProxy::leave() {
+  if (!stopping_) return;
+  work();
+  leaving_ = leaving_ || idle();
+  if (!leaving_) return;
+  for (const auto& [number, c] : connections_) {
+    c->server.pause();
+    write_now(c->device, c->session.take_for_device());
+    if (c->device.unsent() == 0) c->device.end_writing();
+    c->device.read_on();
+  }
+}
+
+bool MqttProxy::has_left() const {
+  return leaving_ && std::ranges::all_of(connections_, [now = io::boottime_now()](const auto& entry) {
+           return entry.second->session.device_gone() || now >= entry.second->reads_until;
          });
 }
 
@@ -292,6 +312,7 @@ void MqttProxy::work_soon() {
 
 void MqttProxy::work() {
   work_posted_.reset();
+  if (leaving_) return;  // A device that closes now must not cause its will.
   const auto marked = std::exchange(marked_, {});
   const auto each = [&](void (MqttProxy::*step)(Connection&)) {
     for (const std::uint64_t number : marked)
@@ -385,7 +406,9 @@ void MqttProxy::resume() {
 
 void MqttProxy::durable(std::uint64_t round) {
   store_.durable(round, [this](std::uint64_t number, Bytes acks) {
-    connections_.at(number)->session.acknowledge(acks);
+    Connection& c = *connections_.at(number);
+    c.session.acknowledge(acks);
+    c.reads_until = io::boottime_now() + proxy_reading_time;
     mark(number);
   });
   if (own_) own_->durable(round);

@@ -50,6 +50,10 @@ class MqttProxy : public Inlet {
   std::uint16_t port() const { return listener_.port(); }
   void stop();        // the port is closed, and nothing more is taken
   bool idle() const;  // everything that was taken is durable, and acknowledged
+  // Call it repeatedly after stop(). Once idle, it lets the devices close first: one whose write fails would discard
+  // the acknowledgements that it has not read, and send those events again.
+  void leave();
+  bool has_left() const;
 
   void durable(std::uint64_t round) override;
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
@@ -109,7 +113,7 @@ class MqttProxy : public Inlet {
   MqttProxyCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
   std::string problem_, server_problem_, tls_problem_;
-  bool stopping_ = false, probing_ = false, unreachable_ = false, server_spoke_5_ = false;
+  bool stopping_ = false, leaving_ = false, probing_ = false, unreachable_ = false, server_spoke_5_ = false;
   bool warned_of_version_ = false, warned_of_stranger_ = false;
 };
 

@@ -1,9 +1,12 @@
 #include "edge-agent/adapters/inputs/socket_input.h"
 
 #include <fmt/format.h>
+#include <poll.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
@@ -24,6 +27,11 @@ constexpr std::size_t chunk_bytes = 16 << 10;
 constexpr Duration accept_pause = milliseconds(500);
 constexpr int ticket_bits = 40;  // of lines; above them the connection's number
 
+bool has_socket_event(local::socket& socket, decltype(pollfd::events) event) {
+  pollfd watched{socket.native_handle(), event, 0};
+  return ::poll(&watched, 1, 0) > 0 && (watched.revents & event) != 0;
+}
+
 }  // namespace
 
 struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
@@ -36,6 +44,7 @@ struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
     std::array<char, chunk_bytes> chunk;
     bool reading = false, ended = false, writing = false;
     bool takes_answers = true;
+    bool cut_off = false;                  // by a stop, so its sender will repeat an incomplete last line
     std::uint64_t asked = 0, durable = 0;  // lines
     std::string waiting, leaving;          // the newest answer, and what is being written
   };
@@ -56,6 +65,8 @@ struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
   std::map<std::uint64_t, Ref> connections;
 
   void accept();
+  void adopt(local::socket socket);
+  void end_reading(const Ref& c);
   void read(const Ref& c);
   void advance(const Ref& c);
   void answer(const Ref& c, std::string_view line);
@@ -70,15 +81,24 @@ void SocketInput::State::accept() {
     LOG(warning, "{}: {} senders are connected; further ones wait until one leaves", path, connections_max);
   if (at_limit) return;
   acceptor.async_accept([self = shared_from_this()](boost::system::error_code error, local::socket socket) {
-    if (error == asio::error::operation_aborted || !self->acceptor.is_open()) return;
-    if (!error) {
-      auto c = std::make_shared<Connection>(self->next_number++, std::move(socket), self->intake);
-      self->connections.emplace(c->number, c);
-      self->read(c);
-    }
+    if (self->owner == nullptr) return;
+    if (!error) self->adopt(std::move(socket));
+    if (!self->acceptor.is_open()) return;
     if (error) return self->again.wake_at(io::boottime_now() + accept_pause);
     self->accept();
   });
+}
+
+void SocketInput::State::adopt(local::socket socket) {
+  const auto c = std::make_shared<Connection>(next_number++, std::move(socket), intake);
+  connections.emplace(c->number, c);
+  if (!acceptor.is_open()) end_reading(c);
+  read(c);
+}
+
+void SocketInput::State::end_reading(const Ref& c) {
+  c->cut_off = !has_socket_event(c->socket, POLLRDHUP);
+  ::shutdown(c->socket.native_handle(), SHUT_RD);
 }
 
 void SocketInput::State::read(const Ref& c) {
@@ -97,7 +117,7 @@ void SocketInput::State::read(const Ref& c) {
 // What was fed is delivered as far as the driver takes it; the next bytes are read when all of it is.
 void SocketInput::State::advance(const Ref& c) {
   const std::uint64_t refused = c->feed.tally().refused;
-  const bool done = c->ended ? c->feed.finish() : c->feed.go_on();
+  const bool done = c->ended && !c->cut_off ? c->feed.finish() : c->feed.go_on();
   driver.settle();
   if (c->feed.lines() > c->asked) {
     c->asked = c->feed.lines();
@@ -155,6 +175,7 @@ SocketInput::SocketInput(io::Loop& loop, std::string path, Intake& intake, Drive
 SocketInput::~SocketInput() {
   state_->driver.remove_input(state_->intake.options().identity);
   stop();
+  while (!state_->connections.empty()) state_->close(State::Ref(state_->connections.begin()->second));
   state_->owner = nullptr;
 }
 
@@ -178,13 +199,26 @@ Status SocketInput::start() {
 }
 
 void SocketInput::stop() {
-  boost::system::error_code ignored;
-  if (!state_->acceptor.is_open()) return;
-  state_->acceptor.close(ignored);
-  state_->again.wake_at(never);
-  unlink(state_->path.c_str());
-  for (const auto& [number, c] : state_->connections) c->socket.close(ignored);
-  state_->connections.clear();
+  State& s = *state_;
+  if (!s.acceptor.is_open()) return;
+  s.again.wake_at(never);
+  unlink(s.path.c_str());
+  // The senders that still wait for their turn may have written and closed already.
+  boost::system::error_code error;
+  s.acceptor.non_blocking(true, error);
+  while (!error) {
+    local::socket waiting = s.acceptor.accept(error);
+    if (!error) s.adopt(std::move(waiting));
+  }
+  s.acceptor.close(error);
+  for (const auto& [number, c] : s.connections) s.end_reading(c);
+}
+
+bool SocketInput::idle() const {
+  return std::ranges::all_of(state_->connections, [](const auto& entry) {
+    State::Connection& c = *entry.second;
+    return !c.reading && c.durable >= c.asked && !(c.writing && has_socket_event(c.socket, POLLOUT));
+  });
 }
 
 void SocketInput::durable(std::uint64_t ticket) {

@@ -15,7 +15,9 @@ class SocketInput : public Inlet {
   ~SocketInput() override;
   // Replaces a socket file that nobody listens on. Code::exists: somebody does.
   Status start();
-  void stop();  // takes nothing more
+  // Further writes of the senders fail. What they have written is still stored and answered.
+  void stop();
+  bool idle() const;  // after stop(): that is done, as far as the log has room and the senders read
 
   void durable(std::uint64_t ticket) override;
   void confirm(std::string_view, std::string_view, std::int64_t) override {}
