@@ -186,6 +186,7 @@ class AgentProcess {
     if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
     // A heartbeat or a poll during the stop tells the gateway that the site is back.
     if (stopping_) uplink_->say_goodbye();
+    if (stopping_ && (!commands_ || commands_->idle())) inputs_->leave_devices();
     if (stopping_ && is_quiet()) acknowledgements_->remove();
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
     ticker_.wake_at(now + (stopping_ ? milliseconds(20) : refresh_period));

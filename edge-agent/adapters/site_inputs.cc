@@ -143,11 +143,15 @@ void SiteInputs::tend() {
   for (Input& input : inputs_) {
     if (input.probe) input.probe->tend(io::boottime_now());
     if (input.mqtt) input.mqtt->tend();
-    if (input.proxy) input.proxy->leave();
   }
   inputs_.remove_if([](const Input& input) {
     return input.fate == Fate::closing && input.mqtt->all_acknowledged() && !input.mqtt->connected();
   });
+}
+
+void SiteInputs::leave_devices() {
+  for (Input& input : inputs_)
+    if (input.proxy) input.proxy->leave();
 }
 
 bool SiteInputs::idle() const {

@@ -30,8 +30,9 @@ class SiteInputs {
 
   void open(std::vector<InputConfig> inputs, const InputRows& rows);
   Status start();
-  void stop();  // they take nothing more
-  void tend();  // about once a second
+  void stop();           // they take nothing more
+  void tend();           // about once a second
+  void leave_devices();  // Call it repeatedly after stop(), once no command needs the proxies any more.
   bool idle() const;
   const StdinInput* stdin_input() const;
   const Intake* intake(std::string_view name) const;

@@ -68,7 +68,9 @@ struct MqttProxy::Connection {
       if (server.paused()) proxy.mark(number);
     };
     out.closed = [this](const std::string& why) {
-      if (why.starts_with(not_encrypted)) proxy.fault(*this, fmt::format("has {} (this port takes TLS only)", why));
+      // OpenSSL 3 answers the end of a stream without close_notify with an alert.
+      if (why.starts_with(not_encrypted) && !proxy.leaving_)
+        proxy.fault(*this, fmt::format("has {} (this port takes TLS only)", why));
       session.device_closed();
       proxy.mark(number);
     };
@@ -202,7 +204,6 @@ bool MqttProxy::idle() const {
 }
 
 void MqttProxy::leave() {
-  if (!stopping_) return;
   work();
   leaving_ = leaving_ || idle();
   if (!leaving_) return;

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/io/process.h"
 
 namespace edgelog::agent {
 namespace {
@@ -175,6 +176,8 @@ SocketInput::SocketInput(io::Loop& loop, std::string path, Intake& intake, Drive
 SocketInput::~SocketInput() {
   state_->driver.remove_input(state_->intake.options().identity);
   stop();
+  if (std::ranges::any_of(state_->connections, [](const auto& entry) { return !entry.second->feed.idle(); }))
+    LOG(warning, "{}: stopping while a stream is full; the lines that wait for room are not stored", state_->path);
   while (!state_->connections.empty()) state_->close(State::Ref(state_->connections.begin()->second));
   state_->owner = nullptr;
 }
@@ -204,12 +207,15 @@ void SocketInput::stop() {
   s.again.wake_at(never);
   unlink(s.path.c_str());
   // The senders that still wait for their turn may have written and closed already.
+  io::raise_open_files_limit();
   boost::system::error_code error;
   s.acceptor.non_blocking(true, error);
   while (!error) {
     local::socket waiting = s.acceptor.accept(error);
     if (!error) s.adopt(std::move(waiting));
   }
+  if (error != asio::error::would_block)
+    LOG(warning, "{}: cannot accept all waiting senders ({}); their lines are not stored", s.path, error.message());
   s.acceptor.close(error);
   for (const auto& [number, c] : s.connections) s.end_reading(c);
 }
