@@ -36,7 +36,7 @@ Sessions::Run& Sessions::run_for(std::string_view group, Millis time) {
     run.end = other->second.end;
     run.bucket.absorb(other->second.bucket);
     run.rows += other->second.rows;
-    run.revised |= other->second.revised;
+    run.has_retraction |= other->second.has_retraction;
     overhead_ -= overhead_of_run(group);
   }
   return run;
@@ -48,8 +48,8 @@ Status Sessions::add(const StoredRow& row) {
   resident_ -= run.bucket.tail.size();
   row.pack_into(run.bucket.tail);
   resident_ += run.bucket.tail.size();
-  run.revised |= static_cast<bool>(row.revision);
-  any_revised_ |= run.revised;
+  run.has_retraction |= row.revision.retracted;
+  if (run.has_retraction) longest_with_retraction_ = std::max(longest_with_retraction_, run.end - run.start);
   ++run.rows;
   ++rows_;
   if (overhead_ <= query_.memory) return Ok{};
@@ -58,13 +58,13 @@ Status Sessions::add(const StoredRow& row) {
 
 Status Sessions::read(Millis window, const TakeRow& take) const {
   const Millis end = query_.windows.end_of(window);
-  // After retractions, a run that ends later may have a session that ends here.
-  const Millis last_end = any_revised_ ? query_.session.cut.first_from(end) : end;
+  // After retractions, a run that ends later may have a session that ends here. A correction keeps its time.
+  const Millis last_end = std::min(end + longest_with_retraction_, query_.session.cut.first_from(end));
   RowSorter sorter(query_);
   for (auto entry = by_end_.lower_bound({window, nullptr}); entry != by_end_.end() && entry->first < last_end;
        ++entry) {
     const Run& run = *entry->second;
-    if (run.end >= end && (!run.revised || run.start >= end)) continue;
+    if (run.end >= end && (!run.has_retraction || run.start >= end)) continue;
     TRY(run.bucket.read([&](std::string_view& rest) { return sorter.add(StoredRow::unpack_from(rest)); }));
     TRY(sorter.drain([&](std::span<const StoredRow> rows) { return pass_on(rows, window, take); }));
   }

@@ -23,6 +23,7 @@ class Sessions {
   Status spill(Scratch& scratch);
 
   std::size_t rows() const { return rows_; }
+  std::size_t resident_bytes() const { return resident_; }
   std::size_t overhead_bytes() const { return overhead_; }
 
  private:
@@ -32,7 +33,7 @@ class Sessions {
     Millis start = 0, end = 0;
     Bucket bucket = {};
     std::size_t rows = 0;
-    bool revised = false;
+    bool has_retraction = false;
   };
   using Runs = std::map<std::pair<std::string, Millis>, Run>;  // by group and start
 
@@ -42,7 +43,7 @@ class Sessions {
   const Query& query_;
   Runs runs_;
   std::set<std::pair<Millis, const Run*>> by_end_;
-  bool any_revised_ = false;
+  Millis longest_with_retraction_ = 0;  // of all runs so far
   std::size_t rows_ = 0, resident_ = 0;
   std::size_t overhead_ = 0;  // bytes that cannot be spilled
 };
