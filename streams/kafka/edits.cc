@@ -99,8 +99,9 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
   return Error{Code::invalid,
                fmt::format("{0}: topic {1} has results of the query {2}, and under a new name they would all count "
                            "twice; name the file {2}.toml again, give it a new topic in `to`, or continue after them "
-                           "with start = \"{3}\"",
-                           query_.path, query_.to, name, text::format_iso8601(WallMillis{next}))};
+                           "with start = \"{3}\"; once it runs from there, run `edgelog group delete {4}`, or queries "
+                           "that read {1} keep waiting for {2}",
+                           query_.path, query_.to, name, text::format_iso8601(WallMillis{next}), offsets_group(name))};
 }
 
 // A late record may have arrived after the earlier name stopped, and before the first record from `start` on.

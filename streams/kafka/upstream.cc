@@ -119,7 +119,7 @@ std::string Upstream::problem() const {
                            writer.error);
       return fmt::format(
           "its windows wait for the query {}, which writes topic {} and does not advance; if that query "
-          "is gone for good, remove its file and delete the group {}",
+          "is gone for good or runs under a new name, remove its old file and run `edgelog group delete {}`",
           name, topic, offsets_group(name));
     }
   return {};

@@ -1,7 +1,10 @@
 """A query with windows over a backlog of another query's results, which are not in time order."""
 
+import re
+
 from tests.streams import live
 from tests.streams.stage import eventually, now
+from tests.support import harness
 
 MINUTE, WINDOWS = 60_000, 300
 WINDOW = 'window = "1m"\nlate = "1d"'  # Corrections from cached rows come sooner.
@@ -80,3 +83,23 @@ class Backlog(live.TestCase):
         eventually(self.stage.results('sums').final, self.each_window(100))
         self.assertNotIn('scratch', self.instance.json('/queries/sums')['last_error'])
         self.assertTrue(self.has_warned())
+
+    def test_readers_follow_a_renamed_writer_after_the_steps_in_its_message(self):
+        self.stage.query('mid', SUM, FROM_RAW, 'window = "1s"', 'wait = "1s"')
+        self.stage.query('sums', 'SELECT sum(n) AS n FROM mid', 'from.mid = { n = "integer" }', 'window = "1s"')
+        self.stage.send('raw', {'n': 1}, self.starts[0])
+        instance, sums = self.stage.start(), self.stage.results('sums')
+        eventually(lambda: sums.values('n'), [1])
+        renamed = (self.stage.dir / 'mid.toml').rename(self.stage.dir / 'renamed.toml')
+        instance.reload()
+        steps = r'(start = "\S+").*`edgelog group delete (\S+)`'
+        start, group = harness.until(
+            lambda: re.search(steps, instance.json('/queries/renamed').get('reason', '')), 'the refusal', 240, pause=0.2
+        ).groups()
+        renamed.write_text(f'{renamed.read_text()}\n{start}')
+        instance.reload()
+        self.stage.send('raw', {'n': 2}, now())
+        mid = self.stage.results('mid')
+        eventually(lambda: mid.values('n'), [1, 2])
+        self.stage.delete_group(group)
+        eventually(lambda: sums.values('n'), [1, 2])
