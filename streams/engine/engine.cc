@@ -172,13 +172,17 @@ Result<Millis> Engine::mark_dirty(Range windows) {
   return windows.from;
 }
 
+Status Engine::drop_oldest_closed() {
+  return keep_from(std::min(windows_.next(store_.next_with_rows(kept_from_)), open_));
+}
+
 // Closed windows go first: their rows only save reading the log again. With a margin that reading is long, so they stay
 // while the scratch files have room.
 Status Engine::make_room() {
+  while (kept_from_ < open_ && store_.half_full_in_memory()) TRY(drop_oldest_closed());
   if (!store_.crowded()) return Ok{};
   const bool worth_keeping = looks_back_ && store_.scratch_bytes() < query_.scratch / 4;
-  while (!worth_keeping && store_.crowded() && kept_from_ < open_)
-    TRY(keep_from(std::min(windows_.next(store_.next_with_rows(kept_from_)), open_)));
+  while (!worth_keeping && store_.crowded() && kept_from_ < open_) TRY(drop_oldest_closed());
   return store_.relieve();
 }
 
@@ -206,6 +210,23 @@ Millis Engine::event_time() const {
   Millis slowest = end_of_time;
   for (std::size_t i = 0; i < inputs_.size(); ++i) slowest = std::min({slowest, time(i), inputs_[i].held_at});
   return slowest;
+}
+
+// A pause discards prefetched records, so a partition may run two windows ahead while there is room.
+Millis Engine::read_until() const {
+  const Millis delay = query_.wait + query_.after;
+  if (!store_.half_full()) return event_time() + delay + 2 * windows_.size;
+  return windows_.end_of(windows_.first_containing(event_time() - delay)) + delay;
+}
+
+std::vector<bool> Engine::wanted_inputs() const {
+  std::vector<bool> wanted(inputs_.size(), true);
+  if (!windows_ || !store_.piling_up()) return wanted;
+  const bool restores = restoring();
+  const Millis until = read_until();
+  for (std::size_t i = 0; i < inputs_.size(); ++i)
+    wanted[i] = restores ? position(i) < inputs_[i].saved.offset : time(i) < until;  // S11
+  return wanted;
 }
 
 Millis Engine::done() const { return std::max(done_, windows_ ? open_ : event_time()); }

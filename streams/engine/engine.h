@@ -51,6 +51,8 @@ class Engine {
   // How far the partition has been read. If queries write it, its records tell that only while the store is half full.
   Millis time(std::size_t input) const;
   Millis event_time() const;  // that all inputs have reached
+  // False for each partition that should pause, because its rows would only wait for those of the others.
+  std::vector<bool> wanted_inputs() const;
   // Whether a window has closed, for lack of room, before another query's results were known to be read.
   bool has_closed_early() const { return has_closed_early_; }
   Millis open() const { return open_; }
@@ -94,6 +96,8 @@ class Engine {
   Status skip_deleted_windows(Millis first_unfinished);
   Status open_from(Millis window);
   Status keep_from(Millis window);
+  Millis read_until() const;
+  Status drop_oldest_closed();
   Status make_room();
 
   Evaluator& evaluator_;

@@ -8,6 +8,7 @@ namespace edgelog::streams {
 WindowStore::WindowStore(const Query& query, const std::string& directory)
     : query_(query), scratch_(directory, query.scratch), sessions_(query) {
   for (std::size_t source = 0; source < query.sources.size(); ++source) views_.emplace_back(query, source);
+  scratch_.measure_capacity();
 }
 
 Status WindowStore::add(Millis pane, const StoredRow& row, bool started) {
@@ -32,6 +33,7 @@ Millis WindowStore::next_to_run(Millis from) const {
 }
 
 Status WindowStore::drop_before(Millis window) {
+  if (half_full()) scratch_.measure_capacity();  // The disk may have room again, and no spill may come to tell.
   if (window <= first_window_) return Ok{};
   first_window_ = window;
   panes_.erase(panes_.begin(), panes_.lower_bound(window));
@@ -62,12 +64,16 @@ std::size_t WindowStore::overhead_bytes() const {
   return overhead;
 }
 
+// A spill moves all rows at once, so they must fit either into memory or into the scratch files.
+std::size_t WindowStore::room_bytes() const { return std::max(scratch_.capacity(), query_.resident_bytes_max()); }
+
 bool WindowStore::piling_up() const {
-  return scratch_.bytes() > query_.scratch / 32 || overhead_bytes() > query_.memory / 8 || half_full();
+  return scratch_.bytes() > scratch_.capacity() / 32 || overhead_bytes() > query_.memory / 8 || half_full();
 }
 
 bool WindowStore::half_full() const {
-  return scratch_.bytes() > scratch_.capacity() / 2 || overhead_bytes() > query_.memory / 2;
+  const std::size_t bytes = scratch_.bytes() + resident_bytes() + sessions_.resident_bytes();
+  return bytes > room_bytes() / 2 || overhead_bytes() > query_.memory / 2;
 }
 
 std::size_t WindowStore::rows() const {

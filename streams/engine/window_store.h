@@ -38,6 +38,8 @@ class WindowStore {
   bool piling_up() const;
   // Whether the rows take half of `memory`, of `scratch`, or of the room on the disk.
   bool half_full() const;
+  // Whether the rows in memory alone make the store half full, because the scratch files have so little room.
+  bool half_full_in_memory() const { return resident_bytes() > room_bytes() / 2; }
 
   std::size_t rows() const;
   std::size_t scratch_bytes() const { return scratch_.bytes(); }
@@ -45,6 +47,7 @@ class WindowStore {
  private:
   std::size_t resident_bytes() const;  // without sessions
   std::size_t overhead_bytes() const;  // that stay in memory when the rows are in scratch files
+  std::size_t room_bytes() const;
 
   const Query& query_;
   Scratch scratch_;

@@ -47,7 +47,7 @@ std::size_t Feed::index_of(const Place& place) const {
 Status Feed::step(Duration wait, const std::function<Status()>& between) {
   const bool hurry = merge_waits_for_probe();
   const bool probe_due = io::boottime_now() - probed_ >= (hurry ? probe_interval_for_merge : probe_interval);
-  if (probe_due || merge_ || engine_.store().half_full()) TRY(pace());
+  if (probe_due || merge_ || engine_.restoring() || engine_.store().half_full()) TRY(pace());
   if (probe_due) {
     if (io::boottime_now() - followed_ >= probe_interval) follow_upstream();
     TRY(probe());
@@ -169,14 +169,11 @@ Status Feed::check_topics_exist() {
 
 // Windows close with the slowest partition. When rows pile up, those that are far ahead of it pause.
 Status Feed::pace() {
-  const Query& query = task_.query;
-  const bool piling_up = engine_.store().piling_up() && !engine_.restoring();
-  const Millis limit =
-      piling_up ? engine_.event_time() + query.wait + query.after + 2 * query.windows.size : end_of_time;
+  const std::vector<bool> needed = engine_.wanted_inputs();
   std::vector<std::pair<Place, std::int64_t>> wanted;
   bool changed = false;
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
-    const bool reading = merge_ ? merge_->wants(i, partitions_[i].reading) : engine_.time(i) <= limit;
+    const bool reading = merge_ ? merge_->wants(i, partitions_[i].reading) : needed[i];
     changed |= std::exchange(partitions_[i].reading, reading) != reading;
     if (reading)
       wanted.emplace_back(task_.inputs[i], fetched(i));

@@ -66,9 +66,9 @@ Result<std::shared_ptr<ScratchFile>> Scratch::writable_file() {
   return file;
 }
 
-void Scratch::measure_capacity(const ScratchFile& file) {
+void Scratch::measure_capacity() {
   struct statvfs disk = {};
-  if (::fstatvfs(file.descriptor, &disk) != 0 || disk.f_blocks == 0) return;  // A ramfs reports no size.
+  if (::statvfs(directory_.c_str(), &disk) != 0 || disk.f_blocks == 0) return;  // A ramfs reports no size.
   capacity_ = std::min<std::size_t>(bytes_max_, *bytes_ + disk.f_bavail * disk.f_frsize);
 }
 
@@ -82,7 +82,7 @@ Status Scratch::spill(Bucket& bucket) {
   const auto opened = writable_file();
   if (!opened) return opened.error();
   ScratchFile& file = **opened;
-  if (file.size == 0 || file.size % measure_interval_bytes + size >= measure_interval_bytes) measure_capacity(file);
+  if (file.size == 0 || file.size % measure_interval_bytes + size >= measure_interval_bytes) measure_capacity();
   for (std::size_t done = 0; done < size;) {
     const ssize_t written =
         ::pwrite(file.descriptor, bucket.tail.data() + done, size - done, static_cast<off_t>(file.size + done));

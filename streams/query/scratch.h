@@ -60,12 +60,12 @@ class Scratch {
   // Moves the bucket's tail to a file. Code::full beyond `bytes_max`, or if the disk is.
   Status spill(Bucket& bucket);
   std::size_t bytes() const { return *bytes_; }
-  // `bytes_max`, or less if the disk had less room at a recent spill.
+  // `bytes_max`, or less if the disk had less room at a recent spill or at measure_capacity().
   std::size_t capacity() const { return capacity_; }
+  void measure_capacity();
 
  private:
   Result<std::shared_ptr<ScratchFile>> writable_file();
-  void measure_capacity(const ScratchFile& file);
 
   std::string directory_;
   std::size_t bytes_max_, capacity_ = bytes_max_;
