@@ -29,6 +29,7 @@ namespace {
 
 constexpr std::size_t scratch_files_max = 64;
 constexpr std::size_t measure_interval_bytes = 1 << 20;
+constexpr std::size_t small_disk_bytes = 64 << 20;  // Root can write to a full disk, and must not get countless files.
 
 Error scratch_error(const std::string& what) {
   const int code = errno;
@@ -56,7 +57,9 @@ Result<std::string_view> Bucket::part(Part part, std::string& buffer) const {
 }
 
 Result<std::shared_ptr<ScratchFile>> Scratch::writable_file() {
-  if (auto file = current_.lock(); file && file->size < bytes_max_ / scratch_files_max) return file;
+  // Only whole files are freed, so a small disk needs small ones.
+  const std::size_t size_max = std::min(bytes_max_, std::max(capacity_, small_disk_bytes)) / scratch_files_max;
+  if (auto file = current_.lock(); file && file->size < size_max) return file;
   std::string path = directory_ + "/.scratch-XXXXXX";
   const int descriptor = ::mkostemp(path.data(), O_CLOEXEC);
   if (descriptor < 0) return scratch_error("create a scratch file in " + directory_);
