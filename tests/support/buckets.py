@@ -249,7 +249,7 @@ class Garage(Server):
         (self.folder / 'garage.toml').write_text(f'''
 metadata_dir = "{self.folder}/meta"
 data_dir = "{self.folder}/data"
-db_engine = "sqlite"
+db_engine = "lmdb"
 replication_factor = 1
 compression_level = "none"
 rpc_bind_addr = "127.0.0.1:{ports[0]}"
