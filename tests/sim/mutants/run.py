@@ -5,11 +5,13 @@ Keeps a copy of the tree (build/mutants) with the simulator built in it, and for
 applies it, builds what changed, runs seeds of its kind until one fails, takes it back. A patch named
 KIND.NAME.patch is for the simulator KIND; without a KIND for the edge. Exit code 1 if one survives all seeds, or
 does not apply or build."""
-import argparse, os, pathlib, re, shutil, subprocess, sys, time
+import argparse, os, pathlib, re, shutil, signal, subprocess, sys, time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 END = 600  # seconds for a chunk of seeds: a decision that never ends
+SIMULATOR = 'build/release/bin/edgelog-sim'
+CRASHES = {signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV, signal.SIGTRAP}
 
 
 def run(command, cwd, **more):
@@ -74,19 +76,35 @@ def failures(text):
     return sorted(lines, key=lambda line: int(line.split()[1]))
 
 
+def cause_of_death(tree: pathlib.Path, kind: str, seed: int) -> str | None:
+    """Runs a seed again whose process died, and returns why it fails. It returns None if the seed passes or is killed from
+    outside, for example for lack of memory, since that says nothing about the variant."""
+    try:
+        done = run([SIMULATOR, kind, '--seed', str(seed)], tree, timeout=END)
+    except subprocess.TimeoutExpired:
+        return 'does not end'
+    if -done.returncode in CRASHES:
+        complaints = re.findall(r'ASSERT failed: .*|what\(\): .*', done.stdout)
+        return ': '.join([f'DIED of {signal.Signals(-done.returncode).name}', *complaints[:1]])
+    return 'FAILED when it ran again' if done.returncode == 1 else None
+
+
 def hunt(tree, kind, seeds, jobs):
-    """The first chunk of seeds in which one fails: (seed, why), or nothing. Chunks grow: most fall early."""
+    """Returns the first seed that fails and the reason, or None. The chunks of seeds grow, since most variants fail early."""
     first, chunk = 1, 4
     while first <= seeds:
         last = min(first + chunk - 1, seeds)
-        seeds_of = ['build/release/bin/edgelog-sim', kind, '--seeds', f'{first}..{last}', '--jobs', str(jobs)]
+        seeds_of = [SIMULATOR, kind, '--seeds', f'{first}..{last}', '--jobs', str(jobs)]
         try:
             done = run(seeds_of, tree, timeout=END)
         except subprocess.TimeoutExpired:
             return first, f'one of {first}..{last} does not end'
-        failed = failures(done.stdout)
-        if failed:
-            return int(failed[0].split()[1]), failed[0].split(' ', 2)[2]
+        for line in failures(done.stdout):
+            _, seed, why = line.split(' ', 2)
+            if why.startswith('DIED'):
+                why = cause_of_death(tree, kind, int(seed))
+            if why:
+                return int(seed), why
         first, chunk = last + 1, min(2 * chunk, 300)
     return None
 
