@@ -9,7 +9,20 @@
 
 namespace edgelog {
 
-enum class Code : unsigned char { io, corrupt, not_found, exists, invalid, full, timeout, closed, unsupported, locked };
+enum class Code : unsigned char {
+  io,
+  corrupt,
+  not_found,
+  exists,
+  invalid,
+  full,
+  timeout,
+  closed,
+  unsupported,
+  locked,
+  unauthenticated,  // The other side refused the login.
+  denied,           // The caller lacks a right.
+};
 
 // Why an operation failed. `what` names operation and object, and the reason as the world gave it:
 // "open /var/lib/edgelog/00000.log: No space left on device". The caller acts on `code`.
@@ -86,9 +99,8 @@ using Status = Result<Ok>;
 
 }  // namespace edgelog
 
-// Hands an error to the caller: TRY(disk.write(...)); or auto x = TRY_VALUE is deliberately absent,
-// since it needs a statement expression: write the two lines.
-#define TRY(expression)                                                        \
-  do {                                                                         \
-    if (auto tried_ = (expression); !tried_) return std::move(tried_).error(); \
+// Hands an error to the caller: TRY(disk.write(...)). A named result is only looked at, and keeps its value.
+#define TRY(expression)                                                                              \
+  do {                                                                                               \
+    if (auto&& tried_ = (expression); !tried_) return static_cast<decltype(tried_)>(tried_).error(); \
   } while (false)
