@@ -1,26 +1,11 @@
 # Unity builds and precompiled headers. Parsing headers and instantiating their templates takes most of the time of a
 # small file, so the files of a target compile as one unit. File-local names must therefore be unique in their folder.
 
-include(cmake/collisions.cmake)
-
-# The lines that put one file into a unit. Macros give its colliding names a suffix; its headers come first, so that
-# they do not see the macros.
-function(edgelog_unit_lines out path)
-  set(lines "#include \"${path}\"\n")
-  get_filename_component(stem ${path} NAME_WE)
-  set(names ${EDGELOG_COLLISIONS})
-  list(FILTER names INCLUDE REGEX "^${stem}\\.cc:")
-  list(TRANSFORM names REPLACE ".*:" "")
-  foreach(name ${names})
-    set(lines "#define ${name} ${name}_in_${stem}\n${lines}#undef ${name}\n")
-  endforeach()
-  if(names)
-    file(STRINGS ${CMAKE_SOURCE_DIR}/${path} headers REGEX "^#include ")
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${path})
-    string(JOIN "\n" lines ${headers} "${lines}")
-  endif()
-  set(${out} "${lines}" PARENT_SCOPE)
-endfunction()
+# Files that compile on their own. The runner of the mutants names more.
+list(APPEND EDGELOG_COMPILED_ALONE
+  common/config/flags.cc
+  common/json/writer.cc  # so that a program that only writes JSON does not load simdjson
+  tests/unit/edge-agent/adapters/power_cut_vfs.cc)
 
 # edgelog_unit(TARGET NAME FILE...): adds the files to the target as one unit. Unlike CMake's UNITY_BUILD it includes them
 # by relative path, so ccache finds what another checkout has compiled.
@@ -33,8 +18,7 @@ function(edgelog_unit target name)
       target_sources(${target} PRIVATE ${source})
       continue()
     endif()
-    edgelog_unit_lines(lines ${path})
-    string(APPEND text "${lines}")
+    string(APPEND text "#include \"${path}\"\n")
   endforeach()
   if(text)
     file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/units/${name}.cc CONTENT "${text}")

@@ -11,9 +11,9 @@
 namespace edgelog::broker {
 namespace {
 
-constexpr std::int16_t offset_out_of_range = 1, storage_error = 56;
+constexpr std::int16_t offset_out_of_range = 1, read_storage_error = 56;
 constexpr std::size_t index_bytes_max = 256u << 20;
-constexpr std::size_t plain_bytes_max = 256u << 20;
+constexpr std::size_t unpacked_bytes_max = 256u << 20;
 
 // Other failures to open a file, such as wrong permissions, say nothing about its data.
 bool is_missing(const Result<port::FileId>& opened) { return !opened && opened.error().code == Code::not_found; }
@@ -173,7 +173,7 @@ Result<std::optional<Buffer>> PartitionLog::cut(const Spot& spot, std::size_t by
 
 ReadResult PartitionLog::read(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit) {
   if (why_damaged_.empty() && from < log_start_) return {.error = offset_out_of_range};
-  if (from < local_start()) return {.error = storage_error};  // out of range would reset a consumer
+  if (from < local_start()) return {.error = read_storage_error};  // out of range would reset a consumer
   consumed_ = true;
   return read_kept(from, bytes_max, at_least_one, limit);
 }
@@ -193,7 +193,7 @@ Offset PartitionLog::copy_start() {
 }
 
 ReadResult PartitionLog::read_kept(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit) {
-  if (!why_damaged_.empty()) return {.error = storage_error};
+  if (!why_damaged_.empty()) return {.error = read_storage_error};
   if (from < kept_from() || from > end_) return {.error = offset_out_of_range};
   ReadResult result{0, {}, from};
   limit = std::min(limit, written());
@@ -236,7 +236,7 @@ Result<TimedOffset> PartitionLog::record_for_time(std::size_t number, std::uint6
   got = context_.disk.read(*opened, position, bytes);
   if (!got) return unreadable(got.error());
   if (record::compute_crc(bytes) != header->crc) return corrupt("checksum does not match");
-  auto reader = record::open_records(bytes, *header, context_.scratch, plain_bytes_max);
+  auto reader = record::open_records(bytes, *header, context_.scratch, unpacked_bytes_max);
   if (!reader) return TimedOffset{};  // a client's own nonsense: no record in it has a time
   record::RecordView view;
   while (reader->next(view)) {
@@ -251,7 +251,7 @@ Result<TimedOffset> PartitionLog::record_for_time(std::size_t number, std::uint6
 }
 
 TimedOffset PartitionLog::offset_for_time(std::int64_t timestamp, Offset limit) {
-  if (!why_damaged_.empty()) return {.error = storage_error};
+  if (!why_damaged_.empty()) return {.error = read_storage_error};
   limit = std::min(limit, written());
   for (std::size_t number = segment_holding(log_start_); number < segments_.size(); ++number) {
     if (segments_[number].info.max_timestamp < timestamp || segments_[number].info.base >= limit) continue;
@@ -292,7 +292,7 @@ TimedOffset PartitionLog::offset_for_time(std::int64_t timestamp, Offset limit) 
 }
 
 TimedOffset PartitionLog::max_timestamp(Offset limit) {
-  if (!why_damaged_.empty()) return {.error = storage_error};
+  if (!why_damaged_.empty()) return {.error = read_storage_error};
   // The largest timestamp below the limit. Closed segments know theirs; of one that the limit cuts, or log start,
   // the headers say it.
   limit = std::min(limit, written());

@@ -35,7 +35,7 @@ namespace edgelog::broker {
 
 namespace {
 constexpr std::size_t waits_max = 100'000;
-constexpr std::size_t held_max = 10'000;
+constexpr std::size_t shard_held_max = 10'000;
 constexpr Duration held_pause = milliseconds(5);
 
 // Requests that change the cluster's metadata. What others may have to create is passed on by their handlers.
@@ -319,7 +319,7 @@ void Shard::request(At at, ConnectionId connection, Ticket ticket, MutableBytes 
   const Replication* const cluster = state.ports.cluster;
   if (cluster == nullptr || (state.held.empty() && cluster->certain()))
     return serve(at, connection, ticket, std::move(caller), frame);
-  if (state.held.size() >= held_max) return state.forwarding.close(connection);
+  if (state.held.size() >= shard_held_max) return state.forwarding.close(connection);
   state.held.push_back({connection, ticket, std::move(caller), Buffer(frame.begin(), frame.end())});
   state.held_until = std::min(state.held_until, at.now + held_pause);
   state.ports.turn_soon();

@@ -19,7 +19,7 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::string_view test_payload = "test";  // no answer begins so: the first byte is a version
-constexpr Duration test_patience = seconds(10);
+constexpr Duration uplink_test_timeout = seconds(10);
 constexpr Duration server_check_period = milliseconds(500);
 constexpr int tests_cut_off_max = 2;
 constexpr Duration guess_lifetime = seconds(3600);
@@ -244,7 +244,7 @@ std::string MqttUplink::stall(Instant now) const {
         "the server does not let this agent publish as \"{}\": {}", agent_,
         wrong_certificate_.empty() ? "check uplink.user and the server's access list" : wrong_certificate_);
   if (!refusals_.empty()) return refusals_.begin()->second;
-  if (awaits_test_ && now >= connected_at_ + test_patience + link_.round_trip())
+  if (awaits_test_ && now >= connected_at_ + uplink_test_timeout + link_.round_trip())
     return fmt::format(
         "the server takes the subscription to {0}, but delivers nothing: let user \"{1}\" read it in its "
         "access list",

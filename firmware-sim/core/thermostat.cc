@@ -8,7 +8,7 @@
 
 namespace edgelog::firmware {
 namespace {
-constexpr std::int64_t hour_ms = 3'600'000, day_ms = 24 * hour_ms;
+constexpr std::int64_t ms_per_hour = 3'600'000, ms_per_day = 24 * ms_per_hour;
 constexpr std::int64_t night_setpoint = 17'000, hysteresis = 300;
 constexpr std::int64_t radiator_per_hour = 4'000;  // milli-degrees, were there no loss
 
@@ -18,10 +18,10 @@ std::string degrees(std::int64_t milli) {
 }  // namespace
 
 std::int64_t outside(WallMillis at) {
-  const std::int64_t day = at.value() / day_ms, since_four = (at.value() + 20 * hour_ms) % day_ms;
-  const std::int64_t rising = since_four < 12 * hour_ms ? since_four : day_ms - since_four;
+  const std::int64_t day = at.value() / ms_per_day, since_four = (at.value() + 20 * ms_per_hour) % ms_per_day;
+  const std::int64_t rising = since_four < 12 * ms_per_hour ? since_four : ms_per_day - since_four;
   const std::int64_t mild = day * 2'654'435'761 % 5'000;
-  return 2'000 + mild + rising * 9'000 / (12 * hour_ms);
+  return 2'000 + mild + rising * 9'000 / (12 * ms_per_hour);
 }
 
 Thermostat::Thermostat(const ThermostatConfig& config, std::uint64_t seed, WallMillis begin)
@@ -40,13 +40,13 @@ void Thermostat::warm(std::int64_t seconds) {
 }
 
 void Thermostat::decide() {
-  const std::int64_t hour = next_.value() % day_ms / hour_ms;
+  const std::int64_t hour = next_.value() % ms_per_day / ms_per_hour;
   const bool day = hour >= 6 && hour < 22;
   if (random_.chance(static_cast<std::uint64_t>(config_.occupant_per_million), 1'000'000))
     day_setpoint_ = random_.between(185, 235) * 100;
   setpoint_ = day ? day_setpoint_ : night_setpoint;
   if (random_.chance(static_cast<std::uint64_t>(config_.stuck_per_million), 1'000'000))
-    stuck_until_ = next_ + milliseconds(random_.between(hour_ms, 2 * hour_ms));
+    stuck_until_ = next_ + milliseconds(random_.between(ms_per_hour, 2 * ms_per_hour));
   if (room_ < setpoint_ - hysteresis) heating_ = true;
   if (room_ > setpoint_ + hysteresis) heating_ = false;
 }

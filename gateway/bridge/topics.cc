@@ -22,7 +22,7 @@ constexpr std::int8_t topic_resource = 2, broker_resource = 4;
 constexpr std::int32_t own_partitions = 3;
 constexpr std::int32_t message_bytes_default = 1'048'588;  // Kafka's
 constexpr std::size_t used_topics_max = 10'000;
-constexpr Duration failure_pause = seconds(1);
+constexpr Duration topic_retry_pause = seconds(1);
 constexpr Duration step_timeout = seconds(15);
 constexpr Duration missing_kept = seconds(60);
 constexpr Duration questions_retention = seconds(86'400);
@@ -378,7 +378,7 @@ void Topics::keep_missing(TopicsKnown& known) {
 void Topics::end_cycle(bool good) {
   step_ = Step::resting;
   failed_ = !good;
-  next_ = timer_.now() + (good ? config_.refresh : failure_pause);
+  next_ = timer_.now() + (good ? config_.refresh : topic_retry_pause);
   if (std::exchange(again_, false)) next_ = timer_.now();
 }
 

@@ -15,11 +15,11 @@ namespace edgelog::broker {
 
 namespace {
 
+using wire::CreatePartitionsRequest;
+using wire::CreatePartitionsResponse;
 using wire::ErrorCode;
-using Request = wire::CreatePartitionsRequest;
-using Response = wire::CreatePartitionsResponse;
 
-MetadataDecision decide(const World& world, const Request::Topic& topic, bool twice) {
+MetadataDecision decide(const World& world, const CreatePartitionsRequest::Topic& topic, bool twice) {
   if (twice) return {ErrorCode::invalid_request, "Duplicate topic in request.", {}};
   MetadataDecision decision = world.controller.add_partitions(topic.name, topic.count);
   if (decision.error != ErrorCode::none || !topic.assignments) return decision;
@@ -40,7 +40,7 @@ MetadataDecision decide(const World& world, const Request::Topic& topic, bool tw
 void handle_create_partitions(World& world, const Context& context, const wire::CreatePartitionsRequest& request) {
   std::map<std::string, int> named;
   for (const auto& topic : request.topics) ++named[topic.name];
-  const auto collected = collect<Response>(world, context);
+  const auto collected = collect<CreatePartitionsResponse>(world, context);
   collected->response.results.reserve(named.size());
   for (const auto& topic : request.topics) {
     const int times = std::exchange(named[topic.name], 0);

@@ -20,14 +20,14 @@ namespace edgelog::broker {
 
 namespace {
 
+using wire::CreateTopicsRequest;
+using wire::CreateTopicsResponse;
 using wire::ErrorCode;
-using Request = wire::CreateTopicsRequest;
-using Response = wire::CreateTopicsResponse;
 
 MetadataDecision refuse(ErrorCode error, std::string why) { return {error, std::move(why), std::nullopt}; }
 
 // Manual assignment: partitions 0..n-1, each on brokers that exist, without repeats.
-MetadataDecision check_assignments(const World& world, const Request::Topic& topic, NewTopic& wanted) {
+MetadataDecision check_assignments(const World& world, const CreateTopicsRequest::Topic& topic, NewTopic& wanted) {
   if (topic.num_partitions != -1 || topic.replication_factor != -1) {
     return refuse(ErrorCode::invalid_request,
                   "Both numPartitions or replicationFactor and replicasAssignments were set.");
@@ -57,7 +57,7 @@ bool creates_on_demand(const Context& context) {
   return context.client_id.starts_with("edgelog-") && context.client_id != monitor_client_id;
 }
 
-MetadataDecision decide(World& world, const Context& context, const Request::Topic& topic, bool twice) {
+MetadataDecision decide(World& world, const Context& context, const CreateTopicsRequest::Topic& topic, bool twice) {
   if (twice) return refuse(ErrorCode::invalid_request, "Duplicate topic name.");
   NewTopic wanted{topic.name, topic.num_partitions, topic.replication_factor, {}, {}};
   MetadataDecision bad;
@@ -75,7 +75,7 @@ MetadataDecision decide(World& world, const Context& context, const Request::Top
   return other.error == ErrorCode::none || other.error == ErrorCode::policy_violation ? bad : other;
 }
 
-void fill(Response::Topic& out, const TopicRecord::Value& made) {
+void fill(CreateTopicsResponse::Topic& out, const TopicRecord::Value& made) {
   out.topic_id = made.id;
   out.num_partitions = made.partitions;
   out.replication_factor = made.replicas.empty() ? std::int16_t{1} : static_cast<std::int16_t>(made.replicas[0].size());
@@ -90,7 +90,7 @@ void fill(Response::Topic& out, const TopicRecord::Value& made) {
 }  // namespace
 
 void handle_create_topics(World& world, const Context& context, const wire::CreateTopicsRequest& request) {
-  const auto collected = collect<Response>(world, context);
+  const auto collected = collect<CreateTopicsResponse>(world, context);
   std::map<std::string, int> named;
   for (const auto& topic : request.topics) ++named[topic.name];
   collected->response.topics.reserve(named.size());
@@ -98,7 +98,7 @@ void handle_create_topics(World& world, const Context& context, const wire::Crea
     const int times = std::exchange(named[topic.name], 0);
     if (times == 0) continue;  // it was answered where it was named first
     const std::size_t i = collected->response.topics.size();
-    Response::Topic& out = collected->response.topics.emplace_back();
+    CreateTopicsResponse::Topic& out = collected->response.topics.emplace_back();
     out.name = topic.name;
     out.configs.emplace();  // where there is an error, Kafka sends an empty list and not null
     MetadataDecision decision = i < response_resources_max
@@ -109,7 +109,7 @@ void handle_create_topics(World& world, const Context& context, const wire::Crea
     if (request.validate_only) decision.record.reset();
     collected->expect();
     world.trail->perform(context, std::move(decision), [collected, i, made](ErrorCode error, std::string why) {
-      Response::Topic& answer = collected->response.topics[i];
+      CreateTopicsResponse::Topic& answer = collected->response.topics[i];
       answer.error_code = error;
       answer.error_message = text_or_null(std::move(why));
       if (error == ErrorCode::none) fill(answer, *made);

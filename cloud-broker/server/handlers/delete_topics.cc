@@ -16,15 +16,15 @@ namespace edgelog::broker {
 
 namespace {
 
+using wire::DeleteTopicsResponse;
 using wire::ErrorCode;
-using Response = wire::DeleteTopicsResponse;
 
 struct Named {
   std::optional<std::string> name;
   Uuid id{};
 };
 
-MetadataDecision decide(const World& world, const Named& named, bool twice, Response::Topic& out) {
+MetadataDecision decide(const World& world, const Named& named, bool twice, DeleteTopicsResponse::Topic& out) {
   const auto refuse = [](ErrorCode error, std::string why) { return MetadataDecision{error, std::move(why), {}}; };
   if (twice) return refuse(ErrorCode::invalid_request, "Duplicate topic.");
   if (named.name && named.id != Uuid{}) return refuse(ErrorCode::invalid_request, "Both name and id were given.");
@@ -53,13 +53,13 @@ void handle_delete_topics(World& world, const Context& context, const wire::Dele
   std::map<std::pair<std::optional<std::string>, Uuid>, int> counts;
   for (const Named& each : wanted) ++counts[key(each)];
 
-  const auto collected = collect<Response>(world, context);
+  const auto collected = collect<DeleteTopicsResponse>(world, context);
   collected->response.topics.reserve(counts.size());
   for (const Named& each : wanted) {
     const int times = std::exchange(counts[key(each)], 0);
     if (times == 0) continue;  // it was answered where it was named first
     const std::size_t i = collected->response.topics.size();
-    Response::Topic& out = collected->response.topics.emplace_back();
+    DeleteTopicsResponse::Topic& out = collected->response.topics.emplace_back();
     out.name = each.name;
     out.topic_id = each.id;
     MetadataDecision decision = decide(world, each, times > 1, out);

@@ -18,10 +18,10 @@ namespace edgelog::broker {
 
 namespace {
 
+using wire::DescribeConfigsRequest;
+using wire::DescribeConfigsResponse;
 using wire::ErrorCode;
-using Request = wire::DescribeConfigsRequest;
-using Response = wire::DescribeConfigsResponse;
-using Entry = Response::Resource::Config;
+using Entry = DescribeConfigsResponse::Resource::Config;
 
 enum ResourceType : std::int8_t {
   topic_resource = 2,
@@ -32,7 +32,7 @@ enum ResourceType : std::int8_t {
 };
 enum Source : std::int8_t { topic_source = 1, static_broker_source = 4, default_source = 5 };
 
-bool asked_for(const Request::Resource& resource, std::string_view name) {
+bool asked_for(const DescribeConfigsRequest::Resource& resource, std::string_view name) {
   const auto& keys = resource.configuration_keys;
   return !keys || keys->empty() || std::find(keys->begin(), keys->end(), name) != keys->end();
 }
@@ -53,7 +53,8 @@ Entry topic_entry(const ConfigRow& row, const TopicConfig& config, bool synonyms
   return entry;
 }
 
-void describe_topic(const World& world, const Request::Resource& wanted, bool synonyms, Response::Resource& out) {
+void describe_topic(const World& world, const DescribeConfigsRequest::Resource& wanted, bool synonyms,
+                    DescribeConfigsResponse::Resource& out) {
   if (refuse_topic_name(wanted.resource_name)) {
     out.error_code = ErrorCode::invalid_topic;
     return;
@@ -123,7 +124,8 @@ std::vector<BrokerEntry> broker_entries(const World& world) {
   return entries;
 }
 
-void describe_broker(const World& world, const Request::Resource& wanted, bool synonyms, Response::Resource& out) {
+void describe_broker(const World& world, const DescribeConfigsRequest::Resource& wanted, bool synonyms,
+                     DescribeConfigsResponse::Resource& out) {
   if (wanted.resource_name != std::to_string(world.settings.node.value())) {
     // An empty name asks for the cluster's dynamic defaults, of which there are none.
     if (wanted.resource_name.empty()) return;
@@ -146,8 +148,8 @@ void describe_broker(const World& world, const Request::Resource& wanted, bool s
 }
 
 // A request gets each state once, since it may look at every partition. `told` has the names so far.
-void describe_states(World& world, const Request::Resource& wanted, WallMillis wall, std::set<std::string_view>& told,
-                     Response::Resource& out) {
+void describe_states(World& world, const DescribeConfigsRequest::Resource& wanted, WallMillis wall,
+                     std::set<std::string_view>& told, DescribeConfigsResponse::Resource& out) {
   if (!wanted.configuration_keys || out.error_code != ErrorCode::none || wanted.resource_name.empty()) return;
   // Among other keys they would come without the right that they need.
   const auto is_state = [](const std::string& key) { return key.starts_with(wire::state_prefix); };

@@ -14,8 +14,8 @@ namespace edgelog::broker {
 
 namespace {
 
+using wire::DescribeGroupsResponse;
 using wire::ErrorCode;
-using Response = wire::DescribeGroupsResponse;
 
 std::size_t bytes_of(const group::Described& group) {
   std::size_t sum = sizeof group;
@@ -25,7 +25,7 @@ std::size_t bytes_of(const group::Described& group) {
   return sum;
 }
 
-void fill(Response::Group& out, const group::Described& from, bool with_operations) {
+void fill(DescribeGroupsResponse::Group& out, const group::Described& from, bool with_operations) {
   out.group_state = from.state;
   out.protocol_type = from.protocol_type;
   out.protocol_data = from.protocol;
@@ -39,13 +39,13 @@ void fill(Response::Group& out, const group::Described& from, bool with_operatio
 }  // namespace
 
 void handle_describe_groups(World& world, const Context& context, const wire::DescribeGroupsRequest& request) {
-  const auto collected = collect<Response>(world, context);
+  const auto collected = collect<DescribeGroupsResponse>(world, context);
   const auto described = std::make_shared<std::deque<group::Described>>();  // owns the bytes that the response shows
   std::size_t bytes = 0;
-  collected->finish = [described](Response&) {};
+  collected->finish = [described](DescribeGroupsResponse&) {};
   collected->response.groups.resize(request.groups.size());
   for (std::size_t i = 0; i < request.groups.size(); ++i) {
-    Response::Group& out = collected->response.groups[i];
+    DescribeGroupsResponse::Group& out = collected->response.groups[i];
     out.group_id = request.groups[i];
     if (has_no_groups(world)) {
       out.group_state = "Dead";
@@ -65,7 +65,7 @@ void handle_describe_groups(World& world, const Context& context, const wire::De
     };
     world.groups.read(out.group_id, look, [collected, i](ErrorCode error) {
       if (error != ErrorCode::none) {
-        Response::Group& shown = collected->response.groups[i];
+        DescribeGroupsResponse::Group& shown = collected->response.groups[i];
         shown = {.error_code = error, .group_id = shown.group_id};
       }
       collected->arrive();

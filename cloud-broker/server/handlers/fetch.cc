@@ -26,9 +26,9 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Request = wire::FetchRequest;
-using Response = wire::FetchResponse;
-using Answer = Response::Topic::Partition;
+using wire::FetchRequest;
+using wire::FetchResponse;
+using Answer = FetchResponse::Topic::Partition;
 
 constexpr Duration wait_max = seconds(300);
 constexpr std::size_t watched_max = 1'000'000;    // partitions that parked requests name together
@@ -37,19 +37,19 @@ constexpr std::size_t load_bytes_min = 16 << 10;  // what a partition counts for
 
 // What one attempt has gathered.
 struct Gathered {
-  Response response;
+  FetchResponse response;
   std::vector<Buffer> buffers;  // in the order of the response's partitions
   std::size_t bytes = 0, left = 0;
   std::size_t filler_bytes = 0;  // not among `bytes`; see ConsumerRead
   bool urgent = false;           // an error, a divergence, or history, which does not grow: answer now
 };
 
-const Topic* find_topic(const World& world, const Context& context, const Request::Topic& topic) {
+const Topic* find_topic(const World& world, const Context& context, const FetchRequest::Topic& topic) {
   return context.version >= 13 ? world.controller.find(topic.topic_id) : world.controller.find(topic.topic);
 }
 
 ErrorCode check(const World& world, const Context& context, const Topic* topic, const Partition* partition,
-                std::int32_t replica, const Request::Topic::Partition& wanted) {
+                std::int32_t replica, const FetchRequest::Topic::Partition& wanted) {
   if (topic == nullptr)
     return context.version >= 13 ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
   if (partition == nullptr) return absent(world, topic->name, wanted.partition);
@@ -58,7 +58,7 @@ ErrorCode check(const World& world, const Context& context, const Topic* topic, 
 }
 
 // KIP-595: the client's last batch is not what this log has there.
-bool diverges(const Partition& partition, const Request::Topic::Partition& wanted, Answer& answer) {
+bool diverges(const Partition& partition, const FetchRequest::Topic::Partition& wanted, Answer& answer) {
   if (wanted.last_fetched_epoch.value() < 0) return false;
   const EpochEnd here = partition.end_offset_for_epoch(wanted.last_fetched_epoch);
   if (here.epoch.value() < 0 || (here.epoch == wanted.last_fetched_epoch && here.end >= wanted.fetch_offset))
@@ -67,7 +67,7 @@ bool diverges(const Partition& partition, const Request::Topic::Partition& wante
   return true;
 }
 
-Offset readable_end(const Partition& partition, const Request& request) {
+Offset readable_end(const Partition& partition, const FetchRequest& request) {
   return request.isolation_level == 1 ? partition.last_stable() : partition.committed();
 }
 
@@ -98,8 +98,8 @@ ConsumerRead read_for_client(World& world, const Context& context, Partition& pa
   return read_without_fences(partition, fetch, context.version, read, world.compressor);
 }
 
-Answer fetch_one(World& world, const Context& context, const Request& request, const Topic* topic,
-                 const Request::Topic::Partition& wanted, Gathered& gathered, Buffer& into) {
+Answer fetch_one(World& world, const Context& context, const FetchRequest& request, const Topic* topic,
+                 const FetchRequest::Topic::Partition& wanted, Gathered& gathered, Buffer& into) {
   Answer answer;
   answer.partition_index = wanted.partition;
   answer.high_watermark = Offset{-1};
@@ -149,7 +149,7 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
   return answer;
 }
 
-Gathered gather(World& world, const Context& context, const Request& request) {
+Gathered gather(World& world, const Context& context, const FetchRequest& request) {
   Gathered gathered;
   const std::size_t room = std::max(world.replies.room() / 2, room_min);
   gathered.left = std::min({static_cast<std::size_t>(std::max(0, request.max_bytes)),
@@ -182,7 +182,7 @@ void send(World& world, const Context& context, Gathered gathered) {
   world.replies.send(context, gathered.response, std::move(gathered.buffers));
 }
 
-std::size_t named(const Request& request) {
+std::size_t named(const FetchRequest& request) {
   std::size_t count = request.topics.size() + request.forgotten.size();
   constexpr std::size_t name_bytes = 64;  // a longer name counts for more
   for (const auto& topic : request.topics) count += topic.partitions.size() + topic.topic.size() / name_bytes;
@@ -190,7 +190,7 @@ std::size_t named(const Request& request) {
   return count;
 }
 
-void park(World& world, const Context& context, const Request& request, std::size_t have) {
+void park(World& world, const Context& context, const FetchRequest& request, std::size_t have) {
   std::vector<const Partition*> watched;
   for (const auto& topic : request.topics) {
     const Topic* known = find_topic(world, context, topic);
@@ -201,7 +201,7 @@ void park(World& world, const Context& context, const Request& request, std::siz
   }
   Context kept = context;
   kept.frame = {};
-  const auto held = std::make_shared<const Request>(request);
+  const auto held = std::make_shared<const FetchRequest>(request);
   const Duration wait = std::min(milliseconds(request.max_wait_ms.value()), wait_max);
   const std::int64_t missing = std::max<std::int64_t>(1, request.min_bytes - static_cast<std::int64_t>(have));
   world.fetches.park(
@@ -215,11 +215,11 @@ void park(World& world, const Context& context, const Request& request, std::siz
 }
 
 // True: some of the records are not in memory. The request is answered when they are, whatever its min_bytes.
-bool answer_after_loading(World& world, const Context& context, const Request& request) {
+bool answer_after_loading(World& world, const Context& context, const FetchRequest& request) {
   struct Loading {
     std::size_t partitions = 0;
     Context context;
-    Request request;
+    FetchRequest request;
   };
   const auto loading = std::make_shared<Loading>();
   const std::function<void()> loaded = [&world, loading] {
@@ -250,7 +250,7 @@ bool answer_after_loading(World& world, const Context& context, const Request& r
 void handle_fetch(World& world, const Context& context, const wire::FetchRequest& request) {
   // Epoch 0 asks for a new session and -1 for none: both are whole requests, whatever session was before.
   if (request.session_epoch > 0) {
-    Response response;
+    FetchResponse response;
     response.error_code = ErrorCode::fetch_session_id_not_found;
     return world.replies.send(context, response);
   }

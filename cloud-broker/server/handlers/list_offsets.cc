@@ -25,7 +25,7 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Answer = wire::ListOffsetsResponse::Topic::Partition;
+using OffsetAnswer = wire::ListOffsetsResponse::Topic::Partition;
 
 enum Mark : std::int64_t {
   latest = -1,
@@ -69,7 +69,7 @@ std::optional<TimedOffset> search(World& world, Partition& partition, std::int64
   return partition.offset_for_time(timestamp, limit);
 }
 
-void look_up(World& world, Partition& partition, std::int64_t timestamp, Offset limit, Answer& answer,
+void look_up(World& world, Partition& partition, std::int64_t timestamp, Offset limit, OffsetAnswer& answer,
              Searching& searching) {
   if (timestamp == Mark::latest) {
     answer.offset = limit;
@@ -115,10 +115,10 @@ Offset restore_fact(const World& world, const Partition& partition, std::int64_t
   return undeleted ? std::min(*undeleted, restored.value_or(*undeleted)) : restored.value_or(Offset{-1});
 }
 
-Answer answer_one(World& world, const Context& context, const std::string& topic,
-                  const wire::ListOffsetsRequest::Topic::Partition& wanted, std::int8_t isolation,
-                  Searching& searching) {
-  Answer answer;
+OffsetAnswer answer_one(World& world, const Context& context, const std::string& topic,
+                        const wire::ListOffsetsRequest::Topic::Partition& wanted, std::int8_t isolation,
+                        Searching& searching) {
+  OffsetAnswer answer;
   answer.partition_index = wanted.partition_index;
   Partition* partition = world.find(topic, wanted.partition_index);
   if (context.version < known_since(wanted.timestamp)) {

@@ -22,10 +22,10 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Response = wire::MetadataResponse;
+using wire::MetadataResponse;
 
-Response::Topic describe(const World& world, const Context& context, const Topic& topic, bool with_operations) {
-  Response::Topic out;
+MetadataResponse::Topic describe(const World& world, const Context& context, const Topic& topic, bool with_operations) {
+  MetadataResponse::Topic out;
   out.name = topic.name;
   out.topic_id = topic.id;
   out.is_internal = world.controller.is_internal(topic.name);
@@ -36,7 +36,7 @@ Response::Topic describe(const World& world, const Context& context, const Topic
   };
   const std::vector<Member> seen = members_seen_by(world, context);
   for (std::int32_t index = 0; index < topic.partitions; ++index) {
-    Response::Topic::Partition each;
+    MetadataResponse::Topic::Partition each;
     each.partition_index = PartitionIndex{index};
     const auto number = static_cast<std::size_t>(index);
     each.replica_nodes =
@@ -65,16 +65,17 @@ Response::Topic describe(const World& world, const Context& context, const Topic
 struct Wanted {
   std::optional<std::string> name;
   Uuid id{};
-  ErrorCode refused = ErrorCode::none;                   // of its creation
-  std::optional<Response::Topic> answer = std::nullopt;  // as it was asked for: what comes later may not be durable
+  ErrorCode refused = ErrorCode::none;  // of its creation
+  std::optional<MetadataResponse::Topic> answer =
+      std::nullopt;  // as it was asked for: what comes later may not be durable
 };
 
-Response::Topic answer(const World& world, const Context& context, const Wanted& wanted, bool with_operations) {
+MetadataResponse::Topic answer(const World& world, const Context& context, const Wanted& wanted, bool with_operations) {
   const bool by_id = !wanted.name;
   const Topic* topic = by_id ? world.controller.find(wanted.id) : world.controller.find(*wanted.name);
   const bool refused = by_id && wanted.refused != ErrorCode::none;
   if (topic != nullptr && !refused) return describe(world, context, *topic, with_operations);
-  Response::Topic out;
+  MetadataResponse::Topic out;
   out.name = wanted.name;
   if (by_id) out.topic_id = wanted.id;
   if (!by_id) out.is_internal = world.controller.is_internal(*wanted.name);
@@ -94,7 +95,8 @@ bool any_missing(const World& world, const std::vector<Wanted>& wanted) {
 }
 
 // Makes what is missing. The answer to a creation that was refused stands in `wanted`.
-void create_missing(World& world, std::vector<Wanted>& wanted, const std::shared_ptr<Collect<Response>>& collected) {
+void create_missing(World& world, std::vector<Wanted>& wanted,
+                    const std::shared_ptr<Collect<MetadataResponse>>& collected) {
   const Context& context = collected->context();
   for (Wanted& each : wanted) {
     if (!each.name || world.controller.find(*each.name) != nullptr) continue;
@@ -115,8 +117,8 @@ void create_missing(World& world, std::vector<Wanted>& wanted, const std::shared
 }
 
 // What is said of topics that are there. Held until it is durable.
-void answer_known(World& world, std::vector<Wanted>& wanted, const std::shared_ptr<Collect<Response>>& collected,
-                  bool with_operations) {
+void answer_known(World& world, std::vector<Wanted>& wanted,
+                  const std::shared_ptr<Collect<MetadataResponse>>& collected, bool with_operations) {
   for (Wanted& each : wanted) {
     const Topic* const topic = each.name ? world.controller.find(*each.name) : world.controller.find(each.id);
     if (topic != nullptr) each.answer = answer(world, collected->context(), each, with_operations);
@@ -125,7 +127,7 @@ void answer_known(World& world, std::vector<Wanted>& wanted, const std::shared_p
     world.waits.when(world.metadata.partition(), world.metadata.told_from(name),
                      [collected, &each](CommitResult result) {
                        if (result != CommitResult::committed) {
-                         Response::Topic& unknown = each.answer.emplace();
+                         MetadataResponse::Topic& unknown = each.answer.emplace();
                          unknown.name = each.name;
                          unknown.topic_id = each.id;
                          unknown.error_code = ErrorCode::leader_not_available;
@@ -140,14 +142,15 @@ void answer_known(World& world, std::vector<Wanted>& wanted, const std::shared_p
 // topics are counted last, because the client's rights add and remove some.
 Context with_padding(Context context) {
   if (context.version == 9)
-    context.amend<Response>([](Response& response) { response.padding.resize(response.topics.size()); });
+    context.amend<MetadataResponse>(
+        [](MetadataResponse& response) { response.padding.resize(response.topics.size()); });
   return context;
 }
 
 }  // namespace
 
 void handle_metadata(World& world, const Context& context, const wire::MetadataRequest& request) {
-  const auto collected = collect<Response>(world, with_padding(context));
+  const auto collected = collect<MetadataResponse>(world, with_padding(context));
   const auto wanted = std::make_shared<std::vector<Wanted>>();
   const bool all = !request.topics || (context.version == 0 && request.topics->empty());
   if (all) {
@@ -166,7 +169,7 @@ void handle_metadata(World& world, const Context& context, const wire::MetadataR
   }
   collected->finish = [&world, wanted, all, &held = collected->context(),
                        with_operations = request.include_topic_authorized_operations,
-                       cluster_too = request.include_cluster_authorized_operations](Response& response) {
+                       cluster_too = request.include_cluster_authorized_operations](MetadataResponse& response) {
     const std::vector<Member> members = members_seen_by(world, held);
     for (const Member& each : members) response.brokers.push_back({each.node, each.host, each.port, {}});
     // Since 2.10, which brought version 13, librdkafka destroys a broker that is no longer listed. A transactional
@@ -178,7 +181,8 @@ void handle_metadata(World& world, const Context& context, const wire::MetadataR
     response.controller_id = controller_among(world, members);
     if (cluster_too) response.cluster_authorized_operations = cluster_operations;
     for (Wanted& each : *wanted) {
-      Response::Topic topic = each.answer ? std::move(*each.answer) : answer(world, held, each, with_operations);
+      MetadataResponse::Topic topic =
+          each.answer ? std::move(*each.answer) : answer(world, held, each, with_operations);
       // In a list of all, what went meanwhile is left out.
       if (!all || topic.error_code == ErrorCode::none) response.topics.push_back(std::move(topic));
     }

@@ -15,15 +15,16 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Request = wire::OffsetCommitRequest;
-using Response = wire::OffsetCommitResponse;
+using wire::OffsetCommitRequest;
+using wire::OffsetCommitResponse;
 using Errors = std::vector<ErrorCode>;
 
 ErrorCode check_partition(const World& world, const std::string& topic, PartitionIndex index) {
   return world.exists(topic, index) ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
-group::CommittedOffset to_core(const Request& request, const Request::Topic::Partition& from, const Context& context) {
+group::CommittedOffset to_core(const OffsetCommitRequest& request, const OffsetCommitRequest::Topic::Partition& from,
+                               const Context& context) {
   group::CommittedOffset offset;
   offset.offset = from.committed_offset;
   offset.leader_epoch = from.committed_leader_epoch;
@@ -41,12 +42,12 @@ group::CommittedOffset to_core(const Request& request, const Request::Topic::Par
 
 // Every partition has an answer already; those that may be committed are gathered.
 struct Sorted {
-  Response response;
+  OffsetCommitResponse response;
   group::CommitRequest commit;
   std::vector<std::pair<std::size_t, std::size_t>> places;  // of the partitions to commit, in the response
 };
 
-Sorted sort(const World& world, const Context& context, const Request& request) {
+Sorted sort(const World& world, const Context& context, const OffsetCommitRequest& request) {
   Sorted sorted;
   sorted.commit.group = request.group_id;
   sorted.commit.who = who(request.member_id, request.group_instance_id, request.generation_id);
@@ -71,7 +72,7 @@ ErrorCode told(ErrorCode error, wire::Version version) {
   return error == ErrorCode::group_id_not_found && version < 9 ? ErrorCode::illegal_generation : error;
 }
 
-void refuse_all(World& world, const Context& context, Response& response, ErrorCode error) {
+void refuse_all(World& world, const Context& context, OffsetCommitResponse& response, ErrorCode error) {
   for (auto& topic : response.topics) {
     for (auto& each : topic.partitions) each.error_code = error;
   }

@@ -11,10 +11,10 @@ namespace edgelog::broker {
 namespace {
 using wire::ErrorCode;
 using Errors = std::vector<ErrorCode>;
-using Response = wire::OffsetDeleteResponse;
+using wire::OffsetDeleteResponse;
 
 void refuse(World& world, const Context& context, ErrorCode error) {
-  Response response;
+  OffsetDeleteResponse response;
   response.error_code = error;
   world.replies.send(context, response);
 }
@@ -27,7 +27,7 @@ void handle_offset_delete(World& world, const Context& context, const wire::Offs
   if (has_no_groups(world)) return refuse(world, context, ErrorCode::group_id_not_found);
   if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none)
     return refuse(world, context, error);
-  const auto response = std::make_shared<Response>();
+  const auto response = std::make_shared<OffsetDeleteResponse>();
   std::vector<std::pair<std::string, PartitionIndex>> wanted;
   std::vector<std::pair<std::size_t, std::size_t>> places;
   for (const auto& topic : request.topics) {

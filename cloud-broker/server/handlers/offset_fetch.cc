@@ -16,9 +16,9 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Request = wire::OffsetFetchRequest;
-using Response = wire::OffsetFetchResponse;
-using OutTopic = Response::Group::Topic;
+using wire::OffsetFetchRequest;
+using wire::OffsetFetchResponse;
+using OutTopic = OffsetFetchResponse::Group::Topic;
 using OutPartition = OutTopic::Partition;
 
 OutPartition answer_one(PartitionIndex index, const group::CommittedOffset* committed) {
@@ -49,7 +49,7 @@ struct Room {
 
 // Version 1 has errors of partitions only, and takes what it is not told of for never committed: there all partitions
 // that the answer names carry the error.
-void refuse(Response::Group& group, ErrorCode error, wire::Version version) {
+void refuse(OffsetFetchResponse::Group& group, ErrorCode error, wire::Version version) {
   group.error_code = error;
   if (version >= 2) group.topics.clear();
   for (auto& topic : group.topics) {
@@ -71,7 +71,7 @@ bool add_all(const group::Offsets* committed, Room& room, std::vector<OutTopic>&
   return true;
 }
 
-bool add_wanted(const Request::Group& wanted, const group::Coordinator* coordinator, Room& room,
+bool add_wanted(const OffsetFetchRequest::Group& wanted, const group::Coordinator* coordinator, Room& room,
                 std::vector<OutTopic>& topics) {
   for (const auto& topic : *wanted.topics) {
     auto& to = topics.emplace_back();
@@ -86,9 +86,9 @@ bool add_wanted(const Request::Group& wanted, const group::Coordinator* coordina
   return true;
 }
 
-Response::Group answer_group(const Context& context, const Request::Group& wanted,
-                             const group::Coordinator* coordinator, Room& room) {
-  Response::Group out;
+OffsetFetchResponse::Group answer_group(const Context& context, const OffsetFetchRequest::Group& wanted,
+                                        const group::Coordinator* coordinator, Room& room) {
+  OffsetFetchResponse::Group out;
   out.group_id = wanted.group_id;
   const auto* committed = coordinator != nullptr ? coordinator->committed(wanted.group_id) : nullptr;
   const bool whole =
@@ -123,9 +123,9 @@ bool shows_offset_in_doubt(GroupService& groups, const group::Coordinator& coord
 }
 
 // Before 8 there is one group, and its shape is its own.
-std::vector<Request::Group> wanted_groups(const Request& request, wire::Version version) {
+std::vector<OffsetFetchRequest::Group> wanted_groups(const OffsetFetchRequest& request, wire::Version version) {
   if (version >= 8) return request.groups;
-  Request::Group only;
+  OffsetFetchRequest::Group only;
   only.group_id = request.group_id;
   if (request.topics) {
     only.topics.emplace();
@@ -134,8 +134,8 @@ std::vector<Request::Group> wanted_groups(const Request& request, wire::Version 
   return {std::move(only)};
 }
 
-void flatten(Response& response) {
-  Response::Group only = std::move(response.groups.front());
+void flatten(OffsetFetchResponse& response) {
+  OffsetFetchResponse::Group only = std::move(response.groups.front());
   response.groups.clear();
   response.error_code = only.error_code;
   for (auto& topic : only.topics) {
@@ -151,13 +151,13 @@ void flatten(Response& response) {
 }  // namespace
 
 void handle_offset_fetch(World& world, const Context& context, const wire::OffsetFetchRequest& request) {
-  const auto collected = collect<Response>(world, context);
-  const std::vector<Request::Group> wanted = wanted_groups(request, context.version);
+  const auto collected = collect<OffsetFetchResponse>(world, context);
+  const std::vector<OffsetFetchRequest::Group> wanted = wanted_groups(request, context.version);
   Room room;
   collected->response.groups.resize(wanted.size());
   if (context.version < 8) collected->finish = flatten;
   for (std::size_t i = 0; i < wanted.size(); ++i) {
-    Response::Group& out = collected->response.groups[i];
+    OffsetFetchResponse::Group& out = collected->response.groups[i];
     const auto look = [&](const group::Coordinator* coordinator) {
       out = answer_group(collected->context(), wanted[i], coordinator, room);
       if (coordinator == nullptr) return;

@@ -4,9 +4,10 @@
 // error closes its connection.
 // Refuses per partition, in this order: 29 not authorized, 3 unknown, 6 led by another broker, 87 no batch or more than
 // one, 21 acks, 17 internal topic, 19; its transaction: 53, 47, 48, 49; the batch itself: 87, 2, 10, 76, 32; then the
-// log: 45, 47, 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before wait_min: 7,
-// and the batch may be committed later. A client over its quota is served, and told how long to wait. Only one that
-// owes more than the longest pause gets 7 instead, since it could escape its quota by connecting again.
+// log: 45, 47, 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before
+// produce_wait_min: 7, and the batch may be committed later. A client over its quota is served, and told how long to
+// wait. Only one that owes more than the longest pause gets 7 instead, since it could escape its quota by connecting
+// again.
 #include "common/wire/produce.h"
 
 #include <algorithm>
@@ -26,10 +27,10 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Answer = wire::ProduceResponse::Topic::Partition;
+using ProduceAnswer = wire::ProduceResponse::Topic::Partition;
 
 // A disk takes its time, and Kafka, which acknowledges out of memory, has taught clients to ask for none.
-constexpr Duration wait_min = seconds(5);
+constexpr Duration produce_wait_min = seconds(5);
 
 struct Refusal {
   ErrorCode error = ErrorCode::none;
@@ -193,10 +194,10 @@ Refusal check_transaction(const TransactionVerifier::Verdicts& verdicts, const P
   return {verdict->second, outside ? "The partition is not part of an ongoing transaction." : "", {}};
 }
 
-Answer produce_one(World& world, const Context& context, const std::string& topic,
-                   const wire::ProduceRequest::Topic::Partition& wanted, std::int16_t acks,
-                   const TransactionVerifier::Verdicts& verdicts, Partition*& partition, Offset& commit_at) {
-  Answer answer;
+ProduceAnswer produce_one(World& world, const Context& context, const std::string& topic,
+                          const wire::ProduceRequest::Topic::Partition& wanted, std::int16_t acks,
+                          const TransactionVerifier::Verdicts& verdicts, Partition*& partition, Offset& commit_at) {
+  ProduceAnswer answer;
   answer.index = wanted.index;
   answer.base_offset = Offset{-1};
   partition = world.find(topic, wanted.index);
@@ -236,7 +237,7 @@ Answer produce_one(World& world, const Context& context, const std::string& topi
 }
 
 // KIP-951: the client retries at the new leader without asking for metadata first.
-void name_leader(const World& world, const Context& context, const std::string& topic, Answer& answer,
+void name_leader(const World& world, const Context& context, const std::string& topic, ProduceAnswer& answer,
                  std::vector<wire::ProduceResponse::Endpoint>& endpoints) {
   const Topic* const known = world.controller.find(topic);
   const Leader leader = known != nullptr ? world.cluster.leader({known->id, answer.index}) : Leader{};
@@ -267,7 +268,7 @@ void handle_produce(World& world, const Context& context, const wire::ProduceReq
     for (const auto& wanted : topic.partitions) {
       Partition* partition = nullptr;
       Offset commit_at;
-      Answer answer;
+      ProduceAnswer answer;
       if (overloaded) {
         answer.index = wanted.index;
         answer.base_offset = Offset{-1};
@@ -285,7 +286,7 @@ void handle_produce(World& world, const Context& context, const wire::ProduceReq
     }
   }
   if (request.acks == 0) return failed ? world.replies.close(context) : world.replies.nothing(context);
-  const auto timeout = std::max(wait_min, milliseconds(std::max(0, request.timeout_ms.value())));
+  const auto timeout = std::max(produce_wait_min, milliseconds(std::max(0, request.timeout_ms.value())));
   world.produces.hold(context, std::move(response), awaited, context.at.now + timeout);
 }
 

@@ -13,7 +13,7 @@ using wire::ErrorCode;
 
 namespace {
 
-void answer(World& world, const Context& context, const group::SyncResponse& synced) {
+void answer_sync(World& world, const Context& context, const group::SyncResponse& synced) {
   wire::SyncGroupResponse response;
   response.error_code = synced.error;
   response.protocol_type = synced.protocol_type;
@@ -28,13 +28,13 @@ void handle_sync_group(World& world, const Context& context, const wire::SyncGro
   ErrorCode error = check_group(request.group_id);
   if (error == ErrorCode::none && has_no_groups(world)) error = ErrorCode::unknown_member_id;
   if (error == ErrorCode::none) error = world.groups.refusal(request.group_id);
-  if (error != ErrorCode::none) return answer(world, context, {error, {}, {}, {}});
+  if (error != ErrorCode::none) return answer_sync(world, context, {error, {}, {}, {}});
   group::SyncRequest sync;
   sync.group = request.group_id;
   sync.who = who(request.member_id, request.group_instance_id, request.generation_id);
   if (context.version >= 5) {
     if (!request.protocol_type || !request.protocol_name) {
-      return answer(world, context, {ErrorCode::inconsistent_group_protocol, {}, {}, {}});
+      return answer_sync(world, context, {ErrorCode::inconsistent_group_protocol, {}, {}, {}});
     }
     sync.protocol_type = request.protocol_type;
     sync.protocol = request.protocol_name;
@@ -43,7 +43,7 @@ void handle_sync_group(World& world, const Context& context, const wire::SyncGro
     sync.assignments[each.member_id] = Buffer(each.assignment.begin(), each.assignment.end());
   }
   world.consumers->sync(context.at, sync, [&world, kept = without_frame(context)](const group::SyncResponse& synced) {
-    answer(world, kept, synced);
+    answer_sync(world, kept, synced);
   });
 }
 

@@ -98,7 +98,7 @@ class Workload {
   std::vector<std::int64_t> unacknowledged_;
 };
 
-struct Outcome {
+struct CutOutcome {
   int cuts = 0, wrong = 0;
   std::string first_wrong;
   std::map<SyncKind, std::uint64_t> syncs;
@@ -106,8 +106,8 @@ struct Outcome {
 };
 
 // Runs the workload on a disk whose power is cut again and again; each cut is looked at on its own.
-Outcome run(std::uint64_t seed, std::optional<SyncKind> left_out, Writes writes = Writes::plainly) {
-  Outcome outcome;
+CutOutcome run(std::uint64_t seed, std::optional<SyncKind> left_out, Writes writes = Writes::plainly) {
+  CutOutcome outcome;
   PowerCutVfs vfs("power-cut", {}, seed, writes);
   if (left_out) vfs.leave_out(*left_out);
   Prng random(seed + 1);
@@ -179,7 +179,7 @@ constexpr std::uint64_t seeds_to_notice = 100;
 
 TEST(PowerCut, NothingAcknowledgedIsLost) {
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {
-    const Outcome outcome = run(seed, std::nullopt);
+    const CutOutcome outcome = run(seed, std::nullopt);
     EXPECT_GT(outcome.cuts, 2 * transactions);
     EXPECT_EQ(outcome.wrong, 0) << "seed " << seed << ": " << outcome.first_wrong;
     for (const Site& site : sites) EXPECT_GT(outcome.syncs.at(site.kind), 0u) << site.name << " is never called";
@@ -190,7 +190,7 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
 
 TEST(PowerCut, NothingIsLostOfCommitsThatAreWrittenInSectors) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-    const Outcome outcome = run(seed, std::nullopt, Writes::in_sectors);
+    const CutOutcome outcome = run(seed, std::nullopt, Writes::in_sectors);
     EXPECT_EQ(outcome.wrong, 0) << "seed " << seed << ": " << outcome.first_wrong;
     EXPECT_GT(outcome.sector_writes, std::uint64_t{transactions / 2});
     EXPECT_GT(outcome.syncs.at(SyncKind::wal_header), 1U) << "no commit was written over old frames";
@@ -313,7 +313,7 @@ TEST(PowerCut, EverySyncIsNeededOrListed) {
     std::string what;
     const bool whole = site.redundant == nullptr || std::getenv("EDGELOG_POWER_CUTS_WHOLE") != nullptr;
     for (std::uint64_t seed = 1; seed <= (whole ? seeds_to_notice : 2) && what.empty(); ++seed) {
-      const Outcome outcome = run(seed, site.kind);
+      const CutOutcome outcome = run(seed, site.kind);
       if (outcome.wrong > 0)
         what = fmt::format("seed {}: {} of {} cuts are noticed", seed, outcome.wrong, outcome.cuts);
     }

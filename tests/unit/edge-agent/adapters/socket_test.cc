@@ -15,13 +15,13 @@
 namespace edgelog::agent {
 namespace {
 
-struct NoLog : EventLog {
+struct UnusedLog : EventLog {
   void commit(CommitWork, std::function<void(CommitDone)>) override {}
   void read_batch(StreamId, EventIndex, std::function<void(Result<Buffer>)>) override {}
   LogUsage usage() const override { return {}; }
 };
 
-struct NoUplink : Uplink {
+struct UnusedUplink : Uplink {
   bool connected() const override { return false; }
   Result<std::uint64_t> publish(const std::string&, Bytes, std::optional<std::int32_t>, bool) override {
     return Error{Code::closed, "none"};
@@ -41,8 +41,8 @@ TEST(Socket, TheNewestAnswerIsNotTheOneThatIsLost) {
   std::string folder = (std::filesystem::temp_directory_path() / "edgelog-socket-XXXXXX").string();
   ASSERT_NE(mkdtemp(folder.data()), nullptr);
   io::Loop loop;
-  NoLog log;
-  NoUplink uplink;
+  UnusedLog log;
+  UnusedUplink uplink;
   Config config;
   config.agent = "edge-1";
   Driver driver(config, {}, 1, false, "test", {log, uplink, [] { return Moment{}; }, [](Instant) {}});

@@ -12,13 +12,13 @@ namespace {
 
 using testing::all_of;
 
-const std::string topic = "doors";
+const std::string looked_topic = "doors";
 
 class LooksTest : public ::testing::Test {
  protected:
   explicit LooksTest(const LookConfig& config = {}) : looks(config, 1) {}
   static LookArrived request(const std::string& agent, std::int64_t id, std::int64_t from) {
-    LookArrived in{agent, topic, {}};
+    LookArrived in{agent, looked_topic, {}};
     in.request.look_id = id;
     in.request.partition = PartitionIndex{0};
     in.request.from = Offset{from};
@@ -26,7 +26,7 @@ class LooksTest : public ::testing::Test {
   }
   static uplink::BatchAnswer expected(const std::string& agent, std::int64_t offset, std::int32_t first,
                                       std::int32_t last) {
-    return {{topic, uplink::make_producer_id(agent, 1), uplink::event_epoch, Sequence{first}, Sequence{last}},
+    return {{looked_topic, uplink::make_producer_id(agent, 1), uplink::event_epoch, Sequence{first}, Sequence{last}},
             PartitionIndex{0},
             0,
             Offset{offset},
