@@ -1,6 +1,7 @@
 # What `cmake --install` adds to the programs. The folders keep their places, so that deploy/demo.py runs from either copy.
 set(share share/edgelog)
-install(DIRECTORY deploy DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN __pycache__ EXCLUDE PATTERN systemd EXCLUDE)
+install(DIRECTORY deploy DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN __pycache__ EXCLUDE PATTERN systemd EXCLUDE
+  PATTERN portable EXCLUDE)
 install(DIRECTORY examples DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN CMakeLists.txt EXCLUDE PATTERN __pycache__ EXCLUDE)
 install(DIRECTORY firmware-sim/profiles DESTINATION ${share}/firmware-sim)
 install(DIRECTORY edge-agent/mappings DESTINATION ${share} FILES_MATCHING PATTERN *.toml)

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "cli/kafka/topics.h"
 #include "cloud-broker/controller/controller.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
 #include "common/wire/reserved_topics.h"
+#include "ops/kafka/topics.h"
 
 namespace edgelog::backup {
 namespace {
@@ -57,9 +57,9 @@ Status Cut::fix_ends() {
   at_ = io::wall_now();
   topics_ = {{broker::metadata_topic_id, broker::metadata_topic}};
   wanted_ = {metadata_partition};
-  for (const cli::Topic& topic : cluster_.topics()) {
+  for (const ops::Topic& topic : cluster_.topics()) {
     topics_[topic.id] = topic.name;
-    for (const cli::Partition& partition : topic.partitions) wanted_.push_back({topic.id, partition.index});
+    for (const ops::Partition& partition : topic.partitions) wanted_.push_back({topic.id, partition.index});
   }
   // Decisions from before the hold may still be on their way to the disks.
   const auto undecided = [](const auto& each) {
@@ -125,7 +125,7 @@ Result<wire::BackupResponse> Cut::ask(NodeId node, const wire::BackupRequest& re
   if (!response) return response;
   if (response->error_code == wire::ErrorCode::cluster_authorization_failed)
     return Error{Code::io, "a backup holds all events and logins, so only the user admin may take one"};
-  TRY(cli::check(response->error_code, subject, response->message));
+  TRY(ops::check(response->error_code, subject, response->message));
   return response;
 }
 
@@ -139,10 +139,10 @@ void Cut::tell_all(Step step) {
 void Cut::finish() { tell_all(Step::finish); }
 
 Status Cut::copy(ArchiveWriter& archive, const std::function<void(const std::string&)>& progress) {
-  std::vector<cli::Topic> topics = cluster_.topics();
-  cli::add_retention(cluster_, topics);
+  std::vector<ops::Topic> topics = cluster_.topics();
+  ops::add_retention(cluster_, topics);
   compacted_ = {broker::metadata_topic_id};
-  for (const cli::Topic& topic : topics)
+  for (const ops::Topic& topic : topics)
     if (topic.cleanup.find("compact") != std::string::npos) compacted_.insert(topic.id);
   for (const auto& each : ends_) TRY(copy_partition(each.first, archive, [&] { progress(name_of(each.first)); }));
   return Ok{};
@@ -152,7 +152,7 @@ Status Cut::copy_partition(const PartitionId& id, ArchiveWriter& archive, const 
   PartitionEnd whole{id, ends_.at(id).start, ends_.at(id).committed};
   Offset from = whole.start;
   const auto read_some = [&]() -> Status {
-    const cli::Topic* const topic = cli::find_named(cluster_.topics(), topics_.at(id.topic));
+    const ops::Topic* const topic = ops::find_named(cluster_.topics(), topics_.at(id.topic));
     if (id != metadata_partition && (topic == nullptr || topic->id != id.topic)) {  // it was deleted meanwhile
       from = whole.start = whole.end;
       return Ok{};

@@ -7,14 +7,14 @@
 #include <string>
 
 #include "cli/backup/archive_file.h"
-#include "cli/kafka/cluster.h"
 #include "common/wire/backup.h"
+#include "ops/kafka/cluster.h"
 
 namespace edgelog::backup {
 
 class Cut {
  public:
-  explicit Cut(cli::Cluster& cluster) : cluster_(cluster) {}
+  explicit Cut(ops::Cluster& cluster) : cluster_(cluster) {}
 
   // Fixes the ends. It waits for partitions without a leader until the timeout, and then leaves them out.
   Result<Heading> take();
@@ -41,7 +41,7 @@ class Cut {
   Status copy_partition(const broker::PartitionId& id, ArchiveWriter& archive, const std::function<void()>& progress);
   std::string name_of(const broker::PartitionId& id) const;
 
-  cli::Cluster& cluster_;
+  ops::Cluster& cluster_;
   std::int64_t number_ = 0;
   std::vector<NodeId> nodes_;
   std::map<Uuid, std::string> topics_;

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "cli/model/format.h"
+#include "ops/model/format.h"
 
 namespace edgelog::backup {
 namespace {
@@ -41,16 +41,16 @@ std::vector<std::string> user_lines(const Inventory& restored, const std::option
     else if (later->second != records)
       changed.push_back(name);
   }
-  std::vector<std::string> lines{"Users: " + (all.empty() ? "none" : cli::joined(all)) + "."};
+  std::vector<std::string> lines{"Users: " + (all.empty() ? "none" : ops::joined(all)) + "."};
   if (!replaced) {
     if (!all.empty()) lines.emplace_back("  Repeat every removal and change of a password or right since the backup.");
     return lines;
   }
   for (const auto& [name, records] : replaced->users)
     if (!restored.users.contains(name)) gone.push_back(name);
-  if (!back.empty()) lines.push_back("  Removed since, and BACK; remove them again: " + cli::joined(back));
-  if (!changed.empty()) lines.push_back("  With their earlier password or rights: " + cli::joined(changed));
-  if (!gone.empty()) lines.push_back("  Added since, and gone: " + cli::joined(gone));
+  if (!back.empty()) lines.push_back("  Removed since, and BACK; remove them again: " + ops::joined(back));
+  if (!changed.empty()) lines.push_back("  With their earlier password or rights: " + ops::joined(changed));
+  if (!gone.empty()) lines.push_back("  Added since, and gone: " + ops::joined(gone));
   return lines;
 }
 
@@ -80,7 +80,7 @@ std::vector<std::string> rollback_lines(const restore::Rollbacks& rollbacks) {
 std::string revocation_line(const ServerFiles::Sites& sites) {
   if (!sites.merged) return "Revocations: as at the backup. Repeat later ones: edgelog agent revoke --force NAME";
   if (sites.revoked_since.empty()) return "Revocations: none went back; this server's register was kept.";
-  return "Revocations: none went back. These later ones were kept: " + cli::joined(sites.revoked_since) + ".";
+  return "Revocations: none went back. These later ones were kept: " + ops::joined(sites.revoked_since) + ".";
 }
 
 }  // namespace edgelog::backup

@@ -6,7 +6,6 @@
 #include <sys/file.h>
 
 #include "cli/backup/report.h"
-#include "cli/model/format.h"
 #include "cloud-broker/cluster/left_cluster.h"
 #include "cloud-broker/restore/drivers/perform.h"
 #include "cloud-broker/restore/drivers/reader_notes.h"
@@ -17,6 +16,7 @@
 #include "common/io/posix_disk.h"
 #include "common/io/process.h"
 #include "common/text/iso8601.h"
+#include "ops/model/format.h"
 
 namespace edgelog::backup {
 namespace {
@@ -195,7 +195,7 @@ Status Restoration::check_room() const {
   if (failure || free >= needed) return Ok{};
   return Error{Code::full, fmt::format("{} has {} free, and the restore needs {} beside the present log. Make room, or "
                                        "delete the present log if it is of no use",
-                                       existing.string(), cli::size_text(free), cli::size_text(needed))};
+                                       existing.string(), ops::size_text(free), ops::size_text(needed))};
 }
 
 Result<std::vector<std::string>> Restoration::carry_out() {

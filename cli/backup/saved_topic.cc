@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "cli/model/format.h"
 #include "cloud-broker/restore/drivers/histories.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
+#include "ops/model/format.h"
 
 namespace edgelog::backup {
 
@@ -72,7 +72,7 @@ Status SavedTopic::count() {
   const Status counted =
       read_batches("Counting", [this](PartitionIndex index, Bytes batch, const record::BatchHeader& header) -> Status {
         std::int64_t events = 0;
-        TRY(read_events(index, batch, header, [&](const cli::EventView& event) -> Status {
+        TRY(read_events(index, batch, header, [&](const ops::EventView& event) -> Status {
           const std::int64_t bytes =
               std::ssize(event.key()) + std::ssize(event.value()) + std::ssize(event.record.headers);
           ++events;
@@ -133,13 +133,13 @@ Status SavedTopic::read_batches(std::string_view doing, const VisitBatch& visit)
 }
 
 Status SavedTopic::read_events(PartitionIndex index, Bytes batch, const record::BatchHeader& header,
-                               const std::function<Status(const cli::EventView&)>& visit) {
+                               const std::function<Status(const ops::EventView&)>& visit) {
   if (header.control() || header.count == 0) return Ok{};
   auto records = record::open_records(batch, header, scratch_, record::Limits{}.plain_bytes_max);
   if (!records) return records.error();
   const bool append_time = header.has(record::attribute::log_append_time);
   const Offset start = parts_.at(index).start;
-  for (cli::EventView event{index}; records->next(event.record);) {
+  for (ops::EventView event{index}; records->next(event.record);) {
     event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
     if (header.base_offset + event.record.offset_delta >= start && !event.is_fence()) TRY(visit(event));
   }
@@ -149,11 +149,11 @@ Status SavedTopic::read_events(PartitionIndex index, Bytes batch, const record::
 }
 
 // The copy is not compressed, so a limit on its bytes would delete events. It uploads nothing unless it is told to.
-cli::NewTopic SavedTopic::new_topic(const std::string& name) const {
+ops::NewTopic SavedTopic::new_topic(const std::string& name) const {
   constexpr std::int64_t framing_bytes = 1024;
   const std::int64_t batch_bytes_max =
       std::max(broker::config_number(topic_.config, "max.message.bytes"), largest_bytes_ + framing_bytes);
-  cli::NewTopic made{name,
+  ops::NewTopic made{name,
                      topic_.partitions,
                      -1,
                      {{"cleanup.policy", std::string(broker::config_text(topic_.config, "cleanup.policy"))},
@@ -165,11 +165,11 @@ cli::NewTopic SavedTopic::new_topic(const std::string& name) const {
   return made;
 }
 
-Status SavedTopic::copy_to(cli::Writer& writer) {
+Status SavedTopic::copy_to(ops::Writer& writer) {
   std::vector<record::HeaderView> headers;
   TRY(read_batches("Copying", [&](PartitionIndex index, Bytes batch, const record::BatchHeader& header) -> Status {
     if (!parts_.at(index).committed.shows(header)) return Ok{};
-    return read_events(index, batch, header, [&](const cli::EventView& event) {
+    return read_events(index, batch, header, [&](const ops::EventView& event) {
       headers.clear();
       record::HeaderReader reader(event.record);
       for (record::HeaderView each; reader.next(each);) headers.push_back(each);

@@ -1,10 +1,10 @@
 #pragma once
 // One topic of a backup file, with the history that the file has left to the bucket. It only reads them.
 #include "cli/backup/restoration.h"
-#include "cli/kafka/topics.h"
-#include "cli/kafka/writer.h"
-#include "cli/model/event.h"
 #include "cloud-broker/restore/committed.h"
+#include "ops/kafka/topics.h"
+#include "ops/kafka/writer.h"
+#include "ops/model/event.h"
 
 namespace edgelog::backup {
 
@@ -25,9 +25,9 @@ class SavedTopic {
   };
   const Summary& summary() const { return summary_; }
   // A topic that accepts each of the events as it is.
-  cli::NewTopic new_topic(const std::string& name) const;
+  ops::NewTopic new_topic(const std::string& name) const;
   // Each event goes to its partition, in order, with its timestamp, key and headers.
-  Status copy_to(cli::Writer& writer);
+  Status copy_to(ops::Writer& writer);
 
  private:
   struct Part {
@@ -42,7 +42,7 @@ class SavedTopic {
   Status count();
   Status read_batches(std::string_view doing, const VisitBatch& visit);
   Status read_events(PartitionIndex index, Bytes batch, const record::BatchHeader& header,
-                     const std::function<Status(const cli::EventView&)>& visit);
+                     const std::function<Status(const ops::EventView&)>& visit);
 
   const RestoreOptions options_;
   const Restoration::Progress progress_;

@@ -7,14 +7,14 @@
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
 #include "cli/fleet/signer.h"
-#include "cli/kafka/readings.h"
-#include "cli/kafka/table_writer.h"
-#include "cli/model/alerts.h"
 #include "common/config/quantity.h"
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
+#include "ops/kafka/readings.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/model/alerts.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string minute_text(std::int64_t ms) { return local_time_text(ms).substr(0, 16); }
@@ -320,4 +320,4 @@ std::vector<Command> alert_commands() {
 }
 // clang-format on
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

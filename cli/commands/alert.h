@@ -1,9 +1,9 @@
 #pragma once
 // edgelog alert list, ack, mute and unmute, and what `edgelog status` says about alarms.
 #include "cli/commands/commands.h"
-#include "cli/model/snapshot.h"
+#include "ops/model/snapshot.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 std::vector<Command> alert_commands();
 
@@ -12,4 +12,4 @@ void print_alarms(const Snapshot& snapshot);
 // Prints which sites are muted, and of which no destination hears.
 void print_coverage(const Snapshot& snapshot);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

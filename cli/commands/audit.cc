@@ -6,13 +6,13 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/sites.h"
-#include "cli/kafka/topics.h"
-#include "cli/kafka/trail.h"
 #include "common/csv/writer.h"
 #include "common/text/strings.h"
+#include "ops/kafka/sites.h"
+#include "ops/kafka/topics.h"
+#include "ops/kafka/trail.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // Prints entries as they come, because a trail may hold millions.
@@ -134,4 +134,4 @@ Status audit_command(Call& call) {
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -8,7 +8,7 @@
 #include "cli/lake/files.h"
 #include "common/io/files.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string shortened_list(std::vector<std::string> items) {
@@ -76,4 +76,4 @@ Status backup_command(Call& call) {
   return written;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

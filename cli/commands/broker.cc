@@ -3,12 +3,12 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/brokers.h"
-#include "cli/kafka/topics.h"
-#include "cli/model/drain.h"
 #include "common/config/quantity.h"
+#include "ops/kafka/brokers.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/drain.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr Duration removal_poll = milliseconds(500);
@@ -135,4 +135,4 @@ Status broker_readmit(Call& call) {
   return call.done(fmt::format("Readmitted {}. Replicas that have moved stay where they are.", brokers_text(*nodes)));
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

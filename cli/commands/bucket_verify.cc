@@ -5,7 +5,7 @@
 #include "cli/commands/recovery.h"
 #include "cloud-broker/restore/drivers/verify.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Status print_damage(const Call& call, const restore::Verdict::Damage& damage) {
@@ -63,4 +63,4 @@ Status bucket_verify(Call& call) {
        {"damaged_events", damaged}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,12 +4,12 @@
 
 #include <cstdlib>
 
-#include "cli/kafka/options.h"
-#include "cli/kafka/topics.h"
 #include "common/config/quantity.h"
 #include "common/text/iso8601.h"
+#include "ops/kafka/options.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::optional<std::int64_t> parse_time(const std::string& given, std::int64_t now_ms) {
@@ -124,4 +124,4 @@ Status print_json(const Members& members) {
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -1,12 +1,12 @@
 #pragma once
 // One run of a command: its arguments, and what all commands share.
-#include "cli/adapters/terminal.h"
-#include "cli/kafka/survey.h"
-#include "cli/model/describe.h"
-#include "cli/model/format.h"
-#include "cli/model/listing.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/survey.h"
+#include "ops/model/describe.h"
+#include "ops/model/format.h"
+#include "ops/model/listing.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // Errors in arguments have Code::invalid, which becomes exit code 2.
 class Call {
@@ -70,4 +70,4 @@ Status Call::print_list(const std::vector<Row>& rows, const std::string& sort, C
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

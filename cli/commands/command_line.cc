@@ -3,7 +3,6 @@
 
 #include <span>
 
-#include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/help.h"
@@ -13,8 +12,9 @@
 #include "common/config/nearest.h"
 #include "common/config/quantity.h"
 #include "common/text/strings.h"
+#include "ops/adapters/machine.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // For each flag of these commands, whether it stands without a value.
@@ -143,4 +143,4 @@ int run_command(int argc, const char* const* argv) {
   return outcome.error().code == Code::invalid ? 2 : 1;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

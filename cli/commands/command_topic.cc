@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include "cli/commands/consent.h"
-#include "cli/kafka/declarations.h"
-#include "cli/kafka/sites.h"
 #include "common/config/quantity.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/declarations.h"
+#include "ops/kafka/sites.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // The log refuses a command from the future, since nobody could tell an hour later that it was one.
@@ -159,4 +159,4 @@ std::optional<Duration> wait_of_commands(Cluster& cluster, const std::string& to
   return (*declaration)->wait;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -1,9 +1,9 @@
 #pragma once
 // What `edgelog topic` does for topics that are for commands.
 #include "cli/commands/call.h"
-#include "cli/kafka/topics.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // `topic create --commands`. `wanted` holds the other flags and settings.
 Status create_command_topic(Call& call, const NewTopic& wanted);
@@ -17,4 +17,4 @@ Status check_change_spares_commands(Cluster& cluster, const std::string& topic, 
 // cluster knows all topics.
 std::optional<Duration> wait_of_commands(Cluster& cluster, const std::string& topic);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,9 +6,9 @@
 #include "cli/commands/device.h"
 #include "cli/commands/query.h"
 #include "cli/commands/send.h"
-#include "cli/kafka/roles.h"
+#include "ops/kafka/roles.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr Flag yes_flag{"yes", "", "do not ask"};
@@ -301,4 +301,4 @@ const Command* take_command(std::vector<std::string>& words) {
   return nullptr;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,7 @@
 
 #include "common/base/result.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 class Call;
 
@@ -86,4 +86,4 @@ Status restore_command(Call& call);
 Status bucket_verify(Call& call);
 Status completion(Call& call);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // Not `compgen -W`, which would expand a group's name as shell code. COMP_WORDS would split HOST:PORT.
@@ -89,4 +89,4 @@ void complete(const std::vector<std::string>& typed) {
   }
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

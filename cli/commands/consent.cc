@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 std::string second_text(std::int64_t ms) {
   return local_time_text(ms).substr(0, std::string_view("2026-12-17 02:00:00").size());
@@ -41,10 +41,10 @@ Result<bool> Consequences::agreed(const Call& call, const std::string& word) con
   } else if (asks(call)) {
     // The question is one line, so a list comes before it.
     const bool has_list = std::ranges::any_of(lines_, [](const std::string& line) { return line.starts_with(' '); });
-    for (std::size_t index = 0; has_list && index < lines_.size(); ++index) cli::tell(printable(lines_[index]));
+    for (std::size_t index = 0; has_list && index < lines_.size(); ++index) ops::tell(printable(lines_[index]));
     TRY(confirm(has_list ? "This needs your consent." : text(), word));
   }
   return !call.has("dry-run");
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,7 @@
 
 #include "cli/commands/call.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // "1,000 events since 2026-12-17 02:00:00". A negative time or count is left out.
 std::string events_text(std::int64_t count, std::int64_t since_ms);
@@ -35,4 +35,4 @@ class Consequences {
   bool loses_ = false;
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,14 +5,14 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/scan.h"
-#include "cli/kafka/topics.h"
-#include "cli/model/event_sheet.h"
-#include "cli/model/object.h"
 #include "common/config/quantity.h"
 #include "common/text/iso8601.h"
+#include "ops/kafka/scan.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/event_sheet.h"
+#include "ops/model/object.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string header_text(const std::string& name, const std::optional<std::string>& value) {
@@ -237,4 +237,4 @@ Status Consumption::run() {
 
 Status consume(Call& call) { return Consumption(call).run(); }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,13 +6,13 @@
 #include <algorithm>
 
 #include "cli/commands/commands.h"
-#include "cli/kafka/deleted.h"
-#include "cli/kafka/topics.h"
 #include "cli/lake/requests.h"
 #include "common/io/process.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/deleted.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // ListOffsets answers these in place of a time (KIP-405, KIP-1005).
@@ -228,4 +228,4 @@ Status topic_purge(Call& call) {
                    {{"events", events}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,7 +4,7 @@
 
 #include "cli/commands/consent.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 Status topic_list_deleted(Call& call);
 
@@ -15,4 +15,4 @@ void add_end_of_tiering(Consequences& consequences, Cluster& cluster, const std:
 // After either: a sentence on what has been set aside since that time, with a space before it. It may be empty.
 std::string set_aside_text(Cluster& cluster, const std::string& topic, WallMillis since);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

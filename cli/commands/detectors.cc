@@ -5,10 +5,10 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
-#include "cli/devices/device_sheet.h"
-#include "cli/kafka/follower.h"
+#include "ops/devices/device_sheet.h"
+#include "ops/kafka/follower.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string detector_state_text(const DeviceRow& row, const DetectorRow& one, const Snapshot& snapshot) {
@@ -112,4 +112,4 @@ void print_unusable_fields(Call& call, const Snapshot& snapshot) {
     print_line(fmt::format("Unusable  {} more; `edgelog device list --show detectors` lists all", count - named_max));
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -3,15 +3,15 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
-#include "cli/devices/device_sheet.h"
-#include "cli/devices/rows.h"
-#include "cli/devices/whole_device.h"
-#include "cli/kafka/follower.h"
-#include "cli/kafka/readings.h"
-#include "cli/kafka/table_writer.h"
 #include "common/config/quantity.h"
+#include "ops/devices/device_sheet.h"
+#include "ops/devices/rows.h"
+#include "ops/devices/whole_device.h"
+#include "ops/kafka/follower.h"
+#include "ops/kafka/readings.h"
+#include "ops/kafka/table_writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
@@ -213,4 +213,4 @@ std::vector<Command> device_commands() {
 }
 // clang-format on
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

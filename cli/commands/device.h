@@ -3,10 +3,10 @@
 #include <span>
 
 #include "cli/commands/commands.h"
-#include "cli/devices/device_list.h"
-#include "cli/model/snapshot.h"
+#include "ops/devices/device_list.h"
+#include "ops/model/snapshot.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 std::vector<Command> device_commands();
 
@@ -31,4 +31,4 @@ void print_detectors(Call& call, const Registry& registry, const Snapshot& snaps
 void name_unusable_devices(Call& call, std::span<Notice> notices);
 void print_unusable_fields(Call& call, const Snapshot& snapshot);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,13 +6,13 @@
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
 #include "cli/fleet/signer.h"
-#include "cli/kafka/readings.h"
-#include "cli/kafka/table_writer.h"
 #include "common/config/quantity.h"
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
+#include "ops/kafka/readings.h"
+#include "ops/kafka/table_writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string devices_of_call(const Call& call) { return call.words[0] + (call.words[0].ends_with('/') ? "*" : ""); }
@@ -172,4 +172,4 @@ Status set_device_rule(Call& call) {
   return call.done(sentence, {{"devices", reach ? reach->devices : unknown}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,10 +4,10 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
-#include "cli/kafka/brokers.h"
-#include "cli/kafka/topics.h"
+#include "ops/kafka/brokers.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr Duration expiry_timeout = seconds(120);  // several rounds of a broker's maintenance
@@ -87,4 +87,4 @@ Status topic_expire(Call& call) {
                    {{"events", events}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

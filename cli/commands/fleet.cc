@@ -7,14 +7,14 @@
 #include "cli/commands/device.h"
 #include "cli/commands/site_change.h"
 #include "cli/commands/site_flags.h"
-#include "cli/kafka/options.h"
-#include "cli/kafka/table_writer.h"
-#include "cli/kafka/topics.h"
-#include "cli/model/alerts.h"
-#include "cli/model/upgrades.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/options.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/alerts.h"
+#include "ops/model/upgrades.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string age_text(std::int64_t then_ms, std::int64_t now_ms) {
@@ -237,4 +237,4 @@ Status loss_list(Call& call) {
   return call.print_list(snapshot->losses, "-latest", loss_head(), loss_cells);
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,9 +5,9 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/topics.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string group_state_text(const Group& group) {
@@ -169,4 +169,4 @@ Status group_delete(Call& call) {
   return call.done("Deleted group " + group->name);
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

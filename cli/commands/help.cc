@@ -6,12 +6,12 @@
 #include <array>
 #include <utility>
 
-#include "cli/adapters/terminal.h"
-#include "cli/model/format.h"
 #include "common/config/nearest.h"
 #include "common/text/strings.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 struct HelpSection {
@@ -90,4 +90,4 @@ Error unknown_command(const std::vector<std::string>& words) {
                                      family.empty() ? "--help lists all" : "try " + joined(family))};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

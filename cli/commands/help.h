@@ -5,7 +5,7 @@
 
 #include "cli/commands/commands.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // All commands by task, the everyday ones first.
 Status print_overview();
@@ -13,4 +13,4 @@ Status print_help(const Command& command);
 // Names the nearest command, or those that begin with the same word.
 Error unknown_command(const std::vector<std::string>& words);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,6 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/topics.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
 #include "common/config/quantity.h"
@@ -14,8 +13,9 @@
 #include "common/text/iso8601.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string loose_sentence(const std::string& column, std::int64_t rows, bool is_done) {
@@ -363,4 +363,4 @@ Status LakeErasure::run() {
 
 Status lake_erase(Call& call) { return LakeErasure(call).run(); }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,14 +5,14 @@
 #include "cli/commands/commands.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
-#include "cli/model/object.h"
 #include "common/config/quantity.h"
 #include "common/io/files.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
 #include "connect/lake/tables/records.h"
+#include "ops/model/object.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // From the folder of a lake or a copy, or from what this command printed with --json.
@@ -105,4 +105,4 @@ Status lake_erasures(Call& call) {
   return lakes.check_complete();
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

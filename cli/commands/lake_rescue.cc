@@ -16,7 +16,7 @@
 #include "connect/lake/rescue/repair.h"
 #include "connect/lake/tables/records.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Result<lake::Settings> chosen_lake(const Call& call) {
@@ -193,4 +193,4 @@ Status lake_repair(Call& call) {
                              {"lost", plan->gap ? plan->gap->events.value_or(unknown) : 0}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

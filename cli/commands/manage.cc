@@ -10,7 +10,7 @@
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Result<fleet::Labels> chosen_labels(const Call& call) {
@@ -143,4 +143,4 @@ std::vector<Command> manage_commands() {
 }
 // clang-format on
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

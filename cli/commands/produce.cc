@@ -3,12 +3,12 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/writer.h"
 #include "common/text/lines.h"
 #include "common/text/utf8.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // How a line becomes an event.
@@ -96,4 +96,4 @@ Status produce(Call& call) {
                    {{"events", events}, {"partition", partition.value()}, {"offset", offset.value()}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

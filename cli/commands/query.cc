@@ -9,13 +9,13 @@
 #include <ctime>
 #include <optional>
 
-#include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
-#include "cli/kafka/options.h"
-#include "cli/kafka/topics.h"
 #include "common/config/quantity.h"
+#include "ops/adapters/machine.h"
+#include "ops/kafka/options.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using QueryArguments = std::vector<std::string>;
@@ -121,4 +121,4 @@ std::vector<Command> query_commands() {
 }
 // clang-format on
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,8 +4,8 @@
 
 #include "cli/commands/commands.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 std::vector<Command> query_commands();
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

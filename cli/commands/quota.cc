@@ -3,10 +3,10 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/quotas.h"
 #include "common/config/quantity.h"
+#include "ops/kafka/quotas.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string party_text(const QuotaParty& party) {
@@ -105,4 +105,4 @@ Status quota_remove(Call& call) {
   return call.done("Removed the quota of " + party_text(*party));
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,13 +4,13 @@
 
 #include <cstdlib>
 
-#include "cli/kafka/options.h"
-#include "cli/kafka/sites.h"
-#include "cli/kafka/trail.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
+#include "ops/kafka/options.h"
+#include "ops/kafka/sites.h"
+#include "ops/kafka/trail.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // What a command's words are. The names of devices and files are left out, since they may be people's.
@@ -157,4 +157,4 @@ void record_program(const Command& command, Call& call) {
   write_command_entries(kind, call, entries_of_call(kind, call), "finished");
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

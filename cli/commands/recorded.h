@@ -5,7 +5,7 @@
 #include "cli/commands/commands.h"
 #include "common/audit/entry.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // Runs a command of this program. A recorded one gets an entry before it starts and one when it ends.
 Status run_recorded(const Command& command, Call& call);
@@ -18,4 +18,4 @@ void record_program(const Command& command, Call& call);
 // Writes further entries in the caller's name. Returns false if there is no trail, or it cannot be written.
 bool record_entries(const ClusterOptions& options, std::vector<audit::Entry> entries);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

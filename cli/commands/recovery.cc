@@ -7,7 +7,7 @@
 
 #include "common/io/process.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 void ByteProgress::operator()(std::string_view doing, std::int64_t bytes, std::int64_t total) {
   const std::string line = fmt::format("{}: {} of {}", doing, size_text(bytes), size_text(std::max(bytes, total)));
@@ -47,4 +47,4 @@ Status print_lines(const Call& call, const std::vector<std::string>& lines) {
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

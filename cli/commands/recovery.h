@@ -5,7 +5,7 @@
 #include "cli/backup/remote_settings.h"
 #include "cli/commands/call.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // A terminal shows one line that changes. Elsewhere, such as in a journal, there is a line every ten seconds.
 class ByteProgress {
@@ -31,4 +31,4 @@ Status take_over_command(Call& call, const backup::Path& root);
 // edgelog restore FILE --topic TOPIC --as NAME.
 Status restore_topic_command(Call& call);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -10,7 +10,7 @@
 #include "common/base/log.h"
 #include "common/io/process.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string moment_text(WallMillis at) {
@@ -220,4 +220,4 @@ Status restore_command(Call& call) {
                               call.has("json") ? consequences.lines() : std::vector<std::string>());
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,12 +4,12 @@
 #include "cli/backup/saved_topic.h"
 #include "cli/commands/consent.h"
 #include "cli/commands/recovery.h"
-#include "cli/kafka/deleted.h"
 #include "cli/lake/requests.h"
-#include "cli/model/losses.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/deleted.h"
+#include "ops/model/losses.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Result<backup::RestoreOptions> topic_restore_options(const Call& call) {
@@ -121,4 +121,4 @@ Status restore_topic_command(Call& call) {
                    {{"events", saved.summary().events}, {"missing", saved.summary().missing}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

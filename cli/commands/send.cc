@@ -3,16 +3,16 @@
 #include <fmt/core.h>
 
 #include "cli/commands/call.h"
-#include "cli/kafka/declarations.h"
-#include "cli/kafka/scan.h"
-#include "cli/kafka/writer.h"
 #include "common/config/quantity.h"
 #include "common/fleet/records.h"
 #include "common/io/process.h"
 #include "common/json/object.h"
 #include "common/uplink/commands.h"
+#include "ops/kafka/declarations.h"
+#include "ops/kafka/scan.h"
+#include "ops/kafka/writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr const char* send_correlation_header = "correlation-id";
@@ -149,4 +149,4 @@ std::vector<Command> send_commands() {
 }
 // clang-format on
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -3,11 +3,11 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/sites.h"
-#include "cli/model/alerts.h"
-#include "cli/model/site_summary.h"
+#include "ops/kafka/sites.h"
+#include "ops/model/alerts.h"
+#include "ops/model/site_summary.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
@@ -76,4 +76,4 @@ Status site_describe(Call& call) {
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,11 +4,11 @@
 
 #include "cli/commands/commands.h"
 #include "cli/commands/recorded.h"
-#include "cli/kafka/sites.h"
-#include "cli/kafka/table_writer.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/sites.h"
+#include "ops/kafka/table_writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Status check_agent_names(const std::vector<std::string>& names) {
@@ -135,4 +135,4 @@ Status agent_move(Call& call) {
   return call.done(fmt::format("{} {} {}", agent, call.has("dry-run") ? "would serve" : "serves", site));
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

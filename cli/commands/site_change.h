@@ -2,9 +2,9 @@
 // A command's change of which agent serves which site, or of labels. It says who gains or loses sight of what, and
 // writes that to the audit trail.
 #include "cli/commands/call.h"
-#include "cli/model/site_effects.h"
+#include "ops/model/site_effects.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 class SiteChange {
  public:
@@ -31,4 +31,4 @@ class SiteChange {
 // Records the site of the agents that `edgelog agent invite` has invited, or with --dry-run says what that would do.
 Status place_invited(Call& call);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,7 @@
 
 #include "common/config/quantity.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 Result<Duration> duration_flag(const Call& call, const std::string& flag, const std::string& fallback) {
   const auto value = config::parse_duration(call.text(flag, fallback));
@@ -27,4 +27,4 @@ Status check_labels(const std::vector<std::string>& wanted, const std::vector<Ag
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -7,10 +7,10 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
 #include "cli/commands/site_change.h"
-#include "cli/kafka/follower.h"
-#include "cli/kafka/table_writer.h"
+#include "ops/kafka/follower.h"
+#include "ops/kafka/table_writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Result<std::set<std::string>> keys_of_watcher(Cluster& cluster) {
@@ -77,4 +77,4 @@ Status site_rebuild(Call& call) {
       {{"sites", sites}});
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,12 +5,12 @@
 
 #include "cli/commands/consent.h"
 #include "cli/commands/recovery.h"
-#include "cli/kafka/deleted.h"
 #include "common/io/files.h"
 #include "common/io/process.h"
 #include "common/worker/pause.h"
+#include "ops/kafka/deleted.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // Only brokers with a bucket have anything to take over, and others need not run.
@@ -95,4 +95,4 @@ Status take_over_command(Call& call, const backup::Path& root) {
       "This server has taken over: its alarms, alerts, connectors and queries start within a few seconds." + of_bucket);
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,14 +5,14 @@
 #include "cli/commands/command_topic.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/deleted.h"
-#include "cli/kafka/declarations.h"
-#include "cli/kafka/topics.h"
 #include "common/config/quantity.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/declarations.h"
+#include "ops/kafka/topics.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string retention_text(const Topic& topic) {
@@ -249,4 +249,4 @@ Status topic_delete(Call& call) {
   return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began));
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

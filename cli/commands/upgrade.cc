@@ -8,10 +8,10 @@
 #include "cli/fleet/site_table.h"
 #include "cli/fleet/upgrade_rollout.h"
 #include "cli/fleet/upgrade_rules.h"
-#include "cli/model/format.h"
 #include "common/io/files.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 Result<enrol::Key> read_release_key(const Call& call) {
@@ -151,4 +151,4 @@ Status fleet_upgrade(Call& call) {
   return Ok{};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

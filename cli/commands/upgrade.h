@@ -2,9 +2,9 @@
 // `edgelog fleet sign` and `edgelog fleet upgrade`; cli/fleet does the work.
 #include "cli/commands/call.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 Status fleet_sign(Call& call);
 Status fleet_upgrade(Call& call);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

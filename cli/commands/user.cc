@@ -3,16 +3,16 @@
 
 #include <algorithm>
 
-#include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/kafka/brokers.h"
-#include "cli/kafka/sites.h"
-#include "cli/kafka/trail.h"
-#include "cli/kafka/users.h"
 #include "common/config/quantity.h"
+#include "ops/adapters/machine.h"
+#include "ops/kafka/brokers.h"
+#include "ops/kafka/sites.h"
+#include "ops/kafka/trail.h"
+#include "ops/kafka/users.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // The values of a flag that may be repeated, split at commas.
@@ -337,4 +337,4 @@ Status user_remove(Call& call) {
   return call.done("Removed user " + name);
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

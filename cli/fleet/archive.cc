@@ -6,14 +6,14 @@
 #include <charconv>
 
 #include "cli/fleet/site_table.h"
-#include "cli/model/format.h"
 #include "common/enrol/signed.h"
 #include "common/io/files.h"
 #include "common/record/compress.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t tar_block = 512, archives_max = 24;
@@ -162,4 +162,4 @@ Result<UpgradeArchives> read_upgrade_archives(const std::vector<std::string>& pa
   return sorted;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -8,7 +8,7 @@
 #include "common/fleet/upgrade.h"
 #include "common/release/tree.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 inline constexpr std::string_view signature_suffix = ".sig";
 
@@ -34,4 +34,4 @@ struct UpgradeArchives {
 };
 Result<UpgradeArchives> read_upgrade_archives(const std::vector<std::string>& paths);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

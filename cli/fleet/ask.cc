@@ -5,10 +5,10 @@
 
 #include <algorithm>
 
-#include "cli/kafka/writer.h"
-#include "cli/model/format.h"
+#include "ops/kafka/writer.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr Duration first_round = seconds(4), answer_poll = milliseconds(100);
@@ -79,4 +79,4 @@ Result<fleet::Answer> Asker::ask(fleet::Question question) const {
                            agent, duration_text(to_millis(timeout)))};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -8,7 +8,7 @@
 #include "cli/fleet/site_log.h"
 #include "common/fleet/order.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct Asker {
   Cluster& cluster;
@@ -22,4 +22,4 @@ struct Asker {
   Result<fleet::Answer> ask(fleet::Question question) const;
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

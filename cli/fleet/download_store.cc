@@ -2,15 +2,15 @@
 
 #include <fmt/core.h>
 
-#include "cli/adapters/terminal.h"
-#include "cli/kafka/table_writer.h"
-#include "cli/kafka/topics.h"
-#include "cli/model/format.h"
 #include "common/release/packing.h"
 #include "common/text/strings.h"
 #include "common/uplink/download.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr int store_attempts_max = 3;
@@ -113,4 +113,4 @@ Status DownloadStore::remove(const fleet::StoredDownload& entry) const {
   return sites.flush();
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

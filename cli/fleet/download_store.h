@@ -6,7 +6,7 @@
 #include "cli/fleet/archive.h"
 #include "cli/fleet/site_log.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct PreparedDownload {
   fleet::StoredDownload entry;
@@ -30,4 +30,4 @@ struct DownloadStore {
   Result<std::optional<std::string>> read(const fleet::StoredDownload& entry) const;
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

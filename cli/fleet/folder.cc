@@ -10,7 +10,7 @@
 #include "edge-agent/agent/topic_filters.h"
 #include "edge-agent/mappings/bundle_mapping.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t order_envelope_bytes = 512;  // agent, serial and author
@@ -141,4 +141,4 @@ Result<fleet::Bundle> bundle_of_mapping(const std::string& path_or_name, std::st
   return bundle;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -8,7 +8,7 @@
 #include "cli/fleet/site_table.h"
 #include "common/fleet/order.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct PlannedSite {
   SiteRow row;
@@ -23,4 +23,4 @@ Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder);
 // site must look for in it.
 Result<fleet::Bundle> bundle_of_mapping(const std::string& path_or_name, std::string& name);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "cli/adapters/terminal.h"
-#include "cli/kafka/writer.h"
-#include "cli/model/format.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/writer.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using fleet::OrderState;
@@ -131,4 +131,4 @@ Result<Outcomes> OrderSender::await(Sites sites, const std::string& title) const
   return outcomes;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -9,7 +9,7 @@
 #include "cli/fleet/signer.h"
 #include "cli/fleet/site_log.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct SiteOutcome {
   std::string state;  // applied, refused, reverted, ignored, silent...
@@ -49,4 +49,4 @@ struct OrderSender {
   Result<Outcomes> await(Sites sites, const std::string& title) const;
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/adapters/terminal.h"
 #include "cli/fleet/wave_runner.h"
-#include "cli/kafka/writer.h"
-#include "cli/model/format.h"
 #include "common/text/strings.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/writer.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t questions_at_once = 200;
@@ -190,4 +190,4 @@ Result<int> roll_out(const std::vector<PlannedSite>& sites, const RolloutOptions
   return Rollout(options, sender, asker).run(sites);
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -8,7 +8,7 @@
 #include "cli/fleet/ask.h"
 #include "cli/fleet/order_sender.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 inline constexpr int exit_sites_away = 3;  // nothing failed, but offline sites have yet to apply their orders
 
@@ -23,4 +23,4 @@ struct RolloutOptions {
 Result<int> roll_out(const std::vector<PlannedSite>& sites, const RolloutOptions& options, const OrderSender& sender,
                      const Asker& asker);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

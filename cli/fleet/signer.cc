@@ -8,14 +8,14 @@
 #include <array>
 #include <cstdlib>
 
-#include "cli/adapters/machine.h"
-#include "cli/adapters/terminal.h"
 #include "common/fleet/json_fields.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "common/text/strings.h"
+#include "ops/adapters/machine.h"
+#include "ops/adapters/terminal.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // Files in memory stand in for pipes, so neither process waits for the other.
@@ -67,4 +67,4 @@ std::string author_name() {
   return std::string(fleet::cut_to(name, 64));
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,7 +5,7 @@
 
 #include "common/base/result.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 class Signer {
  public:
@@ -21,4 +21,4 @@ class Signer {
 // USER@HOST, for the site's log. Under sudo, the user who ran that.
 std::string author_name();
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -2,13 +2,13 @@
 
 #include <fmt/core.h>
 
-#include "cli/adapters/terminal.h"
-#include "cli/kafka/topics.h"
-#include "cli/model/format.h"
 #include "common/enrol/signed.h"
 #include "common/fleet/order.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 bool show_reading(const std::string& topic, std::int64_t left) {
@@ -112,4 +112,4 @@ std::string SiteLog::obstacle(const std::string& agent) const {
   return "it is not managed; run `sudo edgelog-agent manage on` there";
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,12 +5,12 @@
 #include <set>
 #include <string>
 
-#include "cli/kafka/reader.h"
-#include "cli/kafka/survey.h"
 #include "common/fleet/records.h"
 #include "common/fleet/stored_download.h"
+#include "ops/kafka/reader.h"
+#include "ops/kafka/survey.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // Reads a topic with one partition, each time from where it stopped.
 class TopicFollower {
@@ -78,4 +78,4 @@ class SiteLog {
   Snapshot snapshot_;
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <map>
 
-#include "cli/adapters/terminal.h"
 #include "common/csv/table_file.h"
 #include "common/io/files.h"
 #include "common/text/encoding.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "common/uplink/names.h"
+#include "ops/adapters/terminal.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t table_sites_max = 50'000, table_columns_max = 64, table_cell_bytes_max = 256;
@@ -108,4 +108,4 @@ Result<std::vector<SiteRow>> read_site_table(const std::string& path) {
   return site_rows(*table);
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,7 @@
 #include "common/base/result.h"
 #include "common/fleet/records.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct SiteRow {
   std::string place;          // FILE:LINE
@@ -20,4 +20,4 @@ Result<std::vector<SiteRow>> read_site_table(const std::string& path);
 // What a file of the operator holds. Code::invalid: it cannot be read.
 Result<std::string> read_given_file(const std::string& path);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <tuple>
 
-#include "cli/adapters/terminal.h"
 #include "cli/fleet/rollout.h"
-#include "cli/model/document.h"
-#include "cli/model/format.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/document.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t reasons_shown_max = 20, names_shown_max = 5;
@@ -76,4 +76,4 @@ int RolloutTally::finish() const {
   return code;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,7 +5,7 @@
 
 #include "cli/fleet/order_sender.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 class RolloutTally {
  public:
@@ -22,4 +22,4 @@ class RolloutTally {
   std::map<std::string, std::int64_t> counts_;  // by state
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/model/format.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 const fleet::UpgradeStatus& upgrade_status(const SiteLog& log, const std::string& agent) {
@@ -117,4 +117,4 @@ std::vector<std::string> upgrade_costs(const UpgradePlan& plan, const SiteLog& l
   return lines;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -7,7 +7,7 @@
 #include "cli/fleet/download_store.h"
 #include "cli/fleet/upgrade_turns.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct UpgradeSite {
   std::string agent;
@@ -28,4 +28,4 @@ Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const U
 // Sentences on what the sites will download, and what the metered ones will pay.
 std::vector<std::string> upgrade_costs(const UpgradePlan& plan, const SiteLog& log);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

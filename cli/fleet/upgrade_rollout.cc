@@ -6,9 +6,9 @@
 
 #include "cli/fleet/upgrade_rules.h"
 #include "cli/fleet/wave_runner.h"
-#include "cli/model/format.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 std::string stop_text(const WaveStop& stop) {
@@ -150,4 +150,4 @@ Status roll_out_upgrade(const UpgradePlan& plan, const UpgradeSender& sender, bo
   return UpgradeRollout(plan, sender, allow_idle, tally).run();
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,9 +4,9 @@
 #include "cli/fleet/tally.h"
 #include "cli/fleet/upgrade_sender.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // Stores the plan's downloads first, and removes those that nobody needs last. `tally` gets each of the plan's `sites`.
 Status roll_out_upgrade(const UpgradePlan& plan, const UpgradeSender& sender, bool allow_idle, RolloutTally& tally);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,7 +4,7 @@
 
 #include <set>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using fleet::UpgradeState;
@@ -132,4 +132,4 @@ std::vector<fleet::StoredDownload> unused_downloads(const std::map<std::string, 
   return unused;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

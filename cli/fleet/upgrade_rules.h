@@ -7,7 +7,7 @@
 
 #include "cli/fleet/order_sender.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // The log has an upgrade order with which the site has not come to an end.
 bool has_open_upgrade(const KnownSite& site);
@@ -35,4 +35,4 @@ SiteOutcome overdue_upgrade(const KnownSite& site, bool online);
 std::vector<fleet::StoredDownload> unused_downloads(const std::map<std::string, fleet::StoredDownload>& downloads,
                                                     const std::map<std::string, KnownSite>& sites, WallMillis now);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "cli/adapters/terminal.h"
 #include "cli/fleet/upgrade_rules.h"
-#include "cli/model/format.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t upgrades_signed_at_once = 500;
@@ -92,4 +92,4 @@ Result<Outcomes> UpgradeSender::await(Sites sites, const std::string& title) con
   return outcomes;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

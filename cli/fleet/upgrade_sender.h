@@ -6,7 +6,7 @@
 
 #include "cli/fleet/upgrade_plan.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct UpgradeSender {
   using Sites = std::span<const UpgradeSite* const>;
@@ -24,4 +24,4 @@ struct UpgradeSender {
   Result<Outcomes> await(Sites sites, const std::string& title) const;
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -7,7 +7,7 @@
 #include "cli/fleet/upgrade_rules.h"
 #include "cli/fleet/waves.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 enum class UpgradeTurn : std::uint8_t { failed, ordered, begun, unmetered, metered };
@@ -86,4 +86,4 @@ UpgradeTurns upgrade_turns(const std::vector<UpgradeCandidate>& candidates, bool
   return turns;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

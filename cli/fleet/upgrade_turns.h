@@ -8,7 +8,7 @@
 
 #include "cli/fleet/order_sender.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct UpgradeCandidate {
   std::string agent;
@@ -29,4 +29,4 @@ struct UpgradeTurns {
 // `skip_failed` leaves out the sites at which the release has failed, so that they hold up no others.
 UpgradeTurns upgrade_turns(const std::vector<UpgradeCandidate>& candidates, bool skip_failed);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

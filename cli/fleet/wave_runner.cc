@@ -2,11 +2,11 @@
 
 #include <fmt/core.h>
 
-#include "cli/adapters/terminal.h"
-#include "cli/model/format.h"
 #include "common/config/quantity.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 struct WaveCounts {
@@ -83,4 +83,4 @@ std::vector<std::string> WaveRunner::waiting() const {
   return agents;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

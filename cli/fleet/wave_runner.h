@@ -10,7 +10,7 @@
 #include "cli/fleet/tally.h"
 #include "cli/fleet/waves.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 struct WaveStop {
   // In rising order of weight.
@@ -61,4 +61,4 @@ class WaveRunner {
   std::map<std::string, std::string> group_of_;  // by agent
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

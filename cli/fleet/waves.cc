@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 void Waves::Done::add(std::int64_t its_messages) {
   ++sites;
@@ -46,4 +46,4 @@ std::string Waves::finish(Done applied, std::size_t failed) {
   return "no site has mapped a message with it; repeat the command to try the next site, or add --allow-idle";
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // More than 5 %.
 inline bool are_too_many_failures(std::size_t failed, std::size_t sites) { return 20 * failed > sites; }
@@ -48,4 +48,4 @@ class Waves {
   std::size_t stage_sites_ = 0;  // of the last wave, with those that an earlier command has served
 };
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

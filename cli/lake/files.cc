@@ -4,15 +4,15 @@
 
 #include <bit>
 
-#include "cli/adapters/terminal.h"
-#include "cli/model/format.h"
 #include "common/bucket/retrying.h"
 #include "common/config/table.h"
 #include "common/text/iso8601.h"
 #include "connect/lake/rescue/accounting.h"
 #include "connect/lake/rows/fixed_columns.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // It is empty for a null.
@@ -100,4 +100,4 @@ void write_cells(const lake::Columns& columns, const lake::Rows& rows, std::size
   out.end_row();
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

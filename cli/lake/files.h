@@ -9,7 +9,7 @@
 #include "connect/lake/rows/eraser.h"
 #include "connect/lake/settings/settings.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 inline constexpr const char* default_connect_settings = "/etc/edgelog/connect.toml";
 
@@ -32,4 +32,4 @@ std::string row_text(const lake::Columns& columns, const lake::Rows& rows, std::
 void write_column_names(const lake::Columns& columns, csv::Writer& out);
 void write_cells(const lake::Columns& columns, const lake::Rows& rows, std::size_t row, csv::Writer& out);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

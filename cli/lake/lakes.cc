@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
-#include "cli/adapters/terminal.h"
-#include "cli/kafka/groups.h"
-#include "cli/kafka/topics.h"
-#include "cli/model/format.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/groups.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/format.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // Each lake has a consumer group. The name is empty for any other group.
@@ -160,4 +160,4 @@ LogRemains remains_in_log(Cluster& cluster, const std::string& name) {
       until_ms};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

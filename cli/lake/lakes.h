@@ -8,7 +8,7 @@
 #include "cli/lake/queries.h"
 #include "cli/lake/requests.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 class Lakes {
  public:
@@ -52,4 +52,4 @@ struct LogRemains {
 };
 LogRemains remains_in_log(Cluster& cluster, const std::string& name);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

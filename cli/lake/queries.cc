@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "cli/kafka/groups.h"
 #include "common/config/quantity.h"
 #include "common/json/object.h"
 #include "common/text/strings.h"
+#include "ops/kafka/groups.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // `grid` is a text such as "1h every 5m". Windows of weeks or months are no duration, but their results state their
@@ -89,4 +89,4 @@ std::vector<std::string> topics_downstream(const std::vector<QueryLink>& links,
   return {reached.begin() + std::ssize(topics), reached.end()};
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

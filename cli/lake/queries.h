@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/kafka/cluster.h"
-#include "cli/model/log.h"
 #include "connect/lake/requests/request.h"
+#include "ops/kafka/cluster.h"
+#include "ops/model/log.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 inline constexpr std::string_view query_group_prefix = "edgelog-streams.";
 
@@ -31,4 +31,4 @@ bool carries_field(const std::vector<QueryLink>& links, const std::string& topic
 // The topics that get results from these topics, also through other queries, without these themselves.
 std::vector<std::string> topics_downstream(const std::vector<QueryLink>& links, const std::vector<std::string>& topics);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

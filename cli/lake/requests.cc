@@ -4,14 +4,14 @@
 
 #include <algorithm>
 
-#include "cli/kafka/groups.h"
-#include "cli/kafka/scan.h"
-#include "cli/kafka/topics.h"
-#include "cli/kafka/writer.h"
 #include "cli/lake/lakes.h"
 #include "common/text/strings.h"
+#include "ops/kafka/groups.h"
+#include "ops/kafka/scan.h"
+#include "ops/kafka/topics.h"
+#include "ops/kafka/writer.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 // Lakes take such a key for a reply, and ignore it.
@@ -198,4 +198,4 @@ CopiesOfTopics copies_of(Cluster& cluster, const ErasureTopic& erasures, std::ve
   return found;
 }
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

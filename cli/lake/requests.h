@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/kafka/cluster.h"
-#include "cli/kafka/deleted.h"
 #include "connect/lake/requests/request.h"
+#include "ops/kafka/cluster.h"
+#include "ops/kafka/deleted.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 
 // A topic that `restore --topic` or `topic undelete --as` has filled with the events of another.
 struct TopicCopy {
@@ -57,4 +57,4 @@ struct CopiesOfTopics {
 // Also the copies of those copies, and none that is among `topics`.
 CopiesOfTopics copies_of(Cluster& cluster, const ErasureTopic& erasures, std::vector<std::string> topics);
 
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -1,6 +1,6 @@
 #pragma once
 // Which agent may take which site's commands, by the register of sites in edgelog.watch. The rule is that of
-// cli/model/site_register.h, which writes the register. Pure.
+// ops/model/site_register.h, which writes the register. Pure.
 #include <cstdint>
 #include <map>
 #include <set>

@@ -60,7 +60,7 @@ class Links(harness.TestCase):
 class Troubleshooting(harness.TestCase):
     def test_the_programs_say_what_the_symptoms_quote(self):
         """A reader searches the page for the words on the screen."""
-        sources = ''.join(file.read_text() for folder in ('cli', 'common', 'edge-agent', 'gateway')
+        sources = ''.join(file.read_text() for folder in ('cli', 'ops', 'watch', 'console', 'common', 'edge-agent', 'gateway')
                           for ending in ('cc', 'h') for file in (harness.ROOT / folder).rglob(f'*.{ending}'))
         symptoms = re.findall(r'^\| [^|]* says (`[^|]*)\|', (harness.ROOT / 'docs/troubleshooting.md').read_text(), re.M)
         quoted = {words for symptom in symptoms for words in re.findall(r'`([^`]+)`', symptom)}

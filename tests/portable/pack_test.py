@@ -1,4 +1,4 @@
-"""What portable/pack.py makes of this machine's agent."""
+"""What deploy/portable/pack.py makes of this machine's agent."""
 import os
 import re
 import subprocess
@@ -10,7 +10,7 @@ from tests.support import harness
 
 class Pack(harness.TestCase):
     def pack(self, out):
-        command = [sys.executable, harness.ROOT / 'portable/pack.py', '--bin', self.bin, '--out', self.folder / out, '--quick',
+        command = [sys.executable, harness.ROOT / 'deploy/portable/pack.py', '--bin', self.bin, '--out', self.folder / out, '--quick',
                    '--version', '1.2.3', '--built', '7']
         return self.folder / subprocess.check_output(command, text=True).strip()
 
@@ -37,7 +37,7 @@ class Pack(harness.TestCase):
         self.assertEqual(set(own[own.index(True):]), {True}, loaded)  # The shell's libraries come first.
 
     def test_a_downloaded_version_keeps_the_operators_cas_but_not_those_of_the_installed_archive(self):
-        start = (harness.ROOT / 'portable/start.sh').read_text()
+        start = (harness.ROOT / 'deploy/portable/start.sh').read_text()
         for folder, text in ('bin', start), ('lib', '#!/bin/sh\nprintf %s "$SSL_CERT_FILE"\n'):
             (self.folder / folder).mkdir()
             (self.folder / folder / 'edgelog-agent').write_text(text)

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using testing::HasSubstr;
@@ -85,4 +85,4 @@ TEST_F(FolderTest, AMistakeInABundleIsNamedWithFileAndLine) {
 }
 
 }  // namespace
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

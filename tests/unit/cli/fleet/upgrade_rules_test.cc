@@ -4,10 +4,10 @@
 
 #include <limits>
 
-#include "cli/model/health.h"
-#include "cli/model/upgrades.h"
+#include "ops/model/health.h"
+#include "ops/model/upgrades.h"
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using fleet::UpgradeState;
@@ -188,4 +188,4 @@ TEST_F(UpgradeShown, AnIgnoredOrderIsJudgedByItsOwnVersion) {
 }
 
 }  // namespace
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

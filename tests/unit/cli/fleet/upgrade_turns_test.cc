@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using fleet::UpgradeState;
@@ -100,4 +100,4 @@ TEST_F(UpgradeTurnsOfThree, OnlyACommandForItsProcessorCallsAnOrderOff) {
 }
 
 }  // namespace
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

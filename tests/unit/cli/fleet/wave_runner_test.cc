@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using testing::ElementsAre;
@@ -65,4 +65,4 @@ TEST_F(WaveRun, TheFailureOfOneGroupOutweighsThePauseOfAnotherAndStopsAll) {
 }
 
 }  // namespace
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

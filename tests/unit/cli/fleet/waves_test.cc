@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-namespace edgelog::cli {
+namespace edgelog::ops::cli {
 namespace {
 
 using testing::ElementsAre;
@@ -62,4 +62,4 @@ TEST(Waves, EarlierFailuresCountTogetherThoughSomeAreOfflineOrInAnotherWave) {
 }
 
 }  // namespace
-}  // namespace edgelog::cli
+}  // namespace edgelog::ops::cli

@@ -1,0 +1,22 @@
+# The page's files as one source file: see web_assets() in console/console.h.
+file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/*)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${web_files})
+set(assets "")
+foreach(path ${web_files})
+  get_filename_component(name ${path} NAME)
+  file(READ ${path} text)
+  string(APPEND assets "    {\"${name}\", R\"asset(${text})asset\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT web_assets.cc @ONLY CONTENT [[
+#include "console/console.h"
+
+std::span<const edgelog::http::Asset> edgelog::ops::console::web_assets() {
+  static constexpr http::Asset files[] = {
+@assets@  };
+  return files;
+}
+]])
+add_library(console_web STATIC ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc)
+target_link_libraries(console_web PUBLIC edgelog_flags)
+
+edgelog_library(console DEPENDS ops_adapters console_web)

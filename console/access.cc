@@ -1,0 +1,153 @@
+#include "console/access.h"
+
+#include "common/text/base64.h"
+#include "common/text/host.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "ops/model/document.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+// Returns what follows the scheme in the Authorization header, or nothing if it has another scheme.
+std::string_view authorization_by(const http::Request& request, std::string_view scheme) {
+  std::string_view header = request.header("authorization");
+  return text::lower_case(text::take_until(header, ' ')) == scheme ? text::trim(header) : std::string_view();
+}
+
+// The proxy appends the address that it saw. Whatever stands before it is the client's own claim.
+std::string address_behind_proxy(const http::Request& request) {
+  constexpr std::size_t address_bytes_max = 64;
+  const std::string_view chain = request.header("x-forwarded-for");
+  const std::string_view last = text::trim(chain.substr(chain.rfind(',') + 1));
+  const bool is_address = !last.empty() && last.size() <= address_bytes_max &&
+                          last.find_first_not_of("0123456789abcdefABCDEF.:[]") == std::string_view::npos;
+  return is_address ? std::string(last) : request.peer;
+}
+
+}  // namespace
+
+std::optional<http::Answer> refuse_foreign_post(const http::Request& request) {
+  if (text::lower_case(request.header("content-type")).starts_with("application/json")) return std::nullopt;
+  return http::error(415, "Expected Content-Type: application/json.");
+}
+
+Access::Access(AccessSettings settings, const ClusterOptions& cluster, audit::Recorder& recorder)
+    : settings_(std::move(settings)),
+      cluster_(cluster),
+      recorder_(recorder),
+      sessions_([this](const std::string& name, const std::optional<std::string>& password) {
+        return identify_person(cluster_, name, password);
+      }) {}
+
+std::optional<http::Answer> Access::identify(const http::Request& request, Visitor& visitor) {
+  const auto has = [&](const std::string& token) {
+    return !token.empty() && http::Login{.token = token}.admits(request);
+  };
+  // Any web page can point a name of its own at 127.0.0.1 (DNS rebinding), but it cannot change the Host header.
+  if (settings_.is_open() && !text::is_loopback(request.header("host")))
+    return http::error(403, "Without a token, the console answers only as localhost. Give it --token-file.");
+  if (settings_.is_open() || has(settings_.events_token)) {
+    visitor = {settings_.is_open() ? "(local user)" : "(events token)", request.peer, true, true};
+  } else if (has(settings_.state_token)) {
+    visitor = {"(state token)", request.peer, true, false};
+  } else {
+    std::string address = request.peer;
+    const auto session = session_of(request, address);
+    if (!session) return refusal(session.error());
+    const Person& person = *session->person;
+    const bool sees = person.administers || person.scope;
+    visitor = {person.name, address, sees, sees, *session};
+    if (session->is_new) note("login", person.name, address, session->password ? "by HTTP Basic" : "through the proxy");
+  }
+  return std::nullopt;
+}
+
+Result<Session> Access::session_of(const http::Request& request, std::string& address) {
+  const Error missing{Code::invalid, "the Authorization header is missing or wrong"};
+  if (!takes_people()) return missing;
+  if (const std::string_view token = authorization_by(request, "bearer"); !token.empty())
+    return sessions_.by_token(token, io::boottime_now());
+  const std::string basic = text::from_base64(authorization_by(request, "basic")).value_or("");
+  if (basic.empty()) return missing;
+  const std::string& secret = settings_.proxy_secret;
+  // The secret has no colon, but a name from an identity provider may.
+  const std::size_t last_colon = basic.rfind(':');
+  if (!secret.empty() && last_colon != std::string::npos && http::same_secret(basic.substr(last_colon + 1), secret)) {
+    address = address_behind_proxy(request);
+    const std::string name(last_colon > 0 ? basic.substr(0, last_colon) : request.header("x-forwarded-user"));
+    auto session = sessions_.by_proxy(name, io::boottime_now());
+    if (!session && session.error().code == Code::locked) note("failed-login", "", address, "through the proxy");
+    return session;
+  }
+  std::string_view password = basic;
+  const std::string name(text::take_until(password, ':'));
+  return check_password(name, std::string(password), address);
+}
+
+// A failure names no user, because people type passwords into that field.
+Result<Session> Access::check_password(const std::string& name, const std::string& password,
+                                       const std::string& address) {
+  auto session = sessions_.by_password(name, password, address, io::boottime_now());
+  if (session) return session;
+  if (session.error().code == Code::locked)
+    note("failed-login", name, address, "no role in the console");
+  else if (session.error().code == Code::invalid || session.error().code == Code::full)
+    note("failed-login", "", address);
+  return session;
+}
+
+Result<ClusterOptions> Access::own_login(const http::Request& request, const Visitor& visitor) {
+  if (visitor.session.password) return options_with_login(cluster_, visitor.name, *visitor.session.password);
+  const std::string password = text::percent_decoded(request.header("x-edgelog-password"));
+  if (password.empty()) return Error{Code::locked, "The audit trail is read with your own login. Enter its password."};
+  if (const auto session = check_password(visitor.name, password, visitor.address); !session)
+    return Error{session.error().code == Code::invalid ? Code::locked : session.error().code, session.error().what};
+  return options_with_login(cluster_, visitor.name, password);
+}
+
+http::Answer Access::log_in(const http::Request& request) {
+  if (auto refused = refuse_foreign_post(request)) return std::move(*refused);
+  if (!takes_people())
+    return http::error(
+        403, "This console takes no personal logins. That needs `logins = true` and a SASL login of its own.");
+  json::Reader reader;
+  const Object form = Object::parse(reader, request.body);
+  const auto session = check_password(form.text("user", 2048), form.text("password", 2048), request.peer);
+  if (!session) return refusal(session.error());
+  const std::string token = sessions_.issue_token(*session, io::boottime_now());
+  note("login", session->person->name, request.peer);
+  return {.body = document([&](Document& out) { out.put("token", token); })};
+}
+
+http::Answer Access::log_out(const http::Request& request) {
+  if (auto refused = refuse_foreign_post(request)) return std::move(*refused);
+  const std::string_view token = authorization_by(request, "bearer");
+  if (const auto session = sessions_.by_token(token, io::boottime_now()))
+    note("logout", session->person->name, request.peer);
+  sessions_.log_out(token);
+  return {.body = "{}"};
+}
+
+void Access::note(const char* action, const std::string& user, const std::string& address, const char* detail) {
+  recorder_.record_soon({.user = user, .address = address, .action = action, .detail = detail});
+}
+
+// It does not ask for Basic, or a browser would keep the password and send it after the user has signed out.
+http::Answer Access::refusal(const Error& error) const {
+  if (error.code == Code::locked) return http::error(403, error.what);
+  if (error.code == Code::full)
+    return {429, "application/json", http::error(429, error.what).body, {{"Retry-After", "60"}}};
+  if (error.code != Code::invalid)
+    return http::unavailable("The login cannot be checked, because the log does not answer.");
+  http::Answer answer = http::Login{.token = "any"}.challenge();
+  answer.body = document([&](Document& out) {
+    out.put("error", error.what);
+    out.put("takes_logins", takes_people());
+    out.put("takes_tokens", !settings_.state_token.empty() || !settings_.events_token.empty());
+  });
+  return answer;
+}
+
+}  // namespace edgelog::ops::console

@@ -1,0 +1,197 @@
+#include "console/acts.h"
+
+#include <fmt/core.h>
+
+#include "common/fleet/alarm_kinds.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "ops/kafka/readings.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+constexpr std::size_t note_characters_max = 200, name_characters_max = 64, act_key_bytes_max = 2048;
+
+// People type these texts, and others read them in mails, chats and terminals.
+Result<std::string> line_of(const Object& form, std::string_view name, std::size_t characters_max) {
+  const json::Value value = form.value(name);
+  const std::string line(text::trim(value.text));
+  const auto characters = std::ranges::count_if(line, [](unsigned char c) { return (c & 0xc0) != 0x80; });
+  const bool is_plain = std::ranges::none_of(line, [](unsigned char c) { return c < ' ' || c == 0x7f; });
+  if (value.raw.empty() ||
+      (value.kind == json::Kind::string && is_plain && std::cmp_less_equal(characters, characters_max)))
+    return line;
+  return Error{Code::invalid, fmt::format("{}: expected one line of at most {} characters.", name, characters_max)};
+}
+
+Result<const Notice*> open_alarm_of(Visit& visit, const Object& form) {
+  for (const auto& alarm : visit.snapshot.alarms) {
+    if (alarm->cause != form.text("id") || alarm->site.empty()) continue;
+    visit.entry.site = alarm->site;
+    return alarm.get();
+  }
+  return Error{Code::not_found, "This is not among the open alarms. It may have ended."};
+}
+
+Result<DeviceRow> device_of(Visit& visit, const Object& form) {
+  const DeviceQuery query{{}, "", 1, form.text("key", act_key_bytes_max), visit.view(), &visit.snapshot.alarms};
+  if (query.key.empty()) return Error{Code::invalid, "key: expected SITE/DEVICE."};
+  auto page = visit.console.devices.page(visit.snapshot.sites, query, 0);
+  TRY(page);
+  if (!page->problem.empty()) return Error{Code::io, page->problem};
+  if (page->rows.empty()) return Error{Code::not_found, fmt::format("\"{}\" is not among the devices.", query.key)};
+  visit.entry.site = page->rows[0].site;
+  return std::move(page->rows[0]);
+}
+
+// Whoever sees only some of a site's agents must not silence the others.
+Status check_whole_site(const Visit& visit, const std::string& site) {
+  if (visit.is_viewer() ? visit.view()->whole_sites.contains(site)
+                        : find_named(visit.snapshot.buildings, site) != nullptr)
+    return Ok{};
+  return Error{Code::not_found, fmt::format("\"{}\" is not among the sites that you look after.", site)};
+}
+
+Status aim_at_device_alarm(Visit& visit, const Object& form, Mute& mute) {
+  const auto row = device_of(visit, form);
+  TRY(row);
+  mute.site = row->site;
+  mute.alarm = form.text("alarm", 1024);
+  const auto is_it = [&](const DetectorRow& one) { return one.detector.title == mute.alarm; };
+  const bool known = std::ranges::any_of(row->detectors, is_it) || mute.alarm == forced_title ||
+                     mute.alarm == held_open_title ||
+                     std::ranges::count(row->alarms, mute.alarm, &DeviceAlarm::title) > 0;
+  if (!known || mute.alarm.empty())
+    return Error{Code::invalid, "alarm: expected the title of one of this device's alarms."};
+  std::set<std::int64_t> others;
+  for (const std::string& key : row->keys) others.insert({alarm_key_hash(key), alarm_key_hash(detector_key(key))});
+  mute.keys = {alarm_key_hash(row->key())};
+  std::ranges::remove_copy(others, std::back_inserter(mute.keys), alarm_key_hash(row->key()));
+  return Ok{};
+}
+
+// The form names an open alarm, one kind of alarm of a device, or a site.
+Status aim_mute(Visit& visit, const Object& form, Mute& mute) {
+  if (!form.value("key").raw.empty()) return aim_at_device_alarm(visit, form, mute);
+  if (form.value("id").raw.empty()) {
+    mute.site = form.text("site");
+    mute.alarms = true;
+    return Ok{};
+  }
+  const auto alarm = open_alarm_of(visit, form);
+  TRY(alarm);
+  mute.site = (*alarm)->site;
+  mute.alarm = (*alarm)->subject;
+  mute.keys = {(*alarm)->alarm.source_hash()};
+  return Ok{};
+}
+
+std::string muted_thing(const Mute& mute) { return mute.of_site() ? "all alarms" : mute.alarm + " of one device"; }
+
+// A viewer's readings come only from its topics.
+Status check_measures(Visit& visit, DeviceRow& row, const std::string& field) {
+  const Instant deadline = io::boottime_now() + seconds(5);
+  TRY(visit.with_cluster("", [&](Cluster& log) { return fetch_readings(log, {&row, 1}, deadline); }));
+  const auto reading = std::ranges::find(row.readings, field, &Reading::name);
+  if (reading == row.readings.end() || reading->kind != json::Kind::number)
+    return Error{Code::invalid, "field: expected a number among this device's latest values in your topics."};
+  visit.entry.topic = reading->topic;
+  visit.entry.fields = field;
+  return Ok{};
+}
+
+}  // namespace
+
+Result<Act> plan_acknowledgement(Visit& visit, const Object& form) {
+  const auto note = line_of(form, "note", note_characters_max);
+  TRY(note);
+  const auto found = open_alarm_of(visit, form);
+  TRY(found);
+  const Notice& alarm = **found;
+  if (alarm.is_still_on())
+    return Error{Code::locked, "This alarm is still on. It ends when its device or query says that it is over."};
+  const bool watched = !visit.snapshot.watch.misses_alarms(visit.snapshot.at_ms);
+  const Acknowledgement acknowledgement{visit.visitor.name, *note, true};
+  return Act{alerts_topic, acknowledgement_key(alarm.cause, acknowledgement), encode(acknowledgement),
+             fmt::format("{}, alarm {}", alarm.subject, alarm.cause),
+             watched ? "Acknowledged. The alarm ends in a moment."
+                     : "Your acknowledgement is stored, but takes effect only when alarms are watched again."};
+}
+
+Result<Act> plan_mute(Visit& visit, const Object& form) {
+  constexpr std::int64_t minute_ms = 60'000, day_ms = 86'400'000, site_mutes_max = 100;
+  const std::int64_t for_ms = form.count("for_ms");
+  if (for_ms < minute_ms || for_ms > day_ms) return Error{Code::invalid, "for_ms: expected a minute to a day."};
+  const auto why = line_of(form, "why", note_characters_max);
+  TRY(why);
+  if (why->empty()) return Error{Code::invalid, "why: expected a reason, which the operators see."};
+  Mute mute{"", *why, visit.visitor.name, io::wall_now().value() + for_ms};
+  mute.caretaker = true;
+  TRY(aim_mute(visit, form, mute));
+  TRY(check_whole_site(visit, mute.site));
+  if (std::ranges::count(visit.snapshot.mutes, mute.site, &Mute::site) >= site_mutes_max)
+    return Error{Code::invalid, "This site has too many mutes. End some, or mute the whole site."};
+  visit.entry.site = mute.site;
+  const std::string what = fmt::format("{} for {}", muted_thing(mute), duration_text(for_ms));
+  return Act{alerts_topic, mute_key(mute), encode(mute), what, fmt::format("Muted {}.", what)};
+}
+
+Result<Act> plan_unmute(Visit& visit, const Object& form) {
+  const std::string id = form.text("id", act_key_bytes_max);
+  const auto mute = std::ranges::find(visit.snapshot.mutes, id, mute_key);
+  if (mute == visit.snapshot.mutes.end())
+    return Error{Code::not_found, "This is not among the mutes. It may have ended."};
+  if (!mute->caretaker)
+    return Error{Code::locked, "An operator has set this mute. Only `edgelog alert unmute` ends it."};
+  visit.entry.site = mute->site;
+  return Act{alerts_topic, id, std::nullopt, muted_thing(*mute), "The mute has ended."};
+}
+
+// The trail holds no device's name, since it may be a person's.
+Result<Act> plan_name(Visit& visit, const Object& form) {
+  const auto name = line_of(form, "name", name_characters_max), room = line_of(form, "room", name_characters_max);
+  TRY(name);
+  TRY(room);
+  const auto row = device_of(visit, form);
+  TRY(row);
+  const std::string key = std::string(name_prefix) + row->key();
+  if (name->empty() && room->empty())
+    return Act{devices_topic, key, std::nullopt, "removed a name and room", "Removed the name and the room."};
+  return Act{devices_topic, key, name_row(row->site, {*name, *room}, visit.visitor.name), "set a name and room",
+             "Saved."};
+}
+
+Result<Act> plan_limit(Visit& visit, const Object& form) {
+  const std::string test = form.text("test");
+  if (test != "above" && test != "below") return Error{Code::invalid, "test: expected above or below."};
+  auto row = device_of(visit, form);
+  TRY(row);
+  DeviceRule rule{row->key(), form.text("field"), test == "above" ? DeviceRule::Test::above : DeviceRule::Test::below,
+                  std::string(form.value("limit").text)};
+  rule.for_ms = form.value("for_ms").raw.empty() ? 0 : form.count("for_ms");
+  rule.by = visit.visitor.name;
+  rule.site = row->site;
+  const Scope* scope = visit.visitor.scope();
+  rule.topics =
+      scope ? std::vector<std::string>(scope->topics.begin(), scope->topics.end()) : std::vector<std::string>{"*"};
+  TRY(check_measures(visit, *row, rule.field));
+  TRY(check(rule));
+  bool has_room = false;
+  visit.console.devices.read([&](const Registry& all) { has_room = all.detectors().rules.has_room_for(rule); });
+  if (!has_room) return Error{Code::invalid, "This site has too many limits. Remove one first."};
+  return Act{devices_topic, rule_key(rule), encode(rule), "set the limit " + rule.condition(),
+             "Saved. The limit applies from the device's next value."};
+}
+
+Result<Act> plan_unlimit(Visit& visit, const Object& form) {
+  const auto row = device_of(visit, form);
+  TRY(row);
+  for (const DeviceRule& rule : visit.limits_of(*row))
+    if (rule_key(rule) == form.text("id", act_key_bytes_max))
+      return Act{devices_topic, rule_key(rule), std::nullopt, "removed the limit " + rule.condition(),
+                 "Removed the limit."};
+  return Error{Code::not_found, "This is not among the limits that caretakers have set for this device."};
+}
+
+}  // namespace edgelog::ops::console

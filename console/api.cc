@@ -1,0 +1,159 @@
+#include "console/api.h"
+
+#include <fmt/core.h>
+
+#include "common/base/log.h"
+#include "common/sasl/scram.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/kafka/trail.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+http::Answer failure(const Error& error) {
+  switch (error.code) {
+    case Code::invalid: return http::error(400, error.what);
+    case Code::locked: return http::error(403, error.what);
+    case Code::not_found: return http::error(404, error.what);
+    case Code::full: return http::error(429, error.what);
+    case Code::timeout:  // The page asks again, and says so.
+      return {503, "application/json", document([&](Document& out) {
+                out.put("error", error.what);
+                out.put("waiting", true);
+              })};
+    default: return http::error(503, error.what);
+  }
+}
+
+// Returns why the route refuses this visitor, or null.
+const char* reason_to_refuse(const ApiRoute& route, const Visitor& visitor) {
+  if (route.need == Need::trail)
+    return visitor.audits() ? nullptr : "The audit trail needs a personal login with the role auditor or admin.";
+  if (route.need == Need::act)
+    return visitor.acts() ? nullptr : "Changes need a personal login with the role caretaker or admin.";
+  if (!visitor.sees_state) return "An auditor sees only the audit trail.";
+  if (visitor.scope() && route.for_viewers == ForViewers::refused)
+    return "This page concerns all sites, so it is not shown to viewers.";
+  if (route.need == Need::events && !visitor.sees_events) return no_right_to_events;
+  return nullptr;
+}
+
+// Names the filters of a request in `entry`, and returns a hash of their values, which the trail must not hold.
+std::string note_filters(const Visit& visit, audit::Entry& entry) {
+  std::vector<std::string> used;
+  std::string values;
+  for (const char* name : {"key", "text"}) {
+    const std::string_view value = visit.request.parameter(name);
+    if (!value.empty()) used.emplace_back(name);
+    values += fmt::format("{} {}", value.size(), value);
+  }
+  if (!used.empty()) entry.detail += ", filtered by " + joined(used);
+  return sasl::digest(sasl::Scram::sha256, values);
+}
+
+// Scopes and labels change, so an entry names the sites themselves.
+std::string sites_in_view(const Snapshot& own) {
+  std::vector<std::string> names;
+  names.reserve(own.buildings.size());
+  for (const Building& building : own.buildings) names.push_back(building.name);
+  return names.empty() ? "(none)" : trail_sites(names);
+}
+
+}  // namespace
+
+http::Answer Api::answer(const http::Request& request) {
+  Visitor visitor;
+  if (auto refusal = state_.access.identify(request, visitor)) return std::move(*refusal);
+  std::string name;
+  const ApiRoute* const route = find_route(request.path, name);
+  if (!route) return http::error(404, "no such path");
+  const bool is_post = request.method == "POST";
+  if (is_post != (route->need == Need::act)) return http::error(405, is_post ? "Expected GET." : "Expected POST.");
+  if (auto refused = is_post ? refuse_foreign_post(request) : std::nullopt) return std::move(*refused);
+  if (const char* const reason = reason_to_refuse(*route, visitor))
+    return {403, "application/json", document([&](Document& out) {
+              out.put("error", reason);
+              out.put("only_audits", !visitor.sees_state);
+            })};
+
+  const auto snapshot = state_.watcher.snapshot();
+  const auto view = visitor.scope() ? views_.of(snapshot, *visitor.scope()) : nullptr;
+  Visit visit(state_, request, visitor, *snapshot, view.get());
+  visit.name = std::move(name);
+  auto answer = route->answer(visit);
+  if (!answer) return failure(answer.error());
+  if (const Status recorded = visit.act ? perform(*route, visit) : record(*route, visit, *snapshot); !recorded)
+    return failure(recorded.error());
+  return std::move(*answer);
+}
+
+// Each act gets an entry of its own, which is committed first. A second entry follows if the write is not confirmed.
+Status Api::perform(const ApiRoute& route, Visit& visit) {
+  const Act& act = *visit.act;
+  audit::Entry entry = visit.entry;
+  entry.user = visit.visitor.name;
+  entry.address = visit.visitor.address;
+  entry.action = route.action;
+  entry.detail = act.detail;
+  if (const Status recorded = recorder_.record(entry, sasl::random_bytes(16)); !recorded) {
+    if (recorded.error().code == Code::full) return recorded.error();
+    return Error{Code::io, "Nothing can be changed while the audit trail cannot be written: " + recorded.error().what};
+  }
+  const Status written = write_act(act);
+  state_.watcher.refresh_soon();
+  if (written) return Ok{};
+  LOG(warning, "cannot write what {} has changed: {}", printable(entry.user), written.error().what);
+  entry.detail += "; not confirmed by the log";
+  recorder_.record_soon(std::move(entry));
+  return Error{Code::io,
+               fmt::format("The log has not confirmed this change. Try again. If that fails too, tell your operator "
+                           "that the console cannot write {}.",
+                           act.topic)};
+}
+
+Status Api::write_act(const Act& act) const {
+  Cluster cluster(state_.watcher.options().cluster);
+  TRY(cluster.refresh(act.topic));
+  TRY(cluster.topic(act.topic));
+  TableWriter writer(cluster, act.topic);
+  writer.put(act.key, act.value);
+  return writer.flush();
+}
+
+// Events are shown only once the trail has the request. The state of the fleet is shown even while the log is down.
+Status Api::record(const ApiRoute& route, const Visit& visit, const Snapshot& all) {
+  const Topic* const trail = find_named(all.topics, audit::topic);
+  if (trail) {
+    records_everybody_ = true;
+    const auto id = load_big<std::uint64_t>(trail->id.data());
+    if (const std::uint64_t before = trail_id_.exchange(id); before != id && before != 0) recorder_.forget();
+  }
+  if (!records_everybody_ && !visit.visitor.session.person) return Ok{};
+
+  audit::Entry entry = visit.entry;
+  entry.user = visit.visitor.name;
+  entry.address = visit.visitor.address;
+  entry.action = route.action;
+  entry.detail = fmt::format("{}{}", route.path, entry.detail);
+  if (visit.is_viewer() && entry.site.empty()) entry.site = sites_in_view(visit.snapshot);
+  if (route.need != Need::events && visit.topics_read.empty()) {
+    recorder_.record_soon(std::move(entry));
+    return Ok{};
+  }
+
+  if (!trail || trail->sum(&Partition::offline) > 0 || !all.log_error.empty()) recorder_.doubt();
+  // Scripts with a shared token may ask for each device in turn.
+  const auto excess = visit.visitor.session.person ? audit::Recorder::Excess::refused : audit::Recorder::Excess::summed;
+  const std::string filters = note_filters(visit, entry);
+  for (const std::string& topic : visit.topics_read.empty() ? std::set<std::string>{""} : visit.topics_read) {
+    entry.topic = topic;
+    const Status recorded = recorder_.record(entry, filters, excess);
+    if (recorded) continue;
+    if (recorded.error().code == Code::full) return recorded.error();
+    return Error{Code::io, "Events are not shown while the audit trail cannot be written: " + recorded.error().what};
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::console

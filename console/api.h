@@ -1,0 +1,31 @@
+#pragma once
+// Answers /api/v1/... and /metrics. Every request takes one path: who sends it, whether its route allows that, what
+// this visitor may see, the route's answer, and the audit trail. Any thread.
+#include <atomic>
+
+#include "console/routes.h"
+#include "ops/adapters/views.h"
+
+namespace edgelog::ops::console {
+
+class Api {
+ public:
+  Api(ConsoleState& state, audit::Recorder& recorder)
+      : state_(state), recorder_(recorder), records_everybody_(state.access.settings().logins) {}
+
+  http::Answer answer(const http::Request& request);
+
+ private:
+  Status perform(const ApiRoute& route, Visit& visit);
+  Status write_act(const Act& act) const;
+  Status record(const ApiRoute& route, const Visit& visit, const Snapshot& all);
+
+  ConsoleState& state_;
+  audit::Recorder& recorder_;
+  // The shared tokens are recorded too, once `logins` is set or the console has seen the trail's topic.
+  std::atomic<bool> records_everybody_;
+  std::atomic<std::uint64_t> trail_id_{0};  // A part of the id of the trail's topic, which changes if it is deleted.
+  Views views_;
+};
+
+}  // namespace edgelog::ops::console

@@ -1,0 +1,112 @@
+// The parts of the API that list devices. They need the right to read events: a device's name may be a person's.
+#include <fmt/core.h>
+
+#include "console/routes.h"
+#include "ops/devices/device_sheet.h"
+#include "ops/kafka/readings.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+Result<DevicePage> page_of_devices(Visit& visit, std::int64_t begin, std::int64_t end) {
+  const auto given = [&](std::string_view name) { return std::string(visit.request.parameter(name)); };
+  const DeviceQuery query{{given("show"), given("text"), given("sort")},
+                          given("site"),
+                          static_cast<std::size_t>(end),
+                          given("key"),
+                          visit.view(),
+                          &visit.snapshot.alarms};
+  visit.note_site(query.key.empty() ? query.site : query.key);
+  return visit.console.devices.page(visit.snapshot.sites, query, static_cast<std::size_t>(begin));
+}
+
+std::string list_problem(const DevicePage& page, const Snapshot& snapshot) {
+  if (!page.problem.empty() || !snapshot.watch.stopped(snapshot.at_ms)) return page.problem;
+  return fmt::format("This list is {} old, because edgelog watch has stopped.",
+                     duration_text(snapshot.at_ms - snapshot.watch.written_ms));
+}
+
+Status fetch_values(Visit& visit, std::vector<DeviceRow>& rows, Duration time_max) {
+  if (rows.empty()) return Ok{};
+  const Instant deadline = io::boottime_now() + time_max;
+  Status status = visit.with_cluster("", [&](Cluster& log) { return fetch_readings(log, rows, deadline); });
+  for (const DeviceRow& row : rows)
+    for (const Reading& reading : row.readings) visit.topics_read.insert(reading.topic);
+  visit.entry.fields = "latest values";
+  return status;
+}
+
+// What the forms on a device's page need.
+void put_device_settings(Document& out, const Visit& visit, const DeviceRow& device) {
+  out.put_rows("limits", visit.limits_of(device), [&](const DeviceRule& rule) {
+    out.put("id", rule_key(rule));
+    out.put("condition", rule.condition());
+    out.put("by", rule.by);
+  });
+  std::set<std::string> rooms;
+  visit.console.devices.read([&](const Registry& all) {
+    for (const auto& [name, given] : all.names().of_site(device.site))
+      if (!given.room.empty()) rooms.insert(given.room);
+  });
+  out.put_texts("rooms", {rooms.begin(), rooms.end()});
+  out.put("has_commands", !visit.snapshot.command_topics.empty());
+}
+
+}  // namespace
+
+Status write_devices(Document& out, Visit& visit) {
+  const http::Request& request = visit.request;
+  const Snapshot& snapshot = visit.snapshot;
+  std::int64_t begin = 0, limit = 100;
+  TRY(read_parameter(request, "cursor", begin, Registry::devices_max));
+  TRY(read_parameter(request, "limit", limit, 500));
+  auto page = page_of_devices(visit, begin, begin + limit);
+  if (!page) return page.error();
+  const Status fetched = request.parameter("values").empty() ? Ok{} : fetch_values(visit, page->rows, seconds(2));
+  out.put("watched", snapshot.watch.written_ms >= 0);
+  out.put("trouble", list_problem(*page, snapshot));
+  out.put("values_error", fetched ? "" : fetched.error().what);
+  out.put_object("counts", [&] {
+    for (const auto& [filter, count] : page->counts) out.put(filter, count);
+  });
+  out.put("matching", page->matching);
+  out.put("next", begin + limit < page->matching ? begin + limit : unknown);
+  out.put_rows("devices", page->rows);
+  if (!request.parameter("key").empty() && !page->rows.empty()) put_device_settings(out, visit, page->rows[0]);
+  // A pattern may name any site, so viewers see none.
+  constexpr std::size_t idle_rules_max = 100;
+  page->idle_rules.resize(visit.is_viewer() ? 0 : std::min(page->idle_rules.size(), idle_rules_max));
+  out.put_rows("idle_rules", page->idle_rules, [&](const DeviceRule& rule) {
+    out.put("devices", rule.devices);
+    out.put("condition", rule.condition());
+  });
+  return Ok{};
+}
+
+Status write_device_sheet(Document& out, Visit& visit) {
+  constexpr std::int64_t rows_max = Registry::site_devices_max;
+  auto page = page_of_devices(visit, 0, rows_max);
+  if (!page) return page.error();
+  if (const std::string problem = list_problem(*page, visit.snapshot); !problem.empty())
+    return Error{Code::io, problem};
+  if (page->matching > rows_max)
+    return Error{Code::invalid, fmt::format("A download holds at most {} devices. Narrow the list, or run: edgelog "
+                                            "device list --csv",
+                                            count_text(rows_max))};
+  if (visit.request.parameter("show") == detectors_filter) {
+    DetectorSheet detectors(time_writer(visit.request), separator_of(visit.request));
+    for (const DeviceRow& row : page->rows) detectors.add(row);
+    out.put("csv", detectors.take());
+    return Ok{};
+  }
+  TRY(fetch_values(visit, page->rows, seconds(20)));
+  DeviceSheet sheet(time_writer(visit.request), separator_of(visit.request));
+  for (const DeviceRow& row : page->rows) sheet.add(row);
+  std::string text;
+  sheet.write([&text](std::string_view line) { text += line; });
+  out.put("csv", text);
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::console

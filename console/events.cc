@@ -1,0 +1,186 @@
+// The parts of the API that read events. The console keeps nothing between two requests: a cursor holds one offset for
+// each partition.
+#include <charconv>
+
+#include "common/text/strings.h"
+#include "console/routes.h"
+#include "ops/kafka/scan.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/event_sheet.h"
+#include "ops/model/series.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+constexpr Duration step_time = milliseconds(250);
+constexpr std::int64_t step_offsets = 500'000;  // of a search
+constexpr int cursor_base = 36;                 // short enough for a thousand partitions in a URL
+
+using RangeSide = std::int64_t Range::*;
+
+std::string cursor_of(const Visit& visit, const std::vector<Range>& ranges, RangeSide side) {
+  std::string cursor;
+  for (const Range& range : ranges) {
+    char digits[16];
+    if (!cursor.empty()) cursor += '.';
+    cursor.append(digits, std::to_chars(digits, std::end(digits), range.*side, cursor_base).ptr);
+  }
+  return visit.seal_cursor(std::move(cursor));
+}
+
+// Only narrows the ranges.
+Status apply_cursor(const Visit& visit, std::string_view parameter, std::vector<Range>& ranges, RangeSide side) {
+  const auto opened = visit.open_cursor(parameter);
+  if (!opened) return opened.error();
+  std::string_view cursor = *opened;
+  for (auto range = ranges.begin(); range != ranges.end() && !cursor.empty(); ++range) {
+    const std::string_view digits = text::take_until(cursor, '.');
+    std::int64_t offset = unknown;
+    const char* end = digits.data() + digits.size();
+    if (std::from_chars(digits.data(), end, offset, cursor_base).ptr != end || offset < 0)
+      return Error{Code::invalid, "expected a cursor from an earlier answer"};
+    *range.*side = std::min(std::max(offset, range->from), range->to);
+  }
+  return Ok{};
+}
+
+std::int64_t total_size(const std::vector<Range>& ranges) {
+  std::int64_t sum = 0;
+  for (const Range& range : ranges) sum += range.size();
+  return sum;
+}
+
+// These figures count the events of all sites, so a viewer learns only whether anything remains.
+void put_progress(Document& out, const Visit& visit, std::int64_t before, const std::vector<Range>& remaining,
+                  RangeSide side) {
+  const std::int64_t left = total_size(remaining);
+  out.put("scanned", visit.is_viewer() ? 0 : before - left);
+  out.put("remaining", visit.is_viewer() ? std::min<std::int64_t>(left, 1) : left);
+  out.put("next", left > 0 ? cursor_of(visit, remaining, side) : "");
+}
+
+// Reads the parameters that all three paths have.
+Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Filter& filter) {
+  const http::Request& request = visit.request;
+  if (visit.is_viewer() && !(request.parameter("partition").empty() && request.parameter("from_offset").empty()))
+    return Error{Code::invalid, "Partitions and offsets concern all sites. Search by time instead."};
+  filter.key = request.parameter("key");
+  filter.whole_key = filter.whole_key || !request.parameter("whole_key").empty();
+  filter.text = SearchText(request.parameter("text"));
+  std::int64_t partition = unknown, offset = 0;
+  TRY(read_parameter(request, "from_ms", filter.from_ms, INT64_MAX));
+  TRY(read_parameter(request, "to_ms", filter.to_ms, INT64_MAX));
+  TRY(read_parameter(request, "partition", partition, INT32_MAX));
+  TRY(read_parameter(request, "from_offset", offset, INT64_MAX));
+  // The prefix "ams-1" also finds the events of ams-10.
+  if (filter.whole_key || filter.key.find('/') != std::string::npos)
+    visit.note_site(filter.whole_key ? filter.key : filter.key.substr(0, filter.key.rfind('/')));
+  visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
+  visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
+  visit.entry.fields = "all";
+  auto ranges = ranges_since(cluster, visit.name, std::max(filter.from_ms, at_start), partition);
+  if (!ranges) return ranges;
+  for (Range& range : *ranges) range.from = std::max(range.from, offset);
+  TRY(apply_cursor(visit, "after", *ranges, &Range::from));
+  return ranges;
+}
+
+Result<std::vector<Event>> search_step(Scan& scan, std::int64_t limit) {
+  constexpr std::size_t answer_bytes_max = 1 << 20;
+  const Instant deadline = io::boottime_now() + step_time;
+  const std::int64_t enough_left = scan.remaining_offsets() - step_offsets;
+  std::vector<Event> found;
+  for (std::size_t bytes = 0; !scan.finished() && std::ssize(found) < limit && bytes < answer_bytes_max;) {
+    if (auto event = scan.take())
+      bytes += found.emplace_back(std::move(*event)).held_bytes;
+    else if (scan.under_way() && (io::boottime_now() > deadline || scan.remaining_offsets() < enough_left))
+      break;
+    else
+      TRY(scan.read());
+  }
+  return found;
+}
+
+}  // namespace
+
+Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
+  const http::Request& request = visit.request;
+  const bool newest_first = request.parameter("order") == "newest" ||
+                            (request.parameter("from_ms").empty() && request.parameter("from_offset").empty());
+  const RangeSide moving = newest_first ? &Range::to : &Range::from;
+  std::int64_t limit = 50;
+  TRY(read_parameter(request, "limit", limit, 200));
+  Search search{visit.name, {}, newest_first, 16 << 10};
+  auto ranges = select_events(visit, cluster, search.filter);
+  if (!ranges) return ranges.error();
+  out.put("end", cursor_of(visit, *ranges, &Range::to));
+  TRY(apply_cursor(visit, "cursor", *ranges, moving));
+  Scan scan(cluster, std::move(search), *ranges);
+  auto found = search_step(scan, limit);
+  if (!found) return found.error();
+  for (Event& event : *found) visit.hide_place(event);
+  out.put_rows("messages", *found);
+  put_progress(out, visit, total_size(*ranges), scan.remaining(), moving);
+  return Ok{};
+}
+
+// The header must not change between two steps. So each step is told the columns that are known, and returns them with
+// those that it has found; if they have grown, the caller starts again.
+Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
+  const http::Request& request = visit.request;
+  Search search{visit.name};
+  auto ranges = select_events(visit, cluster, search.filter);
+  if (!ranges) return ranges.error();
+  TRY(apply_cursor(visit, "until", *ranges, &Range::to));
+  out.put("end", cursor_of(visit, *ranges, &Range::to));
+  TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
+  Scan scan(cluster, std::move(search), *ranges);
+  const auto found = search_step(scan, INT32_MAX);
+  if (!found) return found.error();
+
+  EventSheet sheet({.time_text = time_writer(request), .open_ended = request.parameter("other") == "true"});
+  if (const auto known = request.parameter("columns"); !known.empty()) sheet.learn({.value = std::string(known)});
+  for (const Event& event : *found) sheet.learn(event);
+  csv::Writer rows(separator_of(request));
+  sheet.write_header(rows);
+  out.put("header", csv::byte_order_mark + rows.take());
+  for (const Event& event : *found) TRY(sheet.write_row(event, rows));
+  out.put("csv", rows.take());
+  out.put("events", std::ssize(*found));
+  out.put("columns", document([&](Document& columns) {
+            for (const std::string& name : sheet.fields()) columns.put(name, 0);
+          }));
+  out.put("other", sheet.has_other());
+  put_progress(out, visit, total_size(*ranges), scan.remaining(), &Range::from);
+  return Ok{};
+}
+
+Status write_series(Document& out, Visit& visit, Cluster& cluster) {
+  const http::Request& request = visit.request;
+  std::int64_t step_ms = 1;
+  TRY(read_parameter(request, "step_ms", step_ms, INT64_MAX / 2));
+  Filter filter{.whole_key = true};
+  auto ranges = select_events(visit, cluster, filter);
+  if (!ranges) return ranges.error();
+  TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
+
+  Series series(std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
+  // The period is one of event_time, and an event of that period may have arrived after its end.
+  const std::int64_t to_ms = std::exchange(filter.to_ms, INT64_MAX);
+  const Reader::Visit add = [&](const EventView& event) {
+    if (filter.matches(event)) series.add(event, filter.from_ms, to_ms);
+    return true;
+  };
+  Reader reader(cluster);
+  const std::int64_t before = total_size(*ranges);
+  const Instant deadline = io::boottime_now() + step_time;
+  for (Range& range : *ranges)
+    while (range.size() > 0 && io::boottime_now() < deadline) TRY(reader.read_retrying(visit.name, range, add));
+  visit.entry.fields = std::ranges::count(series.fields(), series.field()) > 0 ? series.field() : "";
+  describe(out, series);
+  out.put("end", cursor_of(visit, *ranges, &Range::to));
+  put_progress(out, visit, before, *ranges, &Range::from);
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::console

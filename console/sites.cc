@@ -1,0 +1,23 @@
+// The parts of the API that describe buildings.
+#include "console/routes.h"
+#include "ops/model/site_summary.h"
+
+namespace edgelog::ops::console {
+
+Status write_site(Document& out, Visit& visit) {
+  const Snapshot& snapshot = visit.snapshot;
+  const auto site = summarize_site(snapshot, visit.name);
+  TRY(site);
+  visit.entry.site = site->name;
+  describe(out, *site);
+  out.put("watched", snapshot.watch.written_ms >= 0 && !snapshot.watch.misses_alarms(snapshot.at_ms));
+  out.put_rows("serving", site->agents, [&](const Agent* agent) { describe(out, *agent); });
+  const auto mutes = std::ranges::equal_range(snapshot.mutes, site->name, {}, &Mute::site);
+  out.put_rows("mutes", mutes, [&](const Mute& mute) {
+    out.put("id", mute_key(mute));
+    describe(out, mute);
+  });
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::console

@@ -1,0 +1,166 @@
+#include "console/visit.h"
+
+#include <fmt/core.h>
+
+#include "common/config/quantity.h"
+#include "common/fleet/declaration.h"
+#include "common/sasl/scram.h"
+#include "common/text/strings.h"
+#include "common/uplink/commands.h"
+#include "ops/kafka/readings.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+constexpr std::size_t cursor_nonce_bytes = 12, cursor_tag_bytes = 12;
+
+std::string keyed_hash(const std::string& key, std::string_view purpose, std::string_view text) {
+  return sasl::hmac(sasl::Scram::sha256, key, fmt::format("{} {}", purpose, text));
+}
+
+// HMAC in counter mode. It encrypts and decrypts.
+std::string masked(const std::string& key, std::string_view nonce, std::string text) {
+  std::string stream;
+  while (stream.size() < text.size()) stream += keyed_hash(key, "mask", fmt::format("{}{}", nonce, stream.size()));
+  stream.resize(text.size());
+  return sasl::exclusive_or(std::move(text), stream);
+}
+
+}  // namespace
+
+Status Visit::with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work) {
+  const auto shows = [this](const std::string& of, ProducerId producer, std::optional<std::string_view> key) {
+    return key ? view_->has_event(*key, producer) : find_named(snapshot.topics, of) && view_->has_sender(producer);
+  };
+  return connect_showing(shows, topic, work);
+}
+
+// The alarms are the viewer's already, and each gets only the one event that it points to. No agent sent a query's.
+Status Visit::fetch_events(std::span<Notice> alarms) {
+  const auto shows = [this](const std::string& of, ProducerId, std::optional<std::string_view>) {
+    return find_named(snapshot.topics, of) != nullptr;
+  };
+  const Instant deadline = io::boottime_now() + seconds(2);
+  Status status = connect_showing(shows, "", [&](Cluster& log) { return fetch_alarm_events(log, alarms, deadline); });
+  entry.fields = "all";
+  for (Notice& alarm : alarms) {
+    if (!alarm.event) continue;
+    topics_read.insert(alarm.topic);
+    console.devices.read(
+        [&](const Registry& all) { alarm.device = all.names().text_for(alarm.site, alarm.event->key.value_or("")); });
+    Event shown = *alarm.event;
+    hide_place(shown);
+    alarm.event = std::make_shared<const Event>(std::move(shown));
+  }
+  return status;
+}
+
+// An agent chooses its keys, so where the site's agents are known, only their outcomes are shown.
+Status Visit::with_commands_of(const std::string& key, const std::function<Status(Cluster&)>& work) {
+  const std::string_view site = fleet::site_of_command(key);
+  if (site.empty() || (is_viewer() && (!view_->whole_sites.contains(site) || snapshot.command_topics.empty())))
+    return Ok{};
+  const Building* const building = find_named(snapshot.buildings, site);
+  const auto shows = [building](const std::string& of, ProducerId producer, std::optional<std::string_view>) {
+    const auto is_sender = [producer](const Assignment& one) { return sender_named(one.agent) == sender_of(producer); };
+    return !is_agent_producer_id(producer) ||
+           (of == uplink::outcomes_topic && (!building || std::ranges::any_of(building->agents, is_sender)));
+  };
+  if (is_viewer() || !snapshot.log_error.empty()) return connect_showing(shows, "", work);
+  ClusterOptions options = console.watcher.options().cluster;
+  options.shows = shows;
+  return connect(std::move(options), "", work);
+}
+
+std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {
+  const std::string prefix = fmt::format("{}{}/", rule_prefix, device.site), key = device.key();
+  std::vector<DeviceRule> limits;
+  console.devices.read([&](const Registry& all) {
+    const Rules::ByKey& rules = all.detectors().rules.all();
+    for (auto at = rules.lower_bound(prefix); at != rules.end() && at->first.starts_with(prefix); ++at)
+      if (const DeviceRule& rule = at->second.rule; rule.site == device.site && rule.devices == key)
+        limits.push_back(rule);
+  });
+  return limits;
+}
+
+Status Visit::connect_showing(Shows shows, const std::string& topic, const std::function<Status(Cluster&)>& work) {
+  if (is_viewer() && !topic.empty() && !find_named(snapshot.topics, topic))
+    return Error{Code::not_found, fmt::format("\"{}\" is not among the topics.", topic)};
+  if (topic == audit::topic) return Error{Code::locked, "The audit trail has a page of its own, for auditors."};
+  if (!snapshot.log_error.empty()) return Error{Code::io, "The log does not answer: " + snapshot.log_error};
+  ClusterOptions options = console.watcher.options().cluster;
+  if (!is_viewer()) return connect(std::move(options), topic, work);
+
+  options.shows = std::move(shows);
+  Status status = connect(std::move(options), topic, work);
+  if (status || status.error().code == Code::invalid || status.error().code == Code::full) return status;
+  // The cause may name offsets.
+  return Error{status.error().code == Code::timeout ? Code::timeout : Code::io, "The log cannot be read now."};
+}
+
+Status Visit::with_own_login(const std::function<Status(Cluster&)>& work) {
+  auto options = console.access.own_login(request, visitor);
+  if (!options) return options.error();
+  return connect(std::move(*options), audit::topic, work);
+}
+
+// Each request has connections of its own. Few run at once, so that lists always find a thread and memory is bounded.
+Status Visit::connect(ClusterOptions options, const std::string& topic, const std::function<Status(Cluster&)>& work) {
+  constexpr int readers_max = 3;
+  Status status = Error{Code::full, "The console is busy with other searches; try again."};
+  Cluster cluster(std::move(options));
+  if (++console.readers <= readers_max) status = cluster.refresh(topic);
+  if (status) status = work(cluster);
+  --console.readers;
+  return status;
+}
+
+void Visit::note_site(std::string_view key) {
+  for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
+    if (const Building* site = find_named(snapshot.buildings, key.substr(0, end))) return void(entry.site = site->name);
+}
+
+// The padding hides how many digits the offsets have.
+std::string Visit::seal_cursor(std::string cursor) const {
+  constexpr std::size_t offset_bytes = 9;
+  if (!is_viewer() || cursor.empty()) return cursor;
+  const auto offsets = static_cast<std::size_t>(std::ranges::count(cursor, '.')) + 1;
+  cursor.resize(std::max(cursor.size(), offsets * offset_bytes), ' ');
+  const std::string nonce = sasl::random_bytes(cursor_nonce_bytes);
+  const std::string sealed = nonce + masked(console.cursor_key, nonce, std::move(cursor));
+  return text::hex(keyed_hash(console.cursor_key, "tag " + name, sealed).substr(0, cursor_tag_bytes) + sealed);
+}
+
+Result<std::string> Visit::open_cursor(std::string_view parameter) const {
+  const std::string_view given = request.parameter(parameter);
+  if (!is_viewer() || given.empty()) return std::string(given);
+  const std::string bytes = text::from_hex(given).value_or("");
+  const std::string_view sealed = std::string_view(bytes).substr(std::min(bytes.size(), cursor_tag_bytes));
+  const std::string tag = keyed_hash(console.cursor_key, "tag " + name, sealed).substr(0, cursor_tag_bytes);
+  if (sealed.size() <= cursor_nonce_bytes || !sasl::same_secret(bytes.substr(0, cursor_tag_bytes), tag))
+    return Error{Code::invalid, "expected a cursor from an answer since the console's last start"};
+  const std::string cursor =
+      masked(console.cursor_key, sealed.substr(0, cursor_nonce_bytes), std::string(sealed.substr(cursor_nonce_bytes)));
+  return cursor.substr(0, cursor.find(' '));
+}
+
+void Visit::hide_place(Event& event) const {
+  if (!is_viewer()) return;
+  const std::string hash =
+      keyed_hash(console.cursor_key, "place", fmt::format("{} {} {}", name, event.partition.value(), event.offset));
+  event.partition = PartitionIndex{0};
+  event.offset = static_cast<std::int64_t>(load_big<std::uint64_t>(as_bytes(hash).data()) >> 16);
+}
+
+Status read_parameter(const http::Request& request, std::string_view name, std::int64_t& target, std::int64_t max) {
+  const std::string_view given = request.parameter(name);
+  if (given.empty()) return Ok{};
+  const auto number = config::parse_integer(given);
+  if (!number || *number < 0 || *number > max)
+    return Error{Code::invalid, fmt::format("{}: expected a number from 0 to {}, got \"{}\"", name, max, given)};
+  target = *number;
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::console

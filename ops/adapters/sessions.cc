@@ -1,0 +1,116 @@
+#include "ops/adapters/sessions.h"
+
+#include <fmt/core.h>
+
+#include "common/sasl/scram.h"
+#include "common/text/strings.h"
+
+namespace edgelog::ops {
+namespace {
+
+// Each check holds one of the server's threads. New logins leave room for the sessions that exist.
+constexpr int new_checks_max = 4, checks_max = 8;
+
+}  // namespace
+
+Sessions::Sessions(Identify identify) : identify_(std::move(identify)), secret_(sasl::random_bytes(32)) {}
+
+// A keyed hash, so that the time of a search in the table tells nothing about tokens and passwords.
+std::string Sessions::key_of(std::string_view kind, std::string_view first, std::string_view second) const {
+  return sasl::hmac(sasl::Scram::sha256, secret_, fmt::format("{} {} {}{}", kind, first.size(), first, second));
+}
+
+Result<Session> Sessions::by_password(const std::string& name, const std::string& password, const std::string& address,
+                                      Instant now) {
+  const std::string key = key_of("password", name, password);
+  Lock lock(mutex_);
+  // This comes before the table, which would otherwise tell a right guess from a wrong one without any delay.
+  if (delays_.refuses(address, name, now))
+    return Error{Code::full, "Too many logins have failed. Wait a minute and try again."};
+  const bool is_guess = !kept_.contains(key);
+  if (is_guess) delays_.attempt(address, name, now);
+  auto session = resume(lock, key, name, password, now);
+  if (is_guess && session) delays_.succeeded(address, name);
+  return session;
+}
+
+Result<Session> Sessions::by_proxy(const std::string& name, Instant now) {
+  Lock lock(mutex_);
+  return resume(lock, key_of("proxy", name), name, std::nullopt, now);
+}
+
+// The token is as old as the check that it rests on.
+std::string Sessions::issue_token(const Session& session, Instant now) {
+  std::string token = text::hex(sasl::random_bytes(32));
+  const Lock lock(mutex_);
+  const auto login = kept_.find(key_of("password", session.person->name, session.password.value_or("")));
+  if (login != kept_.end()) keep(key_of("token", token), {login->second.session, now, login->second.checked});
+  return token;
+}
+
+Result<Session> Sessions::by_token(std::string_view token, Instant now) {
+  const std::string key = key_of("token", token);
+  Lock lock(mutex_);
+  const auto found = kept_.find(key);
+  if (found == kept_.end() || now >= found->second.began + lifetime)
+    return Error{Code::invalid, "The token is wrong, or its session has ended."};
+  const Session known = found->second.session;
+  auto session = resume(lock, key, known.person->name, known.password, now);
+  if (session || (session.error().code != Code::locked && session.error().code != Code::invalid)) return session;
+  return Error{Code::invalid, "This session has ended, because its user or password has changed."};
+}
+
+void Sessions::log_out(std::string_view token) {
+  const Lock lock(mutex_);
+  kept_.erase(key_of("token", token));
+}
+
+// Null unless the brokers have confirmed it lately.
+const Sessions::Kept* Sessions::find_current(const std::string& key, Instant now) {
+  const auto found = kept_.find(key);
+  return found != kept_.end() && now < found->second.checked + valid_for ? &found->second : nullptr;
+}
+
+Result<Session> Sessions::resume(Lock& lock, const std::string& key, const std::string& name,
+                                 const std::optional<std::string>& password, Instant now) {
+  const bool is_new = !kept_.contains(key), busy = checks_ >= (is_new ? new_checks_max : checks_max);
+  if (const Kept* known = find_current(key, now);
+      known && (now < known->checked + check_after || known->checking || busy))
+    return known->session;
+  if (busy) return Error{Code::full, "The console is busy with other logins. Try again."};
+
+  if (!is_new) kept_.at(key).checking = true;
+  ++checks_;
+  lock.unlock();
+  auto person = identify_(name, password);
+  lock.lock();
+  --checks_;
+  const auto found = kept_.find(key);
+  if (found != kept_.end()) found->second.checking = false;
+
+  if (!person) {
+    if (person.error().code == Code::invalid || person.error().code == Code::locked) kept_.erase(key);
+    if (const Kept* known = find_current(key, now)) return known->session;
+    return person.error();
+  }
+  Session session{std::make_shared<const Person>(std::move(*person)), password};
+  if (found != kept_.end())
+    found->second = {session, found->second.began, now};
+  else if (is_new)  // Otherwise it was logged out meanwhile.
+    keep(key, {session, now, now});
+  session.is_new = is_new;
+  return session;
+}
+
+// At a limit, the session that has been unused for longest goes: the user's own, if that user has too many.
+void Sessions::keep(const std::string& key, Kept kept) {
+  std::erase_if(kept_, [&](const auto& each) { return kept.began >= each.second.began + lifetime; });
+  const auto is_own = [&](const auto& each) { return each.second.session.person->name == kept.session.person->name; };
+  const bool has_many = std::ranges::count_if(kept_, is_own) >= static_cast<std::ptrdiff_t>(user_sessions_max);
+  if (has_many || kept_.size() >= sessions_max)
+    kept_.erase(std::ranges::min_element(
+        kept_, {}, [&](const auto& each) { return std::pair(has_many && !is_own(each), each.second.checked); }));
+  kept_.emplace(key, std::move(kept));
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,64 @@
+#pragma once
+// The people who are logged in. A broker does not tell when a password changes, so a session keeps its password in
+// memory and logs in again every 20 seconds. A session that the brokers have not confirmed for 50 seconds shows
+// nothing. Any thread.
+//
+// Errors are those of ops/kafka/people.h, and Code::full if the client has to wait.
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+
+#include "ops/adapters/login_delays.h"
+#include "ops/kafka/people.h"
+
+namespace edgelog::ops {
+
+struct Session {
+  std::shared_ptr<const Person> person;
+  std::optional<std::string> password;  // A proxy's user has none.
+  bool is_new = false;                  // This call has begun it.
+};
+
+class Sessions {
+ public:
+  static constexpr Duration check_after = seconds(20), valid_for = seconds(50), lifetime = seconds(12 * 3600);
+  static constexpr std::size_t sessions_max = 10'000, user_sessions_max = 20;
+
+  // Asks the brokers, as identify_person() does. It may block.
+  using Identify = std::function<Result<Person>(const std::string& name, const std::optional<std::string>& password)>;
+  explicit Sessions(Identify identify);
+
+  // For a request that carries its password.
+  Result<Session> by_password(const std::string& name, const std::string& password, const std::string& address,
+                              Instant now);
+  // For a name that the proxy vouches for.
+  Result<Session> by_proxy(const std::string& name, Instant now);
+  // Returns a token that stands for a session which by_password() has just returned.
+  std::string issue_token(const Session& session, Instant now);
+  Result<Session> by_token(std::string_view token, Instant now);
+  void log_out(std::string_view token);
+
+ private:
+  struct Kept {
+    Session session;
+    Instant began{}, checked{};
+    bool checking = false;
+  };
+  using Lock = std::unique_lock<std::mutex>;
+
+  std::string key_of(std::string_view kind, std::string_view first, std::string_view second = {}) const;
+  const Kept* find_current(const std::string& key, Instant now);
+  Result<Session> resume(Lock& lock, const std::string& key, const std::string& name,
+                         const std::optional<std::string>& password, Instant now);
+  void keep(const std::string& key, Kept kept);
+
+  const Identify identify_;
+  const std::string secret_;
+  std::mutex mutex_;
+  std::map<std::string, Kept> kept_;
+  LoginDelays delays_;
+  int checks_ = 0;  // calls of identify_ that are under way
+};
+
+}  // namespace edgelog::ops

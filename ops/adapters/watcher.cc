@@ -1,0 +1,92 @@
+#include "ops/adapters/watcher.h"
+
+#include "common/base/log.h"
+#include "ops/kafka/options.h"
+#include "ops/model/alerts.h"
+
+namespace edgelog::ops {
+
+Watcher::Watcher(WatchOptions options) : options_(std::move(options)) {
+  readiness_.set("log", "not read yet");
+  thread_ = std::thread([this] { run(); });
+}
+
+Watcher::~Watcher() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  woken_.notify_all();
+  thread_.join();
+}
+
+std::shared_ptr<const Snapshot> Watcher::snapshot() const {
+  const std::lock_guard lock(mutex_);
+  return snapshot_;
+}
+
+History Watcher::throughput() const {
+  const std::lock_guard lock(mutex_);
+  return throughput_;
+}
+
+History Watcher::lag(const std::string& group) const {
+  const std::lock_guard lock(mutex_);
+  return lags_.contains(group) ? lags_.at(group) : History{};
+}
+
+void Watcher::refresh_soon() const {
+  const std::lock_guard lock(mutex_);
+  hurried_ = true;
+  woken_.notify_all();
+}
+
+void Watcher::run() {
+  Cluster cluster(options_.cluster);
+  Survey survey(cluster, {true, true, true, true}, [this](const std::string&, std::int64_t) { return !stopping_; });
+  while (!stopping_) {
+    auto next = std::make_shared<Snapshot>(next_snapshot(survey));
+    next->alerts = alerts_of(*next);
+    std::unique_lock lock(mutex_);
+    snapshot_ = next;
+    readiness_.report("log", next->log_error);
+    woken_.wait_for(lock, std::chrono::nanoseconds(options_.refresh.value()), [this] { return stopping_ || hurried_; });
+    if (std::exchange(hurried_, false))
+      woken_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stopping_.load(); });
+  }
+}
+
+Snapshot Watcher::next_snapshot(Survey& survey) {
+  const auto before = snapshot();
+  auto taken = survey.take();
+  if (!taken) {
+    if (before->log_error.empty()) LOG(warning, "{}; retrying", taken.error().what);
+    Snapshot old = *before;
+    old.log_error = taken.error().what;
+    return old;
+  }
+  if (!before->log_error.empty()) LOG(info, "the log answers again");
+  ask_workers(workers_in_use(options_.workers), *taken);
+  add_rates(*taken, *before);
+  record_history(*taken);
+  return std::move(*taken);
+}
+
+void Watcher::record_history(Snapshot& snapshot) {
+  constexpr std::size_t groups_max = 1000;
+  constexpr std::int64_t trend_after_ms = 60'000;  // a smaller lag rises and falls with each commit
+  const Totals totals = totals_of(snapshot);
+  const std::lock_guard lock(mutex_);
+  if (totals.events_per_s >= 0)
+    throughput_.add({snapshot.at_ms, {totals.events_per_s, static_cast<double>(totals.backlog)}});
+  if (snapshot.unreadable.empty())
+    std::erase_if(lags_, [&](const auto& entry) { return !find_named(snapshot.groups, entry.first); });
+  for (Group& group : snapshot.groups) {
+    if (group.lag_ms < 0 || (lags_.size() >= groups_max && !lags_.contains(group.name))) continue;
+    History& history = lags_[group.name];
+    history.add({snapshot.at_ms, {static_cast<double>(group.lag), static_cast<double>(group.lag_ms)}});
+    if (group.lag_ms > trend_after_ms) group.trend = history.trend();
+  }
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,23 @@
+#include "ops/adapters/zones.h"
+
+#include <cctz/time_zone.h>
+
+#include <algorithm>
+#include <cctype>
+
+namespace edgelog::ops {
+
+TimeText times_in_zone(const std::string& zone, const std::string& format) {
+  // cctz would take other text for the path of a file.
+  const auto allowed = [](unsigned char c) { return std::isalnum(c) || c == '/' || c == '_' || c == '-' || c == '+'; };
+  cctz::time_zone loaded;
+  if (zone.empty() || zone.size() >= 64 || zone[0] == '/' || !std::ranges::all_of(zone, allowed) ||
+      !cctz::load_time_zone(zone, &loaded))
+    return {};
+  return [loaded, format](std::int64_t ms) {
+    return cctz::format(format, std::chrono::sys_time<std::chrono::milliseconds>(std::chrono::milliseconds(ms)),
+                        loaded);
+  };
+}
+
+}  // namespace edgelog::ops

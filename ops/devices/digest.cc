@@ -1,0 +1,55 @@
+#include "ops/devices/digest.h"
+
+#include <fmt/core.h>
+
+#include "common/base/hash.h"
+#include "ops/devices/whole_device.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops {
+namespace {
+
+std::string digest_name(const DeviceNames& names, const std::string& site, std::string_view device) {
+  const std::string key = fmt::format("{}/{}", site, device), given = names.text_for(site, key);
+  return given.empty() ? key : fmt::format("{} ({})", given, key);
+}
+
+void add_silent(Digest& digest, const DeviceNames& names, const std::string& site, const WholeDevice& device,
+                std::int64_t now_ms) {
+  constexpr std::uint64_t hash_modulus = 1'000'000'007;
+  if (device.interval_ms > 0)
+    digest.overdue += 1 + static_cast<std::int64_t>(fnv1a(device.name, fnv1a(site)) % hash_modulus);
+  if (++digest.silent > std::int64_t{Digest::names_max}) return;
+  const Device* missed = &device.newest();
+  for (const Device* key : device.keys)
+    if (!missed->silent && key->silent) missed = key;
+  digest.silent_lines.push_back(fmt::format(
+      "{}: {}last event {} ago",
+      digest_name(names, site, device.offline() ? device.name : std::string_view(missed->name)),
+      device.offline() ? "offline, " : "", duration_text(std::max<std::int64_t>(0, now_ms - missed->last_ms))));
+}
+
+void add_low_battery(Digest& digest, const DeviceNames& names, const std::string& site, const WholeDevice& device) {
+  if (++digest.low_batteries > std::int64_t{Digest::names_max}) return;
+  const int percent = device.battery_percent();
+  digest.battery_lines.push_back(
+      fmt::format("{}: {}", digest_name(names, site, device.name), percent < 0 ? "low" : fmt::format("{} %", percent)));
+}
+
+}  // namespace
+
+Digest digest_of(const Registry& registry, const std::function<bool(const std::string&)>& wanted, std::int64_t now_ms) {
+  Digest digest;
+  for (const auto& entry : registry.sites()) {
+    const Site& site = entry.second;
+    if (site.written.silent_devices + site.written.low_batteries == 0 || !wanted(entry.first)) continue;
+    for_each_device(site, [&](const WholeDevice& device) {
+      if (site.present && !site.written.silent && (device.offline() || device.silent()))
+        add_silent(digest, registry.names(), entry.first, device, now_ms);
+      if (device.low_battery()) add_low_battery(digest, registry.names(), entry.first, device);
+    });
+  }
+  return digest;
+}
+
+}  // namespace edgelog::ops

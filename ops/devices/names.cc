@@ -1,0 +1,59 @@
+#include "ops/devices/names.h"
+
+#include <fmt/core.h>
+
+#include "ops/model/building.h"
+#include "ops/model/document.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops {
+
+std::string DeviceName::text(std::string_view device) const {
+  return fmt::format("{}{}{}", name.empty() ? device : std::string_view(name), room.empty() ? "" : ", ", room);
+}
+
+std::string name_row(std::string_view site, const DeviceName& given, std::string_view by) {
+  return document([&](Document& out) {
+    out.put("v", 1);
+    out.put("site", site);
+    out.put("name", given.name);
+    out.put("room", given.room);
+    out.put("by", by);
+  });
+}
+
+bool DeviceNames::read(json::Reader& reader, const EventView& record) {
+  constexpr std::size_t key_bytes_max = 1024;
+  if (!record.key().starts_with(name_prefix)) return false;
+  const std::string_view key = record.key().substr(name_prefix.size(), key_bytes_max);
+  // A tombstone does not say where the site's name ends.
+  for (std::size_t slash = key.find('/'); slash != std::string_view::npos; slash = key.find('/', slash + 1))
+    if (const auto site = by_site_.find(key.substr(0, slash)); site != by_site_.end())
+      size_ -= site->second.erase(std::string(key.substr(slash + 1)));
+  const Object told = Object::parse(reader, record.value());
+  const std::string site = told.text("site");
+  if (site.empty() || !key.starts_with(site + '/') || size_ >= names_max) return true;
+  by_site_[site][std::string(key.substr(site.size() + 1))] = {told.text("name", DeviceName::bytes_max),
+                                                              told.text("room", DeviceName::bytes_max)};
+  ++size_;
+  return true;
+}
+
+const DeviceNames::OfSite& DeviceNames::of_site(std::string_view site) const {
+  static const OfSite none;
+  const auto found = by_site_.find(site);
+  return found == by_site_.end() ? none : found->second;
+}
+
+// A device may send under keys below its own.
+std::string DeviceNames::text_for(std::string_view site, std::string_view key) const {
+  const OfSite& names = of_site(site);
+  if (names.empty() || key.size() <= site.size() || !is_key_of(site, key)) return "";
+  const std::string_view rest = key.substr(site.size() + 1);
+  for (std::size_t end = rest.size(); end != std::string_view::npos && end > 0; end = rest.rfind('/', end - 1))
+    if (const auto found = names.find(rest.substr(0, end)); found != names.end())
+      return found->second.text(found->first);
+  return "";
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,62 @@
+#include "ops/kafka/people.h"
+
+#include "ops/kafka/users.h"
+
+namespace edgelog::ops {
+namespace {
+
+Error wrong_login() { return {Code::invalid, "The name or the password is wrong."}; }
+
+Error no_console_role() {
+  return {Code::locked, "This user has no role in the console. It needs the role viewer, caretaker, auditor or admin."};
+}
+
+// Brokers are tried one at a time, so that one refusal ends the attempt and one that is down does not hide it.
+Result<std::unique_ptr<Cluster>> log_in_as(const ClusterOptions& personal) {
+  Error failure = wrong_login();
+  for (const Address& address : personal.bootstrap) {
+    ClusterOptions one = personal;
+    one.bootstrap = {address};
+    auto cluster = std::make_unique<Cluster>(std::move(one));
+    const Status reached = cluster->refresh();
+    if (reached) return cluster;
+    if (reached.error().what.find("check sasl.username") != std::string::npos) return wrong_login();
+    failure = reached.error();
+  }
+  return failure;
+}
+
+}  // namespace
+
+ClusterOptions options_with_login(ClusterOptions console, const std::string& name, const std::string& password) {
+  ASSERT(console.security.login.has_value());  // Otherwise any password would do.
+  console.security.login->user = name;
+  console.security.login->password = password;
+  return console;
+}
+
+Result<Person> identify_person(const ClusterOptions& console, const std::string& name,
+                               const std::optional<std::string>& password) {
+  constexpr std::size_t login_bytes_max = 1024;
+  const auto is_plain = [](const std::string& text) {
+    return !text.empty() && text.size() <= login_bytes_max && text.find('\0') == std::string::npos;
+  };
+  if (!is_plain(name) || !is_plain(password.value_or("none"))) return wrong_login();
+  if (name == "*" || name == "ANONYMOUS" || (name == "admin" && !password)) return no_console_role();
+  if (password) {
+    const auto own = log_in_as(options_with_login(console, name, *password));
+    if (!own) return own.error();
+    // The superuser has no stored rights. On Apache Kafka, a user of this name may be an ordinary one.
+    if (name == "admin" && read_user(**own, name)) return Person{name, std::nullopt, true, true};
+  }
+  Cluster cluster(console);
+  TRY(cluster.refresh(watch_topic));
+  const auto user = read_user(cluster, name);
+  if (!user) return user.error();
+  if (auto scope = scope_of(user->rights)) return Person{name, std::move(scope)};
+  const bool administers = is_administrator(user->rights);
+  if (!administers && !is_auditor(user->rights)) return no_console_role();
+  return Person{name, std::nullopt, administers, true};
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,184 @@
+#include "ops/kafka/reader.h"
+
+#include <fmt/core.h>
+
+#include "common/client/aborted_transactions.h"
+#include "common/record/check.h"
+#include "common/uplink/names.h"
+#include "common/wire/fetch.h"
+#include "common/wire/list_offsets.h"
+#include "ops/kafka/topics.h"
+
+namespace edgelog::ops {
+namespace {
+
+using FetchAnswer = wire::FetchResponse::Topic::Partition;
+
+constexpr Duration bucket_wait = milliseconds(500);
+
+// No records, although the partition is readable to the end of the range.
+bool is_empty(const FetchAnswer& fetched, const Range& range) {
+  return fetched.error_code == wire::ErrorCode::none && fetched.records.value_or(Bytes{}).empty() &&
+         fetched.last_stable_offset.value() >= range.to;
+}
+
+// Brokers answer so if a bucket has failed for a while, and if their disk is damaged.
+bool is_storage_error(const FetchAnswer& fetched) { return fetched.error_code == wire::ErrorCode::kafka_storage_error; }
+
+std::string range_text(const std::string& topic, const Range& range) {
+  return fmt::format("topic {}, partition {}, offsets {} to {}", topic, range.partition.value(), range.from,
+                     range.to - 1);
+}
+
+Error unread(const std::string& topic, const Range& range, const Error& cause) {
+  return {cause.code, fmt::format("{}: {}", range_text(topic, range), cause.what)};
+}
+
+}  // namespace
+
+Result<std::int64_t> disk_start(Cluster& cluster, const std::string& topic, PartitionIndex partition) {
+  constexpr std::int64_t earliest_local = -4;  // in place of a time (KIP-405)
+  wire::ListOffsetsRequest request;
+  request.timeout_ms = cluster.timeout_ms();
+  request.topics.push_back({topic, {{partition, LeaderEpoch{-1}, earliest_local}}});
+  const auto response = cluster.ask<wire::ListOffsetsResponse>(cluster.leader(topic, partition), request);
+  if (!response) return response.error();
+  if (response->topics.empty() || response->topics[0].partitions.empty())
+    return Error{Code::corrupt, "the broker sent an empty response to ListOffsets"};
+  const auto& told = response->topics[0].partitions[0];
+  if (told.error_code == wire::ErrorCode::unsupported_version) return std::int64_t{0};  // Such a broker has no bucket.
+  TRY(check(told.error_code, "the leader cannot read them"));
+  return told.offset.value();
+}
+
+Error waits_for_bucket(const std::string& topic, const Range& range) {
+  return {Code::timeout, range_text(topic, range) +
+                             ": the bucket has not delivered them yet; if that lasts, "
+                             "`edgelog status` says why"};
+}
+
+struct Reader::Fetched : FetchAnswer {};
+
+Result<Reader::Fetched> Reader::fetch(const std::string& topic, const Range& range, std::int64_t bytes_max,
+                                      Duration wait) {
+  constexpr wire::Version last_with_names = 12;
+  constexpr std::int64_t event_bytes_guess = 1024;
+  wire::FetchRequest request;
+  request.isolation_level = static_cast<std::int8_t>(isolation_);
+  request.min_bytes = 1;
+  request.max_wait_ms =
+      wire::Millis{std::min(static_cast<std::int32_t>(to_millis(wait)), cluster_.timeout_ms().value() / 2)};
+  request.topics.emplace_back().topic = topic;
+  auto& wanted = request.topics[0].partitions.emplace_back();
+  wanted.partition = range.partition;
+  wanted.fetch_offset = Offset{range.from};
+  wanted.partition_max_bytes = static_cast<std::int32_t>(std::min(bytes_max, range.size() * event_bytes_guess));
+  auto response = cluster_.ask<wire::FetchResponse>(cluster_.leader(topic, range.partition), request, last_with_names);
+  if (!response) return unread(topic, range, response.error());
+  TRY(check(response->error_code, topic));
+  if (response->topics.empty() || response->topics[0].partitions.empty())
+    return Error{Code::timeout, topic + ": the broker throttles this client; `edgelog quota list` shows the quotas"};
+  return Fetched{std::move(response->topics[0].partitions[0])};
+}
+
+// An empty answer has three causes: compaction, a bucket that has not delivered, and a leader that was just elected and
+// still refuses ListOffsets. So it counts only if the leader says before and after it that the offset is on its disk.
+Result<Reader::Fetched> Reader::fetch_conclusive(const std::string& topic, const Range& range, std::int64_t bytes_max) {
+  const Instant deadline = bucket_deadline_.value_or(io::boottime_now() + bucket_wait);
+  Duration wait{0};
+  for (bool was_on_disk = false;;) {
+    auto fetched = fetch(topic, range, bytes_max, wait);
+    if (!fetched || !(is_empty(*fetched, range) || is_storage_error(*fetched))) return fetched;
+    const auto on_disk_from = disk_start(cluster_, topic, range.partition);
+    if (!on_disk_from) return unread(topic, range, on_disk_from.error());
+    const bool on_disk = range.from >= *on_disk_from;
+    if (std::exchange(was_on_disk, on_disk) && on_disk) return fetched;
+    if (on_disk) continue;
+    if (wait > Duration{0}) cluster_.pause(milliseconds(10));  // A crowded broker answers at once.
+    wait = std::min(deadline - io::boottime_now(), bucket_wait);
+    if (wait > Duration{0} && !is_storage_error(*fetched)) continue;
+    bucket_end_ = *on_disk_from;
+    return waits_for_bucket(topic, {range.partition, range.from, *on_disk_from});
+  }
+}
+
+bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) const {
+  if (skips_copies_ && batch.producer_epoch == copy_epoch && !batch.transactional()) return true;
+  const auto& shows = cluster_.options().shows;
+  return shows && !shows(topic, batch.producer_id, std::nullopt);
+}
+
+Status Reader::read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+  const auto& warn = cluster_.options().warn;
+  int waits = 0;
+  return cluster_.retrying([&] {
+    Status read = read_some(topic, range, visit, bytes_max);
+    if (bucket_end_ && ++waits == 3 && warn)
+      warn(range_text(topic, {range.partition, range.from, *bucket_end_}) + ": waiting for the bucket");
+    return read;
+  });
+}
+
+Status Reader::read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+  bucket_end_.reset();
+  const auto fetched = fetch_conclusive(topic, range, bytes_max);
+  if (!fetched) return fetched.error();
+  if (fetched->error_code == wire::ErrorCode::offset_out_of_range) return skip_deleted(topic, range);
+  const auto place = [&] { return fmt::format("{} {}:{}", topic, range.partition.value(), range.from); };
+  TRY(check(fetched->error_code, place()));
+
+  const std::int64_t began = range.from;
+  client::AbortedTransactions aborted(*fetched);
+  Bytes rest = fetched->records.value_or(Bytes{});
+  for (auto batch = record::next_batch(rest); batch && range.size() > 0; batch = record::next_batch(rest)) {
+    const auto header = record::parse_header(*batch);
+    if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
+      return Error{Code::corrupt, place() + ": the batch has a wrong checksum, or a format before Kafka 0.11"};
+    const auto& shows = cluster_.options().shows;
+    const bool hidden = aborted.hides(*header) || hides(topic, *header);
+    const auto visit_shown = [&](const EventView& one) { return !shows(topic, one.producer, one.key()) || visit(one); };
+    const Result<bool> more = hidden  ? true
+                              : shows ? read_batch(*batch, *header, range, visit_shown)
+                                      : read_batch(*batch, *header, range, visit);
+    if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
+    if (!*more) return Ok{};
+    range.from = std::clamp(header->next_offset().value(), range.from, range.to);
+  }
+  if (range.from > began) return Ok{};
+  if (!is_empty(*fetched, range)) return Error{Code::timeout, place() + ": not readable yet"};
+  range.from = range.to;  // compaction has left nothing here
+  return Ok{};
+}
+
+// Retention may overtake a reader.
+Status Reader::skip_deleted(const std::string& topic, Range& range) {
+  const auto starts = offsets_at(cluster_, topic, at_start);
+  if (!starts) return starts.error();
+  const auto at = static_cast<std::size_t>(range.partition.value());
+  if (at >= starts->size() || (*starts)[at] <= range.from)
+    return Error{Code::io, fmt::format("{} {}:{} is beyond the end: the topic was replaced", topic, at, range.from)};
+  range.from = std::min((*starts)[at], range.to);
+  return Ok{};
+}
+
+Result<bool> Reader::read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit) {
+  auto records = record::open_records(batch, header, scratch_, record::Limits{}.plain_bytes_max);
+  if (!records) return records.error();
+  const bool append_time = header.has(record::attribute::log_append_time);
+  for (EventView event{range.partition}; records->next(event.record);) {
+    event.offset = header.base_offset.value() + event.record.offset_delta;
+    if (event.offset >= range.to) return true;
+    // A copy of a topic has another producer, but the first record of each batch keeps its header.
+    event.from_agent = event.from_agent || is_agent_producer_id(header.producer_id) ||
+                       (!header.transactional() && record::find_header(event.record, uplink::header_origin));
+    if (event.offset < range.from || event.is_fence()) continue;
+    event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
+    event.producer = header.producer_id;
+    range.from = event.offset + 1;
+    if (!visit(event)) return false;
+  }
+  if (!records->ok()) return Error{Code::corrupt, "malformed record"};
+  return true;
+}
+
+}  // namespace edgelog::ops

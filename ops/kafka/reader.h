@@ -1,0 +1,61 @@
+#pragma once
+// Reads events by offset, without a consumer group. Checks each batch's CRC, and leaves out fences, transaction markers
+// and the records of aborted transactions.
+#include "ops/kafka/cluster.h"
+#include "ops/model/event.h"
+
+namespace edgelog::ops {
+
+// The offsets [from, to) of a partition.
+struct Range {
+  PartitionIndex partition;
+  std::int64_t from = 0, to = 0;
+
+  std::int64_t size() const { return std::max<std::int64_t>(0, to - from); }
+};
+
+// `edgelog restore --topic` writes with this producer epoch, which marks its batches as copies of earlier events.
+inline constexpr ProducerEpoch copy_epoch{32'001};
+
+// The first offset on the disk of the partition's leader. Earlier events are only in the bucket. It does not retry.
+Result<std::int64_t> disk_start(Cluster& cluster, const std::string& topic, PartitionIndex partition);
+// The error for offsets that a bucket has to deliver.
+Error waits_for_bucket(const std::string& topic, const Range& range);
+
+class Reader {
+ public:
+  using Visit = std::function<bool(const EventView&)>;            // false: stop after this event
+  enum class Isolation : std::int8_t { uncommitted, committed };  // uncommitted: open and aborted transactions too
+  explicit Reader(Cluster& cluster, Isolation isolation = Isolation::committed)
+      : cluster_(cluster), isolation_(isolation) {}
+
+  // Reads a part of the range and moves `range.from` behind it. Without an error it always moves, and it passes an
+  // offset only if the leader has shown what is there (O11). Code::timeout: the offsets cannot be read yet.
+  Status read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);
+  // The same, but it retries until the cluster's timeout.
+  Status read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);
+
+  // Reads wait for a bucket until that time. Without this call, each waits for half a second.
+  void wait_for_bucket_until(Instant deadline) { bucket_deadline_ = deadline; }
+  // If the last read failed because the bucket has not delivered, this is where the leader's disk begins.
+  std::optional<std::int64_t> bucket_end() const { return bucket_end_; }
+  // Leaves out the events that `edgelog restore --topic` wrote.
+  void skip_copies() { skips_copies_ = true; }
+
+ private:
+  struct Fetched;
+  Result<Fetched> fetch(const std::string& topic, const Range& range, std::int64_t bytes_max, Duration wait);
+  Result<Fetched> fetch_conclusive(const std::string& topic, const Range& range, std::int64_t bytes_max);
+  bool hides(const std::string& topic, const record::BatchHeader& batch) const;
+  Status skip_deleted(const std::string& topic, Range& range);
+  Result<bool> read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit);
+
+  Cluster& cluster_;
+  const Isolation isolation_;
+  record::Scratch scratch_;
+  std::optional<Instant> bucket_deadline_;
+  std::optional<std::int64_t> bucket_end_;
+  bool skips_copies_ = false;
+};
+
+}  // namespace edgelog::ops

@@ -1,0 +1,57 @@
+#pragma once
+// Searches ranges of a topic's partitions, forwards or backwards, in small steps and bounded memory. Events of one
+// partition keep their order; the partitions are merged by time. A scan can stop at any step: a new one over
+// remaining() continues it, and no event is repeated or left out.
+#include <deque>
+#include <set>
+
+#include "ops/kafka/reader.h"
+
+namespace edgelog::ops {
+
+// What each partition holds from `from_ms` on (at_start, at_end or a time). With `only`, the other ranges are empty.
+Result<std::vector<Range>> ranges_since(Cluster& cluster, const std::string& topic, std::int64_t from_ms,
+                                        std::int64_t only = unknown);
+
+struct Search {
+  std::string topic;
+  Filter filter;
+  bool newest_first = false;
+  std::size_t event_bytes_max = SIZE_MAX;
+};
+
+class Scan {
+ public:
+  Scan(Cluster& cluster, Search search, const std::vector<Range>& ranges);
+
+  // The next event, if it is known without reading.
+  std::optional<Event> take();
+  // Reads on in the partition that take() waits for.
+  Status read();
+  bool finished() const { return queue_.empty(); }
+  // Whether each partition was read once. A scan that stops earlier may have made no progress.
+  bool under_way() const { return finished() || queue_.begin()->first != unread; }
+  std::vector<Range> remaining() const;
+  std::int64_t remaining_offsets() const;
+
+ private:
+  static constexpr std::int64_t unread = INT64_MIN;
+
+  struct Lane {
+    Range range;              // not read yet
+    std::deque<Event> found;  // in the order of take()
+    std::int64_t reached_ms = 0;
+    std::int64_t step = 64;  // offsets to read next
+  };
+
+  Status read_step(Lane& lane);
+  Status skip_hole(Range& range);
+  void requeue_first();
+
+  Reader reader_;
+  const Search search_;
+  std::vector<Lane> lanes_;
+  std::set<std::pair<std::int64_t, std::size_t>> queue_;  // rank and index of each lane that is not finished
+};
+
+}  // namespace edgelog::ops

@@ -1,0 +1,334 @@
+#include "ops/model/alerts.h"
+
+#include <fmt/core.h>
+
+#include <cctype>
+#include <set>
+
+#include "common/text/strings.h"
+#include "common/wire/operator_configs.h"
+#include "ops/model/format.h"
+#include "ops/model/upgrades.h"
+
+namespace edgelog::ops {
+namespace {
+
+struct Rule {
+  const char* kind;
+  const char* title;  // {} is the count with its noun
+  const char* noun;
+  const char* link;
+  const char* remedy;
+};
+
+// clang-format off
+constexpr Rule critical_rules[] = {
+    {"log_down", "The log does not answer", "", "",
+     "Start the brokers, or correct the address or login that is used for them. Sites keep their events."},
+    {"no_gateway", "No gateway carries events to the log", "", "",
+     "Start edgelog-gateway and edgelog-mqtt; if both run, the gateway's /readyz names the cause. "
+     "Sites keep their events meanwhile."},
+    {"gateway", "No heartbeats through {}", "gateway", "agents?show=offline",
+     "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
+    {"paused", "Alarms are paused after a restore", "", "",
+     "Unless this is a rehearsal, run `sudo edgelog restore --take-over` on the restored server."},
+    {"two_clusters", "Two clusters claim one bucket", "", "topics",
+     "Stop the copy, and run `edgelog restore --take-over` on the cluster that stays. Neither deletes until then."},
+    {"held_name", "Events wait for a deleted topic", "", "topics",
+     "They may be alarms. Sites keep them until you undelete the topic, or create it afresh."},
+    {"hole", "A recovery has left a hole in what a group wrote", "", "groups",
+     "If it writes there, stop its consumers, and move it back to before the hole with `edgelog group seek`. This alert ends after a week."},
+    {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
+     "Start the brokers that hold them. Sites keep their events meanwhile."},
+    {"node_offline", "{} offline", "broker", "",
+     "Start the broker, or check that its advertised address can be reached from here."},
+    {"disk_full", "Disk full on {}", "broker", "topics?sort=-bytes",
+     "It refuses writes. Add space, shorten a retention with `edgelog topic set`, or delete a topic."},
+    {"audit", "The audit trail cannot be written", "", "",
+     "The console shows no events meanwhile. Free disk space, start the brokers, or run `edgelog audit --enable`."},
+    {"log_full", "Log full on {}", "agent", "agents?show=attention",
+     "New events are being rejected. Free disk space at the site or raise the stream's limit."},
+    {"blocked", "{} blocked", "agent", "agents?show=attention",
+     "Check that the topic exists and is in the gateway's `topics`; the gateway's log names the cause."},
+    {"unwell", "Trouble at {}", "agent", "agents?show=attention",
+     "The site names the cause. Its journal has more, or `edgelog agent logs NAME` if it is managed."},
+    {"twin", "Two machines use the name of {}", "agent", "agents?show=attention",
+     "An enrolled image was cloned. Stop the copy, empty its data folder and enrol it under a name of its own."},
+    {"misplaced", "Wrong site on {}", "agent", "agents?show=attention",
+     "If it has moved or replaces another, confirm that with the command above. Otherwise correct its setting `site`."},
+    {"register_lost", "Viewers see nothing", "", "sites",
+     "Alarms are still sent, by the sites that the agents report. Run `edgelog site rebuild --dry-run`."},
+    {"muted", "A caretaker has muted alarms at {}", "site", "",
+     "They are sent when the mute ends, if they are still on. `edgelog alert unmute` ends it early."},
+    {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
+     "`edgelog consume edgelog.gaps` names each range."},
+    {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
+     "Start the consumers or raise the retention. `edgelog group delete` removes an unused group."},
+};
+constexpr Rule warning_rules[] = {
+    {"unreadable", "Figures are incomplete", "", "", "Check the brokers."},
+    {"offline", "{} offline", "agent", "agents?show=offline",
+     "Check the site's link and power, and whether it was revoked. `edgelog agent forget` removes a closed site."},
+    {"silent", "No heartbeat from {}", "agent", "agents?show=offline",
+     "Check the site's link and any firewall on it, the gateways and their MQTT server, and this machine's clock."},
+    {"site_silent", "No events from the devices of {}", "site", "devices?show=site_silent",
+     "The agent is well, but all its devices fell silent together. Check their hub or their MQTT server."},
+    {"devices", "Too many devices at {}", "site", "devices",
+     "Further ones are not watched. Correct the mapping's device names, then run `edgelog device forget SITE/`."},
+    {"detector", "A field looks like an alarm, but raises none", "", "devices?show=detectors",
+     "Say what it means: `edgelog device set DEVICE --field FIELD --alarm KIND --when VALUE`, or `--alarm none`."},
+    {"watch", "Alerts or devices are not watched", "", "",
+     "See the log of `edgelog watch`. `edgelog alert test` tries the destinations of alerts."},
+    {"catching_up", "Backlog at {}", "agent", "agents?show=backlog",
+     "If it does not drain and no other alert says why, the site's link is too slow for its events."},
+    {"order", "New settings failed at {}", "agent", "agents?show=attention",
+     "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
+    {"upgrade", "An upgrade failed at {}", "agent", "agents?show=attention",
+     "The site runs its earlier version. Remove the cause, and run `edgelog fleet upgrade` again. Or give the "
+     "version up with `edgelog fleet upgrade --withdraw`."},
+    {"throttled", "{} held to the site rate", "agent", "agents?show=attention",
+     "Its backlog waits at the site. Find the device that sends so much, or raise `site_rates` at the gateways."},
+    {"limit", "Clients refused by a limit of {}", "broker", "",
+     "Correct the client that it names, or raise that setting of the broker."},
+    {"clock", "Wrong clock on {}", "agent", "agents?show=clock", "Set up NTP at the site: events get this time."},
+    {"under_replicated", "{} under-replicated", "topic", "topics?show=attention",
+     "Restart no further broker until the replicas are in sync."},
+    {"disk", "Disk almost full on {}", "broker", "topics?sort=-bytes",
+     "Add space, or shorten the retention with `edgelog topic set`."},
+    {"bucket", "The bucket needs attention", "", "topics",
+     "Remove the cause that it names. Records stay on the brokers' disks until they are uploaded."},
+    {"overdue", "Events past their retention in {}", "topic", "topics",
+     "A long stop, a restore or a jump of the clock did not count. `edgelog topic expire` erases them."},
+    {"leaving", "{} being removed", "broker", "",
+     "`edgelog broker remove` shows the progress; `edgelog broker readmit` cancels it."},
+    {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
+     "Start or add consumers. `edgelog group delete` removes an unused group."},
+    {"dead_letters", "Dead letters in the last 24 h", "", "losses?show=dead_letters",
+     "Correct the device, mapping or destination. The dead-letter topic holds the payloads."},
+    {"connector", "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
+    {"query", "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
+    {"corrections", "Corrected results count twice in {}", "sink", "connectors",
+     "Give the sink a new name and a new table, or accept the further rows with rows = \"all\"."},
+    {"worker", "No status from {}", "worker", "connectors",
+     "Start edgelog-connect or edgelog-streams there, or correct the address in `workers`."},
+};
+// clang-format on
+
+using Findings = std::vector<Finding>;
+
+// An agent chooses the name, and an operator pastes it into a shell.
+std::string shell_word(const std::string& word) {
+  const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
+  if (std::ranges::all_of(word, is_plain)) return word;
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+// The cause is the first words of the reason. Numbers, quotations and brackets differ from one attempt to the next.
+Finding finding_by_reason(std::string kind, std::string subject, std::string reason, std::int64_t since_ms = unknown) {
+  constexpr std::size_t cause_bytes_max = 80;
+  std::string cause;
+  std::string_view rest = std::string_view(reason).substr(0, reason.find_first_of("(\""));
+  while (!rest.empty() && cause.size() < cause_bytes_max) {
+    const std::string_view word = text::take_until(rest, ' ');
+    const bool is_address = word.find("://") != std::string_view::npos;
+    if (is_address || word.find_first_of("0123456789") == std::string_view::npos)
+      cause.append(cause.empty() ? "" : " ").append(word.substr(0, cause_bytes_max));
+  }
+  return {std::move(kind), std::move(subject), std::move(reason), since_ms, std::move(cause)};
+}
+
+// Which broker reports a held name or a hole does not matter, and may change.
+Finding finding_of_tier(const std::string& node, const std::string& problem) {
+  if (problem.starts_with(wire::held_name_problem)) return {"held_name", "", problem, unknown, problem};
+  if (problem.starts_with(wire::hole_problem))
+    return {"hole", "", problem, unknown, problem.substr(0, problem.rfind(" continues from "))};
+  return finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", node, problem);
+}
+
+void examine_disk(const Node& node, const std::string& name, Findings& findings) {
+  constexpr std::int64_t day_ms = 86'400'000, notice_ms = 14 * day_ms;  // enough to order a disk
+  if (node.disk_free_bytes < 0) return;
+  const std::string free = size_text(node.disk_free_bytes) + " free";
+  if (node.disk_full_in_ms == 0) return findings.push_back({"disk_full", name, free});
+  const bool fills = node.disk_full_in_ms > 0;
+  const bool scarce = node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30);
+  if (!scarce && (!fills || node.disk_full_in_ms >= notice_ms)) return;
+  const std::string left =
+      node.disk_full_in_ms < day_ms ? "less than a day" : plural(node.disk_full_in_ms / day_ms, "day");
+  findings.push_back({"disk", name, fills ? fmt::format("{}, {} left at the present rate", free, left) : free});
+}
+
+void examine_log(const Snapshot& snapshot, Findings& findings) {
+  if (!snapshot.log_error.empty()) findings.push_back({"log_down", "", snapshot.log_error, snapshot.at_ms});
+  for (const Node& node : snapshot.nodes) {
+    const std::string name = fmt::format("node {}", node.id.value());
+    if (!node.online) findings.push_back({"node_offline", name, node.address});
+    if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
+    if (!node.limits.empty()) findings.push_back(finding_by_reason("limit", name, node.limits));
+    if (!node.audit_problem.empty()) findings.push_back({"audit", name, node.audit_problem});
+    examine_disk(node, name, findings);
+    for (const std::string& problem : node.bucket_problem) findings.push_back(finding_of_tier(name, problem));
+  }
+  for (const Topic& topic : snapshot.topics) {
+    const std::size_t first = findings.size();
+    if (topic.overdue > 0) findings.push_back({"overdue", topic.name, plural(topic.overdue, "event")});
+    if (topic.sum(&Partition::offline) > 0) findings.push_back({"partition_offline", topic.name});
+    if (topic.sum(&Partition::under_replicated) > 0) findings.push_back({"under_replicated", topic.name});
+    for (Finding& finding : std::span(findings).subspan(first)) finding.topic = topic.name;
+  }
+  for (const std::string& reason : snapshot.unreadable) findings.push_back({"unreadable", "", reason});
+}
+
+void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) {
+  const std::int64_t heard_ms = std::max(agent.report->since_ms, agent.report->seen_ms);
+  const bool pushed_out = agent.twin() && !agent.connected() && now_ms - heard_ms < 60'000;  // by its twin
+  if (agent.state != AgentState::online && agent.state < AgentState::blocked && !pushed_out)
+    findings.push_back(
+        {std::string(agent.state_name()), agent.name, "", agent.connected() ? agent.flow.oldest_ms : heard_ms});
+  for (const Agent::StuckStream& stream : agent.stuck_streams())
+    findings.push_back({std::string(agent_state_names[static_cast<std::size_t>(stream.state)]), agent.name,
+                        stream.reason, agent.flow.oldest_ms, "stream " + stream.topic});
+  if (agent.connected() && agent.clock_wrong())
+    findings.push_back({"clock", agent.name, std::string(agent.report->clock)});
+  if (agent.twin()) findings.push_back({"twin", agent.name, "", agent.health->received_ms});
+  for (const std::string& problem : agent.problems())
+    findings.push_back(
+        {"unwell", agent.name, problem, agent.health->received_ms, problem.substr(0, problem.find(": "))});
+  if (std::string failed = agent.failed_order(); !failed.empty())
+    findings.push_back(finding_by_reason("order", agent.name, std::move(failed)));
+  if (std::string failed = failed_upgrade(agent); !failed.empty())
+    findings.push_back(finding_by_reason("upgrade", agent.name, std::move(failed)));
+}
+
+void examine_fleet(const Snapshot& snapshot, Findings& findings) {
+  if (!snapshot.agents.empty() && gateways_of(snapshot) == Gateways::gone)
+    findings.push_back({"no_gateway", "", "the group of the gateways has no member"});
+  if (snapshot.site_register && snapshot.site_register->is_lost())
+    findings.push_back({"register_lost", "", "edgelog.watch has lost the record of which agent serves which site"});
+  for (const Agent& agent : snapshot.agents) {
+    const std::size_t first = findings.size();
+    examine_agent(agent, snapshot.at_ms, findings);
+    for (Finding& finding : std::span(findings).subspan(first)) finding.site = agent.site();
+    // This is for the operators, so it belongs to no site.
+    if (agent.misplaced()) findings.push_back({"misplaced", agent.name, claim_text(agent), agent.health->received_ms});
+  }
+  constexpr std::int64_t day_ms = 86'400'000;
+  for (const Loss& loss : snapshot.losses) {
+    if (loss.last_ms <= snapshot.at_ms - day_ms) continue;
+    const Agent* agent = loss.of_agent() ? find_named(snapshot.agents, loss.name) : nullptr;
+    findings.push_back({loss.is_gap() ? "lost_events" : "dead_letters", loss.name,
+                        (loss.subject.empty() ? "" : loss.subject + ": ") + loss.explanation(), loss.first_ms,
+                        loss.explanation() + '/' + loss.subject, agent ? agent->site() : "", loss.topic});
+  }
+}
+
+void examine_devices(const Snapshot& snapshot, Findings& findings) {
+  const WatchState& watch = snapshot.watch;
+  if (watch.stopped(snapshot.at_ms)) findings.push_back({"watch", "", "it has stopped", watch.written_ms});
+  if (watch.paused) findings.push_back({"paused", "", "none is raised or sent"});
+  for (const std::string& problem : watch.problems) findings.push_back(finding_by_reason("watch", "", problem));
+  if (watch.unusable_devices > 0)
+    findings.push_back({std::string(unusable_kind), "", plural(watch.unusable_devices, "device")});
+  for (const SiteDevices& site : snapshot.sites) {
+    if (site.silent && site.present)
+      findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms, "", site.name});
+    if (site.overfull)
+      findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed", unknown, "", site.name});
+  }
+}
+
+void examine_consumers(const Snapshot& snapshot, Findings& findings) {
+  for (const Group& group : snapshot.groups) {
+    if (group.expired > 0) findings.push_back({"group_overtaken", group.name, plural(group.expired, "event")});
+    if (group.lag_ms > lagging_after_ms) findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
+  }
+  for (const Job& job : snapshot.connectors)
+    if (job.has_problem())
+      findings.push_back(finding_by_reason("connector", job.name, job.reason, job.since_ms));
+    else if (job.reason.find(" has versioning, ") != std::string::npos)  // See common/bucket/version_watch.h.
+      findings.push_back({"bucket", job.name, job.reason});
+  for (const Job& job : snapshot.connectors)
+    if (job.appended_corrections > 0) findings.push_back({"corrections", job.name, job.output});
+  for (const Job& job : snapshot.queries)
+    if (job.has_problem()) findings.push_back(finding_by_reason("query", job.name, job.reason, job.since_ms));
+  for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"
+    std::string_view reason = line;
+    const std::string address(text::take_until(reason, ' '));
+    if (text::skip(reason, '(')) reason.remove_suffix(1);
+    findings.push_back({"worker", address, std::string(reason)});
+  }
+}
+
+void add_alert(const Rule& rule, bool critical, const Findings& findings, std::int64_t examples_max,
+               std::vector<Alert>& alerts) {
+  Alert alert{rule.kind, critical, "", "", rule.remedy, fmt::format("#/{}", rule.link)};
+  std::int64_t count = 0;
+  std::set<std::string_view> subjects;
+  for (const Finding& finding : findings) {
+    if (finding.kind != alert.kind) continue;
+    subjects.insert(finding.subject);
+    if (++count <= examples_max) alert.detail += (count > 1 ? ", " : "") + finding.text();
+    if (finding.since_ms > 0 && (alert.since_ms < 0 || finding.since_ms < alert.since_ms))
+      alert.since_ms = finding.since_ms;
+  }
+  if (count == 0) return;
+  if (count > examples_max) alert.detail += fmt::format(" and {} more", count_text(count - examples_max));
+  alert.title = fmt::format(fmt::runtime(rule.title), plural(std::ssize(subjects), rule.noun));
+  alerts.push_back(std::move(alert));
+}
+
+}  // namespace
+
+std::string Finding::text() const {
+  return subject.empty() || note.empty() ? subject + note : fmt::format("{} ({})", subject, note);
+}
+
+std::string claim_text(const Agent& agent) {
+  return fmt::format("it reports {} but serves {}; `edgelog agent move {} --site {}`", agent.reported_site(),
+                     agent.site().empty() ? "no site" : agent.site(), agent.name, shell_word(agent.reported_site()));
+}
+
+Gateways gateways_of(const Snapshot& snapshot) {
+  bool known = snapshot.had_gateways;
+  for (const Group& group : snapshot.groups) {
+    if (!group.of_gateways) continue;
+    if (group.state != "empty") return group.members.empty() ? Gateways::unknown : Gateways::present;
+    known = true;
+  }
+  const bool has_all_groups = snapshot.unreadable.size() == snapshot.unreadable_losses;
+  return known && has_all_groups ? Gateways::gone : Gateways::unknown;
+}
+
+bool is_critical(std::string_view kind) {
+  return std::ranges::any_of(critical_rules, [kind](const Rule& rule) { return rule.kind == kind; });
+}
+
+std::string title_of(std::string_view kind, std::int64_t subjects) {
+  for (const std::span<const Rule> rules :
+       {std::span<const Rule>(critical_rules), std::span<const Rule>(warning_rules)})
+    for (const Rule& rule : rules)
+      if (rule.kind == kind) return fmt::format(fmt::runtime(rule.title), plural(subjects, rule.noun));
+  return label(kind);
+}
+
+std::vector<Finding> findings_of(const Snapshot& snapshot) {
+  Findings findings;
+  examine_log(snapshot, findings);
+  examine_fleet(snapshot, findings);
+  examine_devices(snapshot, findings);
+  examine_consumers(snapshot, findings);
+  return findings;
+}
+
+std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max) {
+  std::vector<Alert> alerts;
+  for (const Rule& rule : critical_rules) add_alert(rule, true, findings, examples_max, alerts);
+  for (const Rule& rule : warning_rules) add_alert(rule, false, findings, examples_max, alerts);
+  return alerts;
+}
+
+std::vector<Alert> alerts_of(const Snapshot& snapshot) { return alerts_of(findings_of(snapshot), 3); }
+
+}  // namespace edgelog::ops

@@ -1,0 +1,83 @@
+#include "ops/model/losses.h"
+
+#include "common/uplink/names.h"
+#include "ops/model/format.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops {
+namespace {
+
+constexpr std::pair<std::string_view, std::string_view> gap_reasons[] = {
+    {"overflow", "Agent log full: oldest events dropped"},
+    {"age", "Older than the maximum age of the stream"},
+    {"full", "Stream full: new events rejected"},
+    {"refused", "Rejected by the broker"},
+    {"unresolved", "Sent, but delivery cannot be confirmed"},
+    {"log_went_back", "Lost by the broker after it stored them"},
+    {"log_lost", "Corrupted on the agent's disk"},
+    {"source_hole", "Missing in the device's sequence: never reached the agent"},
+    {"ring_lost", "Overwritten on the device before the agent read them"},
+    {"confirmed_before", "Acknowledged to the device by a previous agent log"},
+};
+
+std::int64_t gap_size(const Object& gap) {
+  if (gap.count("count") > 0) return gap.count("count");
+  for (const auto& [first, last] : {std::pair{"first", "last"}, {"source_first", "source_last"}})
+    if (gap.count(first) >= 0 && gap.count(last) >= gap.count(first)) return gap.count(last) - gap.count(first) + 1;
+  return 0;
+}
+
+// The reasons that queries and connectors give may quote the record, so they are left in their topic.
+LossCause cause_in_value(const std::string& topic, const Object& told) {
+  if (!told.text("query").empty())
+    return {topic, "query", told.text("query"), told.text("topic"), "rejected by the query"};
+  return {topic, "agent", told.text("agent"), told.text(told.text("stream").empty() ? "input" : "stream"),
+          told.text("reason")};
+}
+
+LossCause cause_in_headers(const std::string& topic, const EventView& record) {
+  const auto header = [&](const std::string& name) {
+    return std::string(record.header("__connect.errors." + name).substr(0, 256));
+  };
+  return {topic, "connector", header("connector.name"), header("topic"), "rejected by the connector"};
+}
+
+}  // namespace
+
+bool is_dead_letter_topic(std::string_view topic) {
+  return topic.starts_with("edgelog.") && topic.ends_with(".dead-letters");
+}
+
+bool LossCause::is_gap() const { return topic == uplink::gaps_topic; }
+
+std::string LossCause::explanation() const {
+  for (const auto& [code, text] : gap_reasons)
+    if (is_gap() && code == reason) return std::string(text);
+  return reason.empty() ? "Unknown" : label(reason);
+}
+
+void Losses::add(const std::string& topic, const EventView& record, std::int64_t noticed_ms) {
+  const bool as_json = topic == uplink::gaps_topic || topic == uplink::dead_letter_topic;
+  const Object told = Object::parse(reader_, as_json ? record.value() : "{}");
+  LossCause cause = as_json ? cause_in_value(topic, told) : cause_in_headers(topic, record);
+  if (tallies_.size() >= causes_max && !tallies_.contains(cause)) cause = {topic, "", "(others)"};
+  LossTally& tally = tallies_[cause];
+  if (tally.records++ == 0) tally.first_ms = noticed_ms;
+  const std::int64_t events = cause.is_gap() ? gap_size(told) : 1;
+  tally.events += events;
+  if (events == 0) ++tally.uncounted;
+  tally.last_ms = std::max(tally.last_ms, noticed_ms);
+}
+
+void Losses::forget(const std::string& topic) {
+  std::erase_if(tallies_, [&](const auto& entry) { return entry.first.topic == topic; });
+}
+
+std::vector<Loss> Losses::all() const {
+  std::vector<Loss> losses;
+  losses.reserve(tallies_.size());
+  for (const auto& [cause, tally] : tallies_) losses.push_back({cause, tally});
+  return losses;
+}
+
+}  // namespace edgelog::ops

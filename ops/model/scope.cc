@@ -1,0 +1,207 @@
+#include "ops/model/scope.h"
+
+#include <fmt/core.h>
+
+#include "common/uplink/names.h"
+#include "ops/model/alerts.h"
+
+namespace edgelog::ops {
+namespace {
+
+void add_buildings(View& view, const Snapshot& all, const Scope& scope) {
+  const Sight sight(scope);
+  for (const Building& building : all.buildings) {
+    Building own{building.name, {}, building.labels};
+    bool hides_one = false;
+    for (const Assignment& one : building.agents) {
+      const bool seen = sight.sees(building, one);
+      hides_one = hides_one || (!seen && !one.ended);
+      if (!seen) continue;
+      own.agents.push_back(one);
+      view.senders[sender_named(one.agent)][building.name] = true;
+    }
+    if (own.agents.empty()) continue;
+    view.snapshot.buildings.push_back(std::move(own));
+    if (hides_one)
+      view.snapshot.unreadable.push_back(
+          fmt::format("the devices of {} are hidden, because this login may not see all of its agents", building.name));
+    else
+      view.whole_sites.insert(building.name);
+  }
+}
+
+// A producer id has only 30 bits of its agent's name. Where an agent outside the view shares them and the site, the
+// events of both are hidden.
+void hide_other_senders(View& view, const Snapshot& all) {
+  const auto hide = [&view](const std::string& agent, const std::string& site) {
+    const auto sender = view.senders.find(sender_named(agent));
+    if (sender == view.senders.end()) return;
+    const Building* own = find_named(view.snapshot.buildings, site);
+    if (own && std::ranges::count(own->agents, agent, &Assignment::agent) > 0) return;
+    if (std::exchange(sender->second[site], false))
+      view.snapshot.unreadable.push_back(
+          fmt::format("the events of an agent at {} cannot be told from another's; enrol it under another name", site));
+  };
+  for (const Building& building : all.buildings)
+    for (const Assignment& one : building.agents) hide(one.agent, building.name);
+  for (const Agent& agent : all.agents)
+    if (agent.misplaced()) hide(agent.name, agent.reported_site());
+}
+
+void add_agents(View& view, const Snapshot& all) {
+  Snapshot& own = view.snapshot;
+  std::map<std::string_view, std::int64_t> moved_in_ms;
+  for (const Building& building : own.buildings)
+    for (const Assignment& one : building.agents)
+      if (!one.ended) moved_in_ms[one.agent] = one.other_sites.empty() ? INT64_MIN : one.since_ms;
+  for (const auto& [name, since_ms] : moved_in_ms) {
+    const Agent* agent = find_named(all.agents, name);
+    if (!agent) continue;
+    Agent& copy = own.agents.emplace_back(*agent);
+    if (copy.misplaced()) copy.health = nullptr;  // It tells of another building.
+    // These figures are counted again from what is in the view.
+    copy.alarms = copy.silent_devices = copy.low_batteries = copy.lost = copy.gaps = copy.dead_letters = 0;
+    copy.devices = copy.muted_until_ms = unknown;
+    copy.devices_silent = false;
+  }
+  for (const Loss& loss : all.losses)
+    if (loss.of_agent() && find_named(own.agents, loss.name) && loss.last_ms >= moved_in_ms.at(loss.name))
+      own.losses.push_back(loss);
+}
+
+// A notice from before a move was confirmed has the labels of the building that its agent has left.
+std::shared_ptr<const Notice> with_labels_of(const Building& building, const std::shared_ptr<const Notice>& notice) {
+  if (building.labels ? *building.labels == notice->labels : notice->labels.empty()) return notice;
+  auto copy = std::make_shared<Notice>(*notice);
+  copy->labels = building.labels ? *building.labels : fleet::Labels{};
+  return copy;
+}
+
+// An alarm that no agent sent, such as a query's, belongs to its site alone. A fault belongs to the agent that is its
+// subject, unless it concerns the devices of a site.
+Notices own_notices(const Notices& all, const View& view) {
+  const auto is_own = [&](const Notice& notice) {
+    if (!find_named(view.snapshot.buildings, notice.site)) return false;
+    if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
+    if (notice.kind == "site_silent" || notice.kind == "devices" || notice.kind == muted_kind ||
+        notice.kind == unusable_kind)
+      return view.whole_sites.contains(notice.site);
+    return view.has(notice.site, sender_named(notice.subject));
+  };
+  Notices own;
+  for (const auto& notice : all)
+    if (is_own(*notice)) own.push_back(with_labels_of(*find_named(view.snapshot.buildings, notice->site), notice));
+  return own;
+}
+
+}  // namespace
+
+bool matches_pattern(std::string_view pattern, std::string_view name) {
+  const std::size_t first = pattern.find('*'), last = pattern.rfind('*');
+  if (first == std::string_view::npos) return pattern == name;
+  const std::string_view head = pattern.substr(0, first), tail = pattern.substr(last + 1);
+  if (name.size() < head.size() + tail.size() || !name.starts_with(head) || !name.ends_with(tail)) return false;
+  name = name.substr(head.size(), name.size() - head.size() - tail.size());
+  for (std::size_t star = first; star < last;) {
+    const std::size_t next = pattern.find('*', star + 1);
+    const std::string_view piece = pattern.substr(star + 1, next - star - 1);
+    const std::size_t found = name.find(piece);
+    if (found == std::string_view::npos) return false;
+    name.remove_prefix(found + piece.size());
+    star = next;
+  }
+  return true;
+}
+
+bool Scope::has_topic(std::string_view topic) const {
+  return uplink::valid_event_topic(topic) &&
+         std::ranges::any_of(topics, [&](const std::string& one) { return matches_pattern(one, topic); });
+}
+
+Sight::Matcher::Matcher(const Scope::Words& words) : names(words) {
+  for (const std::string& word : words) {
+    if (word.find('=') != std::string::npos)
+      labels.push_back(word);
+    else if (word.find('*') != std::string::npos)
+      patterns.push_back(word);
+  }
+}
+
+// A site that calls itself "region=north" does not have that label.
+bool Sight::Matcher::has_name(std::string_view name) const {
+  return (names.contains(name) && name.find('=') == std::string_view::npos) ||
+         std::ranges::any_of(patterns, [&](std::string_view one) { return matches_pattern(one, name); });
+}
+
+bool Sight::Matcher::has_labels(const std::shared_ptr<const fleet::Labels>& its_labels) const {
+  return std::ranges::any_of(labels, [&](std::string_view one) { return has_label(its_labels.get(), one); });
+}
+
+bool Sight::sees(const Building& building, const Assignment& agent) const {
+  if (sites_.has_name(building.name) || sites_.has_labels(building.labels)) return true;
+  if (!agent.apart && agents_.has_labels(building.labels)) return true;
+  if (agent.apart && agents_.has_labels(agent.labels)) return true;
+  return !agent.ended && (agents_.has_labels(agent.labels) || names_agent(agent));
+}
+
+// Agents are often named after their first building. Such a word means the building, and does not follow the box.
+bool Sight::names_agent(const Assignment& agent) const {
+  const auto names_it = [&](std::string_view word) {
+    const auto matches = [word](const std::string& name) { return matches_pattern(word, name); };
+    return matches(agent.agent) && !(sites_.names.contains(word) && std::ranges::any_of(agent.other_sites, matches));
+  };
+  return (agents_.names.contains(agent.agent) && names_it(agent.agent)) ||
+         std::ranges::any_of(agents_.patterns, names_it);
+}
+
+bool View::has(std::string_view site, std::int64_t sender) const {
+  const auto sites = senders.find(sender);
+  if (sites == senders.end()) return false;
+  const auto found = sites->second.find(site);
+  return found != sites->second.end() && found->second;
+}
+
+// Of "campus" and "campus/b", the longer name comes later.
+bool View::has_event(std::string_view key, ProducerId producer) const {
+  const auto sites = senders.find(sender_of(producer));
+  if (sites == senders.end()) return false;
+  bool shown = false;
+  for (const auto& [site, in_view] : sites->second)
+    if (is_key_of(site, key)) shown = in_view;
+  return shown;
+}
+
+View view_of(const Snapshot& all, const Scope& scope) {
+  View view;
+  Snapshot& own = view.snapshot;
+  own.at_ms = all.at_ms;
+  if (!all.log_error.empty()) own.log_error = "an administrator can see why";
+  if (!all.unreadable.empty()) own.unreadable = {"an administrator can see why"};
+  if (all.site_register && all.site_register->is_lost())
+    own.unreadable.emplace_back("the server has lost its record of the sites; tell your operator");
+  own.watch.written_ms = all.watch.written_ms;
+  own.watch.destinations = all.watch.destinations;
+  own.watch.paused = all.watch.paused;
+
+  add_buildings(view, all, scope);
+  hide_other_senders(view, all);
+  add_agents(view, all);
+  for (const SiteDevices& site : all.sites)
+    if (view.whole_sites.contains(site.name)) own.sites.push_back(site);
+  for (const Mute& mute : all.mutes)
+    if (view.whole_sites.contains(mute.site)) own.mutes.push_back(mute);
+  own.alarms = own_notices(all.alarms, view);
+  own.notices = own_notices(all.notices, view);
+  attribute_losses(own);
+  attribute_sites(own);
+  // A topic's size, rate and offsets count the events of all sites.
+  for (const Topic& topic : all.topics)
+    if (scope.has_topic(topic.name))
+      own.topics.push_back({.name = topic.name, .cleanup = topic.cleanup, .retention_ms = topic.retention_ms});
+  for (const std::string& topic : all.command_topics)
+    if (scope.has_topic(topic)) own.command_topics.insert(topic);
+  own.alerts = alerts_of(own);
+  return view;
+}
+
+}  // namespace edgelog::ops

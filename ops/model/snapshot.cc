@@ -1,0 +1,156 @@
+#include "ops/model/snapshot.h"
+
+#include <set>
+
+#include "ops/model/object.h"
+
+namespace edgelog::ops {
+namespace {
+
+constexpr std::size_t jobs_max = 500;  // of one worker
+
+Job parse_job(const Object& told, const std::string& worker) {
+  Job job{told.text("name"), worker, told.text("kind"), told.text("state"), told.text("reason", 1024)};
+  job.since_ms = told.count("since_ms");
+  job.lag = told.count("lag");
+  job.late = told.count("late");
+  job.dead_letters = told.count("dead_letters");
+  job.appended_corrections = told.count("appended_corrections");
+  job.sql = told.text("sql", 16 << 10);
+  const bool query = told.value("output").kind == json::Kind::string;
+  job.output = told.text(query ? "output" : "to");
+  job.records = told.count(query ? "results" : "records");
+  if (!query) job.inputs = {told.text("from")};
+  for (const json::Value& input : told.array("inputs", 64)) job.inputs.emplace_back(input.text);
+  return job;
+}
+
+double per_second(std::int64_t count, std::int64_t before, std::int64_t interval_ms) {
+  if (before < 0 || count < before || interval_ms <= 0) return unknown;
+  return 1000 * static_cast<double>(count - before) / static_cast<double>(interval_ms);
+}
+
+}  // namespace
+
+Totals totals_of(const Snapshot& snapshot) {
+  Totals sum;
+  std::set<std::string_view> gateways;
+  for (const Agent& agent : snapshot.agents) {
+    if (!agent.connected()) continue;
+    ++sum.online;
+    gateways.insert(agent.report->gateway);
+    add_known(sum.backlog, agent.flow.backlog);
+    add_known(sum.backlog_bytes, agent.flow.bytes);
+    if (agent.behind() && (sum.oldest_ms < 0 || agent.flow.oldest_ms < sum.oldest_ms))
+      sum.oldest_ms = agent.flow.oldest_ms;
+  }
+  sum.gateways = std::ssize(gateways);
+  for (const Topic& topic : snapshot.topics) {
+    add_known(sum.bytes, topic.sum(&Partition::bytes));
+    add_known(sum.offline_partitions, topic.sum(&Partition::offline));
+    if (topic.internal()) continue;
+    ++sum.topics;
+    sum.partitions += std::ssize(topic.partitions);
+    add_known(sum.events, topic.sum(&Partition::events));
+    add_known(sum.events_per_s, topic.events_per_s);
+  }
+  for (const Group& group : snapshot.groups) {
+    add_known(sum.lag, group.lag);
+    sum.lag_ms = std::max(sum.lag_ms, group.lag_ms);
+  }
+  for (const Loss& loss : snapshot.losses) (loss.is_gap() ? sum.lost : sum.dead_letters) += loss.events;
+  for (const SiteDevices& site : snapshot.sites) {
+    sum.devices += site.devices;
+    sum.silent_devices += site.present && !site.silent ? site.silent_devices : 0;
+    sum.low_batteries += site.low_batteries;
+  }
+  return sum;
+}
+
+void attribute_losses(Snapshot& snapshot) {
+  for (const Loss& loss : snapshot.losses) {
+    Agent* agent = loss.of_agent() ? find_named(snapshot.agents, loss.name) : nullptr;
+    if (!agent) continue;
+    (loss.is_gap() ? agent->lost : agent->dead_letters) += loss.events;
+    if (loss.is_gap()) agent->gaps += loss.records;
+  }
+}
+
+void attribute_buildings(Snapshot& snapshot, SiteRegister sites, bool complete) {
+  if (complete) sites.take_reports(snapshot.agents, snapshot.at_ms);
+  snapshot.buildings = sites.buildings();
+  for (Agent& agent : snapshot.agents) {
+    const Assignment* assignment = sites.present(agent.name);
+    if (assignment) agent.serves = assignment->site;
+    if (assignment && !agent.labels) agent.labels = find_named(snapshot.buildings, assignment->site)->labels;
+    if (!assignment && agent.health && find_named(snapshot.buildings, agent.reported_site())) agent.serves = "";
+  }
+  if (complete) snapshot.site_register = std::make_shared<const SiteRegister>(std::move(sites));
+}
+
+Presences presence_of(const Snapshot& snapshot) {
+  Presences sites = presence_of(snapshot.agents);
+  for (const Building& building : snapshot.buildings) {
+    Presence& site = sites.try_emplace(building.name, Presence{.present = false}).first->second;
+    site.labels = building.labels;
+    for (const Assignment& one : building.agents) {
+      const Agent* agent = one.ended ? nullptr : find_named(snapshot.agents, one.agent);
+      site.senders.push_back({sender_named(one.agent), agent && agent->connected() && !agent->misplaced()});
+    }
+  }
+  // A claimed site that nobody serves has no labels, so its alarms take those of the agent's recorded site. No agent
+  // has the sender id 0, which makes each one a stranger there.
+  for (const Agent& agent : snapshot.agents) {
+    if (!agent.misplaced() || !known_site_of(sites, agent.reported_site()).empty()) continue;
+    fleet::Labels labels = labels_of(sites, agent.site());
+    labels.emplace("site", agent.site());
+    Presence& claimed = sites[agent.reported_site()];
+    claimed.present = false;
+    claimed.labels = std::make_shared<const fleet::Labels>(std::move(labels));
+    claimed.senders.push_back({0, false});
+  }
+  return sites;
+}
+
+void attribute_sites(Snapshot& snapshot) {
+  std::map<std::string_view, std::int64_t> alarms, muted_until;
+  for (const auto& alarm : snapshot.alarms)
+    if (!alarm->site.empty()) ++alarms[alarm->site];
+  for (const Mute& mute : snapshot.mutes)
+    if (mute.of_site()) muted_until[mute.site] = std::max(muted_until[mute.site], mute.until_ms);
+  for (Agent& agent : snapshot.agents) {
+    if (alarms.contains(agent.site())) agent.alarms = alarms[agent.site()];
+    if (muted_until.contains(agent.site())) agent.muted_until_ms = muted_until[agent.site()];
+    const SiteDevices* site = find_named(snapshot.sites, agent.site());
+    if (!site) continue;
+    agent.devices = site->devices;
+    agent.devices_silent = site->present && site->silent;
+    agent.silent_devices = site->present && !site->silent ? site->silent_devices : 0;
+    agent.low_batteries = site->low_batteries;
+  }
+}
+
+bool add_jobs(Snapshot& snapshot, const std::string& worker, std::string_view body) {
+  json::Reader reader;
+  const Object status = Object::parse(reader, body);
+  for (const json::Value& job : status.array("connectors", jobs_max))
+    snapshot.connectors.push_back(parse_job({reader, job.raw}, worker));
+  for (const json::Value& job : status.array("queries", jobs_max))
+    snapshot.queries.push_back(parse_job({reader, job.raw}, worker));
+  return !status.value("connectors").raw.empty() || !status.value("queries").raw.empty();
+}
+
+void add_rates(Snapshot& snapshot, const Snapshot& before) {
+  const std::int64_t interval_ms = snapshot.at_ms - before.at_ms;
+  for (Topic& topic : snapshot.topics)
+    for (const Partition& partition : topic.partitions)
+      if (const Partition* old = find_partition(before.topics, topic.name, partition.index))
+        add_known(topic.events_per_s, per_second(partition.end, old->end, interval_ms));
+  for (const auto jobs : {&Snapshot::connectors, &Snapshot::queries})
+    for (Job& job : snapshot.*jobs)
+      for (const Job& old : before.*jobs)
+        if (old.name == job.name && old.worker == job.worker)
+          job.records_per_s = per_second(job.records, old.records, interval_ms);
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,53 @@
+#include "ops/model/upgrades.h"
+
+#include <fmt/core.h>
+
+namespace edgelog::ops {
+namespace {
+
+bool runs_at_least(const fleet::UpgradeStatus& status, const std::string& version) {
+  return !version.empty() && std::is_gteq(fleet::compare({status.running.number}, {version}));
+}
+
+// A site learns of a withdrawal only when it asks for its download, so its report may still say that it waits.
+std::string withdrawn_upgrade(const fleet::UpgradeStatus& status) {
+  if (status.version.empty() || status.key.empty() || runs_at_least(status, status.version)) return "";
+  const std::string end = status.state == fleet::UpgradeState::reverted ? "; reverted: " + status.reason : "";
+  return fmt::format("upgrade to {} was withdrawn{}", status.version, end);
+}
+
+}  // namespace
+
+std::string failed_upgrade(const Agent& agent) {
+  if (!agent.health || !agent.upgrade_order) return "";
+  const fleet::UpgradeStatus& status = agent.health->report.upgrade;
+  const auto& [hash, version] = *agent.upgrade_order;
+  if (status.state != fleet::UpgradeState::refused && status.state != fleet::UpgradeState::reverted) return "";
+  if (status.received != hash || status.key.empty() || runs_at_least(status, version)) return "";
+  return fmt::format("upgrade{}{} {}: {}", version.empty() ? "" : " to ", version, fleet::name_of(status.state),
+                     status.reason);
+}
+
+std::string upgrade_text(const Agent& agent) {
+  if (!agent.health) return "";
+  const fleet::UpgradeStatus& status = agent.health->report.upgrade;
+  if (status.state == fleet::UpgradeState::trial) return status.version + " is on trial";
+  if (!agent.upgrade_order) return withdrawn_upgrade(status);
+  if (const auto& [hash, version] = *agent.upgrade_order; status.received != hash)
+    return version.empty() || runs_at_least(status, version) ? "" : fmt::format("upgrade to {} is queued", version);
+  if (status.state == fleet::UpgradeState::downloading)
+    return fmt::format("downloading {}, {} %", status.version, status.percent);
+  if (status.state == fleet::UpgradeState::waiting)
+    return fmt::format("upgrade to {} waits: {}", status.version, status.reason);
+  return failed_upgrade(agent);
+}
+
+std::string upgrade_consent_text(const Agent& agent) {
+  if (!agent.health || agent.health->report.upgrade.processor.empty()) return "by hand";
+  const fleet::UpgradeStatus& status = agent.health->report.upgrade;
+  if (!status.obstacle.empty()) return fmt::format("by hand, for {}: {}", status.processor, status.obstacle);
+  if (status.key.empty()) return "by hand, for " + status.processor;
+  return fmt::format("from the server, for {}, with the key {}", status.processor, status.key);
+}
+
+}  // namespace edgelog::ops

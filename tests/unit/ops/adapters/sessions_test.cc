@@ -1,0 +1,63 @@
+#include "ops/adapters/sessions.h"
+
+#include <gtest/gtest.h>
+
+namespace edgelog::ops {
+namespace {
+
+Instant second(int count) { return Instant{} + seconds(10'000 + count); }
+
+class SessionsTest : public testing::Test {
+ protected:
+  std::string log_in() {
+    return sessions.issue_token(*sessions.by_password("ada", password, "home", second(0)), second(0));
+  }
+
+  std::string password = "right";
+  bool log_answers = true;
+  int checks = 0;
+  Sessions sessions{[this](const std::string& name, const std::optional<std::string>& given) -> Result<Person> {
+    ++checks;
+    if (!log_answers) return Error{Code::timeout, "no answer"};
+    if (given != password) return Error{Code::invalid, "wrong"};
+    return Person{name};
+  }};
+};
+
+TEST_F(SessionsTest, ANewPasswordEndsASessionWithinAMinute) {
+  const std::string token = log_in();
+  password = "another";
+  EXPECT_TRUE(sessions.by_token(token, second(19)));
+  EXPECT_EQ(checks, 1);
+  EXPECT_TRUE(sessions.by_token(token, second(20)).error().code == Code::invalid);
+  password = "right";
+  EXPECT_FALSE(sessions.by_token(token, second(21)));
+}
+
+TEST_F(SessionsTest, ASessionThatCannotBeCheckedShowsNothingUntilItCan) {
+  const std::string token = log_in();
+  log_answers = false;
+  EXPECT_TRUE(sessions.by_token(token, second(49)));
+  EXPECT_TRUE(sessions.by_token(token, second(50)).error().code == Code::timeout);
+  log_answers = true;
+  EXPECT_TRUE(sessions.by_token(token, second(300)));
+  EXPECT_FALSE(sessions.by_token(token, second(0) + Sessions::lifetime));
+}
+
+TEST_F(SessionsTest, WhileGuessesAreRefusedTheRightPasswordLooksTheSame) {
+  log_in();
+  for (int i = 0; i < LoginDelays::name_failures_max; ++i)
+    EXPECT_TRUE(sessions.by_password("ada", "guess", "afar", second(0)).error().code == Code::invalid);
+  EXPECT_TRUE(sessions.by_password("ada", "right", "afar", second(0)).error().code == Code::full);
+  EXPECT_TRUE(sessions.by_password("ada", "right", "home", second(0)));
+  EXPECT_TRUE(sessions.by_password("ada", "guess", "afar", second(1)).error().code == Code::invalid);
+  EXPECT_TRUE(sessions.by_password("ada", "guess", "afar", second(2)).error().code == Code::full);
+}
+
+TEST_F(SessionsTest, OneAddressCannotTryManyNamesQuickly) {
+  for (int i = 0; i < 1000; ++i) EXPECT_FALSE(sessions.by_password(std::to_string(i), "guess", "afar", second(0)));
+  EXPECT_EQ(checks, LoginDelays::address_failures_max);
+}
+
+}  // namespace
+}  // namespace edgelog::ops

@@ -1,0 +1,238 @@
+// The thread that keeps the faults and the alarms, and has their messages sent.
+#include <fmt/core.h>
+
+#include <thread>
+
+#include "common/base/log.h"
+#include "common/worker/pause.h"
+#include "ops/model/document.h"
+#include "ops/model/format.h"
+#include "watch/dispatcher.h"
+#include "watch/stored_alerts.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+using Channel = Dispatcher::Channel;
+
+constexpr Duration turn_period = milliseconds(200), metadata_period = milliseconds(500), chores_period = seconds(1);
+
+// What this instance holds during one term.
+struct Term {
+  Term(const WatchConfig& config, Cluster& cluster, std::int64_t its_number)
+      : number(its_number), alerts(config, cluster), state(cluster, watch_topic) {}
+
+  const std::int64_t number;
+  StoredAlerts alerts;
+  TableWriter state;
+  std::string state_text;
+  Instant state_due{}, chores_due{};
+  Instant surveyed_at{};  // of the last survey that the ledger has seen
+};
+
+class Alerting {
+ public:
+  Alerting(const WatchConfig& config, Board& board) : config_(config), board_(board) {}
+
+  void run() {
+    while (!board_.stopping) {
+      const Instant began = io::boottime_now();
+      paused_ = worker::is_paused();
+      board_.readiness.note("alerts",
+                            paused_ ? std::vector{std::string(worker::pause_reason)} : std::vector<std::string>{});
+      behind_ = false;
+      const Status done = take_turn();
+      note_outcome(done);
+      if (!paused_) tell_of_the_log(done);
+      report_problems();
+      if (!behind_) board_.rest(cluster_, (began + (done ? turn_period : seconds(1))) - io::boottime_now());
+    }
+    finish();
+  }
+
+ private:
+  std::string problem_of(std::string_view subject) const {
+    for (const auto& [name, reason] : board_.readiness.reasons())
+      if (name == subject) return reason;
+    return "";
+  }
+
+  void note_outcome(const Status& done) {
+    const std::string problem = done ? "" : done.error().what;
+    if (!done && problem != last_problem_) LOG(warning, "{}; retrying", problem);
+    if (done && !last_problem_.empty()) LOG(info, "the log answers again");
+    board_.readiness.report("alerts", last_problem_ = problem);
+  }
+
+  Status take_turn() {
+    const std::int64_t term = board_.term();
+    if (term_ && term_->number != term) term_.reset();
+    if (term == 0) {
+      dispatcher_.stand_by();
+      const std::string problem = problem_of("election");
+      if (problem.empty() && board_.term() == 0) board_.readiness.clear("start");
+      return problem.empty() || problem == not_elected_yet ? Status(Ok{}) : Error{Code::timeout, problem};
+    }
+    // Without the sites' labels, an alarm would not reach its destinations.
+    const Board::Surveyed surveyed = board_.surveyed.load();
+    if (surveyed.term != term) return last_problem_.empty() ? Status(Ok{}) : Error{Code::timeout, last_problem_};
+    Status done = surveyed.snapshot ? work(surveyed) : Ok{};
+    if (!done) term_.reset();
+    return done && !surveyed.error.empty() ? Error{Code::timeout, surveyed.error} : done;
+  }
+
+  Status work(const Board::Surveyed& surveyed) {
+    if (!term_ || io::boottime_now() >= metadata_due_) {
+      TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
+      metadata_due_ = io::boottime_now() + metadata_period;
+    }
+    if (!term_) {
+      for (const char* topic : {alerts_topic, devices_topic, watch_topic}) TRY(ensure_table(cluster_, topic));
+      TRY(term_.emplace(config_, cluster_, surveyed.term).alerts.load());
+    }
+    if (!paused_) TRY(update_and_send(surveyed));
+    if (io::boottime_now() < term_->chores_due) return Ok{};
+    term_->chores_due = io::boottime_now() + chores_period;
+    if (!paused_) {
+      term_->alerts.tidy();
+      dispatcher_.send_digests(term_->alerts.faults(), board_.digests.load());
+      if (surveyed.error.empty()) ping_outside();
+    }
+    return write_state(*surveyed.sites);
+  }
+
+  Status update_and_send(const Board::Surveyed& surveyed) {
+    StoredAlerts& alerts = term_->alerts;
+    collect();
+    const auto caught_up = alerts.follow_log(*surveyed.sites);
+    TRY(caught_up);
+    behind_ = !*caught_up;
+    if (std::exchange(term_->surveyed_at, surveyed.at) != surveyed.at) {
+      const Observation nothing_known{{}, [](const std::string&, const std::string&) { return true; }};
+      alerts.update_faults(surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known, *surveyed.sites);
+    }
+    TRY(alerts.flush());
+    dispatcher_.note_marks_stored();
+    if (board_.term() != term_->number) return Ok{};
+    dispatcher_.send_news(alerts.alarms(), Channel::alarms);
+    dispatcher_.send_news(alerts.faults(), Channel::faults);
+    return Ok{};
+  }
+
+  void collect() {
+    dispatcher_.collect(term_->alerts.alarms(), Channel::alarms);
+    dispatcher_.collect(term_->alerts.faults(), Channel::faults);
+    dispatcher_.collect(term_->alerts.faults(), Channel::digest);
+  }
+
+  // A message that has arrived but is not marked in the log would be repeated after the restart.
+  void finish() {
+    while (dispatcher_.is_sending()) {
+      if (!term_) return;
+      collect();
+      std::ignore = term_->alerts.flush();
+      cluster_.pause(milliseconds(50));
+    }
+    if (!term_) return;
+    collect();
+    std::ignore = term_->alerts.flush();
+  }
+
+  // Without a log there is no election, so every instance tells this from its memory.
+  void tell_of_the_log(const Status& done) {
+    Observation seen;
+    if (!done) seen.findings.push_back({"log_down", "", done.error().what});
+    outage_ledger_.update(seen, {{}, {}}, alerts_now());
+    dispatcher_.collect(outage_, Channel::outage);
+    dispatcher_.send_news(outage_, Channel::outage);
+    outage_.tidy(audiences_, io::wall_now().value());
+  }
+
+  void report_problems() {
+    std::vector<std::string> problems = dispatcher_.failures();
+    board_.readiness.report("notify", problems.empty() ? "" : problems.front());
+    board_.readiness.report("alarms", term_ && !paused_ ? term_->alerts.problem() : "");
+    std::ranges::copy(dispatcher_.refusals(), std::back_inserter(problems));
+    for (const char* subject : {"alarms", "devices"})
+      if (std::string problem = problem_of(subject); !problem.empty()) problems.push_back(std::move(problem));
+    board_.problems.store(problems);
+  }
+
+  void put_coverage(Document& out, const Presences& sites) const {
+    constexpr std::size_t named_max = 20;
+    const auto is_covered = [&](const std::string& site) {
+      const fleet::Labels& labels = labels_of(sites, site);
+      return std::ranges::any_of(audiences_, [&](const Audience& one) { return one.covers(site, labels); });
+    };
+    std::vector<std::string> named;
+    std::int64_t count = 0;
+    for (const auto& entry : sites)
+      if (!entry.second.agent.empty() && !is_covered(entry.first) && ++count <= std::int64_t{named_max})
+        named.push_back(entry.first);
+    out.put("uncovered_count", count);
+    out.put_texts("uncovered", named);
+    out.put("pipeline_uncovered", !is_covered(""));
+  }
+
+  // A misspelt label leaves a caretaker without alarms, even though another destination covers the sites.
+  void add_unmatched_labels(const Presences& sites, std::vector<std::string>& problems) const {
+    for (const Destination& destination : config_.destinations) {
+      const auto is_covered = [&](const auto& site) {
+        return destination.audience.covers(site.first, labels_of(sites, site.first));
+      };
+      if (sites.empty() || std::ranges::any_of(sites, is_covered)) continue;
+      std::vector<std::string> wanted;
+      for (const auto& [name, values] : destination.audience.labels)
+        for (const std::string& value : values) wanted.push_back(fmt::format("{}={}", name, value));
+      problems.push_back(
+          fmt::format("no site has the labels {}, so nothing is sent to {}", joined(wanted), destination.name()));
+    }
+  }
+
+  Status write_state(const Presences& sites) {
+    std::vector<std::string> problems = board_.problems.load();
+    add_unmatched_labels(sites, problems);
+    std::string text = document([&](Document& out) {
+      out.put("v", 1);
+      out.put("destinations", std::ssize(audiences_));
+      out.put_texts("troubles", problems);
+      put_coverage(out, sites);
+      out.put("unusable_devices", term_->alerts.unusable_devices());
+      out.put("paused", paused_);
+    });
+    if (text == term_->state_text && io::boottime_now() < term_->state_due) return Ok{};
+    term_->state.put(std::string(watch_state_key), text);
+    term_->state_text = std::move(text);
+    term_->state_due = io::boottime_now() + milliseconds(WatchState::period_ms);
+    TRY(term_->state.flush());
+    board_.readiness.clear("start");
+    return Ok{};
+  }
+
+  // The outside service raises its alarm when the pings end, so they also end while messages cannot be sent.
+  void ping_outside() {
+    if (config_.ping_url.empty() || !dispatcher_.failures().empty() || io::boottime_now() < ping_due_) return;
+    ping_due_ = io::boottime_now() + std::min(seconds(60), config_.alert_after);
+    std::thread([url = config_.ping_url] {
+      if (const Status pinged = ping(url); !pinged) LOG(warning, "ping_url: {}", pinged.error().what);
+    }).detach();
+  }
+
+  const WatchConfig& config_;
+  Board& board_;
+  const std::vector<Audience> audiences_ = config_.audiences();
+  Cluster cluster_{config_.cluster};
+  Dispatcher dispatcher_{config_, board_};
+  std::optional<Term> term_;
+  Journal outage_{Journal::Sort::faults, [](const std::string&, const std::optional<std::string>&) {}};
+  Ledger outage_ledger_{outage_, to_millis(config_.alert_after)};
+  std::string last_problem_;
+  Instant ping_due_{}, metadata_due_{};
+  bool paused_ = false, behind_ = false;
+};
+
+}  // namespace
+
+void send_alerts(const WatchConfig& config, Board& board) { Alerting(config, board).run(); }
+
+}  // namespace edgelog::ops::watch

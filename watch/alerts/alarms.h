@@ -1,0 +1,97 @@
+#pragma once
+// Follows the events and keeps the alarms in their journal.
+//
+//   raised --> held back --> told --> ended by its source, `edgelog alert ack`, the next happening, or a changed rule
+//
+// An alarm is held back only while it is muted, while the end of an old one may be next in a backlog, while the events
+// from before the first start are read, and for a moment if its site is new. Silence never ends an alarm.
+//
+// An agent that is not recorded for the site in its keys has sources of its own. So it neither ends nor hides an alarm
+// of that site.
+#include "ops/devices/names.h"
+#include "watch/alerts/ledger.h"
+#include "watch/alerts/sensing.h"
+
+namespace edgelog::ops::watch {
+
+class Alarms {
+ public:
+  static constexpr std::int64_t rattles_at = 3;  // alarms of one source in a row
+  static constexpr std::int64_t site_alarms_max = 5000;
+
+  using Origin = watch::Origin;
+  // Whether all old events of a topic have been read.
+  using CaughtUp = std::function<bool(const std::string& topic)>;
+
+  // The journal is loaded already. A rattling alarm ends once it has been off for `calm_ms`.
+  Alarms(Journal& journal, std::int64_t calm_ms);
+
+  // Events that were added before a restart may come again.
+  void add(const EventView& event, const Origin& origin, const Presences& sites, Now now);
+  // Ends the alarm with this id. If somebody or something was quicker, it only adds the note.
+  void acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now);
+  // Lets the destinations hear of the alarms that need not be held back, and ends those that have calmed down.
+  void update(const SiteFacts& facts, const CaughtUp& caught_up, Now now);
+  // Ends the alarms of rules that have changed or gone. Call it after sensing() has taken records, and before add().
+  void apply_changed_rules(Now now);
+  // Raises the alarms whose rules' times have elapsed. Call it only when all events have been read.
+  void pass_time(const Presences& sites, Now now);
+  // Takes any record of edgelog.devices. Messages use the names that people have given.
+  void read_name(const EventView& record) { names_changed_ = names_.read(json_, record) || names_changed_; }
+  Sensing& sensing() { return sensing_; }
+  const Sensing& sensing() const { return sensing_; }
+  // Why some alarms are not raised; empty: all are.
+  std::string problem() const;
+
+ private:
+  // One alarm field or rule of one key. It is remembered while it has an alarm, and for a while afterwards.
+  struct Source {
+    std::string newest;                                           // the key of its newest notice
+    std::int64_t place = 0, offset = unknown, time_ms = unknown;  // of its newest event
+    std::int64_t in_a_row = 0, raised_ms = unknown;
+    std::int64_t window_ms = unknown;                          // the newest one that had a result
+    std::int64_t on_from_ms = unknown, on_until_ms = unknown;  // the windows of its newest alarm
+  };
+  // The hash of the key, and the title with a query's topic or a channel.
+  using SourceName = std::pair<std::int64_t, std::string>;
+  struct Step {
+    const EventView& event;
+    const Origin& origin;
+    const Signal& signal;
+    const Presences& sites;
+    Now now;
+  };
+
+  Sensing::Emit taker(const Presences& sites, Now now);
+  std::string own_title(const SourceName& plain, const Step& step);
+  void take(const Step& step, std::int64_t key_hash);
+  void end_claimed(const SourceName& name, const Step& step);
+  void stop_expecting_end(Source& source);
+  void take_older_window(Source& source, const Step& step);
+  void switch_on(Source& source, const Step& step);
+  void switch_off(Source& source, const Step& step);
+  void raise(Source& source, const Step& step, bool stuck = false);
+  void end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now);
+  void add_note(std::string_view id, const Acknowledgement& acknowledgement, Now now);
+  void store(const Source& source);
+  // Takes the alarms out of `due` whose site may be known after the next survey.
+  void hold_for_survey(std::vector<std::string>& due, const Presences& sites, Now now);
+  void release(const std::string& key, const SiteFacts& facts, Now now);
+  bool is_recent(const Source& source, Now now) const;
+  Notice* open_alarm(const Source& source);
+
+  Journal& journal_;
+  const std::int64_t calm_ms_;
+  std::map<SourceName, Source> sources_;
+  std::map<std::string, std::int64_t> site_alarms_;  // how many notices each site has
+  std::optional<std::string> overfull_;              // a site that has had too many
+  // By key: since when each unsent alarm of an unknown site has been due.
+  std::map<std::string, std::int64_t> unplaced_since_ms_;
+  SignalReader signals_;
+  Sensing sensing_;
+  DeviceNames names_;
+  bool names_changed_ = false;
+  json::Reader json_;
+};
+
+}  // namespace edgelog::ops::watch

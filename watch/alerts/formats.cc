@@ -1,0 +1,184 @@
+#include "watch/alerts/formats.h"
+
+#include <fmt/core.h>
+
+#include "common/json/writer.h"
+#include "common/text/base64.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+std::string cut_for_chat(std::string text, std::size_t bytes_max) {
+  constexpr std::string_view mark = "…\n";
+  if (text.size() <= bytes_max) return text;
+  text.resize(text::valid_utf8(std::string_view(text).substr(0, bytes_max - mark.size())));
+  return text.append(mark);
+}
+
+std::string full_title(const Message& message) {
+  return without_links(printable(fmt::format("[{}] {}", message.sender.name, message.title)));
+}
+
+// Chat services read their text as markup, except in a code block. Slack and Google Chat find mentions and links in
+// angle brackets even there. The link to the console follows the block, within the same limit.
+std::string code_block(const Message& message, Format format, std::size_t bytes_max) {
+  const bool slack = format == Format::slack;
+  std::string text;
+  for (const char c :
+       fmt::format("{}\n{}", full_title(message), message.brief ? "" : '\n' + without_links(message.body))) {
+    if (slack && (c == '&' || c == '<' || c == '>'))
+      text += c == '&' ? "&amp;" : c == '<' ? "&lt;" : "&gt;";
+    else
+      text += c == '<' ? "‹" : std::string(1, c == '`' ? '\'' : c);
+  }
+  const std::string link = message.link.empty() || message.link.size() > bytes_max / 2 ? "" : '\n' + message.link;
+  return fmt::format("```\n{}```{}", cut_for_chat(std::move(text), bytes_max - link.size() - 8), link);
+}
+
+void put_notice(Document& out, Notice notice, const Message& message) {
+  const AlarmDetails details = details_of(notice, message.personal);
+  notice.event.reset();
+  describe(out, notice);
+  if (notice.is_alarm() || !details.key.empty()) out.put("key", details.key);
+  if (!details.key.empty() && !notice.device.empty()) out.put("device", notice.device);
+  if (!notice.is_alarm()) return;
+  out.put_object("values", [&] {
+    for (const auto& [name, value] : details.values) out.put_json(name, value);
+  });
+}
+
+void put_notices(Document& out, std::string_view name, const std::vector<Notice>& notices, const Message& message,
+                 std::size_t listed_max) {
+  out.put(fmt::format("{}_count", name), std::ssize(notices));
+  out.put_rows(name, std::span(notices).first(std::min(notices.size(), listed_max)),
+               [&](const Notice& notice) { put_notice(out, notice, message); });
+}
+
+// Slack takes this body too, and shows its `text`.
+std::string plain_json(const Message& message, std::size_t listed_max, std::size_t text_bytes_max) {
+  if (message.brief) listed_max = 0;
+  std::vector<Notice> ended = message.news.missed;
+  ended.insert(ended.end(), message.news.resolved.begin(), message.news.resolved.end());
+  return document([&](Document& out) {
+    out.put("id", message.id);
+    out.put("type", message.type);
+    out.put("source", message.sender.name);
+    out.put("title", message.title);
+    out.put("body", body_with_link(message));
+    out.put("text", code_block(message, Format::slack, text_bytes_max));
+    out.put("link", message.link);
+    put_notices(out, "opened", message.news.opened, message, listed_max);
+    put_notices(out, "resolved", ended, message, listed_max);
+    if (message.brief) out.put("brief", true);
+    out.put("missed_count", std::ssize(message.news.missed));
+  });
+}
+
+// A TextRun, unlike a TextBlock, is not Markdown. It still expands {{DATE(...)}}.
+std::string text_run(std::string text, std::string_view style) {
+  for (std::size_t at = 0; (at = text.find("{{", at)) != std::string::npos;) text.insert(++at, " ");
+  return fmt::format(R"({{"type":"RichTextBlock","inlines":[{{"type":"TextRun","text":{}{}}}]{}}})", json::quoted(text),
+                     style, text.starts_with(' ') ? R"(,"spacing":"None")" : "");
+}
+
+// A Teams workflow needs an Adaptive Card, and takes 28 KB, which Teams counts in UTF-16.
+std::string teams_json(const Message& message) {
+  constexpr std::size_t blocks_bytes_max = 12'000;
+  const auto level = message.level();
+  std::string blocks = text_run(
+      cut_for_chat(full_title(message), 500),
+      fmt::format(R"(,"weight":"Bolder","size":"Medium","color":"{}")", !level                    ? "Default"
+                                                                        : *level > Level::warning ? "Attention"
+                                                                                                  : "Warning"));
+  for (const std::string& line : text::split(message.brief ? "" : without_links(message.body), '\n')) {
+    if (line.empty()) continue;
+    const std::string block = text_run(cut_for_chat(line, 2000), "");
+    const bool fits = blocks.size() + block.size() < blocks_bytes_max;
+    blocks += ',' + (fits ? block : text_run("…", ""));
+    if (!fits) break;
+  }
+  const std::string action = message.link.empty()
+                                 ? ""
+                                 : fmt::format(R"({{"type":"Action.OpenUrl","title":"Open the console","url":{}}})",
+                                               json::quoted(message.link));
+  return fmt::format(
+      R"({{"type":"message","attachments":[{{"contentType":"application/vnd.microsoft.card.adaptive","contentUrl":null,)"
+      R"("content":{{"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","type":"AdaptiveCard","version":"1.2",)"
+      R"("body":[{}],"actions":[{}]}}}}]}})",
+      blocks, action);
+}
+
+// Above 4,096 bytes, ntfy makes an attachment of a message, or refuses it.
+Post ntfy_post(const Message& message) {
+  const auto level = message.level();
+  std::string title = full_title(message);
+  title.resize(text::valid_utf8(std::string_view(title).substr(0, 200)));
+  Post post{cut_for_chat(without_links(message.body), 3500), {"Content-Type: text/plain; charset=utf-8"}};
+  post.headers.push_back(fmt::format("Title: =?UTF-8?B?{}?=", text::base64(as_bytes(title))));
+  post.headers.push_back(fmt::format("Priority: {}", level ? 3 + static_cast<int>(*level) : 3));
+  if (level) post.headers.emplace_back(*level == Level::alarm ? "Tags: rotating_light" : "Tags: warning");
+  if (!message.link.empty()) post.headers.push_back("Click: " + message.link);
+  return post;
+}
+
+bool is_host_in(std::string_view host, std::string_view domain) {
+  return host == domain || (host.ends_with(domain) && host[host.size() - domain.size() - 1] == '.');
+}
+
+bool is_discord(std::string_view host) {
+  return is_host_in(text::lower_case(host), "discord.com") || is_host_in(text::lower_case(host), "discordapp.com");
+}
+
+// Mattermost's ids have 26 letters and digits.
+bool is_mattermost_path(std::string_view path) {
+  constexpr std::size_t id_bytes = 26;
+  const std::size_t slash = path.rfind('/');
+  return slash != std::string_view::npos && path.substr(0, slash).ends_with("/hooks") &&
+         path.size() - slash - 1 == id_bytes &&
+         std::ranges::all_of(path.substr(slash + 1), [](char c) { return std::isalnum(c & 0xff) != 0; });
+}
+
+}  // namespace
+
+std::string body_with_link(const Message& message) {
+  return message.link.empty() ? message.body
+                              : fmt::format("{}The console shows more: {}\n", message.body, message.link);
+}
+
+// The JSON body works at Discord's Slack-compatible address, and at ntfy with a template. It stays there.
+Format format_of(const UrlParts& url) {
+  const std::string host = text::lower_case(url.host);
+  const auto in_query = [&](std::string_view word) { return url.query.find(word) != std::string::npos; };
+  if (url.path.ends_with("/api/v2/alerts")) return Format::alertmanager;
+  if (host == "hooks.slack.com" || host == "hooks.slack-gov.com") return Format::slack;
+  if (host == "chat.googleapis.com") return Format::google_chat;
+  if (is_discord(host)) return url.path.ends_with("/slack") ? Format::slack : Format::discord;
+  if (is_host_in(host, "powerplatform.com") || is_host_in(host, "webhook.office.com") ||
+      (is_host_in(host, "logic.azure.com") && url.path.find("/triggers/manual/") != std::string::npos))
+    return Format::teams;
+  if (host.starts_with("ntfy.") && !in_query("template=") && !in_query("tpl=")) return Format::ntfy;
+  return is_mattermost_path(url.path) ? Format::mattermost : Format::json;
+}
+
+Post post_of(const Message& message, Format format, std::string_view host) {
+  const std::size_t text_bytes_max = is_discord(host) ? 2000 : 3600;
+  switch (format) {
+    case Format::json: return {plain_json(message, 1000, text_bytes_max)};
+    // It ignores the lists, and a storm must not be too large.
+    case Format::slack: return {plain_json(message, 20, text_bytes_max)};
+    case Format::mattermost:
+    case Format::google_chat: return {fmt::format(R"({{"text":{}}})", json::quoted(code_block(message, format, 4000)))};
+    case Format::discord:  // 2,000 characters; the flag suppresses previews of links
+      return {fmt::format(R"({{"content":{},"allowed_mentions":{{"parse":[]}},"flags":4}})",
+                          json::quoted(code_block(message, format, 2000)))};
+    case Format::teams: return {teams_json(message)};
+    case Format::ntfy: return ntfy_post(message);
+    case Format::alertmanager: return {alertmanager_json(message)};
+  }
+  UNREACHABLE();
+}
+
+}  // namespace edgelog::ops::watch

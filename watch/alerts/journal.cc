@@ -1,0 +1,187 @@
+#include "watch/alerts/journal.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+constexpr std::string_view sent_prefix = "sent/";
+
+std::string history_key(std::string_view prefix, std::int64_t ended_ms) {
+  return fmt::format("{}{}{:015}", past_prefix, prefix, std::max<std::int64_t>(0, ended_ms));
+}
+
+// What has ended and waits for a dead destination must not fill the journal, or the others would hear of nothing new.
+// Returns the id up to which ended notices must go for that reason, or 0.
+std::int64_t newest_surplus_id(const Journal::ByKey& notices) {
+  constexpr std::size_t ended_max = Journal::notices_max / 4;
+  if (notices.size() <= ended_max) return 0;
+  std::vector<std::int64_t> ids;
+  for (const auto& [key, notice] : notices)
+    if (!notice.open && notice.id > 0) ids.push_back(notice.id);
+  if (ids.size() <= ended_max) return 0;
+  const auto oldest_kept = ids.end() - std::ptrdiff_t{ended_max};
+  std::nth_element(ids.begin(), oldest_kept, ids.end());
+  return *oldest_kept - 1;  // the faults of one message share an id
+}
+
+// Borrowed labels describe another building than the one after whose name this destination asks.
+Notice shown_to(const Audience& audience, Notice notice) {
+  if (notice.alarm.borrowed_labels && !audience.labels.empty() && audience.covers(notice.site, {}))
+    notice.labels.clear();
+  return notice;
+}
+
+}  // namespace
+
+bool Audience::covers(const std::string& site, const fleet::Labels& its_labels) const {
+  return std::ranges::all_of(labels, [&](const auto& wanted) {
+    const auto found = its_labels.find(wanted.first);
+    const std::string* value = found != its_labels.end() ? &found->second : wanted.first == "site" ? &site : nullptr;
+    return value != nullptr && !site.empty() && std::ranges::count(wanted.second, *value) > 0;
+  });
+}
+
+bool Audience::wants(const Notice& notice) const {
+  if (notice.level() < level) return false;
+  if (notice.kind == "misplaced" || notice.kind == "register_lost") return labels.empty() || is_last_resort;
+  if (!notice.alarm.stranger) return covers(notice.site, notice.labels);
+  // If nobody serves the claimed site, the label `site` names the agent's recorded one. Either name may match.
+  return labels.empty() || (is_last_resort && (covers(notice.site, notice.labels) || covers(notice.site, {})));
+}
+
+void Journal::load(const EventView& record) {
+  const std::string key(record.key());
+  if (key.starts_with(sent_prefix)) {
+    const Object told = Object::parse(reader_, record.value());
+    const std::string name = key.substr(sent_prefix.size());
+    cursors_.erase(name);
+    if (!told.valid()) return;
+    cursors_[name] = {std::max<std::int64_t>(0, told.count("id")), std::max<std::int64_t>(0, told.count("introduced"))};
+    if (name.find('/') == std::string::npos || name.ends_with("/alarms"))
+      last_id_ = std::max({last_id_, cursors_[name].sent, cursors_[name].introduced});
+  } else if (key.starts_with(std::string(past_prefix).append(prefix()))) {
+    history_.erase(key);
+    last_ended_.erase(key);
+    if (record.record.value) history_.insert(key);
+    if (sort_ != Sort::alarms) return;
+    if (auto ended = decode_notice(reader_, record.value())) keep_ended(key, std::move(*ended));
+  } else if (key.starts_with(prefix())) {
+    notices_.erase(key);
+    auto notice = decode_notice(reader_, record.value());
+    if (!notice || notice->is_alarm() != (sort_ == Sort::alarms) || notices_.size() >= notices_max) return;
+    last_id_ = std::max(last_id_, notice->id);
+    notices_[key] = std::move(*notice);
+  }
+}
+
+Notice* Journal::find(std::string_view key) {
+  const auto found = notices_.find(key);
+  return found == notices_.end() ? nullptr : &found->second;
+}
+
+void Journal::store(const std::string& key) { write_(key, encode(notices_.at(key))); }
+
+void Journal::erase(const std::string& key) {
+  write_(key, std::nullopt);
+  notices_.erase(notices_.find(key));
+}
+
+void Journal::archive(const Notice& notice) {
+  const std::uint64_t hash = fnv1a(notice.cause, fnv1a(notice.subject, fnv1a(notice.kind)));
+  const std::string key = fmt::format("{}/{:016x}", history_key(prefix(), notice.ended_ms), hash);
+  history_.insert(key);
+  write_(key, encode(notice));
+  keep_ended(key, notice);
+}
+
+void Journal::keep_ended(const std::string& key, Notice notice) {
+  constexpr std::size_t last_ended_max = 1000;
+  if (!notice.is_alarm() || notice.open) return;
+  last_ended_[key] = std::move(notice);
+  if (last_ended_.size() > last_ended_max) last_ended_.erase(last_ended_.begin());
+}
+
+Notice* Journal::recall(std::string_view id) {
+  for (const auto& [key, ended] : last_ended_)
+    if (ended.cause == id) return &(notices_[std::string(alarm_prefix).append(id)] = ended);
+  return nullptr;
+}
+
+std::string Journal::cursor_name(const Audience& audience) const {
+  return sort_ == Sort::faults ? audience.id : audience.id + "/alarms";
+}
+
+Journal::Cursor Journal::cursor(const std::string& name) const {
+  const auto found = cursors_.find(name);
+  return found == cursors_.end() ? Cursor{} : found->second;
+}
+
+void Journal::set_cursor(const std::string& name, Cursor cursor) {
+  cursors_[name] = cursor;
+  write_(std::string(sent_prefix) + name,
+         fmt::format(R"({{"v":1,"introduced":{},"id":{}}})", cursor.introduced, cursor.sent));
+}
+
+void Journal::introduce(const Audience& audience) {
+  if (!cursors_.contains(cursor_name(audience))) set_cursor(cursor_name(audience), {0, last_id_});
+}
+
+News Journal::news_for(const Audience& audience) const {
+  News news;
+  const Cursor told = cursor(cursor_name(audience));
+  if (told.sent >= last_id_) return news;
+  for (const auto& [key, notice] : notices_) {
+    if (notice.id <= told.sent || (!notice.open && notice.id <= told.introduced) || !audience.wants(notice)) continue;
+    (notice.open                    ? news.opened
+     : notice.opened_id > told.sent ? news.missed
+                                    : news.resolved)
+        .push_back(shown_to(audience, notice));
+    news.id = std::max(news.id, notice.id);
+  }
+  return news;
+}
+
+std::vector<Notice> Journal::open_for(const Audience& audience) const {
+  std::vector<Notice> open;
+  for (const auto& [key, notice] : notices_)
+    if (notice.open && notice.id > 0 && audience.wants(notice)) open.push_back(shown_to(audience, notice));
+  return open;
+}
+
+std::int64_t Journal::sent(const Audience& audience) const { return cursor(cursor_name(audience)).sent; }
+
+void Journal::mark_sent(const Audience& audience, std::int64_t id) {
+  const Cursor before = cursor(cursor_name(audience));
+  if (id > before.sent) set_cursor(cursor_name(audience), {id, before.introduced});
+}
+
+std::int64_t Journal::memo(const std::string& name) const { return cursor(name).sent; }
+
+void Journal::set_memo(const std::string& name, std::int64_t number) {
+  if (number != memo(name)) set_cursor(name, {number, 0});
+}
+
+void Journal::tidy(const std::vector<Audience>& audiences, std::int64_t wall_ms) {
+  constexpr std::int64_t week_ms = 7 * 86'400'000LL;
+  std::int64_t told_all = last_id_;
+  for (const Audience& audience : audiences) told_all = std::min(told_all, sent(audience));
+  const std::int64_t dropped_id = std::max({told_all, wall_ms - week_ms, newest_surplus_id(notices_)});
+  std::erase_if(notices_, [&](const auto& entry) {
+    const Notice& notice = entry.second;
+    if (notice.open || notice.id == 0 || notice.id > dropped_id) return false;
+    write_(entry.first, std::nullopt);
+    return true;
+  });
+  const std::string oldest_kept = history_key(prefix(), wall_ms - history_ms);
+  for (; !history_.empty() && (history_.size() > history_max || *history_.begin() < oldest_kept);
+       history_.erase(history_.begin()))
+    write_(*history_.begin(), std::nullopt);
+}
+
+}  // namespace edgelog::ops::watch

@@ -1,0 +1,102 @@
+#pragma once
+// The notices of one sort, faults or alarms, and what each destination has yet to be told (docs/internals/formats.md,
+// "Watch").
+//
+// Each change of a notice gets a rising id. A destination remembers the last id that it was sent, and its next message
+// is made of all later changes. So there is no queue: one that was down for a day gets one message.
+#include <functional>
+#include <set>
+
+#include "ops/model/notice.h"
+
+namespace edgelog::ops::watch {
+
+struct Now {
+  std::int64_t steady_ms;  // by a clock that never jumps
+  std::int64_t wall_ms;
+};
+
+// What one destination wants to hear.
+struct Audience {
+  std::string id;  // stays the same across restarts and servers
+  // A site must have one of the values of each name; `site` stands for its own name. Empty: all sites, and the
+  // pipeline.
+  std::map<std::string, std::vector<std::string>> labels = {};
+  Level level = Level::warning;  // and above
+  bool personal = false;         // its messages may say who was involved
+  bool is_last_resort = false;   // Every destination has labels, so it also gets those of strangers.
+
+  bool covers(const std::string& site, const fleet::Labels& its_labels) const;
+  bool wants(const Notice& notice) const;
+};
+
+struct News {
+  std::int64_t id = 0;  // of the newest change in it
+  std::vector<Notice> opened = {}, resolved = {};
+  std::vector<Notice> missed = {};  // began and ended since the last message
+
+  bool empty() const { return opened.empty() && resolved.empty() && missed.empty(); }
+};
+
+class Journal {
+ public:
+  enum class Sort : std::uint8_t { faults, alarms };
+  // Takes a record for edgelog.alerts. Without a value it is a tombstone.
+  using Write = std::function<void(const std::string& key, const std::optional<std::string>& value)>;
+  using ByKey = std::map<std::string, Notice, std::less<>>;
+  static constexpr std::size_t notices_max = 200'000, history_max = 20'000;
+  static constexpr std::int64_t history_ms = 90 * 86'400'000LL;
+
+  Journal(Sort sort, Write write) : sort_(sort), write_(std::move(write)) {}
+  // Takes any record of edgelog.alerts.
+  void load(const EventView& record);
+
+  // The open notices, and those whose end a destination has yet to hear. Call store() after changing one.
+  ByKey& notices() { return notices_; }
+  Notice* find(std::string_view key);
+  void store(const std::string& key);
+  void erase(const std::string& key);
+  // Copies an ended notice to the history.
+  void archive(const Notice& notice);
+  // Puts one of the alarms that have ended last among the notices again. Returns null if it is not among those.
+  Notice* recall(std::string_view id);
+  std::int64_t next_id(std::int64_t wall_ms) { return last_id_ = std::max(last_id_ + 1, wall_ms); }
+  std::int64_t last_id() const { return last_id_; }
+
+  // A destination that is new hears of what is open, but of nothing that has ended before this call.
+  void introduce(const Audience& audience);
+  News news_for(const Audience& audience) const;
+  // All that is open, whether it has heard of it or not.
+  std::vector<Notice> open_for(const Audience& audience) const;
+  // The last id that it was sent, or 0.
+  std::int64_t sent(const Audience& audience) const;
+  void mark_sent(const Audience& audience, std::int64_t id);
+
+  // Other numbers that are kept for a destination, such as the time of its last digest; 0 if there is none.
+  std::int64_t memo(const std::string& name) const;
+  void set_memo(const std::string& name, std::int64_t number);
+
+  // Drops the ended notices that all these destinations have heard of or that are a week old, and the oldest history.
+  void tidy(const std::vector<Audience>& audiences, std::int64_t wall_ms);
+
+ private:
+  struct Cursor {
+    std::int64_t sent = 0, introduced = 0;  // ids
+  };
+  std::string_view prefix() const { return sort_ == Sort::faults ? fault_prefix : alarm_prefix; }
+  std::string cursor_name(const Audience& audience) const;
+  Cursor cursor(const std::string& name) const;
+  void set_cursor(const std::string& name, Cursor cursor);
+  void keep_ended(const std::string& key, Notice notice);
+
+  const Sort sort_;
+  const Write write_;
+  ByKey notices_;
+  std::map<std::string, Cursor, std::less<>> cursors_;
+  std::set<std::string, std::less<>> history_;  // its keys, which sort by time
+  ByKey last_ended_;                            // the newest alarms of the history
+  std::int64_t last_id_ = 0;
+  json::Reader reader_;
+};
+
+}  // namespace edgelog::ops::watch

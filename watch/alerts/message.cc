@@ -1,0 +1,335 @@
+#include "watch/alerts/message.h"
+
+#include <fmt/core.h>
+
+#include "common/text/iso8601.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "ops/model/alerts.h"
+#include "ops/model/format.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+constexpr std::size_t examples_max = 20;
+
+std::string shortened(std::string_view text, std::size_t bytes_max) {
+  return text.size() <= bytes_max ? std::string(text)
+                                  : std::string(text.substr(0, text::valid_utf8(text.substr(0, bytes_max)))) + "…";
+}
+
+// Whether the text after a dot makes a host's name of the word before it, as in "example.de" or "example.shop/x".
+bool begins_with_top_domain(std::string_view rest) {
+  const auto is_in_word = [](char c) { return c == '_' || std::isalnum(c & 0xff) != 0; };
+  const auto size = static_cast<std::size_t>(std::ranges::find_if_not(rest, is_in_word) - rest.begin());
+  const std::string word = text::lower_case(rest.substr(0, size));
+  if (size < 2 || word.find_first_of("0123456789_") != std::string::npos) return false;
+  constexpr std::string_view usual[] = {"com", "net", "org", "info", "biz", "app", "dev", "xyz", "top", "site", "link"};
+  return size == 2 || rest.substr(size).starts_with('/') || std::ranges::count(usual, word) > 0;
+}
+
+// Slack and mail programs make a link even of a bare host's name.
+std::string inert_text(std::string_view from_device) {
+  const std::string shown = without_links(printable(from_device));
+  std::string plain;
+  for (std::size_t i = 0; i < shown.size(); ++i)
+    plain +=
+        shown[i] == '.' && begins_with_top_domain(std::string_view(shown).substr(i + 1)) ? "[.]" : shown.substr(i, 1);
+  return plain;
+}
+
+std::string utc_text(std::int64_t ms) {
+  const std::string time = text::format_iso8601(WallMillis{std::max<std::int64_t>(0, ms)});
+  return fmt::format("{} {} UTC", time.substr(0, 10), time.substr(11, 8));
+}
+
+std::string span_text(std::int64_t from_ms, std::int64_t to_ms) {
+  return duration_text(std::max<std::int64_t>(0, to_ms - from_ms));
+}
+
+std::string times_text(const Notice& notice, const Sender& sender) {
+  const std::string local = sender.local_time ? sender.local_time(zone_of(notice.labels), notice.since_ms) : "";
+  const std::string began = fmt::format("Began {} ({} ago)", local.empty() ? utc_text(notice.since_ms) : local,
+                                        span_text(notice.since_ms, sender.now_ms));
+  if (notice.open || notice.ended_ms < 0) return began + ".";
+  return fmt::format("{} and lasted {}.", began, span_text(notice.since_ms, notice.ended_ms));
+}
+
+std::string labels_line(const Notice& notice, std::string_view indent) {
+  const std::string labels = labels_text(notice.labels);
+  return labels.empty()
+             ? ""
+             : fmt::format("{}Site {}: {}\n", indent, printable(notice.site), printable(shortened(labels, 400)));
+}
+
+std::vector<Alert> by_kind(const std::vector<Notice>& faults) {
+  std::vector<Finding> findings;
+  findings.reserve(faults.size());
+  for (const Notice& fault : faults) findings.push_back({fault.kind, fault.subject});
+  return alerts_of(findings, 0);
+}
+
+// "1 agent offline: ams" for one subject, else the most urgent title and how many more there are.
+std::string fault_headline(const std::vector<Notice>& faults) {
+  const std::vector<Alert> alerts = by_kind(faults);
+  if (alerts.empty()) return plural(std::ssize(faults), "alert");
+  if (alerts.size() > 1) return fmt::format("{} and {}", alerts[0].title, plural(std::ssize(alerts) - 1, "more alert"));
+  const bool one_subject = std::ranges::count(faults, faults[0].subject, &Notice::subject) == std::ssize(faults);
+  return alerts[0].title + (one_subject && !faults[0].subject.empty() ? ": " + shortened(faults[0].subject, 80) : "");
+}
+
+// `heading` is empty for open faults, which get their level and remedy.
+std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view heading, const Sender& sender) {
+  std::string text;
+  for (const Alert& alert : by_kind(faults)) {
+    text += fmt::format("{}: {}\n", !heading.empty() ? heading : alert.critical ? "Critical" : "Warning", alert.title);
+    std::size_t count = 0;
+    for (const Notice& fault : faults) {
+      if (fault.kind != alert.kind || ++count > examples_max) continue;
+      const std::string what = without_links(printable(Finding{"", fault.subject, fault.note}.text()));
+      text += fmt::format("  {}{}{}\n{}", what, what.empty() ? "" : ". ", times_text(fault, sender),
+                          labels_line(fault, "    "));
+      if (fault.event)
+        text += fmt::format("    Device: {}\n", inert_text(shortened(fault.event->key.value_or(""), 200)));
+    }
+    if (count > examples_max)
+      text += fmt::format("  and {} more\n", count_text(static_cast<std::int64_t>(count - examples_max)));
+    text += heading.empty() ? fmt::format("  {}\n\n", alert.remedy) : "\n";
+  }
+  return text;
+}
+
+std::string alarm_name(const Notice& alarm, bool personal) {
+  const std::string key = details_of(alarm, personal).key;
+  const std::string& where = key.empty() ? alarm.site : key;
+  if (!key.empty() && !alarm.device.empty())
+    return inert_text(fmt::format("{} at {} ({})", alarm.subject, shortened(alarm.device, 120), shortened(key, 120)));
+  return inert_text(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120)));
+}
+
+// Nothing may hide smoke, so it comes before the doors in a long message.
+bool threatens_life(std::string_view title) {
+  return title == "Smoke" || title == "Gas" || title == "Carbon monoxide" || title == "Duress";
+}
+
+std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
+  if (alarms.size() == 1) return alarm_name(alarms[0], personal);
+  constexpr std::size_t titles_bytes_max = 100;
+  std::set<std::string> titles, sites;
+  for (const Notice& alarm : alarms) {
+    titles.insert(alarm.subject);
+    sites.insert(alarm.site);
+  }
+  std::vector<std::string> named(titles.begin(), titles.end());
+  if (joined(named).size() > titles_bytes_max)
+    std::ranges::stable_partition(named, [](const std::string& title) { return threatens_life(title); });
+  const std::string where = sites.size() > 1 ? plural(std::ssize(sites), "site") : *sites.begin();
+  return without_links(
+      printable(fmt::format("{}{}{}: {}", plural(std::ssize(alarms), "alarm"), where.empty() ? "" : " at ", where,
+                            shortened(joined(named), titles_bytes_max))));
+}
+
+std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const Message& message) {
+  std::string text =
+      fmt::format("{}: {}\n  {}\n{}", alarm.ended_by == "ack" ? "Acknowledged" : heading,
+                  alarm_name(alarm, message.personal), times_text(alarm, message.sender), labels_line(alarm, "  "));
+  if (const std::string values = values_text(details_of(alarm, message.personal));
+      !values.empty() && heading != "Resolved")
+    text += fmt::format("  {}\n", inert_text(shortened(values, 400)));
+  if (alarm.alarm.count > 1) text += fmt::format("  It was raised {}.\n", plural(alarm.alarm.count, "time"));
+  if (alarm.ended_by == "rule") text += "  Its rule was changed or removed. The device has not said that it is over.\n";
+  if (!alarm.acknowledged_by.empty())
+    text += fmt::format("  {} has acknowledged it{}\n", printable(alarm.acknowledged_by),
+                        alarm.note.empty() ? "." : ": " + inert_text(alarm.note));
+  if (alarm.alarm.stranger)
+    text += "  Its agent is not recorded for this site, so it may be from elsewhere. See `edgelog status`.\n";
+  if (alarm.open && alarm.alarm.stuck)
+    text +=
+        "  Its detector has not ended the last alarm for a day. This is a new one, or the detector or its hub is stuck "
+        "and would hide a new one. Check the room, and then reset the detector.\n";
+  if (alarm.open && alarm.alarm.in_a_row >= 3)
+    text += "  It keeps coming back. Until it calms down, repeats are only counted.\n";
+  if (alarm.open && !alarm.alarm.ends_itself)
+    text +=
+        fmt::format("  It stays open until somebody acknowledges it, in the console or with `edgelog alert ack {}`.\n",
+                    alarm.cause);
+  return text + '\n';
+}
+
+std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view heading, const Message& message) {
+  std::string text;
+  for (const Notice& alarm : std::span(alarms).first(std::min(alarms.size(), examples_max)))
+    text += alarm_paragraph(alarm, heading, message);
+  if (alarms.size() <= examples_max) return text;
+  std::set<std::string> places;
+  for (const Notice& alarm : std::span(alarms).subspan(examples_max))
+    places.insert(alarm.subject + (alarm.site.empty() ? "" : " at " + alarm.site));
+  return text + fmt::format("And {} more: {}\n\n", count_text(static_cast<std::int64_t>(alarms.size() - examples_max)),
+                            without_links(printable(shortened(joined({places.begin(), places.end()}), 2000))));
+}
+
+std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {
+  std::set<std::string> links;
+  for (const auto* notices : {&news.opened, &news.resolved, &news.missed}) {
+    if (!links.empty() && !news.opened.empty() && news.opened[0].is_alarm()) break;  // Open alarms come first.
+    for (const Notice& notice : std::span(*notices).first(std::min(notices->size(), examples_max)))
+      links.insert(link_to(notice, sender));
+  }
+  return links.size() == 1 || sender.console_url.empty() ? (links.empty() ? "" : *links.begin())
+                                                         : fmt::format("{}/#/{}", sender.console_url, page_for_several);
+}
+
+std::string digest_part(const std::string& heading, std::int64_t count, const std::vector<std::string>& lines,
+                        std::string_view filter) {
+  if (count == 0) return "";
+  std::string text = heading + "\n";
+  for (const std::string& line : lines) text += fmt::format("  {}\n", inert_text(line));
+  if (count > std::ssize(lines)) text += fmt::format("  and {} more\n", count_text(count - std::ssize(lines)));
+  return text + fmt::format("`edgelog device list --show {}` lists them.\n\n", filter);
+}
+
+// Nested values are the device's own, and may hold a name under any field.
+bool may_name_a_person(const json::Field& field, const AlarmFacts& facts) {
+  const std::string name = text::lower_case(field.name);
+  for (const char* word : {"person", "name", "card", "user", "auth_id", "code_id", "badge", "employee", "holder",
+                           "visitor", "credential", "rfid", "mail", "phone"})
+    if (name.find(word) != std::string::npos) return true;
+  const bool text = field.value.kind == json::Kind::string;
+  return field.value.raw.starts_with('{') || field.value.raw.starts_with('[') || (facts.personal && text);
+}
+
+}  // namespace
+
+std::optional<Level> Message::level() const {
+  std::optional<Level> highest;
+  for (const auto* notices : {&news.opened, &news.missed})
+    for (const Notice& notice : *notices) highest = std::max(highest.value_or(Level::warning), notice.level());
+  return highest;
+}
+
+AlarmDetails details_of(const Notice& alarm, bool personal) {
+  constexpr std::size_t values_max = 24, value_bytes_max = 1024;
+  if (!alarm.event) return {};
+  AlarmDetails details;
+  // Even a key that begins with a site may end with a person.
+  if (personal || !alarm.alarm.personal) details.key = alarm.event->key.value_or("");
+  json::Reader reader;
+  const std::string_view value = alarm.event->value ? std::string_view(*alarm.event->value) : "";
+  const Object told = Object::parse(reader, value);
+  for (const json::Field& field : told.fields()) {
+    const bool bookkeeping =
+        alarm.alarm.from_query && (field.name == "alarm" || field.name == "window_start_ms" || field.name == "final");
+    if (bookkeeping || field.value.raw.size() > value_bytes_max || details.values.size() == values_max) continue;
+    if (personal || !may_name_a_person(field, alarm.alarm)) details.values.emplace_back(field.name, field.value.raw);
+  }
+  return details;
+}
+
+std::string values_text(const AlarmDetails& details) {
+  std::string text;
+  for (const auto& [name, value] : details.values) text += fmt::format("{}{}={}", text.empty() ? "" : " ", name, value);
+  return text;
+}
+
+std::string link_to(const Notice& notice, const Sender& sender) {
+  if (sender.console_url.empty()) return "";
+  // An open alarm leads to its building's page, which has the buttons.
+  const bool to_building = notice.is_alarm() && notice.open && !notice.site.empty();
+  std::string link = sender.console_url + (to_building           ? "/#/sites/"
+                                           : notice.site.empty() ? "/#/alerts"
+                                                                 : "/#/alerts?site=");
+  for (const char c : notice.site)
+    link += std::isalnum(c & 0xff) != 0 || c == '-' || c == '.' ? std::string(1, c) : fmt::format("%{:02X}", c & 0xff);
+  return link;
+}
+
+std::string without_links(std::string_view text) {
+  std::string plain;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const bool scheme = text.substr(i).starts_with("://");
+    const bool web_host = text[i] == '.' && i >= 3 && text::lower_case(text.substr(i - 3, 3)) == "www";
+    plain += scheme ? "[:]" : web_host ? "[.]" : text.substr(i, 1);
+  }
+  return plain;
+}
+
+Message fault_message(News news, const Sender& sender) {
+  Message message{fmt::format("alerts-{}", news.id), "alerts", sender};
+  std::vector<Notice> ended = news.resolved;
+  ended.insert(ended.end(), news.missed.begin(), news.missed.end());
+  if (news.opened.empty())
+    message.title = (news.resolved.empty() ? "Over by now: " : "Resolved: ") + fault_headline(ended);
+  else
+    message.title = fault_headline(news.opened) +
+                    (ended.empty() ? "" : fmt::format("; {} resolved", count_text(std::ssize(ended))));
+  message.title = printable(message.title);
+  message.body = fault_paragraphs(news.opened, "", sender) + fault_paragraphs(news.missed, "Over by now", sender) +
+                 fault_paragraphs(news.resolved, "Resolved", sender) +
+                 "`edgelog status` shows all that needs attention now.\n";
+  message.link = link_for(news, sender, "alerts");
+  message.news = std::move(news);
+  return message;
+}
+
+Message alarm_message(News news, const Sender& sender, bool personal) {
+  Message message{fmt::format("alarms-{}", news.id), "alarms", sender};
+  message.personal = personal;
+  for (auto* alarms : {&news.opened, &news.missed})
+    std::ranges::sort(*alarms, {},
+                      [](const Notice& alarm) { return std::pair(!threatens_life(alarm.subject), alarm.opened_id); });
+  // The alarm that has replaced an earlier one says all that people need to know.
+  std::vector<Notice> resolved = news.resolved;
+  if (!news.opened.empty() || !news.missed.empty())
+    std::erase_if(resolved, [](const Notice& alarm) { return alarm.ended_by == "repeat"; });
+  if (!news.opened.empty()) {
+    // A long body is cut, and smoke that has cleared must not vanish behind doors.
+    message.title = alarm_headline(news.opened, personal) +
+                    (news.missed.empty() ? "" : "; over by now: " + alarm_headline(news.missed, personal));
+  } else if (!news.missed.empty()) {
+    message.title = fmt::format("Over by now: {}, {} ago", alarm_headline(news.missed, personal),
+                                span_text(news.missed[0].since_ms, sender.now_ms));
+  } else if (!resolved.empty()) {
+    const bool acknowledged = std::ranges::count(resolved, "ack", &Notice::ended_by) == std::ssize(resolved);
+    message.title = (acknowledged ? "Acknowledged: " : "Resolved: ") + alarm_headline(resolved, personal);
+  }
+  message.body = alarm_paragraphs(news.opened, "Alarm", message) +
+                 alarm_paragraphs(news.missed, "Over by now", message) +
+                 alarm_paragraphs(resolved, "Resolved", message) + "`edgelog alert list` shows all open alarms.\n";
+  message.link = link_for(news, sender, "alerts?show=alarms");
+  message.news = std::move(news);
+  return message;
+}
+
+Message digest_message(const Digest& digest, const Sender& sender) {
+  constexpr std::int64_t day_ms = 86'400'000;
+  return {fmt::format("digest-{}{}", sender.now_ms / day_ms,
+                      digest.overdue == 0 ? "" : fmt::format("-{:x}", digest.overdue)),
+          "digest",
+          sender,
+          fmt::format("{} silent, {} with a low battery", plural(digest.silent, "device"),
+                      count_text(digest.low_batteries)),
+          digest_part("Silent:", digest.silent, digest.silent_lines, "silent") +
+              digest_part("Low battery:", digest.low_batteries, digest.battery_lines, "battery") +
+              "`edgelog device set` exempts a device that is often quiet, and `edgelog device forget` removes one that "
+              "is gone.\n",
+          sender.console_url.empty() ? "" : sender.console_url + "/#/devices?show=attention"};
+}
+
+Message brief_message(Message message) {
+  message.brief = true;
+  message.id += "-brief";  // A receiver may remember its answer to the id.
+  message.body = without_links(message.title) + '\n';
+  return message;
+}
+
+Message test_message(const Sender& sender) {
+  return {fmt::format("test-{}", sender.now_ms),
+          "test",
+          sender,
+          "Test message",
+          "`edgelog alert test` sent this message. Alerts will arrive the same way.\n",
+          sender.console_url.empty() ? "" : sender.console_url + "/"};
+}
+
+}  // namespace edgelog::ops::watch

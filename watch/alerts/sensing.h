@@ -1,0 +1,115 @@
+#pragma once
+// Reads the fields of devices' events by the event model and by people's rules, and keeps the state of each detector.
+//
+//   quiet --> waiting (for its rule's time, or the end of a self-test) --> on --> quiet
+//
+// Signals may be repeated, and after a restart events come again; Alarms drops what it knows. One thread.
+#include <set>
+
+#include "ops/devices/detectors.h"
+#include "ops/devices/flags.h"
+#include "ops/model/alerts.h"
+#include "watch/alerts/journal.h"
+#include "watch/alerts/signals.h"
+
+namespace edgelog::ops::watch {
+
+using RuleMatches = std::vector<const Rules::Entry*>;
+
+class Sensing {
+ public:
+  // A hub may repeat an old test flag beside a real fire, so an alarm waits only until the test has this age.
+  static constexpr std::int64_t self_test_ms = 60'000;
+
+  using Emit = std::function<void(const EventView& cause, const Origin& origin, const Signal& signal)>;
+  using Retired = std::function<void(std::string_view key, const Signal& signal)>;
+
+  // Takes any record of edgelog.devices: at first all, and later the rules and the devices that are forgotten.
+  void load(const EventView& record);
+  void follow(const EventView& record);
+  // Drops the detectors whose rules have changed or gone. Nothing else would end their alarms.
+  void apply_changed_rules(const Retired& retired);
+
+  void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit);
+  // Lets self-tests elapse, and the rules' times at the sites that deliver. Call it only when all events have been
+  // read.
+  void pass(const Presences& sites, Now now, const Emit& emit);
+
+  // The log must have the alarms first: the events before a written state raise nothing again.
+  void write_changes(const Journal::Write& write);
+  bool has_changes() const { return !changed_.empty(); }
+
+  struct Warning {
+    Finding finding;
+    std::string key;
+  };
+  // One for each unusable field, up to a limit.
+  std::vector<Warning> warnings(const Presences& sites) const;
+  std::int64_t unusable_devices() const { return std::ssize(unusable_); }
+  // Why some detectors are not remembered; empty: all are.
+  std::string problem() const;
+  const DetectorTable& table() const { return table_; }
+
+ private:
+  struct Sighting {
+    const EventView& event;
+    const Origin& origin;
+    Now now;
+    const Emit& emit;
+  };
+  // Of a key that has a detector in the state `waiting`.
+  struct Wait {
+    // By rule and field: the JSON that a message shows. A restart loses it.
+    std::map<std::pair<std::int64_t, std::string>, std::string> values;
+    std::int64_t due_since_ms = unknown;  // by the steady clock
+  };
+
+  void read_names(const Sighting& seen, const RuleMatches& rules);
+  void read_similar(const Sighting& seen, const RuleMatches& rules, const std::vector<json::Field>& fields,
+                    const std::string& path);
+  void read_flag(const Sighting& seen, const json::Field& field, const AlarmKind& kind, bool has_rule);
+  void follow_flag(const Sighting& seen, std::string_view key, Detector& detector, const json::Value& value,
+                   const AlarmKind& kind);
+  bool says_self_test();
+  void suspect(const Sighting& seen, const std::string& field, const json::Value& value, const AlarmKind& kind);
+  bool has_working(std::string_view key, const AlarmKind& kind) const;
+  void withdraw_suspicion_of_channel(std::string_view key);
+  void apply(const Sighting& seen, const Rules::Entry& entry);
+  std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
+                                             bool alarming);
+  void follow_verdict(const Sighting& seen, Detector& detector, const DeviceRule& rule, DeviceRule::Verdict verdict);
+  void keep_waiting_value(const Sighting& seen, std::string_view key, const Detector& detector,
+                          const json::Value& value);
+  void raise_waiting(const std::string& key, Detector& detector, std::int64_t began_ms, bool old, const Emit& emit);
+  std::vector<Detector*> overdue(const std::string& key, const Presences& sites, Now now);
+
+  // Of an object, or the first elements of a list under the names "0", "1" and so on.
+  std::vector<json::Field> members_of(const json::Value& nested);
+  std::optional<json::Value> find_value(const std::vector<json::Field>& fields, std::string_view path);
+  Detector& detector_of(const Sighting& seen, std::string_view key, const Detector& fresh);
+  void change_state(const Sighting& seen, std::string_view key, Detector& detector, Detector::State state);
+  void note_change(std::string_view key, const Detector& detector);
+  void note_change(std::string_view key);
+  void index(const std::string& key);
+
+  DetectorTable table_;
+  std::set<std::string> changed_, unusable_;  // keys
+  std::map<std::string, Wait, std::less<>> waiting_;
+  std::set<std::string> stale_;  // the beginnings of the keys whose rules have changed
+  Detector unremembered_;
+  std::int64_t next_pass_ms_ = 0;
+  bool overfull_ = false;
+  json::Reader reader_;
+  std::vector<json::Field> fields_;
+};
+
+// Whether an operator has said anything about the field, so that it needs no warning.
+bool has_rule_for(const RuleMatches& rules, std::string_view key, std::string_view field);
+// Whether its rule no longer applies, or a rule has taken the place of what its name says.
+bool is_superseded(const RuleMatches& rules, std::string_view key, const Detector& detector);
+// The signal of a detector that is on or off.
+Signal signal_of(std::string_view key, const Detector& detector, Signal::Says says);
+// Notes the event in the detector, unless that has seen it or a later one.
+bool take_if_newer(Detector& detector, const EventView& event, const Origin& origin, Now now);
+
+}  // namespace edgelog::ops::watch

@@ -1,0 +1,188 @@
+#include "watch/dispatcher.h"
+
+#include <fmt/core.h>
+
+#include <thread>
+
+#include "common/base/log.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+// A storm is grouped by making its messages wait. Programs get four a second; people get ten, then two a minute.
+constexpr Duration program_pause = milliseconds(250);
+constexpr Duration message_pause = seconds(1), people_pause = seconds(30), people_allowance = seconds(9 * 30);
+constexpr Duration repost_period = seconds(60);
+
+bool reaches_people(const Destination& destination) {
+  return destination.mail || (destination.format != Format::json && destination.format != Format::alertmanager);
+}
+
+std::int64_t steady_now_ms() { return io::boottime_now().value() / 1'000'000; }
+
+void add_once(std::vector<std::string>& texts, const std::string& text) {
+  if (!text.empty() && std::ranges::count(texts, text) == 0) texts.push_back(text);
+}
+
+}  // namespace
+
+// Each message moves `allowance_from` ahead by people_pause, and the next waits while that is too far in the future.
+bool Dispatcher::is_free(const Line& line, const Destination& destination) const {
+  const Instant now = io::boottime_now();
+  if (board_.stopping || line.taken || now < line.free_at) return false;
+  const auto limit = rate_limits_.find(destination.url);
+  if (limit != rate_limits_.end() && limit->second.wait_ms(steady_now_ms()) > 0) return false;
+  return !reaches_people(destination) || line.allowance_from <= now + people_allowance;
+}
+
+void Dispatcher::start(Line& line, const Destination& destination, Message message,
+                       std::function<void(Journal&)> taken) {
+  // Receivers drop a message whose id they know, and one address may be in several tables with different filters.
+  const Audience& audience = destination.audience;
+  if (!audience.labels.empty() || audience.level != Level::warning) message.id += '-' + audience.id.substr(0, 8);
+  if (line.brief) message = brief_message(std::move(message));
+  line.title = message.title;
+  line.taken = std::move(taken);
+  board_.has_unmarked_messages = true;
+  line.free_at = io::boottime_now() + (reaches_people(destination) ? message_pause : program_pause);
+  std::packaged_task<Delivery()> task([destination, sent = std::move(message)] { return deliver(destination, sent); });
+  line.sending = task.get_future();
+  std::thread(std::move(task)).detach();
+}
+
+void Dispatcher::retry_later(Line& line, const Destination& destination, Channel channel, const Refusal& refusal) {
+  const Instant now = io::boottime_now();
+  RateLimit& limit = rate_limits_[destination.url];
+  limit.note_refusal(refusal, steady_now_ms());
+  const bool shortens = refusal.cause == Refusal::Cause::content && !std::exchange(line.brief, true);
+  line.failures = std::min(line.failures + 1, 5);
+  const Duration usual = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
+  const Duration pause = shortens                     ? message_pause
+                         : channel == Channel::alarms ? std::min(usual, seconds(1 << (line.failures - 1)))
+                                                      : usual;
+  const std::int64_t asked_ms = limit.wait_ms(steady_now_ms());
+  LOG(warning, "{}; retrying in {} s{}", refusal.what, (std::max(to_millis(pause), asked_ms) + 500) / 1000,
+      line.brief ? " with only the title and the link" : "");
+  line.failure = refusal.what + (asked_ms > 0 ? fmt::format(" (it gets a pause of {})", duration_text(asked_ms)) : "");
+  line.free_at = now + pause;
+  line.repost_at = std::min(line.repost_at, now);
+  line.taken = nullptr;
+}
+
+void Dispatcher::finish(Line& line, const Destination& destination, Channel channel) {
+  const Delivery sent = line.sending.get();
+  const Instant now = io::boottime_now();
+  line.arrived = !sent.refusal;
+  if (sent.refusal) return retry_later(line, destination, channel, *sent.refusal);
+  line.failure.clear();
+  line.failures = 0;
+  line.brief = false;
+  rate_limits_[destination.url].note_success();
+  // The title of an alarm names a device, which does not belong in a log.
+  if (!line.title.empty())
+    LOG(info, "sent to {}: {}", destination.name(), channel == Channel::alarms ? "news of alarms" : line.title);
+  board_.messages.add();
+  line.allowance_from = std::max(line.allowance_from, now) + people_pause;
+  refusals_[destination.audience.id] = sent.problem;
+  if (!sent.problem.empty()) LOG(warning, "{}", sent.problem);
+}
+
+void Dispatcher::collect(Journal& journal, Channel channel) {
+  for (const Destination& destination : config_.destinations) {
+    Line& line = line_of(destination, channel);
+    if (line.sending.valid() && line.sending.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
+      finish(line, destination, channel);
+    if (std::exchange(line.arrived, false)) std::exchange(line.taken, nullptr)(journal);
+  }
+}
+
+void Dispatcher::send_news_to(const Destination& destination, Journal& journal, Channel channel) {
+  Line& line = line_of(destination, channel);
+  const Audience& audience = destination.audience;
+  if (!is_free(line, destination)) return;
+  News news = journal.news_for(audience);
+  const bool keeps_state = destination.format == Format::alertmanager;
+  // A fault that has only gained its site is not over.
+  if (!keeps_state) std::erase_if(news.resolved, [](const Notice& notice) { return notice.ended_by == "site"; });
+  const bool changed = !news.empty();
+  // What is repeated must not keep the news from a receiver that has refused all of it together.
+  if (keeps_state && io::boottime_now() >= line.repost_at && !(line.brief && changed)) {
+    news.opened = journal.open_for(audience);
+    line.ends.add_to(news, steady_now_ms());
+    line.repost_at = io::boottime_now() + repost_period;
+  }
+  if (news.empty()) {
+    journal.mark_sent(audience, journal.last_id());
+    line.brief = false;
+    return line.failure.clear();  // nothing waits for it any more, so no success would clear this
+  }
+  const Sender sender = config_.sender();
+  News told = keeps_state ? news : News{};
+  Message message = channel == Channel::alarms ? alarm_message(std::move(news), sender, audience.personal)
+                                               : fault_message(std::move(news), sender);
+  if (!changed) message.title.clear();
+  start(line, destination, std::move(message),
+        [&line, &audience, id = journal.last_id(), taken = std::move(told)](Journal& its) {
+          its.mark_sent(audience, id);
+          line.ends.note_sent(taken, steady_now_ms());
+        });
+}
+
+void Dispatcher::send_news(Journal& journal, Channel channel) {
+  for (const Destination& destination : config_.destinations) send_news_to(destination, journal, channel);
+}
+
+void Dispatcher::send_digests(Journal& journal, const Digests& digests) {
+  constexpr std::int64_t day_ms = 86'400'000;
+  collect(journal, Channel::digest);
+  for (const Destination& destination : config_.destinations) {
+    Line& line = line_of(destination, Channel::digest);
+    const auto found = digests.find(destination.audience.id);
+    if (found == digests.end() || !is_free(line, destination)) continue;
+    const Digest& digest = found->second;
+    const std::string time_memo = found->first + "/digest", overdue_memo = found->first + "/overdue";
+    const Sender sender = config_.sender();
+    const std::int64_t since_last_ms = std::abs(sender.now_ms - journal.memo(time_memo));
+    if (digest.overdue == 0) journal.set_memo(overdue_memo, 0);
+    const bool urgent = digest.overdue != journal.memo(overdue_memo) && since_last_ms >= to_millis(config_.alert_after);
+    if (digest.silent + digest.low_batteries == 0 || (since_last_ms < day_ms && !urgent)) {
+      line.failure.clear();
+      continue;
+    }
+    start(line, destination, digest_message(digest, sender), [=, overdue = digest.overdue](Journal& its) {
+      its.set_memo(time_memo, sender.now_ms);
+      its.set_memo(overdue_memo, overdue);
+    });
+  }
+}
+
+void Dispatcher::note_marks_stored() {
+  board_.has_unmarked_messages =
+      std::ranges::any_of(lines_, [](const auto& entry) { return entry.second.taken != nullptr; });
+}
+
+bool Dispatcher::is_sending() const {
+  return std::ranges::any_of(lines_, [](const auto& entry) {
+    return entry.second.sending.valid() &&
+           entry.second.sending.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+  });
+}
+
+std::vector<std::string> Dispatcher::failures() const {
+  std::vector<std::string> all;
+  for (const auto& [name, line] : lines_) add_once(all, line.failure);
+  return all;
+}
+
+std::vector<std::string> Dispatcher::refusals() const {
+  std::vector<std::string> all;
+  for (const auto& [id, refusal] : refusals_) add_once(all, refusal);
+  return all;
+}
+
+void Dispatcher::stand_by() {
+  std::erase_if(lines_, [](const auto& entry) { return entry.first.second != Channel::outage; });
+}
+
+}  // namespace edgelog::ops::watch

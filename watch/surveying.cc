@@ -1,0 +1,52 @@
+// The thread that surveys the pipeline as `edgelog status` does. A survey may wait for dead brokers and workers, which
+// must not delay an alarm.
+#include "common/worker/pause.h"
+#include "ops/kafka/options.h"
+#include "ops/kafka/sites.h"
+#include "ops/kafka/survey.h"
+#include "watch/board.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+// What is not stored now is found again by the next survey.
+void record_sites(Cluster& cluster, Snapshot& snapshot) {
+  if (!snapshot.site_register) return;
+  if (const Status stored = store_sites(cluster, *snapshot.site_register); !stored)
+    snapshot.watch.problems.push_back("the sites of new agents cannot be recorded: " + stored.error().what);
+}
+
+void publish_survey(Cluster& cluster, Survey& survey, const WatchConfig& config, Board& board, std::int64_t term) {
+  auto snapshot = survey.take();
+  Board::Surveyed surveyed = board.surveyed.load();
+  surveyed.term = term;
+  surveyed.at = io::boottime_now();
+  surveyed.error = snapshot ? "" : snapshot.error().what;
+  if (snapshot) {
+    snapshot->watch = {snapshot->at_ms, std::ssize(config.destinations), board.problems.load()};
+    record_sites(cluster, *snapshot);
+    if (!worker::is_paused()) ask_workers(workers_in_use(config.workers), *snapshot);
+    surveyed.sites = std::make_shared<const Presences>(presence_of(*snapshot));
+    if (snapshot->unreadable.size() == snapshot->unreadable_losses) board.sites.store({surveyed.at, surveyed.sites});
+    surveyed.snapshot = std::make_shared<const Snapshot>(std::move(*snapshot));
+  }
+  board.surveyed.store(surveyed);
+}
+
+}  // namespace
+
+void survey_pipeline(const WatchConfig& config, Board& board) {
+  const Duration period = std::clamp(Duration{config.alert_after.value() / 10}, milliseconds(200), seconds(5));
+  Cluster cluster(config.cluster);
+  Survey survey(cluster, {true, true, true}, [&board](const std::string&, std::int64_t) { return !board.stopping; });
+  while (!board.stopping) {
+    const std::int64_t term = board.term();
+    if (term > 0) publish_survey(cluster, survey, config, board, term);
+    // An election that is about to end should not have to wait for a whole period.
+    const Instant due =
+        io::boottime_now() + (board.surveyed.load().error.empty() ? period : std::min(period, seconds(1)));
+    while (io::boottime_now() < due && board.term() == term && !board.stopping) board.rest(cluster, milliseconds(100));
+  }
+}
+
+}  // namespace edgelog::ops::watch

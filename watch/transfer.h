@@ -1,0 +1,37 @@
+#pragma once
+// One request to a webhook or one mail, with the reason if it fails. One thread.
+#include <optional>
+
+#include "common/curl/handle.h"
+#include "watch/alerts/retries.h"
+
+namespace edgelog::ops::watch {
+
+class Transfer : public curl::Handle {
+ public:
+  Transfer(const std::string& url, const std::string& ca_file);
+
+  // Waits for at most 20 seconds. Returns nothing if the other side has taken it.
+  std::optional<Refusal> perform();
+
+  bool login_failed() const { return code_ == CURLE_LOGIN_DENIED; }
+  // What a mail server has said against it; empty: nothing.
+  const std::string& mail_refusal() const { return refusal_.text; }
+  // The path of a webhook is its secret, and error pages tend to repeat it.
+  void hide(std::string secret) { secret_ = std::move(secret); }
+
+ private:
+  struct MailRefusal {
+    std::string text;
+    bool goes_on = false;  // in the next line
+  };
+  static std::size_t keep_answer(char* data, std::size_t, std::size_t size, void* answer);
+  static std::size_t keep_refusal(char* data, std::size_t, std::size_t size, void* refusal);
+  std::string quoted_answer() const;
+
+  MailRefusal refusal_;
+  std::string answer_, secret_;
+  CURLcode code_ = CURLE_OK;
+};
+
+}  // namespace edgelog::ops::watch
