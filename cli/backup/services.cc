@@ -1,10 +1,8 @@
 #include "cli/backup/services.h"
 
 #include <fmt/ranges.h>
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
+#include "common/io/child.h"
 #include "common/io/files.h"
 
 namespace edgelog::backup {
@@ -13,15 +11,7 @@ namespace {
 Status systemctl(std::vector<std::string> words, const std::vector<std::string>& units = {}) {
   words.insert(words.begin(), "systemctl");
   words.insert(words.end(), units.begin(), units.end());
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  pid_t child = 0;
-  int status = 0;
-  if (::posix_spawnp(&child, argv[0], nullptr, nullptr, argv.data(), environ) == 0 &&
-      ::waitpid(child, &status, 0) == child && status == 0)
-    return Ok{};
+  if (io::succeeds(words)) return Ok{};
   return Error{Code::io, fmt::format("`{}` failed", fmt::join(words, " "))};
 }
 

@@ -2,13 +2,13 @@
 
 #include <fmt/core.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 #include <cstdlib>
 
 #include "common/fleet/json_fields.h"
+#include "common/io/child.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "common/text/strings.h"
@@ -22,14 +22,12 @@ namespace {
 bool run_signer(const std::string& folder, int input, int output) {
   std::vector<std::string> arguments{"sign"};
   if (!folder.empty()) arguments.insert(arguments.end(), {"--dir", folder});
-  const pid_t child = ::fork();
-  if (child == 0) {
+  const int code = io::in_child_process([&] {
     if (::dup2(input, STDIN_FILENO) >= 0 && ::dup2(output, STDOUT_FILENO) >= 0)
       tell(hand_over("edgelog-enrol", std::move(arguments)).what);
-    ::_exit(1);
-  }
-  int status = 0;
-  return child > 0 && ::waitpid(child, &status, 0) == child && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    return 1;
+  });
+  return code == 0;
 }
 
 std::string content_of(int file) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "common/csv/advice.h"
 #include "common/csv/table_file.h"
 #include "common/io/files.h"
 #include "common/text/encoding.h"
@@ -24,8 +25,7 @@ Error table_mistake(const std::string& place, const std::string& what) {
 
 // The reader's advice is about settings that sites.csv does not have.
 Error without_advice(const Error& error) {
-  const std::size_t advice = std::min(error.what.find("; bad_rows"), error.what.find(", or name its `encoding`"));
-  return {Code::invalid, error.what.substr(0, advice)};
+  return {Code::invalid, csv::without(csv::bad_rows_advice, csv::without(csv::encoding_advice, error)).what};
 }
 
 bool is_unicode(std::string_view bytes) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 
+#include "common/base/hash.h"
 #include "common/text/strings.h"
 #include "common/wire/codec.h"
 
@@ -71,8 +72,7 @@ std::int64_t Aside::since_ms() const {
 }
 
 std::string aside_id(std::string_view source) {
-  std::uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
-  for (const char each : source) hash = (hash ^ static_cast<unsigned char>(each)) * 0x100000001b3;
+  const std::uint64_t hash = fnv1a(source);
   return fmt::format("{:012x}", (hash ^ (hash >> 48)) & 0xffff'ffff'ffff);
 }
 

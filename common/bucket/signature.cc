@@ -12,6 +12,7 @@
 #include "common/text/base64.h"
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
+#include "common/text/percent.h"
 #include "common/text/strings.h"
 
 namespace edgelog::bucket {
@@ -120,16 +121,10 @@ std::string sha256_hex(std::string_view bytes) { return text::hex(digest_of(EVP_
 std::string md5_base64(std::string_view bytes) { return text::base64(as_bytes(digest_of(EVP_md5(), bytes))); }
 
 std::string percent_encode(std::string_view text, bool is_path) {
-  std::string encoded;
-  for (const char c : text) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || text::is_digit(c) || c == '-' || c == '.' ||
-                       c == '_' || c == '~' || (is_path && c == '/');
-    if (plain)
-      encoded += c;
-    else
-      encoded += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return encoded;
+  return text::percent_encoded(text, [is_path](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || text::is_digit(c) || c == '-' || c == '.' || c == '_' ||
+           c == '~' || (is_path && c == '/');
+  });
 }
 
 std::string percent_decode(std::string_view text) {

@@ -81,6 +81,7 @@ void BrokerLink::learn_versions(LinkId id, Bytes frame) {
 void BrokerLink::continue_login(Bytes frame) {
   auto& connecting = std::get<Connecting>(state_);
   auto next = connecting.login->take(frame);
+  login_refused_ = !next && next.error().code == Code::unauthenticated;
   if (!next) return lose_access(fmt::format("login of \"{}\" failed: {}", options_.login->user, next.error().what));
   if (next->empty()) return become_ready(connecting.login->lifetime());
   links_.send(connecting.link, std::move(*next));

@@ -76,6 +76,8 @@ class BrokerLink final : public LinkEvents {
   // The version in which this connection sends a request. Only when ready().
   wire::Version version(const wire::Api& api) const;
   bool pausing() const { return std::holds_alternative<Pausing>(state_); }
+  // The broker has refused the name or the password of the last login.
+  bool login_refused() const { return login_refused_; }
   const Address& address() const { return address_; }
   // Where the broker is now; another than before ends the connection.
   void move_to(const Address& address);
@@ -147,6 +149,7 @@ class BrokerLink final : public LinkEvents {
   std::deque<InFlight> in_flight_;
   std::vector<Failed> refused_;  // told at the next tick
   bool wanted_ = false;          // connect() was called
+  bool login_refused_ = false;
   Instant held_until_{};
   std::uint32_t failures_ = 0;  // connections in a row that gave no answer
   std::int32_t last_correlation_id_ = 0;

@@ -58,8 +58,8 @@ Result<std::string> Login::take_challenge(Bytes frame) {
   wire::SaslAuthenticateResponse response;
   TRY(decode(frame, version_, response));
   if (response.error_code != wire::ErrorCode::none)
-    return Error{Code::invalid, fmt::format("{:.256}: check sasl.username and sasl.password_file",
-                                            response.error_message.value_or("refused"))};
+    return Error{Code::unauthenticated, fmt::format("{:.256}: check sasl.username and sasl.password_file",
+                                                    response.error_message.value_or("refused"))};
   lifetime_ = milliseconds(std::clamp<std::int64_t>(response.session_lifetime_ms, 0, lifetime_ms_max));
   return sasl_.answer(as_text(response.auth_bytes));
 }

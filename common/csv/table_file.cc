@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/csv/advice.h"
 #include "common/csv/blank_tail.h"
 #include "common/text/utf8.h"
 
@@ -69,8 +70,8 @@ Result<bool> TableFile::next_line(std::string_view& line) {
   line = read.text;
   if (read.fault.empty()) return true;
   if (read.column == 0) return refuse(read.number, read.fault);
-  return Error{Code::invalid, fmt::format("{}:{}:{}: {}; save the file as UTF-8, or name its `encoding`", source_.name,
-                                          read.number, read.column, read.fault)};
+  return Error{Code::invalid, fmt::format("{}:{}:{}: {}; save the file as UTF-8{}", source_.name, read.number,
+                                          read.column, read.fault, encoding_advice)};
 }
 
 Result<bool> TableFile::next_row(std::string_view& row) {
@@ -112,8 +113,7 @@ Result<bool> TableFile::next() {
 Status TableFile::check_row(std::string_view row) const {
   const auto& cells = row_->cells.at;
   if (cells.size() != columns_.size())
-    return refuse(row_line_, fmt::format("{} cells, expected {}; bad_rows = \"skip\" leaves such rows out",
-                                         cells.size(), columns_.size()));
+    return refuse(row_line_, fmt::format("{} cells, expected {}{}", cells.size(), columns_.size(), bad_rows_advice));
   if (row.find('\0') == std::string_view::npos) return Ok{};
   for (std::size_t i = 0; i < cells.size(); ++i)
     if (cells[i].find('\0') != std::string_view::npos)

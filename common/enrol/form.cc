@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/text/numbers.h"
+#include "common/text/percent.h"
 #include "common/text/strings.h"
 
 namespace edgelog::enrol {
@@ -29,12 +30,7 @@ std::string Form::encode() const {
   std::string out;
   for (const auto& [name, value] : fields_) {
     out.append(out.empty() ? "" : "&").append(name).append("=");
-    for (const char c : value) {
-      if (needs_no_escape(c))
-        out += c;
-      else
-        out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
+    out += text::percent_encoded(value, needs_no_escape);
   }
   return out;
 }

@@ -3,13 +3,13 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/wait.h>
 
 #include <algorithm>
 #include <array>
 #include <csignal>
 
+#include "common/io/child.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
@@ -21,26 +21,10 @@ constexpr Duration command_timeout = seconds(30);
 constexpr std::size_t command_output_max = 64 << 10;
 
 // The shell gets a process group of its own, so that a timeout also ends its children. Its errors go to our log.
-Result<pid_t> start_shell(std::string command, const OwnedDescriptor& output) {
-  posix_spawn_file_actions_t actions{};
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, output.get(), STDOUT_FILENO);
-  ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawnattr_t attributes{};
-  sigset_t none{};
-  sigemptyset(&none);
-  ::posix_spawnattr_init(&attributes);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
-  std::string shell = "/bin/sh", option = "-c";
-  const std::array<char*, 4> arguments{shell.data(), option.data(), command.data(), nullptr};
-  pid_t child = 0;
-  const int failure = ::posix_spawn(&child, shell.c_str(), &actions, &attributes, arguments.data(), environ);
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&actions);
-  errno = failure;
-  if (failure != 0) return system_error("start", shell);
-  return child;
+Result<pid_t> start_shell(const std::string& command, const OwnedDescriptor& output) {
+  const OwnedDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  if (!nothing) return system_error("open", "/dev/null");
+  return spawn({"/bin/sh", "-c", command}, {.input = nothing.get(), .output = output.get(), .own_group = true});
 }
 
 }  // namespace

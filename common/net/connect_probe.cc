@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/net/dial_failure.h"
 #include "common/net/tls_trouble.h"
 
 namespace edgelog::io {
@@ -13,10 +14,13 @@ constexpr Duration probe_timeout = seconds(5), alert_timeout = seconds(1);
 
 std::string dial_problem(const std::string& dial_error) {
   const std::string cause = dial_error.substr(dial_error.find(' ') + 1);
-  if (dial_error.starts_with("resolve: ")) return "cannot resolve the host name: " + cause;
-  if (!dial_error.starts_with("connect: ")) return dial_error;
-  if (cause == "Connection refused") return "connection refused: nothing listens there; check host and port";
-  return cause == "timed out" ? no_answer : cause + ": check this machine's network";
+  switch (dial_failure(dial_error)) {
+    case DialFailure::unresolved: return "cannot resolve the host name: " + cause;
+    case DialFailure::refused: return "connection refused: nothing listens there; check host and port";
+    case DialFailure::timed_out: return no_answer;
+    case DialFailure::unreachable: return cause + ": check this machine's network";
+    default: return dial_error;
+  }
 }
 
 void ConnectProbe::start(const Address& address, const TlsOptions& tls, Done done, Duration delay) {

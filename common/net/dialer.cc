@@ -7,6 +7,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/net/dial_failure.h"
 #include "common/net/tcp_stream.h"
 
 namespace edgelog::io {
@@ -144,6 +145,13 @@ std::shared_ptr<Dialer::Attempt> Dialer::dial(const Address& name, Done done) {
   auto attempt = std::make_shared<Attempt>(*this, name, std::move(done));
   attempt->resolve();
   return attempt;
+}
+
+DialFailure dial_failure(std::string_view reason) {
+  if (reason.starts_with("resolve: ")) return DialFailure::unresolved;
+  if (!reason.starts_with("connect: ")) return DialFailure::other;
+  if (reason.ends_with(error_code(asio::error::connection_refused).message())) return DialFailure::refused;
+  return reason == "connect: timed out" ? DialFailure::timed_out : DialFailure::unreachable;
 }
 
 bool is_dial_timeout(const std::string& error) {

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "common/base/log.h"
+#include "common/rdkafka/denial.h"
 #include "common/rdkafka/remedy.h"
 
 namespace edgelog::rdkafka {
@@ -39,7 +40,10 @@ PartitionList list_of(const std::vector<std::pair<Place, std::int64_t>>& offsets
 
 Error failed(const std::string& what, rd_kafka_resp_err_t error) {
   const bool late = error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__TRANSPORT;
-  return Error{late ? Code::timeout : Code::io, fmt::format("{}: {}", what, error_text(error))};
+  const bool denied =
+      error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED || error == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED;
+  const Code lasting = denied ? Code::denied : Code::io;
+  return Error{late ? Code::timeout : lasting, fmt::format("{}: {}", what, error_text(error))};
 }
 
 std::vector<Place> places_in(const Positions& positions) {
@@ -230,6 +234,8 @@ Error KafkaReader::with_cause(Error error) {
   if (topics_.empty() && next_.empty())  // otherwise polling could take a record
     if (rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), 1)) rd_kafka_message_destroy(message);
   if (!problem_.empty()) error.what += fmt::format(" ({})", problem_);
+  // Once a right is withdrawn, librdkafka only says that it does not know the partition.
+  if (error.code == Code::io && is_topic_denial(problem_)) error.code = Code::denied;
   return error;
 }
 

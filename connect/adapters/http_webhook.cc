@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "common/io/loop.h"
+#include "common/text/percent.h"
 #include "connect/core/sheet.h"
 
 namespace edgelog::connect {
@@ -55,9 +56,7 @@ Result<std::vector<std::string>> read_header_lines(const std::string& path) {
 HttpWebhook::HttpWebhook(const std::string& url, const std::string& proxy, std::string headers_file, Duration timeout,
                          const std::atomic<bool>& stop, std::string content_type)
     : headers_file_(std::move(headers_file)), content_type_(std::move(content_type)), stop_(stop) {
-  std::string visible;
-  for (const unsigned char c : url)
-    visible += c > ' ' && c < 0x7f ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
+  const std::string visible = text::percent_encoded(url, text::is_visible_ascii);
   curl_.reset({.url = visible, .user_agent = "edgelog-connect", .proxy = proxy});
   curl_.set(CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(timeout))));
   curl_.set(CURLOPT_WRITEFUNCTION, keep_start_of_body);

@@ -134,7 +134,7 @@ Status Survey::note_gaps() {
     if (const auto proved = proved_.find(agent); proved != proved_.end()) claim.until = proved->second.until;
     if (record.value) losses_.take(agent, *record.value, WallMillis{record.at_ms}, claim);
   });
-  may_read_gaps_ = read || read.error().what.find("uthoriz") == std::string::npos;
+  may_read_gaps_ = read || read.error().code != Code::denied;
   losses_.set_unreadable(!may_read_gaps_);
   return may_read_gaps_ ? read : Ok{};
 }
@@ -245,7 +245,7 @@ Status Survey::run_round() {
     return Error{Code::unsupported,
                  "no month counts as complete, since this user may not read the topic edgelog.gaps; "
                  "give it the role lake again with `edgelog user add`"};
-  if (sites.error().what.find("uthoriz") != std::string::npos)
+  if (sites.error().code == Code::denied)
     return Error{Code::unsupported,
                  "for complete_until, this user must read the topics edgelog.fleet and edgelog.sites"};
   return Error{Code::io, "complete_until stands still: " + sites.error().what};

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/text/percent.h"
 #include "connect/core/start.h"
 #include "connect/sink/results.h"
 
@@ -16,14 +17,7 @@ constexpr std::size_t bytes_at_once = 1 << 20;
 
 // Header values are visible ASCII; everything else of a key, and "%", is written as in a URL.
 std::string header_value(std::string_view key) {
-  std::string out;
-  for (const char c : key) {
-    if (c > ' ' && c < 0x7f && c != '%')
-      out += c;
-    else
-      out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return out;
+  return text::percent_encoded(key, [](char c) { return text::is_visible_ascii(c) && c != '%'; });
 }
 
 }  // namespace

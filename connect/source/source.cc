@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/rdkafka/denial.h"
 
 namespace edgelog::connect {
 
@@ -43,8 +44,7 @@ Status Source::run() {
 
 Status Source::idle(bool leads) {
   if (leads && working_) report_.state("running", comparison_.note());
-  if (!leads && reader_.problem().find("Group authorization failed") != std::string::npos)
-    return Error{Code::unsupported, reader_.problem()};
+  if (!leads && rdkafka::is_group_denial(reader_.problem())) return Error{Code::unsupported, reader_.problem()};
   if (!leads && !reader_.problem().empty()) {
     // Fails if the log is down or the topic was deleted; the restart creates it again.
     TRY(reader_.ends({settings_.topic, 0}));

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "edge-agent/agent/seal.h"
+#include "edge-agent/core/refusals.h"
 
 namespace edgelog::agent {
 namespace {
@@ -91,8 +92,7 @@ void Driver::awaited_by(std::string_view input, std::string_view sender) {
 std::string_view Driver::objection_on_trial(std::span<const Content> contents, std::size_t headers_bytes) const {
   std::set<std::string_view> fresh;
   for (const Content& content : contents) {
-    if (std::cmp_greater(bytes_of(content) + headers_bytes, config_.event_bytes_max))
-      return "larger than the limit for an event";
+    if (std::cmp_greater(bytes_of(content) + headers_bytes, config_.event_bytes_max)) return refusals::event_too_large;
     if (!streams_.contains(content.topic)) fresh.insert(content.topic);
   }
   if (fresh.empty()) return {};

@@ -10,6 +10,7 @@
 #include "edge-agent/agent/mapping_events.h"
 #include "edge-agent/agent/mapping_parts.h"
 #include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/core/refusals.h"
 
 namespace edgelog::agent {
 namespace {
@@ -255,7 +256,7 @@ void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallM
   if (out.device.empty()) {
     std::string full;
     const bool named = rule.device.render(inputs, full);
-    const std::string_view reason = payload.bare ? not_an_object : "no device name";
+    const std::string_view reason = payload.bare ? not_an_object : refusals::no_device_name;
     return static_cast<void>(refuse(out, named ? "device name too long" : reason, inputs.topic));
   }
   static_cast<void>(rule.confirm.render(inputs, out.confirm));

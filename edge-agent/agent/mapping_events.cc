@@ -5,6 +5,7 @@
 #include "common/uplink/names.h"
 #include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_value.h"
+#include "edge-agent/core/refusals.h"
 
 namespace edgelog::agent {
 namespace {
@@ -43,7 +44,7 @@ MappedEvent* begin_event(const EventRule& rule, const Template::Inputs& inputs, 
   MappedEvent& made = out.events[out.count];
   made.stream.clear();
   if (!rule.stream.render(inputs, made.stream) || !uplink::valid_event_topic(made.stream)) {
-    out.refuse("no valid stream", made.stream);
+    out.refuse(refusals::no_valid_stream, made.stream);
     return nullptr;
   }
   if (sensor.size() > sensor_name_max) {

@@ -5,6 +5,7 @@
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "common/text/wildcard.h"
 #include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/json_text.h"
 
@@ -26,26 +27,9 @@ constexpr std::array common_secrets{
 char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 bool fits_pattern(std::string_view pattern, std::string_view text) {
-  // Every field of every message is held against dozens of patterns, and most of them fail at their last letter.
-  const bool fixed_end = !pattern.empty() && pattern.back() != '*' && pattern.back() != '#';
-  if (fixed_end && (text.empty() || ascii_lower(pattern.back()) != ascii_lower(text.back()))) return false;
-  std::size_t p = 0, t = 0, after_star = std::string_view::npos, star_took_to = 0;
-  while (t < text.size()) {
-    if (p < pattern.size() && pattern[p] == '*') {
-      after_star = ++p;
-      star_took_to = t;
-    } else if (p < pattern.size() &&
-               (pattern[p] == '#' ? text::is_digit(text[t]) : ascii_lower(pattern[p]) == ascii_lower(text[t]))) {
-      ++p;
-      ++t;
-    } else if (after_star != std::string_view::npos) {
-      p = after_star;
-      t = ++star_took_to;
-    } else {
-      return false;
-    }
-  }
-  return pattern.find_first_not_of('*', p) == std::string_view::npos;
+  return text::matches_wildcards(pattern, text, [](char wanted, char found) {
+    return wanted == '#' ? text::is_digit(found) : ascii_lower(wanted) == ascii_lower(found);
+  });
 }
 
 std::string_view field_pattern(std::string_view secret) {

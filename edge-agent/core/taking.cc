@@ -7,6 +7,7 @@
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/gaps.h"
 #include "edge-agent/core/pace.h"
+#include "edge-agent/core/refusals.h"
 #include "edge-agent/core/sealing.h"
 
 namespace edgelog::agent {
@@ -23,9 +24,9 @@ const char* unfit(const State& state, const Taken& in) {
     const auto stream = state.streams.find(event.stream);
     if (stream == state.streams.end()) return "no such stream";
     if (stream->second->row.topic == uplink::gaps_topic) return "that stream is for gaps";  // its rows are no events
-    if (event.bytes > state.config.event_bytes_max) return "larger than the limit for an event";
+    if (event.bytes > state.config.event_bytes_max) return refusals::event_too_large;
     if (event.bytes + state.config.event_overhead > stream->second->settings.bytes_max)
-      return "larger than its stream may be";  // there is never room for it
+      return refusals::larger_than_stream;  // there is never room for it
   }
   return "";
 }

@@ -2,12 +2,9 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <spawn.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 
-#include <array>
-
+#include "common/io/child.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "common/text/numbers.h"
@@ -26,20 +23,11 @@ Result<std::string> output_of_mosquitto(const std::string& conf) {
   const io::OwnedDescriptor input(::memfd_create("conf", MFD_CLOEXEC)), output(::memfd_create("output", MFD_CLOEXEC));
   if (!input || !output) return io::system_error("create", "a file in memory");
   TRY(io::write_all(input.get(), conf, "a file in memory"));
-  posix_spawn_file_actions_t actions{};
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, input.get(), STDIN_FILENO);
-  for (const int stream : {STDOUT_FILENO, STDERR_FILENO})
-    ::posix_spawn_file_actions_adddup2(&actions, output.get(), stream);
-  std::array<std::string, 3> words{"mosquitto", "-c", "/proc/self/fd/0"};
-  const std::array<char*, 4> arguments{words[0].data(), words[1].data(), words[2].data(), nullptr};
-  pid_t child = 0;
-  int failure = ::posix_spawnp(&child, "mosquitto", &actions, nullptr, arguments.data(), environ);
-  if (failure != 0)
-    failure = ::posix_spawn(&child, "/usr/sbin/mosquitto", &actions, nullptr, arguments.data(), environ);
-  ::posix_spawn_file_actions_destroy(&actions);
-  errno = failure;
-  if (failure != 0 || ::waitpid(child, nullptr, 0) != child) return io::system_error("start", "mosquitto");
+  const io::SpawnOptions streams{.input = input.get(), .output = output.get(), .errors = output.get()};
+  auto child = io::spawn({"mosquitto", "-c", "/proc/self/fd/0"}, streams);
+  if (!child) child = io::spawn({"/usr/sbin/mosquitto", "-c", "/proc/self/fd/0"}, streams);
+  TRY(child);
+  io::wait_for_exit(*child);
   std::string printed(8 << 10, '\0');
   const ssize_t size = ::pread(output.get(), printed.data(), printed.size(), 0);
   if (size < 0) return io::system_error("read", "the output of mosquitto");

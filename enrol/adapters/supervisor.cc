@@ -13,6 +13,7 @@
 
 #include "common/base/backoff.h"
 #include "common/base/log.h"
+#include "common/io/child.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/io/process.h"
@@ -40,9 +41,8 @@ Result<pid_t> start_mosquitto(const std::string& conf, const io::Signals& signal
   ::getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = std::min<rlim_t>(files.rlim_max, 1 << 20);
   ::setrlimit(RLIMIT_NOFILE, &files);
-  const pid_t parent = ::getpid(), child = ::fork();
-  if (child < 0) return io::system_error("start", "mosquitto");
-  if (child > 0) return child;
+  const pid_t parent = ::getpid();
+  if (auto child = io::fork_process(); !child || *child > 0) return child;
   ::prctl(PR_SET_PDEATHSIG, SIGTERM);  // nobody would apply revocations
   std::signal(SIGHUP, SIG_IGN);        // until Mosquitto handles it
   signals.unblock();

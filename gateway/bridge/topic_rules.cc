@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/text/numbers.h"
+#include "common/text/wildcard.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {
@@ -22,15 +23,7 @@ Result<TopicRule> parse_topic_rule(std::string_view text) {
   return rule;
 }
 
-bool matches(std::string_view pattern, std::string_view name) {
-  const auto star = pattern.find('*');
-  if (star == std::string_view::npos) return pattern == name;
-  if (!name.starts_with(pattern.substr(0, star))) return false;
-  const std::string_view rest = pattern.substr(star + 1);
-  for (std::size_t at = star; at <= name.size(); ++at)
-    if (matches(rest, name.substr(at))) return true;
-  return false;
-}
+bool matches(std::string_view pattern, std::string_view name) { return text::matches_wildcards(pattern, name); }
 
 bool allows(const std::vector<TopicRule>& rules, std::string_view name) {
   return std::any_of(rules.begin(), rules.end(), [&](const TopicRule& rule) { return matches(rule.pattern, name); });

@@ -5,16 +5,16 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include "common/io/child.h"
+#include "common/io/command.h"
+#include "ops/adapters/terminal.h"
 
 namespace edgelog::ops {
 namespace {
@@ -22,15 +22,6 @@ namespace {
 Error system_error(std::string_view action, const std::string& path) {
   const Code code = errno == EEXIST ? Code::exists : errno == ENOENT ? Code::not_found : Code::io;
   return {code, fmt::format("{} {}: {}", action, path, std::strerror(errno))};
-}
-
-Error execute(std::vector<std::string> words) {
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  ::execvp(argv[0], argv.data());
-  return system_error("run", words[0]);
 }
 
 // Who runs `sudo edgelog` in a folder of their own expects to read what it writes there.
@@ -45,12 +36,8 @@ bool give_to_sudo_user(int file, const std::string& path) {
 // Empty without systemd, without that service, or if it names no user.
 std::string user_of(std::string_view service) {
   const std::string command = fmt::format("systemctl show --value --property User {} 2>/dev/null", service);
-  FILE* const answer = ::popen(command.c_str(), "re");
-  if (answer == nullptr) return "";
-  std::array<char, 256> line{};
-  const std::string user = std::fgets(line.data(), line.size(), answer) != nullptr ? line.data() : "";
-  ::pclose(answer);
-  return user.substr(0, user.find('\n'));
+  const auto user = io::output_of_command(command);
+  return user ? user->substr(0, user->find('\n')) : "";
 }
 
 }  // namespace
@@ -81,14 +68,13 @@ Status create_secret_file(const std::string& path, std::string_view secret) {
 }
 
 std::optional<int> continue_in_child() {
-  const pid_t child = ::fork();
-  if (child == 0) return std::nullopt;
-  int status = 0;
-  if (child < 0 || ::waitpid(child, &status, 0) < 0) {
-    std::perror("edgelog: run a child process");
+  const auto child = io::fork_process();
+  if (!child) {
+    tell(child.error().what);
     return 1;
   }
-  return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+  if (*child == 0) return std::nullopt;
+  return io::wait_for_exit(*child);
 }
 
 Error hand_over(std::string_view program, std::vector<std::string> arguments) {
@@ -101,7 +87,7 @@ Error hand_over(std::string_view program, std::vector<std::string> arguments) {
   const auto found = std::ranges::find_if(places, [&](const auto& path) { return exists(path, ignored); });
   arguments.insert(arguments.begin(),
                    found == places.end() ? std::string(program) : found->lexically_normal().string());
-  return execute(std::move(arguments));
+  return io::replace_process(std::move(arguments));
 }
 
 }  // namespace edgelog::ops

@@ -139,6 +139,11 @@ Status Cluster::refresh(std::string only) {
   return refresh();
 }
 
+bool Cluster::has_refused_login(const Address& broker) const {
+  const auto link = links_.find(broker);
+  return link != links_.end() && link->second->login_refused();
+}
+
 Result<Topic> Cluster::topic(std::string_view name) const {
   if (const Topic* found = find_named(topics_, name)) return *found;
   if (only_denied_) TRY(check(wire::ErrorCode::topic_authorization_failed, fmt::format("topic {}", name)));

@@ -39,6 +39,8 @@ class Cluster final : private client::LinkOwner {
   // Asks for brokers, topics and leaders. With `only`, for that one topic from now on.
   Status refresh();
   Status refresh(std::string only);
+  // Such a broker counts as unreachable, with Code::timeout, since a new password may not have reached it yet.
+  bool has_refused_login(const Address& broker) const;
   const ClusterOptions& options() const { return options_; }
   const std::string& id() const { return id_; }
   const std::map<NodeId, Address>& brokers() const { return brokers_; }

@@ -20,7 +20,7 @@ Result<std::unique_ptr<Cluster>> log_in_as(const ClusterOptions& personal) {
     auto cluster = std::make_unique<Cluster>(std::move(one));
     const Status reached = cluster->refresh();
     if (reached) return cluster;
-    if (reached.error().what.find("check sasl.username") != std::string::npos) return wrong_login();
+    if (cluster->has_refused_login(address)) return wrong_login();
     failure = reached.error();
   }
   return failure;

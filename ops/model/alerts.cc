@@ -8,6 +8,7 @@
 #include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
 #include "ops/model/format.h"
+#include "ops/model/reported_cause.h"
 #include "ops/model/upgrades.h"
 
 namespace edgelog::ops {
@@ -141,10 +142,12 @@ Finding finding_by_reason(std::string kind, std::string subject, std::string rea
 
 // Which broker reports a held name or a hole does not matter, and may change.
 Finding finding_of_tier(const std::string& node, const std::string& problem) {
-  if (problem.starts_with(wire::held_name_problem)) return {"held_name", "", problem, unknown, problem};
-  if (problem.starts_with(wire::hole_problem))
-    return {"hole", "", problem, unknown, problem.substr(0, problem.rfind(" continues from "))};
-  return finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", node, problem);
+  switch (reported_cause(problem)) {
+    case ReportedCause::held_name: return {"held_name", "", problem, unknown, problem};
+    case ReportedCause::hole: return {"hole", "", problem, unknown, std::string(subject_of_hole(problem))};
+    case ReportedCause::two_clusters: return finding_by_reason("two_clusters", node, problem);
+    default: return finding_by_reason("bucket", node, problem);
+  }
 }
 
 void examine_disk(const Node& node, const std::string& name, Findings& findings) {
@@ -247,7 +250,7 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
   for (const Job& job : snapshot.connectors)
     if (job.has_problem())
       findings.push_back(finding_by_reason("connector", job.name, job.reason, job.since_ms));
-    else if (job.reason.find(" has versioning, ") != std::string::npos)  // See common/bucket/version_watch.h.
+    else if (reported_cause(job.reason) == ReportedCause::bucket_versioning)
       findings.push_back({"bucket", job.name, job.reason});
   for (const Job& job : snapshot.connectors)
     if (job.appended_corrections > 0) findings.push_back({"corrections", job.name, job.output});

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "common/text/wildcard.h"
 #include "common/uplink/names.h"
 #include "ops/model/alerts.h"
 
@@ -96,22 +97,7 @@ Notices own_notices(const Notices& all, const View& view) {
 
 }  // namespace
 
-bool matches_pattern(std::string_view pattern, std::string_view name) {
-  const std::size_t first = pattern.find('*'), last = pattern.rfind('*');
-  if (first == std::string_view::npos) return pattern == name;
-  const std::string_view head = pattern.substr(0, first), tail = pattern.substr(last + 1);
-  if (name.size() < head.size() + tail.size() || !name.starts_with(head) || !name.ends_with(tail)) return false;
-  name = name.substr(head.size(), name.size() - head.size() - tail.size());
-  for (std::size_t star = first; star < last;) {
-    const std::size_t next = pattern.find('*', star + 1);
-    const std::string_view piece = pattern.substr(star + 1, next - star - 1);
-    const std::size_t found = name.find(piece);
-    if (found == std::string_view::npos) return false;
-    name.remove_prefix(found + piece.size());
-    star = next;
-  }
-  return true;
-}
+bool matches_pattern(std::string_view pattern, std::string_view name) { return text::matches_wildcards(pattern, name); }
 
 bool Scope::has_topic(std::string_view topic) const {
   return uplink::valid_event_topic(topic) &&

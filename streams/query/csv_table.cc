@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "common/csv/advice.h"
 #include "common/csv/number.h"
 #include "common/csv/table_file.h"
 #include "common/text/strings.h"
@@ -86,7 +87,7 @@ template <class Take>
 Status each_csv_row(csv::TableFile& file, Take take) {
   for (auto more = file.next(); !more || *more; more = file.next()) {
     // The reader's hint names a setting of replays.
-    if (!more) return Error{more.error().code, more.error().what.substr(0, more.error().what.find("; bad_rows"))};
+    if (!more) return csv::without(csv::bad_rows_advice, more.error());
     if (const Status status = take(file.cells()); !status)
       return Error{status.error().code, file.place() + ": " + status.error().what};
   }

@@ -36,7 +36,8 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
     progress_.last_error = error.what;
     shown_.store(progress_);
     const bool fenced = error.code == Code::locked || error.code == Code::closed;
-    if (!fenced && !(worked && (error.code == Code::io || error.code == Code::timeout))) return status;
+    const bool may_pass = error.code == Code::io || error.code == Code::timeout || error.code == Code::denied;
+    if (!fenced && !(worked && may_pass)) return status;
     job_.set_state("waiting", error.what + "; continuing from the last commit");
     worker::wait_for(fenced ? session_timeout : milliseconds(500), stop);
   }

@@ -19,6 +19,7 @@
 #include "common/mqtt/packets.h"
 #include "common/mqtt/subscriptions.h"
 #include "common/net/connect_probe.h"
+#include "common/net/dial_failure.h"
 #include "common/net/loopback_relay.h"
 #include "common/text/host.h"
 
@@ -440,7 +441,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (!door) {
       const std::string& error = door.error().what;
       if (is_dial_timeout(error)) timeouts->timed_out();
-      const bool host_answered = error == "connect: Connection refused";
+      const bool host_answered = dial_failure(error) == DialFailure::refused;
       return broken(not_connected(options, dial_problem(error)), host_answered ? Culprit::server : Culprit::path);
     }
     relay_port = door->port;

@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/mqtt/io/mqtt_trouble.h"
+#include "common/net/dial_failure.h"
 
 namespace edgelog::io {
 namespace {
@@ -128,8 +129,8 @@ void SessionLink::lost(const std::string& reason) {
   if (accepted)
     return retry_later(retry_.lost(boottime_now()), reason == broken_by_network ? Culprit::path : Culprit::server);
   // A probe would wait as long again, or add a handshake at a server that is swamped.
-  if (reason == "connect: timed out") return retry_later(retry_.failed(no_answer), Culprit::path);
-  const bool host_answered = progress_ == Progress::reached || reason.ends_with("Connection refused");
+  if (dial_failure(reason) == DialFailure::timed_out) return retry_later(retry_.failed(no_answer), Culprit::path);
+  const bool host_answered = progress_ == Progress::reached || dial_failure(reason) == DialFailure::refused;
   probe_.start({server_.host, server_.port}, server_.tls, [this, host_answered](const std::string& why) {
     if (!why.empty()) session_.prefer_version_5();  // the version was not the cause
     retry_later(retry_.failed(why), host_answered ? Culprit::server : Culprit::path);

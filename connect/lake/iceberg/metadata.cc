@@ -199,7 +199,7 @@ Result<Metadata> decode_metadata(std::string_view text, std::int64_t version) {
   const auto root = tree.object(text);
   const auto properties = tree.object(tree.text(root, "properties"));
   if (tree.integer(properties, "edgelog.format") > our_format)
-    return Error{Code::corrupt, "a later release of edgelog wrote it; upgrade this worker"};
+    return Error{Code::unsupported, "a later release of edgelog wrote it; upgrade this worker"};
   Metadata metadata;
   metadata.uuid = tree.text(root, "table-uuid");
   metadata.location = tree.text(root, "location");

@@ -79,7 +79,7 @@ struct Metadata {
 };
 
 std::string encode_metadata(const Metadata& metadata);
-// Code::corrupt unless edgelog wrote this version.
+// Code::corrupt unless edgelog wrote this version, and Code::unsupported if a later release did.
 Result<Metadata> decode_metadata(std::string_view text, std::int64_t version);
 std::string schema_json(const Columns& columns);
 // It changes with each column that is added or dropped.

@@ -47,7 +47,7 @@ Status Stocktaker::find_version() {
     const auto json = get_if_there(version_key("", *version).substr(1));
     if (!json) return json.error();
     auto metadata = decode_metadata(*json, *version);
-    if (!metadata && metadata.error().what.starts_with("a later release")) return metadata.error();
+    if (!metadata && metadata.error().code == Code::unsupported) return metadata.error();
     found.has_version = static_cast<bool>(metadata);
     if (metadata) found.metadata = std::move(*metadata);
   }

@@ -32,7 +32,7 @@ Result<bool> Inbox::catch_up() {
     forget();
     return false;
   }
-  if (!ends && ends.error().what.find("uthoriz") != std::string::npos)
+  if (!ends && ends.error().code == Code::denied)
     return Error{Code::io, fmt::format("a lake must read and write the topic {}, which has the requests to erase; give "
                                        "this user the right with `edgelog user add USER --role lake`",
                                        erasures_topic)};

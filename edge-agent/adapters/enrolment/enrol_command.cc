@@ -12,6 +12,7 @@
 #include "common/config/table.h"
 #include "common/enrol/client.h"
 #include "common/enrol/pki.h"
+#include "common/io/child.h"
 #include "common/io/files.h"
 #include "common/mqtt/io/mqtt_client.h"
 #include "common/net/segment_size.h"
@@ -253,7 +254,7 @@ int run_enrol_command(int argc, const char* const* argv) {
   if (!plan) return exit_code_of(plan.error());
   // Enrolling gives up root, which this process may need for the agent's file and for systemctl.
   const auto enrol = [&] { return exit_code_of(enrol_site(*plan)); };
-  int code = plan->starts_service || plan->listening ? in_child_process(enrol) : enrol();
+  int code = plan->starts_service || plan->listening ? io::in_child_process(enrol) : enrol();
   if (code == 0 && plan->listening) code = start_listening(*plan->listening);
   if (code != 0) return code;
   if (!plan->starts_service) return fmt::print("Start or restart the agent to use it.\n"), 0;

@@ -16,6 +16,7 @@
 
 #include "common/config/flags.h"
 #include "common/enrol/form.h"
+#include "common/io/child.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "common/sasl/password_file.h"
@@ -125,7 +126,7 @@ int listen_exit_code(const Status& status) { return command_exit_code("listen", 
 // The users come first, because the agent does not start without them.
 int start_listening(const ListenPlan& plan) {
   if (!plan.password.empty())
-    if (const int code = in_child_process([&] { return listen_exit_code(store_device_password(plan)); }); code != 0)
+    if (const int code = io::in_child_process([&] { return listen_exit_code(store_device_password(plan)); }); code != 0)
       return code;
   const Status written =
       plan.config_text.empty() ? Ok{} : replace_for_owner(plan.config, plan.config_text, plan.config);

@@ -8,6 +8,7 @@
 #include "common/config/flags.h"
 #include "common/config/table.h"
 #include "common/enrol/form.h"
+#include "common/io/child.h"
 #include "common/io/files.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
@@ -86,7 +87,7 @@ int run_manage_command(int argc, const char* const* argv) {
   const auto plan = read_manage_plan(*flags, words);
   if (!plan) return manage_exit_code(plan.error());
   // The child gives up root; this process needs it for systemctl.
-  const int code = in_child_process([&] {
+  const int code = io::in_child_process([&] {
     const Status owner = io::become_owner_of(plan->data);
     return manage_exit_code(owner ? switch_managed(plan->data, plan->on) : owner);
   });

@@ -2,11 +2,11 @@
 
 #include <fmt/core.h>
 #include <poll.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstdio>
 
+#include "common/io/child.h"
 #include "common/io/files.h"
 
 namespace edgelog::agent {
@@ -18,10 +18,8 @@ bool has_systemd() { return io::file_exists("/run/systemd/system"); }
 bool has_procd() { return io::file_exists("/sbin/procd") && io::file_exists(procd_script); }
 
 bool control_service(const char* systemd_verb, const char* procd_verb) {
-  return in_child_process([=] {
-           return has_systemd() ? ::execlp("systemctl", "systemctl", "--quiet", systemd_verb, "edgelog-agent", nullptr)
-                                : ::execl(procd_script, procd_script, procd_verb, nullptr);
-         }) == 0;
+  if (has_systemd()) return io::succeeds({"systemctl", "--quiet", systemd_verb, "edgelog-agent"});
+  return io::succeeds({procd_script, procd_verb});
 }
 
 }  // namespace
@@ -42,13 +40,6 @@ bool start_service() {
 Error service_failure() {
   return Error{Code::io, fmt::format("the service does not start: see `{} edgelog-agent`",
                                      has_systemd() ? "journalctl -u" : "logread -e")};
-}
-
-int in_child_process(const std::function<int()>& work) {
-  const pid_t child = ::fork();
-  if (child == 0) ::_exit(work());
-  int status = 0;
-  return child > 0 && ::waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 1;
 }
 
 int command_exit_code(std::string_view command, const Status& status) {

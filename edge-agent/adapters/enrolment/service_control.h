@@ -1,6 +1,5 @@
 #pragma once
 // What the commands that set a site up share: the installed agent's file and service.
-#include <functional>
 #include <string_view>
 
 #include "common/base/result.h"
@@ -16,8 +15,6 @@ bool start_service();
 // For that case. It names the command that shows the service's log.
 Error service_failure();
 
-// Returns the exit code of `work`.
-int in_child_process(const std::function<int()>& work);
 // Prints the error, if there is one.
 int command_exit_code(std::string_view command, const Status& status);
 

@@ -14,6 +14,7 @@
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/posted_body.h"
 #include "edge-agent/agent/gap_record.h"
+#include "edge-agent/core/refusals.h"
 
 namespace edgelog::agent {
 namespace {
@@ -50,7 +51,8 @@ http::Answer answer_for(const Tally& tally, std::string_view refusal, std::size_
   if (tally.refused > 0 && refusal.empty()) refusal = "not the next number of this device";
   if (!refusal.empty()) append_json_string(answer.body += ",\"error\":", refusal);
   answer.body += "}\n";
-  const bool too_large = refusal.starts_with(reason_too_large) || refusal.starts_with("larger than");
+  const bool too_large = refusal.starts_with(reason_too_large) || refusal.starts_with(refusals::event_too_large) ||
+                         refusal.starts_with(refusals::larger_than_stream);
   if (tally.refused > 0) answer.status = too_large ? 413 : refusal == reason_no_rule ? 404 : 400;
   return answer;
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "edge-agent/core/refusals.h"
 
 namespace edgelog::agent {
 
@@ -26,10 +27,10 @@ void LineFeed::advise(const JsonDocument& document) const {
     }
   if (!document.text.starts_with('{'))
     LOG(warning, "{}:{}: expected JSON objects, one after another or in an array", input, document.line);
-  else if (intake_.refusal().starts_with("no valid stream"))
+  else if (intake_.refusal().starts_with(refusals::no_valid_stream))
     LOG(warning, "{}:{}: a stream is named like a Kafka topic: a-z A-Z 0-9 . _ -, not beginning with edgelog. or __",
         input, document.line);
-  else if (intake_.refusal() == "no device name" && intake_.mapping().name.ends_with("json"))
+  else if (intake_.refusal() == refusals::no_device_name && intake_.mapping().name.ends_with("json"))
     LOG(warning, "{}:{}: each object needs \"stream\" and \"device\"; if a list in it holds the events, use `jq .NAME`",
         input, document.line);
 }
