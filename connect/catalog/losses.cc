@@ -7,7 +7,7 @@
 
 namespace edgelog::catalog {
 
-void Losses::take(std::string_view agent, std::string_view record, WallMillis at, const AgentClaim& claim) {
+void Losses::take(std::string_view agent, std::string_view record, WallMillis at, const fleet::AgentClaim& claim) {
   constexpr std::size_t text_max = 255;
   constexpr std::int64_t number_max = 253'402'300'800'000;  // The year 10000, and more events than any gap has.
   std::vector<json::Field> fields;

@@ -3,8 +3,8 @@
 #include <set>
 #include <string>
 
+#include "common/fleet/completeness.h"
 #include "common/json/reader.h"
-#include "connect/catalog/completeness.h"
 #include "connect/lake/tables/gap_table.h"
 
 namespace edgelog::catalog {
@@ -14,7 +14,7 @@ class Losses {
   explicit Losses(const std::vector<std::string>& topics) : topics_(topics.begin(), topics.end()) {}
 
   // `claim` is what the lake is known to hold of this agent, and bounds a gap that does not say when it began.
-  void take(std::string_view agent, std::string_view record, WallMillis at, const AgentClaim& claim);
+  void take(std::string_view agent, std::string_view record, WallMillis at, const fleet::AgentClaim& claim);
   // The topic is read from its start again, so the same gaps must not add up.
   void start_again();
   // The topic's table found at this time that the log had removed events before they were read.

@@ -20,9 +20,9 @@ const lake::Columns site_columns{{"site", lake::Type::text},           {"complet
                                  {"slowest_agent", lake::Type::text},  {"waits_for", lake::Type::text},
                                  {"topics", lake::Type::text}};
 
-lake::Rows rows_of_sites(const std::vector<SiteRow>& sites, WallMillis since, std::string_view topics) {
+lake::Rows rows_of_sites(const std::vector<fleet::SiteRow>& sites, WallMillis since, std::string_view topics) {
   lake::Rows rows;
-  for (const SiteRow& site : sites) {
+  for (const fleet::SiteRow& site : sites) {
     rows.set_text(0, site.site);
     if (site.until.value() > 0) rows.set_integer(1, site.until.value() * 1000);
     if (since.value() > 0) rows.set_integer(2, since.value() * 1000);
@@ -50,11 +50,11 @@ SitesTable::SitesTable(bucket::Bucket& store, std::vector<std::string> topics, b
   topics_ = fmt::format("{}", fmt::join(topics, ","));
 }
 
-Result<Claims> SitesTable::load(std::vector<std::string> uuids) {
+Result<fleet::Claims> SitesTable::load(std::vector<std::string> uuids) {
   std::ranges::sort(uuids);
   first_line_ = fmt::format("edgelog-agents 1 {} {}", topics_, fmt::join(uuids, ","));
   stored_.reset();
-  Claims claims;
+  fleet::Claims claims;
   const auto object = store_.get(agent_claims_key, {}, limits_);
   if (!object && !object.failed_with(bucket::Kind::missing)) return object.error();
   std::string_view text = object ? std::string_view(object->bytes) : "";
@@ -65,17 +65,17 @@ Result<Claims> SitesTable::load(std::vector<std::string> uuids) {
     if (until) claims[std::string(line)].until = WallMillis{*until};
   }
   named_ = claims;
-  return is_void ? Claims() : claims;
+  return is_void ? fleet::Claims() : claims;
 }
 
-Status SitesTable::store(const Claims& claims, WallMillis since, WallMillis now) {
-  std::pair wanted{site_rows(claims), since};
+Status SitesTable::store(const fleet::Claims& claims, WallMillis since, WallMillis now) {
+  std::pair wanted{fleet::site_rows(claims), since};
   const bool loses_name = std::ranges::any_of(named_, [&](const auto& earlier) {
     const auto claim = claims.find(earlier.first);
     return claim == claims.end() || (!earlier.second.site.empty() && earlier.second.site != claim->second.site);
   });
   if (stored_ == wanted && !loses_name && now >= stored_at_) return Ok{};
-  const auto has_advanced = [](const SiteRow& before, const SiteRow& after) {
+  const auto has_advanced = [](const fleet::SiteRow& before, const fleet::SiteRow& after) {
     return before.site == after.site && before.agents == after.agents && before.until <= after.until &&
            (before.until.value() > 0) == (after.until.value() > 0);
   };

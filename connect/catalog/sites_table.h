@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/bucket/bucket.h"
-#include "connect/catalog/completeness.h"
+#include "common/fleet/completeness.h"
 
 namespace edgelog::catalog {
 
@@ -17,13 +17,13 @@ class SitesTable {
 
   // Claims that were made for other topics, or for other tables of them, are void. `uuids` names the tables, here and
   // for every store() that follows.
-  Result<Claims> load(std::vector<std::string> uuids);
+  Result<fleet::Claims> load(std::vector<std::string> uuids);
   // `since`: events from before it may be missing, because retention took them before the lake did. 0: none are.
   // Nothing is written if nothing has changed and the clock has not gone back. The name of an agent or a site that is
   // gone is left in no file.
-  Status store(const Claims& claims, WallMillis since, WallMillis now);
+  Status store(const fleet::Claims& claims, WallMillis since, WallMillis now);
   // What the table holds since the last store().
-  std::vector<SiteRow> rows() const { return stored_ ? stored_->first : std::vector<SiteRow>(); }
+  std::vector<fleet::SiteRow> rows() const { return stored_ ? stored_->first : std::vector<fleet::SiteRow>(); }
 
  private:
   bucket::Bucket& store_;
@@ -31,8 +31,8 @@ class SitesTable {
   bucket::Limits limits_;
   Duration advance_every_;
   WallMillis stored_at_{};
-  Claims named_;  // The agents and sites that the table's earlier snapshots may name.
-  std::optional<std::pair<std::vector<SiteRow>, WallMillis>> stored_;
+  fleet::Claims named_;  // The agents and sites that the table's earlier snapshots may name.
+  std::optional<std::pair<std::vector<fleet::SiteRow>, WallMillis>> stored_;
 };
 
 }  // namespace edgelog::catalog

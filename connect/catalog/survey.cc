@@ -91,14 +91,14 @@ class Survey {
   bool should_read(const SurveyedTable& table) const;
   Status read_table(SurveyedTable& table);
   Status survey_table(SurveyedTable& table);
-  Claims proved_claims();
+  fleet::Claims proved_claims();
   Status store_gaps();
   Status store_sites();
 
   const lake::Settings& lake_;
   SurveyClients clients_;
   const std::atomic<bool>& stop_;
-  Completeness fleet_;
+  fleet::Completeness fleet_;
   Losses losses_;
   std::int64_t gap_starts_ = 0;
   bool may_read_gaps_ = true;
@@ -106,17 +106,15 @@ class Survey {
   std::vector<SurveyedTable> tables_;
   Round round_;
   bool has_lake_ = false, took_over_ = false;
-  std::deque<std::pair<std::int64_t, Claims>> unproved_;  // by the number of their round
-  Claims proved_;
-  std::vector<SiteRow> stored_;
+  std::deque<std::pair<std::int64_t, fleet::Claims>> unproved_;  // by the number of their round
+  fleet::Claims proved_;
+  std::vector<fleet::SiteRow> stored_;
   Instant next_store_{};
 };
 
 Status Survey::note_claims() {
-  TRY(clients_.reports.catch_up(stop_, [&](std::string_view key, const rdkafka::Record& record) {
-    if (const auto named = fleet::parse_key(key); named && named->kind == fleet::Kind::report)
-      fleet_.take_report(named->agent, record.value);
-  }));
+  TRY(clients_.reports.catch_up(
+      stop_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take_site_record(key, record.value); }));
   TRY(clients_.heartbeats.catch_up(
       stop_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
   TRY(note_gaps());
@@ -129,7 +127,7 @@ Status Survey::note_claims() {
 Status Survey::note_gaps() {
   Status read = clients_.gaps.catch_up(stop_, [&](std::string_view agent, const rdkafka::Record& record) {
     if (std::exchange(gap_starts_, clients_.gaps.starts()) != clients_.gaps.starts()) losses_.start_again();
-    AgentClaim claim;
+    fleet::AgentClaim claim;
     if (const auto known = fleet_.claims().find(agent); known != fleet_.claims().end()) claim.site = known->second.site;
     if (const auto proved = proved_.find(agent); proved != proved_.end()) claim.until = proved->second.until;
     if (record.value) losses_.take(agent, *record.value, WallMillis{record.at_ms}, claim);
@@ -184,13 +182,13 @@ Status Survey::survey_table(SurveyedTable& table) {
 }
 
 // A site that is missing from the table would pass for complete, so every agent is stored, however little is proved.
-Claims Survey::proved_claims() {
+fleet::Claims Survey::proved_claims() {
   std::int64_t reached = round_.number;
   for (const SurveyedTable& table : tables_) reached = std::min(reached, table.currency.reached().number);
   for (; !unproved_.empty() && unproved_.front().first <= reached; unproved_.pop_front())
     for (const auto& [agent, claim] : unproved_.front().second)
       proved_[agent].until = std::max(proved_[agent].until, claim.until);
-  Claims claims = fleet_.claims();
+  fleet::Claims claims = fleet_.claims();
   for (auto& [agent, claim] : claims) {
     const WallMillis proved = proved_[agent].until;
     if (claim.until > proved) claim.waits_for = "the lake to store its events";
@@ -221,7 +219,7 @@ Status Survey::store_sites() {
     took_over_ = true;
     next_store_ = {};
   }
-  const Claims claims = proved_claims();
+  const fleet::Claims claims = proved_claims();
   if (io::boottime_now() < next_store_) return Ok{};
   const WallMillis since = std::ranges::max_element(tables_, {}, &SurveyedTable::missing_at)->missing_at;
   Status stored = store_gaps();
@@ -258,9 +256,9 @@ std::string Survey::json(const std::string& catalog) const {
     tables.push_back(fmt::format(
         R"({{"name":"{}","rows":{},"bytes":{},"files":{},"waiting":{},"current_until_ms":{}}})", table.topic,
         table.totals.rows, table.totals.bytes, table.totals.files, table.waiting, table.currency.reached().at.value()));
-  std::vector<SiteRow> sites(std::min(slowest_max, stored_.size()));
-  std::ranges::partial_sort_copy(stored_, sites, {}, &SiteRow::until, &SiteRow::until);
-  for (const SiteRow& site : sites)
+  std::vector<fleet::SiteRow> sites(std::min(slowest_max, stored_.size()));
+  std::ranges::partial_sort_copy(stored_, sites, {}, &fleet::SiteRow::until, &fleet::SiteRow::until);
+  for (const fleet::SiteRow& site : sites)
     slowest.push_back(fmt::format(R"({{"site":{},"complete_until_ms":{},"agent":{},"waits_for":{}}})",
                                   json::quoted(site.site), site.until.value(), json::quoted(site.slowest_agent),
                                   json::quoted(site.waits_for)));

@@ -1,4 +1,4 @@
-#include "connect/catalog/completeness.h"
+#include "common/fleet/completeness.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -34,10 +34,10 @@ class Sites : public testing::Test {
   // Returns the minute until which the first site is complete, or -1.
   std::int64_t after(const Heartbeat& heartbeat, std::string_view agent = "a") {
     sites.take(agent, heartbeat.json());
-    const WallMillis until = site_rows(sites.claims()).front().until;
+    const WallMillis until = fleet::site_rows(sites.claims()).front().until;
     return until.value() == 0 ? -1 : (until.value() - start_ms) / minute_ms;
   }
-  Completeness sites{{"doors"}};
+  fleet::Completeness sites{{"doors"}};
 };
 
 TEST_F(Sites, ASiteThatAlwaysHasABacklogAdvancesOneHeartbeatBehind) {
@@ -89,7 +89,7 @@ TEST_F(Sites, ASiteIsAsFarAsItsSlowestAgentAndAnyWithoutASite) {
   EXPECT_EQ(after({.at = 10, .site = "rtm"}, "n"), 49);
   EXPECT_EQ(after({.at = 40}, "o"), 39);
   EXPECT_EQ(after({.at = 30, .site = ""}, "p"), 29);
-  EXPECT_EQ(site_rows(sites.claims()).front().slowest_agent, "p");
+  EXPECT_EQ(fleet::site_rows(sites.claims()).front().slowest_agent, "p");
   sites.take("p", std::nullopt);
   EXPECT_EQ(after({.at = 60}, "m"), 39);
 }
@@ -101,7 +101,7 @@ TEST(Completeness, NeverPassesAnEventThatIsNotDelivered) {
     const auto below = [&](std::int64_t limit) {
       return static_cast<std::int64_t>(random.next() % static_cast<std::uint64_t>(limit));
     };
-    Completeness sites({"doors"});
+    fleet::Completeness sites({"doors"});
     std::vector<std::int64_t> taken_at;
     std::vector<Heartbeat> sent;
     Heartbeat beat;

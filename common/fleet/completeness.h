@@ -15,7 +15,7 @@
 #include "common/base/time.h"
 #include "common/json/reader.h"
 
-namespace edgelog::catalog {
+namespace edgelog::fleet {
 
 struct AgentClaim {
   std::string site;    // Empty if the agent has not told it, as those up to 0.3 do not.
@@ -40,12 +40,16 @@ class Completeness {
   // An agent trusts its clock within this much of the gateway's, so each claim stays so far behind its heartbeat.
   static constexpr Duration clock_tolerance = seconds(60);
 
+  // Without topics, it judges all of them.
   explicit Completeness(const std::vector<std::string>& topics) : topics_(topics.begin(), topics.end()) {}
 
   // No value: the operator has removed the agent from the fleet.
   void take(std::string_view agent, std::optional<std::string_view> record);
+  // Give it the records of edgelog.sites before those of edgelog.fleet. It takes the reports, and the claims that
+  // gateways have stored because compaction removes the heartbeats that proved them.
+  void take_site_record(std::string_view key, std::optional<std::string_view> record);
   // Devices queue their events while an input of the agent is down, so its heartbeats count again only a minute after
-  // that has ended. Give it the agent's latest record of edgelog.sites before those of edgelog.fleet.
+  // that has ended.
   void take_report(std::string_view agent, std::optional<std::string_view> record);
   const Claims& claims() const { return claims_; }
 
@@ -67,8 +71,8 @@ class Completeness {
   std::set<std::string, std::less<>> topics_;
   Claims claims_;
   std::map<std::string, Mark, std::less<>> marks_;  // The heartbeat whose events each agent is still delivering.
-  std::map<std::string, WallMillis, std::less<>> inputs_work_since_;
+  std::map<std::string, WallMillis, std::less<>> inputs_work_since_, stored_claims_;
   json::Reader reader_;
 };
 
-}  // namespace edgelog::catalog
+}  // namespace edgelog::fleet

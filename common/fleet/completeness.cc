@@ -1,13 +1,14 @@
-#include "connect/catalog/completeness.h"
+#include "common/fleet/completeness.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "common/fleet/hearing.h"
 #include "common/fleet/records.h"
 #include "common/text/numbers.h"
 
-namespace edgelog::catalog {
+namespace edgelog::fleet {
 namespace {
 
 constexpr std::size_t claimed_agents_max = 200'000;
@@ -46,7 +47,7 @@ void Completeness::read_stream(std::string_view json, Beat& beat) {
   const std::string topic(stream["topic"].text);
   const std::string_view state = stream["state"].text;
   if (topic == "edgelog.gaps") beat.gaps_wait = stream.count("acknowledged") < stream.count("newest");
-  if (!topics_.contains(topic)) return;
+  if (topics_.empty() ? topic.starts_with("edgelog.") : !topics_.contains(topic)) return;
   // Devices may be waiting in front of a full stream, and a stream in recovery may yet find a loss.
   if (state != "flowing") beat.obstacle = fmt::format("its stream {}, which is {}", topic, state.substr(0, 20));
   beat.taken[topic] = stream.count("newest");
@@ -64,6 +65,7 @@ Completeness::Beat Completeness::read(std::string_view record) {
     beat.obstacle = "its next heartbeat";
   if (!beat.obstacle.empty()) return beat;
   for (const json::Value& stream : streams) read_stream(stream.raw, beat);
+  if (all["report_due"].raw == "true") beat.obstacle = "its report";
   if (all["twin"].raw == "true") beat.obstacle = "the end of its twin: two machines use its id";
   if (all["clock_trusted"].raw != "true") beat.obstacle = "its clock to be set right";
 
@@ -88,6 +90,8 @@ void Completeness::take(std::string_view agent, std::optional<std::string_view> 
   }
   const Beat beat = read(*record);
   AgentClaim& claim = claims_[id];
+  if (const auto stored = stored_claims_.find(id); stored != stored_claims_.end())
+    claim.until = std::max(claim.until, stored->second);
   if (!beat.site.empty()) claim.site = beat.site;
   claim.waits_for = beat.online || beat.obstacle == unreadable_record ? beat.obstacle : "it to come online";
   if (!beat.obstacle.empty()) return;
@@ -109,9 +113,21 @@ void Completeness::take(std::string_view agent, std::optional<std::string_view> 
   if (beat.online && earliest == input_is_down) claim.waits_for = "an input that does not work";
 }
 
+void Completeness::take_site_record(std::string_view key, std::optional<std::string_view> record) {
+  if (const auto named = parse_key(key); named && named->kind == Kind::report) return take_report(named->agent, record);
+  const auto page = parse_page_key(key);
+  if (!page || page->of != PageKey::Of::delivered || !record) return;
+  const auto stored = decode_page_record(*record);
+  if (!stored || (stored_claims_.size() >= claimed_agents_max && !stored_claims_.contains(page->agent))) return;
+  WallMillis& until = stored_claims_[page->agent];
+  until = std::max(until, stored->until);
+  if (const auto claim = claims_.find(page->agent); claim != claims_.end())
+    claim->second.until = std::max(claim->second.until, until);
+}
+
 void Completeness::take_report(std::string_view agent, std::optional<std::string_view> record) {
   const auto known = inputs_work_since_.find(agent);
-  const auto told = record ? fleet::decode_report_record(*record) : std::nullopt;
+  const auto told = record ? decode_report_record(*record) : std::nullopt;
   if (!record && known != inputs_work_since_.end()) inputs_work_since_.erase(known);
   if (!told || (known == inputs_work_since_.end() && inputs_work_since_.size() >= claimed_agents_max)) return;
   WallMillis& since = inputs_work_since_.try_emplace(std::string(agent), input_is_down).first->second;
@@ -146,4 +162,4 @@ std::vector<SiteRow> site_rows(const Claims& claims) {
   return rows;
 }
 
-}  // namespace edgelog::catalog
+}  // namespace edgelog::fleet

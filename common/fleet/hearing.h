@@ -1,0 +1,85 @@
+#pragma once
+// When an agent's inputs could not hear (docs/internals/formats.md, "Hearing"). The agent's report carries the present
+// page of this record, and gateways keep two keys for each page in edgelog.sites. Pure.
+//
+//   hearing/AGENT/PAGE     the page as it was last reported
+//   delivered/AGENT/PAGE   until when the agent was complete while it reported that page (completeness.h)
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/time.h"
+
+namespace edgelog::fleet {
+
+namespace unheard_reason {
+inline constexpr const char* stopped = "stopped";
+inline constexpr const char* power_cut = "power_cut";  // or a crash
+inline constexpr const char* stalled = "stalled";      // The process was frozen, or the machine asleep.
+inline constexpr const char* disconnected = "disconnected";
+inline constexpr const char* no_room = "no_room";
+inline constexpr const char* turned_away = "turned_away";
+inline constexpr const char* server_dropped = "server_dropped";
+inline constexpr const char* hub_down = "hub_down";
+inline constexpr const char* several = "several";            // A full page has joined periods of different reasons.
+inline constexpr const char* not_recorded = "not_recorded";  // The agent ran without keeping the record.
+}  // namespace unheard_reason
+
+// Reasons of gaps whose events no agent holds.
+namespace missed_reason {
+inline constexpr const char* queue_overflow = "queue_overflow";
+inline constexpr const char* session_lost = "session_lost";
+inline constexpr const char* unread = "unread";
+inline constexpr const char* replaced = "replaced";
+}  // namespace missed_reason
+
+inline constexpr WallMillis still_open{INT64_MAX};
+
+struct UnheardPeriod {
+  WallMillis from, until = still_open;
+  std::string reason;
+  std::string input = {};  // It is empty for all inputs.
+  bool operator==(const UnheardPeriod&) const = default;
+};
+
+// Says that these are all periods from `since` on.
+struct HearingPage {
+  std::string box;  // a random id of the agent's database
+  WallMillis since{};
+  bool is_new_box = false;       // The database was created with its record, and not by an earlier version.
+  std::int64_t gaps_before = 0;  // how many gaps the database had made when the page began
+  std::vector<UnheardPeriod> periods = {};
+
+  std::string id() const;
+  bool operator==(const HearingPage&) const = default;
+};
+std::string encode(const HearingPage& page);
+std::optional<HearingPage> decode_hearing_page(std::string_view json);
+
+struct PageKey {
+  enum class Of : std::uint8_t { hearing, delivered };
+  Of of;
+  std::string agent, page;  // The page is empty for an agent that keeps no record.
+};
+std::string key_of(const PageKey& key);
+std::optional<PageKey> parse_page_key(std::string_view key);
+
+// The value of both keys. `until` is when the gateway got the page, or until when the agent was complete.
+struct PageRecord {
+  WallMillis until;
+  std::optional<HearingPage> page = {};
+};
+std::string encode(const PageRecord& record);
+std::optional<PageRecord> decode_page_record(std::string_view value);
+
+// The value in edgelog.gaps for a box that will not deliver its backlog. A time or count of 0 is unknown.
+struct ReplacedBox {
+  std::string agent;
+  WallMillis complete_until, replaced_at;
+  std::int64_t backlog = 0;
+};
+std::string encode(const ReplacedBox& gap);
+
+}  // namespace edgelog::fleet
