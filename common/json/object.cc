@@ -28,8 +28,8 @@ Object Object::child(std::string_view text) const {
 bool Object::has(std::string_view name) const { return std::ranges::find(fields_, name, &Field::name) != end(); }
 
 Value Object::value(std::string_view name) const {
-  const auto found = std::ranges::find(fields_, name, &Field::name);
-  return found == end() ? Value{} : found->value;
+  const auto found = std::ranges::find(fields_.rbegin(), fields_.rend(), name, &Field::name);
+  return found == fields_.rend() ? Value{} : found->value;
 }
 
 std::string Object::text(std::string_view name, std::size_t bytes_max) const {
@@ -65,8 +65,10 @@ std::vector<Object> Object::objects(std::string_view name) const {
 
 std::map<std::string, std::string> Object::texts() const {
   std::map<std::string, std::string> found;
-  for (const Field& field : fields_)
+  for (const Field& field : fields_) {
+    found.erase(std::string(field.name));
     if (field.value.kind == Kind::string) found.emplace(field.name, field.value.text);
+  }
   return found;
 }
 
