@@ -5,6 +5,7 @@
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "ops/adapters/zones.h"
 #include "ops/kafka/readings.h"
 #include "ops/model/format.h"
 
@@ -89,15 +90,45 @@ Status aim_mute(Visit& visit, const Object& form, Mute& mute) {
 
 std::string muted_thing(const Mute& mute) { return mute.of_site() ? "all alarms" : mute.alarm + " of one device"; }
 
+Result<DeviceRule> rule_of_form(const Object& form) {
+  using Test = DeviceRule::Test;
+  const std::string test = form.text("test");
+  const std::int64_t for_ms = form.value("for_ms").raw.empty() ? 0 : form.count("for_ms");
+  if (test == "above" || test == "below")
+    return DeviceRule{"",
+                      form.text("field"),
+                      test == "above" ? Test::above : Test::below,
+                      std::string(form.value("limit").text),
+                      {},
+                      for_ms};
+  if (test == "open") {
+    if (for_ms < 1000) return Error{Code::invalid, "for_ms: expected at least a second."};
+    return DeviceRule{.field = DeviceRule::open_field, .for_ms = for_ms};
+  }
+  if (test != "entry") return Error{Code::invalid, "test: expected above, below, open or entry."};
+  DeviceRule rule{
+      .field = DeviceRule::entry_field, .test = Test::entry, .limit = form.text("hours"), .zone = form.text("zone")};
+  if (!Hours::parse(rule.limit))
+    return Error{Code::invalid, "hours: expected two different times, such as 22:00-06:00."};
+  if (!rule.zone.empty() && !minutes_in_zone(rule.zone))
+    return Error{Code::invalid, "zone: expected a time zone, such as Europe/Amsterdam."};
+  return rule;
+}
+
 // A viewer's readings come only from its topics.
-Status check_measures(Visit& visit, DeviceRow& row, const std::string& field) {
+Status check_measures(Visit& visit, DeviceRow& row, const DeviceRule& rule) {
   const Instant deadline = io::boottime_now() + seconds(5);
   TRY(visit.with_cluster("", [&](Cluster& log) { return fetch_readings(log, {&row, 1}, deadline); }));
-  const auto reading = std::ranges::find(row.readings, field, &Reading::name);
-  if (reading == row.readings.end() || reading->kind != json::Kind::number)
-    return Error{Code::invalid, "field: expected a number among this device's latest values in your topics."};
+  const auto reading = std::ranges::find_if(row.readings, [&](const Reading& one) {
+    return rule.is_for_doors() ? rule.can_follow(one.as_field())
+                               : one.name == rule.field && one.kind == json::Kind::number;
+  });
+  if (reading == row.readings.end())
+    return Error{Code::invalid, rule.is_for_doors()
+                                    ? "This device's latest values in your topics are not those of such a door."
+                                    : "field: expected a number among this device's latest values in your topics."};
   visit.entry.topic = reading->topic;
-  visit.entry.fields = field;
+  visit.entry.fields = rule.field;
   return Ok{};
 }
 
@@ -163,19 +194,18 @@ Result<Act> plan_name(Visit& visit, const Object& form) {
 }
 
 Result<Act> plan_limit(Visit& visit, const Object& form) {
-  const std::string test = form.text("test");
-  if (test != "above" && test != "below") return Error{Code::invalid, "test: expected above or below."};
+  auto wanted = rule_of_form(form);
+  TRY(wanted);
   auto row = device_of(visit, form);
   TRY(row);
-  DeviceRule rule{row->key(), form.text("field"), test == "above" ? DeviceRule::Test::above : DeviceRule::Test::below,
-                  std::string(form.value("limit").text)};
-  rule.for_ms = form.value("for_ms").raw.empty() ? 0 : form.count("for_ms");
+  DeviceRule& rule = *wanted;
+  rule.devices = row->key();
   rule.by = visit.visitor.name;
   rule.site = row->site;
   const Scope* scope = visit.visitor.scope();
   rule.topics =
       scope ? std::vector<std::string>(scope->topics.begin(), scope->topics.end()) : std::vector<std::string>{"*"};
-  TRY(check_measures(visit, *row, rule.field));
+  TRY(check_measures(visit, *row, rule));
   TRY(check(rule));
   bool has_room = false;
   visit.console.devices.read([&](const Registry& all) { has_room = all.detectors().rules.has_room_for(rule); });

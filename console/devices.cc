@@ -37,13 +37,43 @@ Status fetch_values(Visit& visit, std::vector<DeviceRow>& rows, Duration time_ma
   return status;
 }
 
-// What the forms on a device's page need.
+std::vector<DeviceRule> operators_rules_for(const Visit& visit, const DeviceRow& device) {
+  std::vector<DeviceRule> rules;
+  std::set<std::int64_t> ids;
+  visit.console.devices.read([&](const Registry& all) {
+    for (std::size_t i = 0; i < device.keys.size(); ++i)
+      for (const Rules::Entry* entry : all.detectors().rules.matching(device.keys[i], device.sources[i].topic))
+        if (!entry->rule.of_caretaker() && ids.insert(entry->id).second) rules.push_back(entry->rule);
+  });
+  // A pattern also covers devices that lack its field.
+  std::erase_if(rules, [&](const DeviceRule& rule) {
+    const auto is_read = [&](const Reading& one) {
+      return rule.is_for_doors() ? rule.can_follow(one.as_field()) : rule.field_in(one.key) == one.field;
+    };
+    return rule.devices != device.key() && std::ranges::none_of(device.readings, is_read) &&
+           std::ranges::count(device.detectors, rule.condition(), &DetectorRow::condition) == 0;
+  });
+  return rules;
+}
+
+// It leaves out the rule's pattern, which may name other sites.
+void put_limit(Document& out, const DeviceRule& rule) {
+  out.put("condition", rule.condition());
+  out.put("by", rule.by);
+  out.put("field", rule.field);
+  out.put("test", rule.test_name());
+  out.put("limit", rule.limit);
+  out.put("zone", rule.zone);
+}
+
+// What the forms and the chart on a device's page need.
 void put_device_settings(Document& out, const Visit& visit, const DeviceRow& device) {
   out.put_rows("limits", visit.limits_of(device), [&](const DeviceRule& rule) {
     out.put("id", rule_key(rule));
-    out.put("condition", rule.condition());
-    out.put("by", rule.by);
+    put_limit(out, rule);
   });
+  out.put_rows("operator_limits", operators_rules_for(visit, device),
+               [&](const DeviceRule& rule) { put_limit(out, rule); });
   std::set<std::string> rooms;
   visit.console.devices.read([&](const Registry& all) {
     for (const auto& [name, given] : all.names().of_site(device.site))

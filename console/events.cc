@@ -7,6 +7,7 @@
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/event_sheet.h"
+#include "ops/model/happened.h"
 #include "ops/model/series.h"
 
 namespace edgelog::ops::console {
@@ -59,8 +60,20 @@ void put_progress(Document& out, const Visit& visit, std::int64_t before, const 
   out.put("next", left > 0 ? cursor_of(visit, remaining, side) : "");
 }
 
+// Makes the filter's period one of event_time. Returns the timestamp at which the log may have its first event.
+std::int64_t select_by_event_time(Search& search, bool with_parts) {
+  const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
+  const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
+  search.also = [from_ms, to_ms, with_parts, key = search.filter.key](const EventView& event) {
+    const std::int64_t at_ms = when_happened(event).at_ms;
+    return at_ms >= from_ms && at_ms < to_ms && (!with_parts || is_key_of(key, event.key()));
+  };
+  return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
+}
+
 // Reads the parameters that all three paths have.
-Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Filter& filter) {
+Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search& search) {
+  Filter& filter = search.filter;
   const http::Request& request = visit.request;
   if (visit.is_viewer() && !(request.parameter("partition").empty() && request.parameter("from_offset").empty()))
     return Error{Code::invalid, "Partitions and offsets concern all sites. Search by time instead."};
@@ -78,7 +91,10 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Filter&
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
-  auto ranges = ranges_since(cluster, visit.name, std::max(filter.from_ms, at_start), partition);
+  const std::int64_t since_ms = request.parameter("by") == "timestamp"
+                                    ? std::max(filter.from_ms, at_start)
+                                    : select_by_event_time(search, !request.parameter("with_parts").empty());
+  auto ranges = ranges_since(cluster, visit.name, since_ms, partition);
   if (!ranges) return ranges;
   for (Range& range : *ranges) range.from = std::max(range.from, offset);
   TRY(apply_cursor(visit, "after", *ranges, &Range::from));
@@ -111,7 +127,7 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   std::int64_t limit = 50;
   TRY(read_parameter(request, "limit", limit, 200));
   Search search{visit.name, {}, newest_first, 16 << 10};
-  auto ranges = select_events(visit, cluster, search.filter);
+  auto ranges = select_events(visit, cluster, search);
   if (!ranges) return ranges.error();
   out.put("end", cursor_of(visit, *ranges, &Range::to));
   TRY(apply_cursor(visit, "cursor", *ranges, moving));
@@ -119,7 +135,12 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   auto found = search_step(scan, limit);
   if (!found) return found.error();
   for (Event& event : *found) visit.hide_place(event);
-  out.put_rows("messages", *found);
+  out.put_rows("messages", *found, [&](const Event& event) {
+    describe(out, event);
+    const Happened time = when_happened(event);
+    out.put("event_ms", time.at_ms);
+    if (time.uncertain) out.put("time_uncertain", true);
+  });
   put_progress(out, visit, total_size(*ranges), scan.remaining(), moving);
   return Ok{};
 }
@@ -129,7 +150,7 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
 Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   Search search{visit.name};
-  auto ranges = select_events(visit, cluster, search.filter);
+  auto ranges = select_events(visit, cluster, search);
   if (!ranges) return ranges.error();
   TRY(apply_cursor(visit, "until", *ranges, &Range::to));
   out.put("end", cursor_of(visit, *ranges, &Range::to));
@@ -138,7 +159,10 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   const auto found = search_step(scan, INT32_MAX);
   if (!found) return found.error();
 
-  EventSheet sheet({.time_text = time_writer(request), .open_ended = request.parameter("other") == "true"});
+  EventSheet sheet({.time_text = time_writer(request),
+                    .open_ended = request.parameter("other") == "true",
+                    .with_device_time = request.parameter("device_time") == "true",
+                    .with_uncertain = request.parameter("uncertain") == "true"});
   if (const auto known = request.parameter("columns"); !known.empty()) sheet.learn({.value = std::string(known)});
   for (const Event& event : *found) sheet.learn(event);
   csv::Writer rows(separator_of(request));
@@ -151,6 +175,8 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
             for (const std::string& name : sheet.fields()) columns.put(name, 0);
           }));
   out.put("other", sheet.has_other());
+  out.put("device_time", sheet.has_device_time());
+  out.put("uncertain", sheet.has_uncertain());
   put_progress(out, visit, total_size(*ranges), scan.remaining(), &Range::from);
   return Ok{};
 }
@@ -159,16 +185,14 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   std::int64_t step_ms = 1;
   TRY(read_parameter(request, "step_ms", step_ms, INT64_MAX / 2));
-  Filter filter{.whole_key = true};
-  auto ranges = select_events(visit, cluster, filter);
+  Search search{visit.name, {.whole_key = true}};
+  auto ranges = select_events(visit, cluster, search);
   if (!ranges) return ranges.error();
   TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
 
   Series series(std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
-  // The period is one of event_time, and an event of that period may have arrived after its end.
-  const std::int64_t to_ms = std::exchange(filter.to_ms, INT64_MAX);
   const Reader::Visit add = [&](const EventView& event) {
-    if (filter.matches(event)) series.add(event, filter.from_ms, to_ms);
+    if (search.matches(event)) series.add(event);
     return true;
   };
   Reader reader(cluster);

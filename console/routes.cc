@@ -203,6 +203,10 @@ Result<http::Answer> answer_json(Visit& visit) {
     out.put_texts("unreadable", snapshot.unreadable);
     written = write(out, visit);
     put_zone(out, visit);
+    // An empty list must not read as a site without alarms. A viewer cannot tell a hidden site from a missing one.
+    if (const std::string_view site = visit.request.parameter("site");
+        !site.empty() && !find_named(snapshot.buildings, site))
+      out.put("site_unknown", true);
   });
   TRY(written);
   return http::Answer{.body = std::move(body)};
@@ -226,6 +230,8 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/alerts",            Need::state,  own_sites, "view",     answer_json<write_alerts<&Snapshot::notices>>},
     {"/api/v1/devices",           Need::events, own_sites, "view",     answer_json<write_devices>},
     {"/api/v1/devices/csv",       Need::events, own_sites, "download", answer_json<write_device_sheet>},
+    {"/api/v1/logbook/*",         Need::events, own_sites, "search",   answer_json<write_named<write_logbook>>},
+    {"/api/v1/logbook-csv/*",     Need::events, own_sites, "download", answer_json<write_named<write_logbook_csv>>},
     {"/api/v1/commands",          Need::events, own_sites, "view",     answer_json<write_commands>},
     {"/api/v1/topics",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::topics>>},
     {"/api/v1/topics/*/messages", Need::events, own_sites, "search",   answer_json<write_events<write_messages>>},

@@ -38,6 +38,9 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster);
 Status write_sheet(Document& out, Visit& visit, Cluster& cluster);
 Status write_series(Document& out, Visit& visit, Cluster& cluster);
 
+Status write_logbook(Document& out, Visit& visit);
+Status write_logbook_csv(Document& out, Visit& visit);
+
 Status write_site(Document& out, Visit& visit);
 Status write_devices(Document& out, Visit& visit);
 Status write_device_sheet(Document& out, Visit& visit);

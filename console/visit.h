@@ -6,6 +6,7 @@
 
 #include "console/access.h"
 #include "ops/adapters/device_mirror.h"
+#include "ops/adapters/paused_logbooks.h"
 #include "ops/adapters/watcher.h"
 #include "ops/model/describe.h"
 
@@ -20,6 +21,7 @@ struct ConsoleState {
   const std::string cursor_key;
   DeviceMirror devices{watcher.options().cluster};
   std::atomic<int> readers{0};
+  PausedLogbooks logbooks{};
 };
 
 // One record that a caretaker has asked for.

@@ -46,6 +46,7 @@ Status StoredAlerts::load() {
     alarm_journal_.introduce(audience);
   }
   alarms_.emplace(alarm_journal_, to_millis(std::max(config_.alert_after, calm_min)));
+  alarms_->sensing().use_zones(minutes_in_zone);
   TRY(device_records_.read_on([this](const EventView& record) {
     alarms_->sensing().load(record);
     alarms_->read_name(record);

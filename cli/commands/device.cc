@@ -94,11 +94,13 @@ Status device_list(Call& call) {
 }
 
 Status device_set(Call& call) {
-  constexpr std::array rule_flags{"field", "alarm", "when", "above", "below", "for", "remove"};
+  constexpr std::array rule_flags{"field", "alarm",  "when",     "above",        "below",
+                                  "for",   "remove", "open-for", "entry-between"};
   const bool is_rule = std::ranges::any_of(rule_flags, [&](const char* flag) { return call.has(flag); });
   if (int{call.has("interval")} + int{call.has("exempt")} + int{call.has("learn")} + int{is_rule} != 1)
     return Error{Code::invalid,
-                 "expected one of --interval, --exempt and --learn, or --field with an alarm or a limit"};
+                 "expected one of --interval, --exempt and --learn, or --field with an alarm or a limit, or a door's "
+                 "--open-for or --entry-between"};
   if (is_rule) return set_device_rule(call);
   const auto interval = config::parse_duration(call.text("interval", "1s"));
   if (!interval || *interval < seconds(1) || *interval > seconds(366 * 86'400))
@@ -201,11 +203,14 @@ std::vector<Command> device_commands() {
       {"when", "VALUE", "this value raises the alarm, and others end it; may be repeated; default: true, 1 or on"},
       {"above", "NUMBER", "a greater value raises an alarm"}, {"below", "NUMBER", "a smaller value raises an alarm"},
       {"for", "DURATION", "only once the value has lasted this long"},
+      {"open-for", "DURATION", "a door that is open for longer raises an alarm; its field is open"},
+      {"entry-between", "HH:MM-HH:MM", "any entry in these hours of the site's time zone raises an alarm; its field is entry"},
       {"remove", "", "remove the alarms and limits that were set for this name or pattern"},
       {"interval", "DURATION", "it reports this often, and is silent after three times as long"},
       {"exempt", "", "it is never called silent or offline"}, {"learn", "", "go by the rhythm that it shows, as by default"}},
      {"ams-0042/cellar --alarm water_leak --field decoded.leakage_status --when leak",
       "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --remove",
+      "ams-0042/back-door --open-for 10m", "ams-0042/ --entry-between 22:00-06:00", "ams-0042/ --field entry --remove",
       "ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt"}},
     {"device forget", "SITE/[DEVICE]", "Remove a device, or all of a site, from the list", device_forget,
      {{"yes", "", "do not ask"}}, {"ams-0042/old-sensor", "ams-0042/"}},

@@ -9,6 +9,7 @@
 #include "common/config/quantity.h"
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
+#include "ops/adapters/zones.h"
 #include "ops/kafka/readings.h"
 #include "ops/kafka/table_writer.h"
 
@@ -17,8 +18,30 @@ namespace {
 
 std::string devices_of_call(const Call& call) { return call.words[0] + (call.words[0].ends_with('/') ? "*" : ""); }
 
+Result<std::vector<DeviceRule>> door_rules_of_call(const Call& call) {
+  for (const char* flag : {"field", "alarm", "when", "above", "below", "for"})
+    if (call.has(flag)) return Error{Code::invalid, fmt::format("--open-for and --entry-between take no --{}", flag)};
+  std::vector<DeviceRule> rules;
+  if (call.has("open-for")) {
+    const auto time = config::parse_duration(call.text("open-for"));
+    if (!time || *time < seconds(1) || *time > seconds(30 * 86'400))
+      return Error{Code::invalid,
+                   fmt::format("--open-for: expected 1s to 30d, such as 10m, got \"{}\"", call.text("open-for"))};
+    rules.push_back({.devices = devices_of_call(call), .field = DeviceRule::open_field, .for_ms = to_millis(*time)});
+  }
+  if (call.has("entry-between"))
+    rules.push_back(
+        {devices_of_call(call), DeviceRule::entry_field, DeviceRule::Test::entry, call.text("entry-between")});
+  for (DeviceRule& rule : rules) {
+    rule.by = author_name();
+    TRY(check(rule));
+  }
+  return rules;
+}
+
 // --above and --below together are two rules.
 Result<std::vector<DeviceRule>> rules_of_call(const Call& call) {
+  if (call.has("open-for") || call.has("entry-between")) return door_rules_of_call(call);
   const auto time = config::parse_duration(call.text("for", "0s"));
   if (!time)
     return Error{Code::invalid, fmt::format("--for: expected a duration, such as 10m, got \"{}\"", call.text("for"))};
@@ -46,6 +69,7 @@ Result<std::vector<DeviceRule>> rules_of_call(const Call& call) {
 struct RuleReach {
   std::int64_t devices = 0, examined = 0, with_field = 0, alarming = 0;
   std::set<std::string> other_fields;
+  std::set<std::string> sites;
 };
 
 // The latest values of the first devices tell whether the field is spelt right.
@@ -57,8 +81,9 @@ Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vect
   const auto listing = list(registry, {}, {});
   for (const DeviceListing::Entry& entry : listing->entries) {
     const auto is_covered = [&](const Device* key) { return rules[0].covers(entry.site->first + '/' + key->name); };
-    if (std::ranges::any_of(entry.keys, is_covered) && ++reach.devices <= examined_max)
-      rows.push_back(row_of(registry, {}, entry));
+    if (std::ranges::none_of(entry.keys, is_covered)) continue;
+    reach.sites.insert(entry.site->first);
+    if (++reach.devices <= examined_max) rows.push_back(row_of(registry, {}, entry));
   }
   TRY(fetch_readings(call.cluster(), rows));
   for (const DeviceRow& row : rows) {
@@ -66,6 +91,7 @@ Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vect
     for (const Reading& reading : row.readings) {
       if (reach.other_fields.size() < fields_max) reach.other_fields.insert(reading.field);
       if (!rules[0].covers(reading.key)) continue;
+      has_field = has_field || (rules[0].is_for_doors() && rules[0].can_follow(reading.as_field()));
       // The latest values do not open lists and deep objects.
       const std::string_view field = rules[0].field_in(reading.key);
       has_field = has_field || (reading.kind == json::Kind::nested && field.starts_with(reading.field + '.'));
@@ -94,9 +120,22 @@ void tell_reach(const RuleReach& reach, const DeviceRule& rule) {
                      plural(reach.alarming, "device")));
 }
 
+void warn_of_missing_zones(const RuleReach& reach, const Snapshot& snapshot) {
+  std::vector<std::string> without;
+  for (const std::string& name : reach.sites) {
+    const Building* const site = find_named(snapshot.buildings, name);
+    if (!site || !site->labels || !minutes_in_zone(zone_of(*site->labels))) without.push_back(name);
+  }
+  if (without.empty()) return;
+  tell(
+      printable(fmt::format("edgelog: warning: the hours are those of UTC at {}, such as {}; give each the label zone, "
+                            "such as Europe/Amsterdam",
+                            plural(std::ssize(without), "site"), without.front())));
+}
+
 // Without --field, all rules for these devices go. So do those of caretakers.
 Status remove_rules(Call& call) {
-  for (const char* flag : {"alarm", "when", "above", "below", "for"})
+  for (const char* flag : {"alarm", "when", "above", "below", "for", "open-for", "entry-between"})
     if (call.has(flag)) return Error{Code::invalid, "--remove takes only --field"};
   TRY(call.connect());
   const auto table = read_detectors(call);
@@ -160,14 +199,16 @@ Status set_device_rule(Call& call) {
     tell_reach(*reach, first);
   else
     tell("edgelog: warning: the field was not checked against the latest values: " + reach.error().what);
+  if (reach && call.has("entry-between")) warn_of_missing_zones(*reach, *snapshot);
   if (snapshot->watch.paused) return Error{Code::io, fmt::format("the rule is stored, but {}", paused_watch_text)};
   if (snapshot->watch.stopped(snapshot->at_ms))
     return Error{Code::io, "the rule is stored, but raises nothing until `edgelog watch` runs again"};
   const std::string what = find_alarm_kind(first.alarm) ? fmt::format("the alarm \"{}\"", first.title()) : "an alarm";
   const std::string conditions = first.condition() + (rules->size() > 1 ? " or " + rules->back().condition() : "");
-  std::string sentence = first.alarm == DeviceRule::no_alarm
-                             ? fmt::format("{}: {}", first.devices, conditions)
-                             : fmt::format("{} raises {} when {}", first.devices, what, conditions);
+  std::string sentence =
+      first.alarm == DeviceRule::no_alarm
+          ? fmt::format("{}: {}", first.devices, conditions)
+          : fmt::format("{} raises {}{} {}", first.devices, what, first.is_for_doors() ? ":" : " when", conditions);
   if (reach && reach->devices > 0) sentence += fmt::format(". It matches {} now.", plural(reach->devices, "device"));
   return call.done(sentence, {{"devices", reach ? reach->devices : unknown}});
 }

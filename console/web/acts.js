@@ -1,14 +1,14 @@
 // What a caretaker can change. Each act is a button that opens a small form; the console checks the right again.
 import { post } from './api.js';
 import { h, time } from './ui.js';
-import { plainCondition, plainTitle } from './values.js';
+import { isDoor, isRaw, plainCondition, plainTitle } from './values.js';
 
 const minute = 60_000;
 const muteTimes = [[15, '15 minutes'], [60, '1 hour'], [240, '4 hours'], [1440, '24 hours']].map(([n, text]) => [n * minute, text]);
 const waitTimes = [[0, 'At once'], [10, 'After 10 minutes'], [30, 'After 30 minutes'], [120, 'After 2 hours']].map(([n, text]) => [n * minute, text]);
 
-const input = (title, props) => h('label', {}, h('span', {}, title), h('input', { autocomplete: 'off', ...props }));
-const select = (title, name, options, chosen) => h('label', {}, h('span', {}, title),
+export const input = (title, props) => h('label', {}, h('span', {}, title), h('input', { autocomplete: 'off', ...props }));
+export const select = (title, name, options, chosen) => h('label', {}, h('span', {}, title),
   h('select', { name }, options.map(([value, text]) => h('option', { value, selected: value === chosen }, text))));
 
 // The form stands outside the view, so that no refresh disturbs it. `act` returns the path and the body for its values.
@@ -45,7 +45,7 @@ function announce(text) {
   announcement = setTimeout(() => (done.textContent = ''), 8000);
 }
 
-const button = (text, form, context, kind = '') => h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
+export const button = (text, form, context, kind = '') => h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
 
 export const acknowledge = (alarm, context) => button('Acknowledge', () => ({
   title: `Acknowledge “${plainCondition(alarm.title)}”`, text: 'This ends the alarm. Everybody who gets its messages sees your name and your note.',
@@ -79,7 +79,7 @@ export const name = (device, rooms, context) => button('Name and room', () => ({
   act: (values) => ['name', { key: device.key, ...values }] }), context);
 
 export function limit(device, context) {
-  const numbers = device.values.filter((v) => typeof v.value === 'number');
+  const numbers = device.values.filter((v) => typeof v.value === 'number' && !(isDoor(device) && isRaw(v)));
   return numbers.length > 0 && button('Set a limit', () => ({ title: 'Set a limit', text: 'A value beyond it raises an alarm.', confirm: 'Save',
     fields: [select('Value', 'field', numbers.map((v) => [v.name, `${plainTitle(v)} (now ${v.text})`])),
       select('Alarm if it is', 'test', [['above', 'Above'], ['below', 'Below']]),

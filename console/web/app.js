@@ -1,11 +1,13 @@
 // Routing, refresh and theme. The address holds the complete state of a view, so links and bookmarks keep all filters.
 import { get, proof } from './api.js';
+import { showNav } from './nav.js';
 import { signIn, signOut } from './signin.js';
 import { duration, h, morph, time, useZone, zoneName } from './ui.js';
 import * as agents from './agents.js';
 import * as alerts from './alerts.js';
 import * as audit from './audit.js';
 import * as devices from './devices.js';
+import * as doors from './doors.js';
 import * as groups from './groups.js';
 import * as lake from './lake.js';
 import * as losses from './losses.js';
@@ -19,6 +21,7 @@ const views = {
   '': ['Overview', overview],
   alerts: ['Alerts', alerts],
   sites: ['Sites', sites],
+  logbook: ['Logbook', doors],
   agents: ['Agents', agents],
   devices: ['Devices', devices],
   losses: ['Losses', losses],
@@ -65,11 +68,15 @@ function draw() {
   document.title = `${open ? `(${open}) ` : ''}${route.name || name} · edgelog`;
 }
 
-// The console refuses what a role may not see. This only leaves out the links that would lead there.
+let visitorRole = '';
+const drawNav = () => showNav(route(), visitorRole, (view) => views[view][0]);
+
 function showUser({ user = '', role = '' }) {
   element('user').textContent = user;
   document.body.dataset.role = role === 'caretaker' ? 'viewer' : role;
   document.body.classList.toggle('caretaker', role === 'caretaker');
+  visitorRole = role;
+  drawNav();
 }
 
 function problemOf(data) {
@@ -88,12 +95,13 @@ function report(failure = '') {
 }
 
 function showError(error, moved) {
+  const title = error.answer?.waiting ? 'Still waiting' : error.title ?? 'Cannot load this page';
   if (moved || error.status < 500) current = null;
   if (!current) element('zone').textContent = '';
   if (error.status === 401) showUser({});
   if (error.answer?.only_audits) location.replace('#/audit');
   else if (error.status === 401) signIn(main, error.answer, show);
-  else if (!current) main.replaceChildren(h('div', {}, h('h1', {}, error.answer?.waiting ? 'Still waiting' : 'Cannot load this page'), h('p', { class: 'lead' }, error.message)));
+  else if (!current) main.replaceChildren(h('div', {}, h('h1', {}, title), h('p', { class: 'lead' }, error.message)));
   report(error.message);
 }
 
@@ -102,11 +110,12 @@ async function show() {
   request?.abort();
   const { signal } = (request = new AbortController());
   const next = route(), [, view] = views[next.view], moved = current?.route.path !== next.path;
-  for (const link of document.querySelectorAll('#nav a')) link.ariaCurrent = link.dataset.view === next.view ? 'page' : null;
+  drawNav();
   let pauseMs = refreshMs;
   try {
     const data = await view.load(next, (path, query, headers) => get(path, query, signal, headers));
     if (signal.aborted) return;
+    if (data.site_unknown && data.counts?.all === 0) throw sites.unseen(next.query.site);
     const focused = document.activeElement !== document.body;
     current = { route: next, data };
     loadedAt = Date.now();
@@ -124,7 +133,6 @@ async function show() {
   if (!paused && (searching || !document.hidden)) timer = setTimeout(show, pauseMs);
 }
 
-element('nav').append(...Object.entries(views).map(([id, [name]]) => h('a', { href: `#/${id}`, 'data-view': id }, name)));
 element('skip').onclick = (event) => {  // the address belongs to the views, so this link must not change it
   event.preventDefault();
   main.focus();

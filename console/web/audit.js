@@ -58,12 +58,13 @@ export function render(data, context) {
   const { route: { query }, set, reload } = context, s = data.search;
   const filter = (id, title, hint) => field(id, title, query[id], hint, (value) => set({ [id]: value, cursor: '' }));
   const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
+  const rows = s.rows.toSorted((a, b) => b.time_ms - a.time_ms);  // Entries may reach the log out of order.
   return h('div', {}, h('h1', {}, 'Audit trail'),
     h('ul', { class: 'troubles' }, data.erasures.map(erasure)),
     h('div', { class: 'tools' }, filter('user', 'User', 'All'), filter('site', 'Site', 'All'), filter('topic', 'Topic', 'All'), filter('action', 'Action', 'download'),
       menu('period', 'Period', periods, query.period ?? '30', (value) => set({ period: value, cursor: '' }))),
     h('p', { class: 'pages' }, s.running ? 'Searching' : [button('Refresh', () => ((search = null), reload())),
       s.next !== null && button('Older', () => set({ cursor: s.next }, { push: true }))]),
-    table({ caption: 'Audit trail', columns, rows: s.rows, key: (e) => `${e.writer} ${e.id}`, empty: s.running ? 'Nothing yet.' : 'No matching entries.' }),
+    table({ caption: 'Audit trail', columns, rows, key: (e) => `${e.writer} ${e.id}`, empty: s.running ? 'Nothing yet.' : 'No matching entries.' }),
     commands('edgelog audit --from 30d --csv > audit.csv'));
 }

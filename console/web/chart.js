@@ -26,7 +26,7 @@ function timeTicks(begin, span) {
 }
 
 // The policy of the page allows no style attribute, so the labels are the text of a drawing.
-const timeAxis = (begin, span) => h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(([ms, text]) => {
+export const timeAxis = (begin, span) => h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(([ms, text]) => {
   const share = (ms - begin) / span;
   return h('text', { x: `${(100 * share).toFixed(2)}%`, y: 14, 'text-anchor': share < 0.04 ? 'start' : share > 0.96 ? 'end' : 'middle' }, text);
 }));
@@ -51,10 +51,13 @@ function line(points, shown, x, y, kind = '') {
 }
 
 // The axes and the cursor for these points. `draw` returns the paths, and `caption` the values of the shown point.
-function figure({ label, points, unit, redraw, draw, caption }) {
+// The scale includes the values in `reach`. `words` name 0 and 1 instead.
+function figure({ label, points, unit, redraw, draw, caption, reach = [], words }) {
   if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
   const begin = points[0].at_ms, span = points.at(-1).at_ms - begin, last = points.length - 1;
-  const scale = ticks(Math.min(...points.map((p) => p.min)), Math.max(...points.map((p) => p.max)));
+  const scale = words ? [1, 0]
+    : ticks(Math.min(...reach, ...points.map((p) => p.min)), Math.max(...reach, ...points.map((p) => p.max)));
+  const tick = (value) => words?.[value] ?? (scale[0] < 10_000 ? Number(value.toPrecision(6)) : short(value));
   const x = (point) => (span ? ((point.at_ms - begin) / span) * width : width).toFixed(1);
   const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
   const at = Date.now() - begin > 864e5 ? time.date : span > 18e5 ? time.minute : time.second;
@@ -77,7 +80,7 @@ function figure({ label, points, unit, redraw, draw, caption }) {
   return h('figure', { class: 'chart' },
     h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, caption(shown), ` at ${at(shown.at_ms)}`),
     h('div', { class: 'frame' },
-      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, scale[0] < 10_000 ? Number(value.toPrecision(6)) : short(value), unit.startsWith('/') ? '' : ' ', unit))),
+      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, tick(value), unit.startsWith('/') ? '' : ' ', unit))),
       h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': `${label}. Use the arrow keys to read values.`,
         onpointermove, onkeydown, onpointerleave: () => select(undefined), onblur: () => selections.delete(label) },
       h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
@@ -86,10 +89,30 @@ function figure({ label, points, unit, redraw, draw, caption }) {
 }
 
 // points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
-export const chart = ({ label, points, unit = '', describe, redraw }) => figure({ label, points, unit, redraw,
-  caption: (shown) => h('b', {}, describe(shown)),
+// limits: [{test, value}], each drawn as a dashed line.
+export const chart = ({ label, points, unit = '', describe, redraw, limits = [] }) => figure({
+  label, points, unit, redraw, reach: limits.map(({ value }) => value),
+  caption: (shown) => [
+    limits.map(({ test, value }) =>
+      h('span', { class: 'legend' }, h('i', { class: 'limit dashed' }), `Alarm ${test} ${value} ${unit}`)),
+    h('b', {}, describe(shown))],
   draw: (x, y, shown, grid) => [path('band', runs(points).map((run) => `M${through(run, x, y, 'max')}L${through(run.toReversed(), x, y, 'min')}Z`)),
-    grid, line(points, shown, x, y)] });
+    grid, limits.map(({ value }) => path('line limit dashed', [`M0 ${y(value)}H${width}`])),
+    line(points, shown, x, y)] });
+
+// A state holds until the next one comes, so it is drawn as steps. A point that had both states gets a full stroke.
+export function stateChart({ label, points, words, redraw }) {
+  const last = (point) => Number((point.last ?? point.mean) > 0);
+  const caption = (shown) =>
+    h('b', {}, shown.min !== shown.max && `${words[1 - last(shown)]}, then `, words[last(shown)]);
+  const draw = (x, y, shown, grid) => {
+    const step = (point) => `H${x(point)}V${y(Number(point.min > 0))}V${y(Number(point.max > 0))}V${y(last(point))}`;
+    const steps = [`M${x(points[0])} ${y(last(points[0]))}`, ...points.map(step)];
+    return [path('band', [...steps, `V${y(0)}H${x(points[0])}Z`]), grid, path('line', steps),
+      path('line dots', [`M${x(shown)} ${y(last(shown))}h0`])];
+  };
+  return figure({ label, points, unit: '', redraw, words, caption, draw });
+}
 
 // lines: up to twelve of {name, points}. Six colours come solid and dashed. A line that has no point near the shown time has no value.
 export function linesChart({ label, lines, unit, redraw }) {

@@ -4,7 +4,7 @@ import { linesChart } from './chart.js';
 import { start } from './events.js';
 import { merged } from './series.js';
 import { h, menu } from './ui.js';
-import { deviceTitle, fieldOf, isMinor, plainTitle } from './values.js';
+import { deviceTitle, fieldOf, isMinor, plainTitle, presentValues } from './values.js';
 
 const linesMax = 12, devicesMax = 48, pointsMax = 200, refreshMs = 60_000;
 const periods = [['6h', '6 hours'], ['1d', '24 hours'], ['7d', '7 days'], ['30d', '30 days']];
@@ -59,7 +59,7 @@ function meanOf(all) {
 }
 
 export function render(devices, { route: { query }, set, redraw }) {
-  const numbers = devices.flatMap((d) => d.values).filter((v) => typeof v.value === 'number');
+  const numbers = devices.flatMap(presentValues).filter((v) => typeof v.value === 'number');
   const often = (field) => numbers.filter((v) => v.field === field).length;
   const fields = [...new Map(numbers.map((v) => [v.field, v])).values()].sort((a, b) => isMinor(a) - isMinor(b) || often(b.field) - often(a.field));
   if (!fields.length) return h('p', { class: 'muted' }, 'No device here has sent a number that you may see.');

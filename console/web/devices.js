@@ -3,11 +3,13 @@ import * as acts from './acts.js';
 import * as detectors from './detectors.js';
 import { download } from './download.js';
 import * as entries from './entries.js';
+import { doorRules, limitLines, limitList } from './limits.js';
 import { listBody } from './list.js';
+import * as logbook from './logbook.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
-import { ago, commands, duration, facts, h, link, status, useZone, word } from './ui.js';
-import { chartable, deviceTitle, fieldOf, isMinor, plainCondition, shown } from './values.js';
+import { ago, commands, duration, facts, h, link, status, time, timeNote, useZone, word } from './ui.js';
+import { chartable, deviceTitle, fieldOf, isDoor, isMinor, plainCondition, presentValues, shown } from './values.js';
 
 const valuesMax = 6, alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
 const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'], offline: ['warning', 'Offline'] };
@@ -25,20 +27,24 @@ function battery(d) {
   return d.battery_low ? status('warning', percent ? `Low, ${percent}` : 'Low') : percent;
 }
 
+const isAlarmEvent = (v) => v.field === 'event' && ['forced', 'held_open', 'duress', 'tamper'].includes(v.value);
+
 // The value that has raised one of the device's open alarms.
 export const alarming = (d, v) => (v.value === true && alarmFields.includes(v.field))
-  || (d.alarms.length > 0 && (v.field === 'event' || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
-const ordered = (d) => d.values.toSorted((a, b) => alarming(d, b) - alarming(d, a) || isMinor(a) - isMinor(b));
+  || (d.alarms.length > 0 && (isAlarmEvent(v) || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
+const ordered = (d, values = presentValues(d)) =>
+  values.toSorted((a, b) => alarming(d, b) - alarming(d, a) || isMinor(a) - isMinor(b));
 
 function reading(d, v) {
-  const title = v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title;
+  const title = v.field === 'event' ? `Last event, ${v.time_uncertain ? 'time uncertain' : time.date(v.event_ms)}`
+    : v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title;
   const text = shown(v.field, v.value, v.text).slice(0, 60);
   const parts = [h('span', { class: 'muted' }, title), ' ', alarming(d, v) ? status('critical', text) : text];
   return h('li', {}, chartable(v.value) ? link('devices', d.key, parts, { tab: 'chart', field: v.name }) : parts);
 }
 
 function readings(d) {
-  const main = ordered(d).filter((v) => alarming(d, v) || !isMinor(v)), first = (main.length ? main : d.values).slice(0, valuesMax);
+  const main = ordered(d).filter((v) => alarming(d, v) || !isMinor(v)), first = (main.length ? main : ordered(d)).slice(0, valuesMax);
   return first.length > 0 && h('ul', { class: 'readings' }, first.map((v) => reading(d, v)));
 }
 
@@ -72,42 +78,69 @@ export function deviceTable(data, context, site) {
     detectors.idleRules(data));
 }
 
-const tabs = new Map([['chart', ['Chart', series]], ['table', ['Events', entries]], ['commands', ['Commands', sent]]]);
+const tabs = new Map([['logbook', ['Logbook', logbook]], ['chart', ['Chart', series]], ['table', ['Events', entries]],
+  ['commands', ['Commands', sent]]]);
 
 export async function load(route, api) {
   if (!route.name) return loadList(route.query, route.query.site, api);
   const data = await api('devices', { key: route.name, values: 1 }), [device] = data.devices;
   if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
   useZone(data.zone);
-  const numbers = ordered(device).filter((v) => chartable(v.value));
-  const isDoor = device.values.some((v) => v.field === 'event') || numbers.every(isMinor);
-  const tab = tabs.has(route.query.tab) ? route.query.tab : isDoor ? 'table' : 'chart';
+  const numbers = ordered(device, device.values).filter((v) => chartable(v.value));
+  const lastEvent = device.values.findLast((v) => v.field === 'event');
+  const usual = isDoor(device) ? 'logbook' : lastEvent || numbers.every(isMinor) ? 'table' : 'chart';
+  const tab = tabs.has(route.query.tab) ? route.query.tab : usual;
+  if (tab === 'logbook') {
+    const read = await logbook.load(route.query, api, device.site, device.key);
+    return { ...data, ...read, device, tab, name: device.topic };
+  }
   const value = numbers.find((v) => v.name === route.query.field) ?? numbers[0];
-  // A device may send under several keys, and a chart or table shows one of them.
-  const source = tab === 'chart' ? value : device.values.findLast((v) => v.field === 'event' && [device.key, v.key].includes(route.name));
-  const topic = source?.topic ?? device.topic;
+  // A device may send under several keys and to several topics. A chart shows one key, and a table one topic.
+  const topics = [...new Set(device.values.map((v) => v.topic))].sort();
+  const topic = (tab === 'chart' ? value?.topic : topics.find((one) => one === route.query.topic) ?? lastEvent?.topic)
+    ?? device.topic;
+  const key = tab === 'chart' ? value?.key ?? device.last_key : device.key;
   const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
   const query = tab === 'chart' ? { ...route.query, field: value && [undefined, value.name].includes(route.query.field) ? value.field : route.query.field } : route.query;
-  const loading = tab === 'commands' ? sent.load(api, device.key) : tabs.get(tab)[1].load({ name: topic, query }, part, source?.key ?? device.last_key);
+  const loading = tab === 'commands' ? sent.load(api, device.key) : tabs.get(tab)[1].load({ name: topic, query }, part, key);
   const loaded = await loading.catch(failed);
-  return { ...data, ...loaded, device, tab, name: topic, more_fields: numbers.map((v) => v.name), chosen_field: route.query.field ?? value?.name };
+  const chosen_field = route.query.field ?? value?.name;
+  return { ...data, ...loaded, device, tab, name: topic, device_topics: topics, chosen_field,
+    more_fields: numbers.map((v) => v.name),
+    limit_lines: limitLines(data, { name: chosen_field, field: query.field }) };
 }
+
+// Each field stands with the other fields of its own event, under that event's time.
+function rawFields(d) {
+  const events = Map.groupBy(d.values.toSorted((a, b) => b.event_ms - a.event_ms), (v) => `${v.event_ms} ${v.key}`);
+  const title = (v) => [time.moment(v.event_ms), v.key, timeNote(v)].filter(Boolean).join(' · ');
+  return h('details', { class: 'raw' }, h('summary', {}, 'Raw fields of the latest events'),
+    [...events.values()].map((values) => h('div', {}, h('h2', {}, title(values[0])),
+      facts(values.map((v) => [v.field, v.text])))));
+}
+
+const tilesMax = 12;
+const tiles = (d) => ordered(d).filter((v) => alarming(d, v) || !isMinor(v)).slice(0, tilesMax);
 
 function details(data, context) {
   const d = data.device, tab = ([id, [name]]) => Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
+  const offered = { commands: data.has_commands, logbook: isDoor(d) || data.tab === 'logbook' };
   return h('div', {},
     h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', link('sites', d.site), d.room && ` / ${d.room}`),
     h('h1', {}, deviceTitle(d)),
     h('p', { class: 'lead' }, (d.state !== 'learning' || d.alarms.length > 0) && state(d), d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
-    h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
-    h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), acts.limit(d, context), acts.muteDevice(d, context)]),
-    h('ul', { class: 'mutes', 'aria-label': 'Limits' }, data.limits.map((rule) => h('li', { 'data-key': rule.id },
-      h('span', {}, `Limit: ${plainCondition(rule.condition)}, set by ${rule.by}`), data.acts && acts.removeLimit(d, rule, context)))),
-    facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
-      deviceTitle(d) !== d.name && ['Key', d.key], ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
-    h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].filter(([id]) => id !== 'commands' || data.has_commands).map(tab)),
+    h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, tiles(d).map((v) => reading(d, v)),
+      battery(d) && h('li', {}, h('span', { class: 'muted' }, 'Battery'), ' ', battery(d))),
+    h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), isDoor(d) && doorRules(d, context),
+      acts.limit(d, context), acts.muteDevice(d, context)]),
+    limitList(data, context),
+    h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].filter(([id]) => offered[id] ?? true).map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
+    facts([['Last heard', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)],
+      deviceTitle(d) !== d.name && ['Key', d.key], ['Topic', link('topics', data.name)],
+      ['State as of', ago(d.row_ms, data.now_ms)]]),
+    rawFields(d),
     h('p', { class: 'pages' }, d.state === 'learning' && `This device is new. ${meanings.learning}`),
     commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device set ${word(d.key)} --interval 10m`, `edgelog device forget ${word(d.key)}`));
 }

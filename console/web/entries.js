@@ -1,30 +1,20 @@
 // Events as a table with a column for each field, such as who came through which door, for a period, with a download.
 import { download } from './download.js';
-import { count, field, fromLocal, h, link, menu, plural, progress, status, table, time } from './ui.js';
+import { periodOf, periodTools } from './period.js';
+import { count, field, h, link, menu, plural, progress, status, table, time, timeNote } from './ui.js';
 import { fieldOf, fieldsOf, shown } from './values.js';
 
-const page = 100, columnsMax = 16, downloadBytesMax = 200e6, dayMs = 864e5;
-const periods = [['1', 'Last 24 hours'], ['7', 'Last 7 days'], ['30', 'Last 30 days'], ['all', 'All'], ['dates', 'Choose days']];
+const page = 100, columnsMax = 16, downloadBytesMax = 200e6;
 const leading = ['event', 'result', 'person_name', 'person', 'direction', 'method', 'card', 'reader', 'open'];
 const alarming = new Set(['denied', 'forced', 'held_open']);
 let search = null;  // what the steps have found for the present address
 addEventListener('hashchange', () => (search = null));
 
-// Both days are included, and are those of the page's time zone.
-function period({ period: days = '7', since, until }) {
-  if (days !== 'dates') return { from_ms: Number(days) > 0 ? Math.max(0, Date.now() - days * dayMs) : '' };
-  const midnight = (day, later) => {
-    const local = Date.parse(`${day}T00:00Z`) + later * dayMs;
-    return Number.isNaN(local) ? '' : Math.max(0, fromLocal(local));
-  };
-  return { from_ms: midnight(since, 0), to_ms: midnight(until, 1) };
-}
-
-// With `device`, only that one's events.
+// With `device`, only the events of that one's keys.
 export async function load({ name, query }, api, device) {
   const id = JSON.stringify([name, query]);
   if (search?.id !== id) {
-    const filter = { key: device ?? query.key, whole_key: device && 1, text: query.text, ...period(query) };
+    const filter = { key: device ?? query.key, with_parts: device && 1, text: query.text, ...periodOf(query) };
     search = { id, device, filter, next: query.cursor, messages: [], scanned: 0, running: true };
   }
   const s = search;
@@ -32,6 +22,7 @@ export async function load({ name, query }, api, device) {
     const step = await api('messages', { ...s.filter, order: 'newest', cursor: s.next, limit: page - s.messages.length });
     const read = step.messages.map((m) => ({ ...m, fields: fieldsOf(m.value) }));
     Object.assign(s, { messages: [...s.messages, ...read], scanned: s.scanned + step.scanned, remaining: step.remaining, next: step.next });
+    s.messages.sort((a, b) => b.event_ms - a.event_ms);
     s.running &&= step.next !== '' && s.messages.length < page;
   }
   return { entries: s, again_ms: s.running ? 0 : undefined };
@@ -43,7 +34,8 @@ const fetchSheet = (topic, filter) => async (api, tell) => {
   for (;;) {
     const step = await api(`topics/${encodeURIComponent(topic)}/csv`, { ...filter, ...known, cursor });
     const grown = parts.length > 0 && step.header !== parts[0];
-    known = { columns: step.columns, other: step.other, until: known.until ?? step.end };
+    const { columns, other, device_time, uncertain } = step;
+    known = { columns, other, device_time, uncertain, until: known.until ?? step.end };
     if (grown) [parts, events, bytes, cursor] = [[], 0, 0, ''];
     if (grown) continue;
     parts.push(...(parts.length ? [] : [step.header]), step.csv);
@@ -57,6 +49,7 @@ function fieldColumn(name, messages) {
   const cell = ({ fields }) => {
     if (!fields?.has(name)) return null;
     const { value, text } = fields.get(name), words = shown(name, value, text).slice(0, 200);
+    if (name === 'extra') return h('details', {}, h('summary', {}, 'Raw fields'), h('code', {}, text));
     return ['event', 'result'].includes(name) && alarming.has(value) ? status('warning', words) : words;
   };
   const all = (type) => messages.every((m) => !m.fields?.has(name) || typeof m.fields.get(name).value === type);
@@ -67,7 +60,9 @@ function columnsOf({ messages, device }) {
   const rank = (name) => (leading.includes(name) ? leading.indexOf(name) : name === 'extra' ? 99 : 50);
   const names = [...new Set(messages.flatMap((m) => [...m.fields?.keys() ?? []]))].sort((a, b) => rank(a) - rank(b));
   return { hidden: names.length - columnsMax, columns: [
-    { name: 'Time', narrow: 'main', cell: (m) => h('span', { title: time.full(m.time_ms) }, time.moment(m.time_ms)) },
+    { name: 'Time', narrow: 'main', cell: (m) => [h('span', { title: time.full(m.event_ms) }, time.moment(m.event_ms)),
+      timeNote(m) && h('span', { class: 'muted' }, ` ${timeNote(m)}`)] },
+    device && messages.some((m) => m.key !== device) && { name: 'Part', cell: (m) => m.key?.slice(device.length + 1) },
     !device && { name: 'Device', narrow: 'wide', cell: (m) => (m.key?.includes('/') ? link('devices', m.key) : m.key) },
     ...names.slice(0, columnsMax).map((name) => fieldColumn(name, messages)),
     messages.some((m) => !m.fields) && { name: 'Value', narrow: 'wide', cell: (m) => !m.fields && (m.value ?? m.value_base64 ?? '(tombstone)').slice(0, 200) },
@@ -82,18 +77,17 @@ function summary(s, hidden, { route: { query }, set, reload }) {
     h('span', { role: 'status' }, `${plural(s.messages.length, 'event')}, newest first`, hidden > 0 && `; the download has ${plural(hidden, 'more column')}`)];
 }
 
-export function render({ name: topic, entries: s, failure }, context) {
+export function render({ name: topic, entries: s, failure, device_topics = [] }, context) {
   if (failure) return h('p', { class: 'pages' }, failure);
   const { route: { query }, set, redraw } = context, { columns, hidden } = columnsOf(s);
   const change = (id) => (value) => set({ [id]: value, cursor: '' });
-  const day = (id, name) => h('label', {}, h('span', {}, name),
-    h('input', { type: 'date', name: id, value: query[id] ?? '', onchange: (event) => change(id)(event.target.value) }));
   return h('div', {},
     h('div', { class: 'tools' },
       !s.device && field('key', 'Site or device', query.key, 'site/device', change('key')),
       field('text', 'Person or text', query.text, 'Search', change('text')),
-      menu('period', 'Period', periods, query.period ?? '7', change('period')),
-      query.period === 'dates' && [day('since', 'First day'), day('until', 'Last day')]),
+      periodTools(query, change),
+      device_topics.length > 1
+        && menu('topic', 'Topic', device_topics.map((one) => [one, one]), topic, change('topic'))),
     h('p', { class: 'pages' }, h('span', { class: 'steps' }, summary(s, hidden, context)),
       download([topic, s.filter.key?.replace(/\/$/, '')].filter(Boolean).join('-'), fetchSheet(topic, s.filter), redraw)),
     table({ caption: 'Events', columns, rows: s.messages, key: (m) => `${m.partition}:${m.offset}`,

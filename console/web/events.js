@@ -36,7 +36,8 @@ async function followOn(s, api) {
 export async function load({ name, query }, api) {
   const id = JSON.stringify([name, query]), { key, text, partition, cursor, follow, from } = query;
   if (search?.id !== id) {
-    search = { id, filter: { key, text, partition, ...start(follow ? '' : from) }, next: cursor, messages: [], scanned: 0, skipped: 0, running: !follow };
+    search = { id, filter: { key, text, partition, by: 'timestamp', ...start(follow ? '' : from) },
+      next: cursor, messages: [], scanned: 0, skipped: 0, running: !follow };
   }
   const found = search;
   if (follow) await followOn(found, api);
@@ -83,6 +84,7 @@ function event(topic, m, redraw) {
   const more = () => h('tr', { 'data-key': `${id} details`, class: 'details' }, h('td', { colspan: '4' },
     h('pre', { tabindex: '0' }, pretty(value)),
     facts([m.key && ['Chart', link('topics', topic, m.key, { tab: 'chart', key: m.key })], document.body.dataset.role !== 'viewer' && ['Offset', id], ['Time', time.full(m.time_ms)],
+      m.event_ms !== m.time_ms && ['Happened', time.full(m.event_ms)], m.time_uncertain && ['Clock', 'Uncertain'],
       ['Size', size(m.bytes)], m.truncated && ['Truncated', 'Showing the first 16 KiB'], ...Object.entries(m.headers).map(header)])));
   return [row, open && more()];
 }

@@ -1,5 +1,5 @@
 // A chart of one numeric field of one device. Like a search it loads in steps; afterwards it adds what is new.
-import { chart } from './chart.js';
+import { chart, stateChart } from './chart.js';
 import { start } from './events.js';
 import { field, h, menu, plural, progress } from './ui.js';
 import { fieldOf } from './values.js';
@@ -14,8 +14,9 @@ export function merged(points, stepMs) {
   const buckets = new Map();
   for (const point of points) {
     const at_ms = point.at_ms - (point.at_ms % stepMs), old = buckets.get(at_ms) ?? { ...point, count: 0 }, count = old.count + point.count;
+    const { last, last_ms } = point.last_ms >= old.last_ms ? point : old;
     buckets.set(at_ms, { at_ms, count, mean: old.mean + (point.mean - old.mean) * (point.count / count),
-      min: Math.min(old.min, point.min), max: Math.max(old.max, point.max) });
+      min: Math.min(old.min, point.min), max: Math.max(old.max, point.max), last, last_ms });
   }
   return [...buckets.values()].sort((a, b) => a.at_ms - b.at_ms);
 }
@@ -30,6 +31,7 @@ export async function load({ name, query }, api, device) {
   const s = series, step = await api('series', { key: s.key, field: s.field, step_ms: s.step_ms, cursor: s.cursor, ...period });
   Object.assign(s, { field: step.field, fields: [...new Set([...s.fields, ...step.fields])].sort(), step_ms: step.step_ms,
     cursor: step.next || step.end, scanned: s.scanned + step.scanned, remaining: step.remaining });
+  s.is_state ||= step.is_state;
   s.points = merged([...s.points, ...step.points], s.step_ms).filter((point) => point.at_ms + s.step_ms > (period.from_ms ?? 0));
   while (s.points.length > pointsMax) s.points = merged(s.points, (s.step_ms *= 2));
   return { series: s, again_ms: s.remaining ? 0 : undefined };
@@ -43,17 +45,20 @@ function titleOf(name) {
   return unit ? `${title}, ${unit}` : name;
 }
 
-export function render({ series: s, failure, more_fields = [], chosen_field = s?.field }, { route: { query }, set, redraw }) {
+export function render(data, { route: { query }, set, redraw }) {
+  const { series: s, failure, more_fields = [], chosen_field = s?.field, limit_lines: limits } = data;
   if (failure) return h('p', { class: 'pages' }, failure);
   const device = field('search', 'Device', s.key, 'site/device', (typed) => set({ key: typed }));
   device.querySelector('input').setAttribute('list', 'keys');
   const key = s.fixed ? '' : s.key ?? '';
   const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...(chosen_field === s.field ? s.fields : []), ...more_fields, chosen_field])].filter(Boolean);
-  const { unit } = fieldOf(s.field ?? '');
+  const { unit } = fieldOf(s.field ?? ''), drawing = { label: `${s.field} of ${s.key}`, points: s.points, redraw };
   return h('div', { class: 'tall' },
     h('div', { class: 'tools' }, !s.fixed && device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
       menu('field', 'Field', names.map((name) => [name, titleOf(name)]), chosen_field, (name) => set({ key, field: name })),
       menu('from', 'Period', periods, query.from ?? '1d', (from) => set({ key, from }))),
-    h('div', {}, values > 0 && chart({ label: `${s.field} of ${s.key}`, points: s.points, unit, describe: describer(unit), redraw })),
+    h('div', {}, values > 0 && (s.is_state
+      ? stateChart({ ...drawing, words: s.field === 'open' ? ['closed', 'open'] : ['no', 'yes'] })
+      : chart({ ...drawing, unit, describe: describer(unit), limits }))),
     h('p', { class: 'pages' }, s.remaining ? progress(s) : values ? plural(values, 'value') : 'This device sent no such numbers in this period.'));
 }

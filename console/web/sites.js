@@ -5,19 +5,28 @@ import * as compare from './compare.js';
 import { alarming, deviceState } from './devices.js';
 import { list, loader } from './list.js';
 import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word } from './ui.js';
-import { deviceTitle, isMinor, plainTitle, shown } from './values.js';
+import { deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
 
 const devicesMax = 500, valuesMax = 3;
 const leading = ['temperature_c', 'humidity_percent', 'co2_ppm', 'smoke', 'gas', 'carbon_monoxide', 'water_leak', 'open', 'event', 'power_w'];
 
+export const unseen = (site) => Object.assign(
+  new Error(`Either “${site}” is not one of its sites, or there is no such site. Alarms may be open there. `
+    + 'Ask your operator for access.'),
+  { status: 404, title: 'This login cannot see that site' });
+
+export const loadSite = (name, api) => api(`sites/${encodeURIComponent(name)}`)
+  .catch((error) => Promise.reject(error.status === 404 ? unseen(name) : error));
+
 // A token that may not read events leaves the rest of the page standing.
 export async function load(route, api) {
-  const data = await loader('-urgency')(route, api).catch((error) => {
+  if (!route.name) return loader('-urgency')(route, api);
+  const data = await loadSite(route.name, api).catch(async (error) => {
     // An alarm may name a site that is not recorded.
-    if (error.status === 404) location.replace(`#/alerts?${new URLSearchParams({ site: route.name })}`);
+    const site = { site: route.name }, named = error.status === 404 && (await api('alerts', site)).matching > 0;
+    if (named) location.replace(`#/alerts?${new URLSearchParams(site)}`);
     throw error;
   });
-  if (!route.name) return data;
   const open = data.alarms > 0 ? await loadAlarms(api, { site: data.name, limit: 100 }) : { matching: 0 };
   const listed = await api('devices', { site: data.name, sort: '-urgency', values: 1, limit: devicesMax }).catch((error) => ({ devices: [], trouble: error.message }));
   return { ...data, open, listed };
@@ -38,7 +47,7 @@ const columns = [
 // What alarms comes first, then what people ask of a room, then other measurements.
 function mainValues(d) {
   const rank = (v) => (alarming(d, v) ? -1 : leading.includes(v.field) ? leading.indexOf(v.field) : leading.length + (typeof v.value === 'number' ? 0 : 1));
-  const main = d.values.filter((v) => alarming(d, v) || (!isMinor(v) && v.value !== null));
+  const main = presentValues(d).filter((v) => alarming(d, v) || (!isMinor(v) && v.value !== null));
   return main.toSorted((a, b) => rank(a) - rank(b)).slice(0, valuesMax);
 }
 
@@ -48,7 +57,8 @@ function device(d, now, withRoom) {
   const value = (v) => {
     const text = shown(v.field, v.value, v.text).slice(0, 40);
     // A happening without its time would read as the door's present state.
-    const title = v.field === 'event' ? ['Last event, ', ago(v.time_ms, now)] : plainTitle(v);
+    const when = v.time_uncertain ? 'time uncertain' : ago(v.event_ms, now);
+    const title = v.field === 'event' ? ['Last event, ', when] : plainTitle(v);
     return h('li', {}, h('span', { class: 'muted' }, title), alarming(d, v) ? status('critical', text) : h('b', {}, text));
   };
   const old = !['ok', 'learning'].includes(d.state);
@@ -82,24 +92,36 @@ const agents = (s) => table({ caption: 'Agents', rows: s.serving, key: (a) => a.
   { name: 'Version', cell: (a) => a.software }] });
 
 // Silence must not pass for good news.
-function doubt(s) {
+export function doubt(s) {
   if (!s.watched) return 'Alarms are not watched now. Tell your operator.';
   if (s.state !== 'online' && s.state !== 'closed') return `Its link is not working as it should (${label(s.state).toLowerCase()}), so alarms and values may be late.`;
   return s.serving.some((a) => a.problems.length) && 'Its agent reports a problem, so alarms and values may be missing.';
 }
+
+export const doorQuestions = {
+  entries: 'Who entered or was refused?',
+  open: 'Which door stood open?',
+  forced: 'Which door was forced?',
+  night: 'What happened at night?',
+};
+const doors = (site) => section('Doors', h('ul', { class: 'questions' },
+  Object.entries(doorQuestions).map(([show, text]) => h('li', {}, link('logbook', site, text, { show })))));
+
+export const siteTitle = (s) => s.labels.name || s.labels.address || s.name;
 
 function building(s, context) {
   const { devices, trouble, values_error } = s.listed, problems = devices.filter(isProblem);
   // People know a building by its name or its address, and not by what its keys begin with.
   const titleLabel = ['name', 'address'].find((name) => s.labels[name]);
   return h('div', { class: 'building' },
-    heading('sites', 'Sites', s.labels[titleLabel] ?? s.name),
+    heading('sites', 'Sites', siteTitle(s)),
     h('p', { class: 'lead' }, [labelText({ ...s.labels, [titleLabel]: '' }), titleLabel && `Site ${s.name}`].filter(Boolean).join(' · ')),
     h('ul', { class: 'troubles' }, [doubt(s), trouble, values_error && `Some values are missing: ${values_error}`,
       ...s.claimed_by.map((name) => `The agent ${name} reports this site without serving it.`)].map((line) => line && h('li', {}, line))),
     section(s.open.matching ? plural(s.open.matching, 'open alarm') : 'No open alarms',
       h('div', {}, alarmList(s.open, context, s.name, devices)), mutes(s, context),
       h('p', { class: 'buttons' }, s.acts && acts.muteSite(s.name, context), h('a', { href: `#/alerts?${new URLSearchParams({ site: s.name })}` }, 'History'))),
+    h('div', {}, (devices.some(isDoor) || s.listed.matching > devices.length) && doors(s.name)),
     h('div', {}, problems.length > 0 && section('Problems', h('div', { class: 'room' }, h('ul', {}, problems.map((d) => device(d, s.now_ms, true)))))),
     section('Rooms', rooms(s.listed, s.name, s.now_ms)),
     section('Compare', compare.render(devices, context)),

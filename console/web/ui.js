@@ -28,6 +28,7 @@ export function morph(was, now) {
     if (was.data !== now.data) was.data = now.data;
     return;
   }
+  if (was.nodeName === 'DETAILS') now.open = was.open;
   for (const { name } of [...was.attributes]) if (!now.hasAttribute(name)) was.removeAttribute(name);
   for (const { name, value } of now.attributes) if (was.getAttribute(name) !== value) was.setAttribute(name, value);
   for (const name of handlers) if (was[name] !== now[name]) was[name] = now[name];
@@ -128,9 +129,16 @@ export const time = {
   millisecond: dated({ ...second, fractionalSecondDigits: 3 }),
   full: formatter({ ...second, fractionalSecondDigits: 3, day: 'numeric', month: 'short', year: 'numeric', timeZoneName: 'short' }),
   day: dated({}),
+  weekday: dated({ weekday: 'long' }),
   date: dated(minute),
   moment: dated(second),
 };
+
+// What a reader should know about the time of an event, if anything.
+export function timeNote({ event_ms, time_ms, arrival_ms = time_ms, time_uncertain }) {
+  if (time_uncertain) return 'The time is uncertain';
+  return arrival_ms - event_ms > 600_000 ? `Reported ${duration(arrival_ms - event_ms)} later` : '';
+}
 
 export const ago = (ms, now) => (ms ? h('span', { title: time.full(ms) }, `${duration(now - ms)} ago`) : unknown);
 

@@ -28,9 +28,33 @@ export const plainCondition = (text) => text.replace(/^(?:decoded\.)?(\w+) (abov
 // What a device measures comes before what its maker adds.
 export const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$|online$|name$|stream$|device$|uptime|f_?cnt$|f_?port$)/.test(v.field);
 
-// The name that a caretaker has given it, else the one from its network server. A door's `name` may be a person's.
+export const isRaw = (v) => /^extra(\.|$)/.test(v.field);
+
+const movements = ['opened', 'closed', 'forced', 'held_open'], requests = ['badge', 'exit_button', 'doorbell'];
+const says = (d, words) => d.values.some((v) => v.field === 'event' && words.includes(v.value));
+export const hasContact = (d) =>
+  says(d, movements) || d.values.some((v) => v.field === 'open' && typeof v.value === 'boolean');
+export const isDoor = (d) => d.topic === 'doors' || hasContact(d) || says(d, requests);
+
+const ofOneEntry = ['person', 'person_name', 'card', 'reader', 'reason', 'method', 'result', 'direction', 'name',
+  'auth_id', 'code_id'];
+
+// The values that describe a device as it is now. Who came last is no state of a door: beside "forced", that name
+// would accuse the wrong person. A maker's own field may hold a name too, so a door shows only texts that we know.
+export function presentValues(d) {
+  if (!isDoor(d)) return d.values;
+  const newest = (field) => d.values.filter((v) => v.field === field).sort((a, b) => a.event_ms - b.event_ms).at(-1);
+  const entries = d.values.filter((v) => v.field === 'event' && v.value === 'badge');
+  const isState = (v) => chartable(v.value) && v.field !== 'open' && !isRaw(v) && !ofOneEntry.includes(v.field)
+    && (typeof v.value === 'boolean' || fieldOf(v.field).unit || !entries.some((entry) => entry.key === v.key));
+  return [...['open', 'event', 'state'].map(newest).filter(Boolean), ...d.values.filter(isState)];
+}
+
+// The name that a caretaker has given it, else the one from its network server or UniFi console. Another maker's `name`
+// may be a person's.
+const namesItself = (v) => ['dev_eui', 'extra.event_object_id'].includes(v.field) || v.field.startsWith('decoded.');
 export const deviceTitle = (d) => d.given_name
-  || (d.values.some((v) => v.field === 'dev_eui' || v.field.startsWith('decoded.')) && d.values.find((v) => v.field === 'name')?.text) || d.name;
+  || (d.values.some(namesItself) && d.values.findLast((v) => v.field === 'name')?.text) || d.name;
 
 export const chartable = (value) => typeof value === 'number' || typeof value === 'boolean';
 

@@ -6,14 +6,29 @@
 #include <cctype>
 
 namespace edgelog::ops {
+namespace {
 
-TimeText times_in_zone(const std::string& zone, const std::string& format) {
+bool load_zone(const std::string& zone, cctz::time_zone& loaded) {
   // cctz would take other text for the path of a file.
   const auto allowed = [](unsigned char c) { return std::isalnum(c) || c == '/' || c == '_' || c == '-' || c == '+'; };
+  return !zone.empty() && zone.size() < 64 && zone[0] != '/' && std::ranges::all_of(zone, allowed) &&
+         cctz::load_time_zone(zone, &loaded);
+}
+
+}  // namespace
+
+MinuteOfDay minutes_in_zone(const std::string& zone) {
   cctz::time_zone loaded;
-  if (zone.empty() || zone.size() >= 64 || zone[0] == '/' || !std::ranges::all_of(zone, allowed) ||
-      !cctz::load_time_zone(zone, &loaded))
-    return {};
+  if (!load_zone(zone, loaded)) return {};
+  return [loaded](std::int64_t ms) {
+    const cctz::civil_second local = cctz::convert(std::chrono::sys_seconds(std::chrono::seconds(ms / 1000)), loaded);
+    return local.hour() * 60 + local.minute();
+  };
+}
+
+TimeText times_in_zone(const std::string& zone, const std::string& format) {
+  cctz::time_zone loaded;
+  if (!load_zone(zone, loaded)) return {};
   return [loaded, format](std::int64_t ms) {
     return cctz::format(format, std::chrono::sys_time<std::chrono::milliseconds>(std::chrono::milliseconds(ms)),
                         loaded);

@@ -308,7 +308,8 @@ void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Ev
   if (earlier != readings.end() && !Object::parse(reader, *event.value).value("event").raw.empty())
     std::erase_if(readings, [time_ms = earlier->time_ms](const Reading& one) { return one.time_ms == time_ms; });
   reader.clear(event.value->size(), 1);
-  add_object_readings(readings, reader, *event.value, {.topic = topic, .time_ms = event.time_ms});
+  add_object_readings(readings, reader, *event.value,
+                      {.topic = topic, .time_ms = event.time_ms, .happened = when_happened(event)});
 }
 
 void add_key_readings(DeviceRow& row, const std::string& key, std::vector<Reading> readings) {
@@ -365,6 +366,8 @@ void describe(Document& out, const DeviceRow& row) {
     out.put("field", reading.field);
     out.put("topic", reading.topic);
     out.put("time_ms", reading.time_ms);
+    out.put("event_ms", reading.happened.at_ms);
+    if (reading.happened.uncertain) out.put("time_uncertain", true);
   });
 }
 

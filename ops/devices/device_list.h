@@ -4,6 +4,7 @@
 
 #include "ops/devices/registry.h"
 #include "ops/model/document.h"
+#include "ops/model/happened.h"
 #include "ops/model/listing.h"
 #include "ops/model/scope.h"
 
@@ -21,6 +22,9 @@ struct Reading {
   std::string text;  // a string without its quotes; anything else as the device wrote it
   std::int64_t time_ms = 0;
   std::string key = {}, field = {};  // of its event; `name` also tells apart the keys of one device
+  Happened happened = {};
+
+  json::Field as_field() const { return {field, {kind, text, text}}; }
 };
 
 struct DeviceAlarm {

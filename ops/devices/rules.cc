@@ -7,6 +7,7 @@
 #include "common/base/hash.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "ops/devices/door_event.h"
 #include "ops/devices/flags.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
@@ -15,10 +16,9 @@
 namespace edgelog::ops {
 namespace {
 
-constexpr std::string_view test_names[] = {"when", "above", "below"};
+constexpr std::string_view test_names[] = {"when", "above", "below", "entry"};
 constexpr std::size_t devices_bytes_max = 512, rule_text_bytes_max = 128, rule_words_max = 32, rule_topics_max = 1000;
 
-std::string_view test_name(const DeviceRule& rule) { return test_names[static_cast<std::size_t>(rule.test)]; }
 bool is_pattern(const DeviceRule& rule) { return rule.devices.find('*') != std::string::npos; }
 json::Value typed_value(std::string_view text) { return {json::Kind::string, text, text}; }
 
@@ -75,6 +75,7 @@ DeviceRule decode_rule(const Object& told) {
   rule.alarm = told.text("alarm");
   rule.by = told.text("by");
   rule.site = told.text("site");
+  rule.zone = told.text("zone");
   for (const json::Value& topic : told.array("topics", rule_topics_max)) rule.topics.emplace_back(topic.text);
   return rule;
 }
@@ -89,6 +90,14 @@ bool is_short_text(std::string_view text, std::size_t bytes_max = rule_text_byte
 }
 
 }  // namespace
+
+std::string_view DeviceRule::test_name() const { return test_names[static_cast<std::size_t>(test)]; }
+
+bool DeviceRule::can_follow(const json::Field& latest) const {
+  const DoorEvent event = read_door_event({&latest, 1});
+  if (test == Test::entry) return event.proves_door();
+  return event.open || event.kind == DoorEvent::Kind::forced || event.kind == DoorEvent::Kind::held_open;
+}
 
 bool DeviceRule::covers(std::string_view key) const {
   for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
@@ -124,14 +133,18 @@ DeviceRule::Verdict DeviceRule::judge(const json::Value& value) const {
 
 std::string DeviceRule::title() const {
   if (const AlarmKind* kind = find_alarm_kind(alarm)) return std::string(kind->title);
-  if (test != Test::when) return fmt::format("{} {} {}", field, test_name(*this), limit);
+  if (test == Test::entry) return "Entry " + hours().phrase();
+  if (is_open_too_long()) return "Open for more than " + duration_text(for_ms);
+  if (test != Test::when) return fmt::format("{} {} {}", field, test_name(), limit);
   return fmt::format("{} is {}", field, words.empty() ? "on" : words.front());
 }
 
 std::string DeviceRule::condition() const {
   if (alarm == no_alarm) return field + " is no alarm";
+  if (test == Test::entry) return "any entry " + hours().phrase();
+  if (is_open_too_long()) return "open for more than " + duration_text(for_ms);
   const std::string time = for_ms > 0 ? " for " + duration_text(for_ms) : "";
-  if (test != Test::when) return fmt::format("{} {} {}{}", field, test_name(*this), limit, time);
+  if (test != Test::when) return fmt::format("{} {} {}{}", field, test_name(), limit, time);
   return words.empty() ? fmt::format("{} is on{}", field, time)
                        : fmt::format("{} is {}{}", field, fmt::join(words, " or "), time);
 }
@@ -149,8 +162,11 @@ Status check(const DeviceRule& rule) {
   if (!rule.alarm.empty() && rule.alarm != DeviceRule::no_alarm && !find_alarm_kind(rule.alarm))
     return wrong("--alarm: ", "smoke, gas, carbon_monoxide, water_leak, tamper, duress or none", rule.alarm);
   const bool is_limit = rule.test != DeviceRule::Test::when;
-  if (is_limit && (!is_short_text(rule.limit, 32) || !is_number(typed_value(rule.limit))))
-    return wrong(fmt::format("--{}: ", test_name(rule)), "a number without a unit, such as -15 or 2.5", rule.limit);
+  const bool is_entry = rule.test == DeviceRule::Test::entry;
+  if (is_entry && (!is_short_text(rule.limit) || !Hours::parse(rule.limit)))
+    return wrong("--entry-between: ", "two different times, such as 22:00-06:00", rule.limit);
+  if (is_limit && !is_entry && (!is_short_text(rule.limit, 32) || !is_number(typed_value(rule.limit))))
+    return wrong(fmt::format("--{}: ", rule.test_name()), "a number without a unit, such as -15 or 2.5", rule.limit);
   if (is_limit && !rule.words.empty()) return Error{Code::invalid, "expected either --when or a limit, not both"};
   if (rule.words.size() > rule_words_max || rule.topics.size() > rule_topics_max)
     return Error{Code::invalid, "expected at most 32 values for --when, and 1,000 topics"};
@@ -165,14 +181,14 @@ Status check(const DeviceRule& rule) {
 
 std::string rule_key(const DeviceRule& rule) {
   const std::string identity = document(
-      [&](Document& out) { out.put_texts("", {rule.devices, rule.field, std::string(test_name(rule)), rule.alarm}); });
+      [&](Document& out) { out.put_texts("", {rule.devices, rule.field, std::string(rule.test_name()), rule.alarm}); });
   return fmt::format("{}{}{:016x}", rule_prefix, rule.of_caretaker() ? rule.site + '/' : "", fnv1a(identity));
 }
 
 void describe(Document& out, const DeviceRule& rule) {
   out.put("devices", rule.devices);
   out.put("field", rule.field);
-  out.put("test", test_name(rule));
+  out.put("test", rule.test_name());
   out.put("limit", rule.limit);
   out.put_texts("words", rule.words);
   out.put("for_ms", rule.for_ms);
@@ -180,6 +196,8 @@ void describe(Document& out, const DeviceRule& rule) {
   out.put("by", rule.by);
   out.put("site", rule.site);
   out.put_texts("topics", rule.topics);
+  // A rule's id is a hash of this text, so a further member would end the alarms of all older rules.
+  if (!rule.zone.empty()) out.put("zone", rule.zone);
 }
 
 std::string encode(const DeviceRule& rule) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/json/reader.h"
+#include "ops/devices/hours.h"
 #include "ops/model/document.h"
 #include "ops/model/event.h"
 
@@ -14,7 +15,7 @@ namespace edgelog::ops {
 inline constexpr std::string_view rule_prefix = "/rule/";
 
 struct DeviceRule {
-  enum class Test : std::uint8_t { when, above, below };
+  enum class Test : std::uint8_t { when, above, below, entry };
   enum class Verdict : std::uint8_t {
     alarming,
     near,  // within a limit, but so close that it ends no alarm
@@ -23,11 +24,13 @@ struct DeviceRule {
     unusable
   };
   static constexpr std::string_view no_alarm = "none";
+  // The fields of the two rules for doors. No event has the second: door_entries.h says what an entry is.
+  static constexpr const char *open_field = "open", *entry_field = "entry";
 
   std::string devices;  // SITE/DEVICE, in which * stands for any text. It covers the keys below it too.
   std::string field;    // as `edgelog device list` shows it
   Test test = Test::when;
-  std::string limit = {};               // a number, for above and below
+  std::string limit = {};               // a number, for above and below; Hours, for entry
   std::vector<std::string> words = {};  // the values that raise the alarm; empty: the field is a flag
   std::int64_t for_ms = 0;
   std::string alarm = {};  // the field of an AlarmKind, or no_alarm; empty: the title is made from the test
@@ -35,8 +38,15 @@ struct DeviceRule {
   // Only a caretaker's rule has these. It applies to events of this site in these topics, which may be patterns.
   std::string site = {};
   std::vector<std::string> topics = {};
+  std::string zone = {};  // of its hours, at a site that has no label for its time zone
 
   bool of_caretaker() const { return !site.empty(); }
+  bool is_open_too_long() const { return test == Test::when && field == open_field && words.empty() && alarm.empty(); }
+  bool is_for_doors() const { return test == Test::entry || is_open_too_long(); }
+  // Returns whether a device with this among its latest values sends what a rule for doors needs.
+  bool can_follow(const json::Field& latest) const;
+  Hours hours() const { return Hours::parse(limit).value_or(Hours{}); }
+  std::string_view test_name() const;
   bool covers(std::string_view key) const;
   // The name that `field` has in the events of this key.
   std::string_view field_in(std::string_view key) const;

@@ -77,7 +77,7 @@ Status Scan::read_step(Lane& lane) {
   const Reader::Visit visit = [&](const EventView& event) {
     if (!backwards || read_bytes == 0) reached_ms = event.time_ms;
     read_bytes += 1 + event.key().size() + event.value().size();
-    if (!search_.filter.matches(event)) return true;
+    if (!search_.matches(event)) return true;
     held_bytes += found.emplace_back(copy_event(event, search_.event_bytes_max)).held_bytes;
     for (; backwards && full() && found.size() > 1; found.pop_front()) {
       held_bytes -= found.front().held_bytes;

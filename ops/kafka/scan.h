@@ -18,6 +18,9 @@ struct Search {
   Filter filter;
   bool newest_first = false;
   std::size_t event_bytes_max = SIZE_MAX;
+  std::function<bool(const EventView&)> also = {};  // a further condition, for the events that pass the filter
+
+  bool matches(const EventView& event) const { return filter.matches(event) && (!also || also(event)); }
 };
 
 class Scan {

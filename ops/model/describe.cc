@@ -271,6 +271,7 @@ void describe(Document& out, const Job& job) {
 void describe(Document& out, const Series& series) {
   out.put("field", series.field());
   out.put_texts("fields", {series.fields().begin(), series.fields().end()});
+  out.put("is_state", series.is_state());
   out.put("step_ms", series.step_ms());
   out.put_rows("points", series.buckets(), [&](const auto& point) {
     out.put("at_ms", point.first);
@@ -278,6 +279,9 @@ void describe(Document& out, const Series& series) {
     out.put_json("mean", fmt::format("{}", point.second.mean));
     out.put_json("min", fmt::format("{}", point.second.min));
     out.put_json("max", fmt::format("{}", point.second.max));
+    if (!series.is_state()) return;
+    out.put_json("last", fmt::format("{}", point.second.last));
+    out.put("last_ms", point.second.last_ms);
   });
 }
 

@@ -4,9 +4,11 @@
 
 #include <set>
 
+#include "common/json/repeats.h"
 #include "common/json/writer.h"
 #include "common/text/event_columns.h"
 #include "common/text/iso8601.h"
+#include "ops/model/happened.h"
 #include "ops/model/object.h"
 
 namespace edgelog::ops {
@@ -39,14 +41,17 @@ EventSheet::Cells EventSheet::cells_of(const Event& event, bool adds_columns) {
   const Object object = Object::parse(reader_, *event.value);
   if (!object.valid()) return cells;
   cells.other.clear();
-  for (const json::Field& field : object.fields()) {
+  std::vector<json::Field> members = object.fields();
+  for (const json::Field& earlier : json::take_repeated(members))
+    add_json_member(cells.other, earlier.name, earlier.value.raw);
+  for (const json::Field& field : members) {
     auto column = columns_.find(field.name);
     if (column == columns_.end() && adds_columns && names_.size() < fields_max) {
       column = columns_.emplace(field.name, names_.size()).first;
       names_.emplace_back(field.name);
       cells.fields.emplace_back();
     }
-    if (column != columns_.end() && cells.fields[column->second].raw.empty())
+    if (column != columns_.end())
       cells.fields[column->second] = field.value;
     else
       add_json_member(cells.other, field.name, field.value.raw);
@@ -58,6 +63,7 @@ void EventSheet::learn(const Event& event) {
   if (!cells_of(event, true).other.empty()) has_other_ = true;
   const text::TimeHeaders headers = time_headers_of(event);
   if (!headers.time.empty() || !headers.clock.empty()) has_device_time_ = true;
+  if (when_happened(event).uncertain) has_uncertain_ = true;
 }
 
 void EventSheet::write_header(csv::Writer& out) const {
@@ -66,6 +72,7 @@ void EventSheet::write_header(csv::Writer& out) const {
   all.insert(all.end(), names_.begin(), names_.end());
   if (has_other_) all.emplace_back("other");
   if (has_device_time_) all.insert(all.end(), {"device_time", "edgelog_clock"});
+  if (has_uncertain_) all.emplace_back("time_uncertain");
   std::set<std::string> used;
   for (const std::string& name : all) {
     std::string unique = name;
@@ -101,7 +108,11 @@ Status EventSheet::write_row(const Event& event, csv::Writer& out) {
       out.text(value.kind == json::Kind::null ? "" : value.text);
   }
   if (has_other_) out.text(cells.other);
-  if (has_device_time_) out.text(device_time_text(times.device_time, times_given, options_)).text(times_given.clock);
+  // An open-ended sheet cannot add a column for its first uncertain time.
+  const bool uncertain = when_happened(event).uncertain;
+  const std::string_view clock_state = uncertain && !has_uncertain_ ? "uncertain" : times_given.clock;
+  if (has_device_time_) out.text(device_time_text(times.device_time, times_given, options_)).text(clock_state);
+  if (has_uncertain_) out.text(uncertain ? "true" : "");
   out.end_row();
   return Ok{};
 }

@@ -1,7 +1,9 @@
 #include "ops/model/series.h"
 
+#include "common/json/repeats.h"
 #include "common/text/event_columns.h"
 #include "common/text/numbers.h"
+#include "ops/model/happened.h"
 
 namespace edgelog::ops {
 namespace {
@@ -16,12 +18,8 @@ std::optional<double> number_of(const json::Value& value) {
 }  // namespace
 
 void Series::add(const EventView& event, std::int64_t from_ms, std::int64_t to_ms) {
-  text::TimeHeaders given;
-  record::HeaderReader headers(event.record);
-  for (record::HeaderView header; headers.next(header);)
-    given.note(header.key, as_text(header.value.value_or(Bytes{})));
-  const std::int64_t happened_ms = text::event_times(event.time_ms, given).event_time.value_or(-1);
-  if (happened_ms < 0 || happened_ms < from_ms || happened_ms >= to_ms) return;
+  const std::int64_t happened_ms = when_happened(event).at_ms;
+  if (happened_ms < 0 || !text::is_calendar_time(happened_ms) || happened_ms < from_ms || happened_ms >= to_ms) return;
   add_fields(Object::parse(reader_, event.value()), "", happened_ms);
   while (buckets_.size() > buckets_max) {
     step_ms_ *= 2;
@@ -30,7 +28,9 @@ void Series::add(const EventView& event, std::int64_t from_ms, std::int64_t to_m
 }
 
 void Series::add_fields(const Object& object, const std::string& prefix, std::int64_t time_ms) {
-  for (const json::Field& field : object.fields()) {
+  std::vector<json::Field> members = object.fields();
+  json::take_repeated(members);
+  for (const json::Field& field : members) {
     const std::string name = prefix + std::string(field.name);
     if (name.empty() || name.size() > field_name_max) continue;
     if (field.value.raw.starts_with('{')) add_fields({reader_, field.value.raw}, name + ".", time_ms);
@@ -38,7 +38,9 @@ void Series::add_fields(const Object& object, const std::string& prefix, std::in
     if (!number) continue;
     if (fields_.size() < fields_max) fields_.insert(name);
     if (field_.empty()) field_ = name;
-    if (name == field_) merge(time_ms, {1, *number, *number, *number});
+    if (name != field_) continue;
+    is_state_ = is_state_ || field.value.kind == json::Kind::boolean;
+    merge(time_ms, {1, *number, *number, *number, *number, time_ms});
   }
 }
 
@@ -51,6 +53,9 @@ void Series::merge(std::int64_t time_ms, const Bucket& more) {
   bucket.mean = bucket.mean * (1 - weight) + more.mean * weight;
   bucket.min = std::min(bucket.min, more.min);
   bucket.max = std::max(bucket.max, more.max);
+  if (more.last_ms < bucket.last_ms) return;
+  bucket.last = more.last;
+  bucket.last_ms = more.last_ms;
 }
 
 }  // namespace edgelog::ops

@@ -13,6 +13,8 @@ class Series {
   struct Bucket {
     std::int64_t count = 0;
     double mean = 0, min = 0, max = 0;
+    double last = 0;  // A state keeps this value until the next bucket.
+    std::int64_t last_ms = 0;
   };
 
   // `field`: nested names joined by dots; empty: the first numeric one. True and false count as 1 and 0.
@@ -21,6 +23,8 @@ class Series {
   void add(const EventView& event, std::int64_t from_ms = 0, std::int64_t to_ms = INT64_MAX);
 
   const std::string& field() const { return field_; }
+  // Returns whether the field has been true or false.
+  bool is_state() const { return is_state_; }
   // The numeric fields that were seen.
   const std::set<std::string>& fields() const { return fields_; }
   // By their beginning, a multiple of step_ms(). The step doubles whenever there are too many.
@@ -33,6 +37,7 @@ class Series {
 
   std::string field_;
   std::int64_t step_ms_;
+  bool is_state_ = false;
   std::set<std::string> fields_;
   std::map<std::int64_t, Bucket> buckets_;
   json::Reader reader_;

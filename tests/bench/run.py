@@ -15,6 +15,7 @@
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench tiered               cold reads, latency and start time of a topic whose history is in a bucket
   ./run bench console              the console with 10,000 agents and 1,000 topics
+  ./run bench logbook              a week's logbook of a building with 50,000 door events
   ./run bench viewer               a viewer's lists of 10,000 sites
   ./run bench orders               how long the last wave of a rollout takes to reach 10,000 sites
   ./run bench commands             from a producer to a device: on loopback, over 2G behind a backlog, and at 10,000 sites
@@ -292,7 +293,7 @@ PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'build': 'bench.build_time',
            'connect': 'connect.bench', 'streams': 'streams.bench', 'transactions': 'bench.transactions',
            'orders': 'bench.orders', 'commands': 'bench.commands',
-           'console': 'bench.console_load', 'viewer': 'bench.viewer_load',
+           'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
            'stalls': 'bench.stalls', 'against': 'bench.against',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}
 

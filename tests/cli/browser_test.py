@@ -25,7 +25,8 @@ VIEWS = {  # and a text that shows that it has loaded
 BUILDING = {
     'devices': r'rotterdam-hq/archive\s+Silent', 'devices?show=battery': 'Low, 9 %', 'devices/absent': 'not among the devices',
     'agents/rotterdam-hq': r'archive\s+Silent\s+Temperature [\d.]+ °C', 'devices/rotterdam-hq%2Farchive': r'rhythm[^]*\d values',
-    'devices/rotterdam-hq%2Fgarage-door': r'Person\s+Direction[^]*denied',
+    'devices/rotterdam-hq%2Fgarage-door': r'staff-\d+ was refused entry by card',
+    'devices/rotterdam-hq%2Fgarage-door?tab=table': r'Person\s+Direction[^]*denied',
     'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
     'agents?label=region=west': r'utrecht\s+Region west\s+Muted\s+Trouble\s+input site: <img',
     'agents/utrecht': r'Trouble\s+· History of alerts · Muted until .*\s+input site: <img',
@@ -113,6 +114,8 @@ class Devices(InBrowser):
         self.assertEqual([(row['device'], row['person']) for row in self.downloaded('devices-rotterdam-hq.csv')],
                          [(f"'={MARKUP}?#%", "'=1+1")])
         page.tab_to('td.main a[href*=onerror]')
+        page.shows(f'Person =1.1 asked to enter[^]*Card {2**70}')
+        page.tab_to('.tabs a[href*=table]')
         page.shows(f'1 event, newest first[^]*{2**70}')
         self.assertEqual(page.run('return document.images.length'), 0)
         self.examine('markup')

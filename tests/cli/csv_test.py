@@ -84,7 +84,7 @@ class Csv(unittest.TestCase):
         world.topic('odd', [{'value': b'\x1b[2J\xff'}, {'key': 'a/b'}, {'value': '[1]'}, {'value': '{"f0":1,"f0":2}'},
                             {'value': json.dumps(wide)}])
         self.assertEqual([row['other'] for row in export('odd')],
-                         ['\\x1b[2J\\xff', '(tombstone)', '[1]', '{"f0":2}', '{"f1000":1000,"f1001":1001}'])
+                         ['\\x1b[2J\\xff', '(tombstone)', '[1]', '{"f0":1}', '{"f1000":1000,"f1001":1001}'])
 
     def test_following_takes_its_columns_from_recent_events(self):
         world.topic('followed', [{'value': '{"a":1}'}])

@@ -27,6 +27,8 @@ RULES = {
     '/api/v1/alerts': (OWN, [], 'north'),
     '/api/v1/devices': (OWN, [], 'north/lobby'),
     '/api/v1/devices/csv': (OWN, [], '21.5'),
+    '/api/v1/logbook/*': (OWN, ['north', 'south'], 'lacks_rights'),
+    '/api/v1/logbook-csv/*': (OWN, ['north', 'south'], 'event_time'),
     '/api/v1/commands': (OWN, [], 'commands'),
     '/api/v1/topics': (OWN, [], 'climate'),
     **{f'/api/v1/topics/*{part}': (OWN, ['climate', 'doors', 'edgelog.dead-letters', 'edgelog.fleet', 'edgelog.audit'], text)

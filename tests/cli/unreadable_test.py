@@ -110,6 +110,8 @@ ROUTES = [
     ('alerts?values=1', lambda steps: keys_of_alarms(steps[0]['alerts']), ['ams/hall']),
     ('devices?values=1', lambda steps: values_of_devices(steps[0]['devices']), [True, True]),
     ('devices/csv?site=ams', lambda steps: steps[0]['csv'].count(MARK), 2),
+    ('logbook/ams?', lambda steps: steps[-1]['matching'], EVENTS),
+    ('logbook-csv/ams?', lambda steps: steps[-1]['csv'].count('doorbell'), EVENTS),
     ('commands?key=ams/front', lambda steps: [row['outcome'] for row in steps[0]['commands']], ['expired'] * 3),
 ]
 # These answer from the console's snapshot.
@@ -171,7 +173,7 @@ class Probes(harness.TestCase):
         self.produce('edgelog.outcomes', [{'key': 'ams/front', 'value': json.dumps(outcome | {'offset': n}),
                                            'partition': n % partitions} for n in range(3)])
         hour_ago = now_ms() - 3_600_000
-        self.produce('doors', [event('ams/front', hour_ago + n, n=n, note=MARK) | {'partition': n % partitions}
+        self.produce('doors', [event('ams/front', hour_ago + n, n=n, note=MARK, event='doorbell') | {'partition': n % partitions}
                                for n in range(EVENTS)] + [event('ams/hall', hour_ago, smoke=True, note=MARK)])
         consumer = Consumer({'bootstrap.servers': self.address, 'group.id': 'billing', 'log_level': 0})
         places = [TopicPartition('doors', n, 0) for n in range(partitions)]

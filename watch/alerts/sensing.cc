@@ -92,7 +92,9 @@ void Sensing::read(const EventView& event, const Origin& read_from, const Presen
   const Origin origin = origin_of(event, read_from, sites);
   const Sighting seen{event, origin, now, emit};
   if (named) read_names(seen, rules);
-  for (const Rules::Entry* entry : rules) apply(seen, *entry);
+  for (const Rules::Entry* entry : rules)
+    if (entry->rule.test != DeviceRule::Test::entry) apply(seen, *entry);
+  apply_entry_rules(seen, rules, sites);
 }
 
 // Without room, a detector still raises and ends alarms, as far as one event can tell.

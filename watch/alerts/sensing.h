@@ -7,6 +7,7 @@
 #include <set>
 
 #include "ops/devices/detectors.h"
+#include "ops/devices/door_entries.h"
 #include "ops/devices/flags.h"
 #include "ops/model/alerts.h"
 #include "watch/alerts/journal.h"
@@ -23,6 +24,10 @@ class Sensing {
 
   using Emit = std::function<void(const EventView& cause, const Origin& origin, const Signal& signal)>;
   using Retired = std::function<void(std::string_view key, const Signal& signal)>;
+
+  // Returns an empty function for an unknown zone. Without use_zones(), the hours of rules are those of UTC.
+  using Zones = std::function<MinuteOfDay(const std::string& zone)>;
+  void use_zones(Zones zones) { zones_ = std::move(zones); }
 
   // Takes any record of edgelog.devices: at first all, and later the rules and the devices that are forgotten.
   void load(const EventView& record);
@@ -75,6 +80,8 @@ class Sensing {
   bool has_working(std::string_view key, const AlarmKind& kind) const;
   void withdraw_suspicion_of_channel(std::string_view key);
   void apply(const Sighting& seen, const Rules::Entry& entry);
+  void apply_entry_rules(const Sighting& seen, const RuleMatches& rules, const Presences& sites);
+  int minute_at_site(const Presence* site, const DeviceRule& rule, std::int64_t at_ms) const;
   std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
                                              bool alarming);
   void follow_verdict(const Sighting& seen, Detector& detector, const DeviceRule& rule, DeviceRule::Verdict verdict);
@@ -93,6 +100,8 @@ class Sensing {
   void index(const std::string& key);
 
   DetectorTable table_;
+  DoorEntries entries_;
+  Zones zones_;
   std::set<std::string> changed_, unusable_;  // keys
   std::map<std::string, Wait, std::less<>> waiting_;
   std::set<std::string> stale_;  // the beginnings of the keys whose rules have changed

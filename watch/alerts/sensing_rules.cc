@@ -30,6 +30,14 @@ std::int64_t start_of_wait(const Detector& detector) {
   return std::min(stopwatch.began_arrival_ms, detector.last_ms - stopwatch.held_ms);
 }
 
+// Some controllers say only `opened` and `closed`.
+std::optional<json::Value> door_state_in(const std::vector<json::Field>& fields) {
+  const std::optional<bool> open = read_door_event(fields).open;
+  if (!open) return std::nullopt;
+  const std::string_view word = *open ? "true" : "false";
+  return json::Value{json::Kind::boolean, word, word};
+}
+
 }  // namespace
 
 std::vector<json::Field> Sensing::members_of(const json::Value& nested) {
@@ -57,7 +65,7 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
   using Verdict = DeviceRule::Verdict;
   const DeviceRule& rule = entry.rule;
   const std::string_view key = seen.event.key(), field = rule.field_in(key);
-  const auto value = find_value(fields_, field);
+  const auto value = rule.is_open_too_long() ? door_state_in(fields_) : find_value(fields_, field);
   if (!value) return;
   const Verdict verdict = rule.alarm == DeviceRule::no_alarm ? Verdict::nothing : rule.judge(*value);
   if (verdict != Verdict::alarming && table_.by_key.size() >= DetectorTable::quiet_rule_keys_max &&

@@ -1,0 +1,103 @@
+#include "ops/kafka/logbook_reading.h"
+
+#include "ops/kafka/scan.h"
+#include "ops/kafka/topics.h"
+
+namespace edgelog::ops {
+namespace {
+
+constexpr const char* doors_topic = "doors";
+
+bool is_door_topic(std::string_view topic) { return topic == doors_topic || topic == "locks"; }
+
+DoorEvent door_event_in(const Reading& reading) {
+  const json::Field field = reading.as_field();
+  return read_door_event({&field, 1});
+}
+
+}  // namespace
+
+// A contact may also send its battery or a temperature to a large topic, which is not worth reading.
+void LogbookReading::learn_device(const DeviceRow& device) {
+  for (const std::string& key : device.keys) device_of_key_[key] = device.key();
+  const auto proves_door = [](const Reading& reading) { return door_event_in(reading).proves_door(); };
+  if (std::ranges::none_of(device.sources, is_door_topic, &Source::topic) &&
+      std::ranges::none_of(device.readings, proves_door))
+    return;
+  Logbook::Door& door = book_.door(device.key());
+  door.given_name = device.given.name;
+  door.room = device.given.room;
+  for (const Source& source : device.sources)
+    if (is_door_topic(source.topic)) topics_.insert(source.topic);
+  const Reading* state = nullptr;
+  for (const Reading& reading : device.readings) {
+    const DoorEvent event = door_event_in(reading);
+    if (event.kind != DoorEvent::Kind::none || reading.field == "tamper") topics_.insert(reading.topic);
+    if (event.open && (!state || reading.happened.at_ms >= state->happened.at_ms)) state = &reading;
+  }
+  if (state) learn_state(door, *state, *door_event_in(*state).open);
+}
+
+// A door that has not moved for weeks has no event within reach, but its latest value still holds.
+void LogbookReading::learn_state(Logbook::Door& door, const Reading& latest, bool open) {
+  book_.expect_state(door);
+  if (latest.time_ms < subject_.from_ms - look_back_ms)
+    book_.add(door, {open ? DoorEvent::Kind::opened : DoorEvent::Kind::closed, open}, latest.happened, 0);
+}
+
+Status LogbookReading::plan_topic(Cluster& cluster, const std::string& topic) {
+  const auto since = [&](std::int64_t ms) { return ranges_since(cluster, topic, ms > 0 ? ms : at_start); };
+  auto earlier = since(subject_.from_ms - look_back_ms - device_lead_ms_max);
+  TRY(earlier);
+  auto period = since(subject_.from_ms - device_lead_ms_max);
+  TRY(period);
+  for (std::size_t i = 0; i < std::min(earlier->size(), period->size()); ++i) (*earlier)[i].to = (*period)[i].from;
+  parts_.push_front({topic, std::move(*period)});
+  parts_.push_back({topic, std::move(*earlier), true});
+  return Ok{};
+}
+
+Status LogbookReading::plan(Cluster& cluster, std::span<const DeviceRow> devices, const std::vector<Topic>& readable) {
+  for (const DeviceRow& device : devices) learn_device(device);
+  std::erase_if(topics_, [&](const std::string& topic) { return !cluster.topic(topic); });
+  lacks_rights_ = std::erase_if(topics_, [&](const std::string& topic) { return !find_named(readable, topic); }) > 0;
+  // A door that was forgotten, or is not listed yet, has its events there too.
+  if (find_named(readable, doors_topic) && cluster.topic(doors_topic)) topics_.insert(doors_topic);
+  for (const std::string& topic : topics_) TRY(plan_topic(cluster, topic));
+  return Ok{};
+}
+
+void LogbookReading::add(const Event& event, const std::string& topic) {
+  if (!event.key || !event.value || !is_key_of(subject_.site, *event.key)) return;
+  const auto listed = device_of_key_.find(*event.key);
+  const std::string_view door = listed == device_of_key_.end() ? door_key_of(*event.key) : listed->second;
+  if (!subject_.door.empty() && door != subject_.door) return;
+  if (std::ranges::any_of(subject_.inner_sites, [&](const std::string& site) { return is_key_of(site, door); })) return;
+  fields_.clear();
+  json_.clear(event.value->size(), 1);
+  if (!json_.read(*event.value, fields_)) return;
+  const DoorEvent told = read_door_event(fields_);
+  if (told.proves_door() || is_door_topic(topic) || book_.has_door(door))
+    book_.add(book_.door(door), told, when_happened(event), event.offset);
+}
+
+Status LogbookReading::read_until(Cluster& cluster, Instant deadline) {
+  const Filter filter{subject_.door.empty() ? subject_.site + '/' : subject_.door};
+  for (; !parts_.empty(); parts_.pop_front()) {
+    Part& part = parts_.front();
+    Scan scan(cluster, {part.topic, filter, true}, part.ranges);
+    while (!scan.finished() && !(part.before_period && book_.knows_start())) {
+      if (book_.held_bytes() > bytes_max)
+        return Error{Code::invalid, "This period has too many door events for one logbook. Choose fewer days."};
+      const bool pauses = scan.under_way() && io::boottime_now() > deadline;
+      if (Status read = pauses ? Ok{} : scan.read(); pauses || !read) {
+        part.ranges = scan.remaining();
+        return read;
+      }
+      while (const auto event = scan.take()) add(*event, part.topic);
+    }
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,79 @@
+#include <gmock/gmock.h>
+
+#include "tests/unit/watch/alerts/watchtower.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+// It begins at 08:00 UTC, which is 23:00 in the only zone that it knows.
+class DoorRulesTest : public testing::Test, protected Watchtower {
+ protected:
+  DoorRulesTest() {
+    sites["ams"].labels = std::make_shared<fleet::Labels>(fleet::Labels{{"zone", "West"}});
+    know_zones();
+    set({"*", DeviceRule::entry_field, DeviceRule::Test::entry, "22:00-06:00"});
+  }
+  void know_zones() {
+    alarms->sensing().use_zones([](const std::string& zone) -> MinuteOfDay {
+      if (zone != "West") return {};
+      return [](std::int64_t ms) { return static_cast<int>((ms / 60'000 - 540) % 1440); };
+    });
+  }
+  // Returns how many alarms are open afterwards.
+  std::int64_t say(const std::string& key, const std::string& value) {
+    publish(key, value);
+    turn();
+    return std::ssize(alarm_journal->open_for({"any"}));
+  }
+
+  const std::string let_in = R"({"event":"badge","result":"granted","person_name":"Cleaner"})";
+};
+
+TEST_F(DoorRulesTest, ACardAndItsOpeningAreOneEntryWhichNamesNobody) {
+  EXPECT_EQ(say("ams/front/access", let_in), 1);
+  EXPECT_EQ(say("ams/front", R"({"event":"opened"})"), 1);
+  EXPECT_THAT(titles(), testing::ElementsAre(testing::HasSubstr("Entry between 22:00 and 06:00 at ams/front")));
+  for (const auto& record : records) EXPECT_THAT(record.second, testing::Not(testing::HasSubstr("Cleaner")));
+  restart();
+  know_zones();
+  pass(60'000);
+  EXPECT_EQ(titles().size(), 1U);
+}
+
+TEST_F(DoorRulesTest, LeavingAndARefusalAreNoEntriesButAKeyIs) {
+  say("ams/front/button", R"({"event":"exit_button"})");
+  say("ams/front", R"({"open":true})");
+  pass(60'000);
+  say("ams/front", R"({"open":true,"battery_percent":80})");
+  say("ams/front", R"({"open":false})");
+  say("ams/side/access", R"({"event":"badge","result":"granted","direction":"out"})");
+  EXPECT_EQ(say("ams/front/access", R"({"event":"badge","result":"denied"})"), 0);
+  EXPECT_EQ(say("ams/front", R"({"open":true})"), 1);
+}
+
+TEST_F(DoorRulesTest, TheHoursAreThoseOfTheSiteAndOfTheEvent) {
+  EXPECT_EQ(say("rtm/front", let_in), 0);
+  device_ms = now_ms - 6 * 3'600'000LL;
+  EXPECT_EQ(say("ams/front", let_in), 0);
+  EXPECT_EQ(say("rtm/front", let_in), 1);
+  device_ms.reset();
+  set({.devices = "rtm/side",
+       .field = DeviceRule::entry_field,
+       .test = DeviceRule::Test::entry,
+       .limit = "22:30-23:30",
+       .zone = "West"});
+  EXPECT_EQ(say("rtm/side", let_in), 2);
+}
+
+TEST_F(DoorRulesTest, ADoorThatOnlySaysOpenedCanBeOpenTooLong) {
+  set({.devices = "rtm/front", .field = DeviceRule::open_field, .for_ms = 600'000});
+  say("rtm/front", R"({"event":"opened"})");
+  pass(590'000);
+  EXPECT_THAT(titles(), testing::IsEmpty());
+  pass(30'000);
+  EXPECT_THAT(titles(), testing::ElementsAre(testing::HasSubstr("Open for more than 10 min at rtm/front")));
+  EXPECT_EQ(say("rtm/front", R"({"event":"closed"})"), 0);
+}
+
+}  // namespace
+}  // namespace edgelog::ops::watch
