@@ -7,7 +7,8 @@ const minute = 60_000;
 const muteTimes = [[15, '15 minutes'], [60, '1 hour'], [240, '4 hours'], [1440, '24 hours']].map(([n, text]) => [n * minute, text]);
 const waitTimes = [[0, 'At once'], [10, 'After 10 minutes'], [30, 'After 30 minutes'], [120, 'After 2 hours']].map(([n, text]) => [n * minute, text]);
 
-export const input = (title, props) => h('label', {}, h('span', {}, title), h('input', { autocomplete: 'off', ...props }));
+export const input = (title, props) =>
+  h('label', {}, h('span', {}, title), h('input', { autocomplete: 'off', ...props }));
 export const select = (title, name, options, chosen) => h('label', {}, h('span', {}, title),
   h('select', { name }, options.map(([value, text]) => h('option', { value, selected: value === chosen }, text))));
 
@@ -45,7 +46,8 @@ function announce(text) {
   announcement = setTimeout(() => (done.textContent = ''), 8000);
 }
 
-export const button = (text, form, context, kind = '') => h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
+export const button = (text, form, context, kind = '') =>
+  h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
 
 export const acknowledge = (alarm, context) => button('Acknowledge', () => ({
   title: `Acknowledge “${plainCondition(alarm.title)}”`, text: 'This ends the alarm. Everybody who gets its messages sees your name and your note.',

@@ -65,6 +65,7 @@ export function render(data, context) {
       menu('period', 'Period', periods, query.period ?? '30', (value) => set({ period: value, cursor: '' }))),
     h('p', { class: 'pages' }, s.running ? 'Searching' : [button('Refresh', () => ((search = null), reload())),
       s.next !== null && button('Older', () => set({ cursor: s.next }, { push: true }))]),
-    table({ caption: 'Audit trail', columns, rows, key: (e) => `${e.writer} ${e.id}`, empty: s.running ? 'Nothing yet.' : 'No matching entries.' }),
+    table({ caption: 'Audit trail', columns, rows, key: (e) => `${e.writer} ${e.id}`,
+      empty: s.running ? 'Nothing yet.' : 'No matching entries.' }),
     commands('edgelog audit --from 30d --csv > audit.csv'));
 }

@@ -26,10 +26,13 @@ function timeTicks(begin, span) {
 }
 
 // The policy of the page allows no style attribute, so the labels are the text of a drawing.
-export const timeAxis = (begin, span) => h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(([ms, text]) => {
-  const share = (ms - begin) / span;
-  return h('text', { x: `${(100 * share).toFixed(2)}%`, y: 14, 'text-anchor': share < 0.04 ? 'start' : share > 0.96 ? 'end' : 'middle' }, text);
-}));
+export function timeAxis(begin, span) {
+  const mark = ([ms, text]) => {
+    const share = (ms - begin) / span, anchor = share < 0.04 ? 'start' : share > 0.96 ? 'end' : 'middle';
+    return h('text', { x: `${(100 * share).toFixed(2)}%`, y: 14, 'text-anchor': anchor }, text);
+  };
+  return h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(mark));
+}
 
 // Splits the points where many are missing, so that no line is drawn across an outage.
 function runs(points) {
@@ -80,7 +83,8 @@ function figure({ label, points, unit, redraw, draw, caption, reach = [], words 
   return h('figure', { class: 'chart' },
     h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, caption(shown), ` at ${at(shown.at_ms)}`),
     h('div', { class: 'frame' },
-      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, tick(value), unit.startsWith('/') ? '' : ' ', unit))),
+      h('div', { class: 'scale', 'aria-hidden': 'true' },
+        scale.map((value) => h('span', {}, tick(value), unit.startsWith('/') ? '' : ' ', unit))),
       h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': `${label}. Use the arrow keys to read values.`,
         onpointermove, onkeydown, onpointerleave: () => select(undefined), onblur: () => selections.delete(label) },
       h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },

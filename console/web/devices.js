@@ -31,7 +31,8 @@ const isAlarmEvent = (v) => v.field === 'event' && ['forced', 'held_open', 'dure
 
 // The value that has raised one of the device's open alarms.
 export const alarming = (d, v) => (v.value === true && alarmFields.includes(v.field))
-  || (d.alarms.length > 0 && (isAlarmEvent(v) || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
+  || (d.alarms.length > 0 && (isAlarmEvent(v)
+    || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
 const ordered = (d, values = presentValues(d)) =>
   values.toSorted((a, b) => alarming(d, b) - alarming(d, a) || isMinor(a) - isMinor(b));
 
@@ -44,13 +45,20 @@ function reading(d, v) {
 }
 
 function readings(d) {
-  const main = ordered(d).filter((v) => alarming(d, v) || !isMinor(v)), first = (main.length ? main : ordered(d)).slice(0, valuesMax);
+  const main = ordered(d).filter((v) => alarming(d, v) || !isMinor(v));
+  const first = (main.length ? main : ordered(d)).slice(0, valuesMax);
   return first.length > 0 && h('ul', { class: 'readings' }, first.map((v) => reading(d, v)));
+}
+
+function nameCell(d, ofOneSite) {
+  const key = ofOneSite ? d.name : d.key, named = deviceTitle(d) !== d.name;
+  const more = [d.room, named && key].filter(Boolean).join(' · ');
+  return [link('devices', d.key, named ? deviceTitle(d) : key), more && h('span', { class: 'muted' }, ' ', more)];
 }
 
 const filters = { all: 'All', attention: 'Problems', silent: 'Silent', battery: 'Low battery', detectors: 'Detectors', learning: 'Learning', site_silent: 'Site silent', site_away: 'Site away' };
 const columns = (now, ofOneSite) => [
-  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => [link('devices', d.key, ofOneSite || d.given_name ? deviceTitle(d) : d.key), (d.given_name || d.room) && h('span', { class: 'muted' }, ' ', [d.room, d.given_name && (ofOneSite ? d.name : d.key)].filter(Boolean).join(' · '))] },
+  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => nameCell(d, ofOneSite) },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
   { name: 'Latest values', narrow: 'wide', cell: readings },
   { id: 'battery', name: 'Battery', num: true, sort: true, ascending: true, cell: battery },
@@ -103,7 +111,8 @@ export async function load(route, api) {
   const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
   const query = tab === 'chart' ? { ...route.query, field: value && [undefined, value.name].includes(route.query.field) ? value.field : route.query.field } : route.query;
-  const loading = tab === 'commands' ? sent.load(api, device.key) : tabs.get(tab)[1].load({ name: topic, query }, part, key);
+  const loading = tab === 'commands' ? sent.load(api, device.key)
+    : tabs.get(tab)[1].load({ name: topic, query }, part, key);
   const loaded = await loading.catch(failed);
   const chosen_field = route.query.field ?? value?.name;
   return { ...data, ...loaded, device, tab, name: topic, device_topics: topics, chosen_field,
@@ -121,7 +130,14 @@ function rawFields(d) {
 }
 
 const tilesMax = 12;
-const tiles = (d) => ordered(d).filter((v) => alarming(d, v) || !isMinor(v)).slice(0, tilesMax);
+const isInLogbook = (d, v) => isDoor(d) && ['open', 'event'].includes(v.field);
+const tiles = (d) => ordered(d).filter((v) => !isInLogbook(d, v) && (alarming(d, v) || !isMinor(v))).slice(0, tilesMax);
+
+function position(d) {
+  const open = presentValues(d).find((v) => v.field === 'open' && typeof v.value === 'boolean');
+  const when = open?.time_uncertain ? 'at an uncertain time' : `on ${time.date(open?.event_ms)}`;
+  return open && ['Reported ', h('b', {}, open.value ? 'open' : 'closed'), ` ${when}`];
+}
 
 function details(data, context) {
   const d = data.device, tab = ([id, [name]]) => Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
@@ -130,10 +146,11 @@ function details(data, context) {
     h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', link('sites', d.site), d.room && ` / ${d.room}`),
     h('h1', {}, deviceTitle(d)),
     h('p', { class: 'lead' }, (d.state !== 'learning' || d.alarms.length > 0) && state(d), d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
+    h('p', { class: 'lead' }, position(d)),
     h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, tiles(d).map((v) => reading(d, v)),
       battery(d) && h('li', {}, h('span', { class: 'muted' }, 'Battery'), ' ', battery(d))),
-    h('p', { class: 'buttons' }, data.acts && [acts.name(d, data.rooms, context), isDoor(d) && doorRules(d, context),
-      acts.limit(d, context), acts.muteDevice(d, context)]),
+    h('p', { class: 'buttons compact' }, data.acts && [acts.name(d, data.rooms, context),
+      isDoor(d) && doorRules(d, context), acts.limit(d, context), acts.muteDevice(d, context)]),
     limitList(data, context),
     h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].filter(([id]) => offered[id] ?? true).map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),

@@ -9,7 +9,7 @@ export function doorBar({ from_ms, to_ms, spans, openings }) {
   const box = (one) => `M${x(one.from_ms)} 0H${x(one.to_ms)}V1H${x(one.from_ms)}Z`;
   const boxes = (kind, some) => h('path', { class: kind, d: some.map(box).join('') });
   const open = spans.filter((one) => one.open_ms !== null), unknown = spans.filter((one) => one.open_ms === null);
-  const total = `${plural(openings, 'time')}, ${duration(open.reduce((sum, one) => sum + one.open_ms, 0))} in all`;
+  const total = `${plural(openings, 'time')}, ${duration(open.reduce((sum, one) => sum + one.open_ms, 0))}`;
   const legend = (kind, text) => h('span', { class: 'legend' }, h('i', { class: kind }), text);
   return h('figure', { class: 'door-bar' },
     h('figcaption', {}, legend('is-open', openings ? `Open ${total}` : 'Open'), legend('is-closed', 'Closed'),

@@ -68,7 +68,8 @@ function remarks(row) {
   const who = [['', row.person_name], ['Person ', !row.person_name && row.person], ['Card ', row.card]]
     .filter(([, text]) => text).slice(row.event === 'badge' ? 1 : 0).map((parts) => parts.join(''));
   const closing = time.day(row.closed_ms) === time.day(row.event_ms) ? time.second : time.moment;
-  return [...who, row.closed_ms && `Closed at ${closing(row.closed_ms)}`, timeNote(row)].filter(Boolean).join(' · ');
+  const note = (row.time_uncertain || !['opened', 'closed'].includes(row.event)) && timeNote(row);
+  return [...who, row.closed_ms && `Closed at ${closing(row.closed_ms)}`, note].filter(Boolean).join(' · ');
 }
 
 function line(row, withDoor, query) {
@@ -137,7 +138,8 @@ export function render({ book: b }, context) {
     answer && [
       h('p', { class: 'pages' }, h('span', { class: 'steps' }, summary(b, context)),
         download(`logbook-${filter.key ?? b.site}-${filter.show}`, fetchSheet(b), context.redraw)),
-      h('div', { class: 'days' }, days(answer.rows, !filter.key, context.route.query)),
-      h('p', { class: 'empty' }, emptyText(b)),
-      answer.bar && !answer.next && doorBar(answer.bar)]);
+      h('div', {},
+        h('div', { class: 'days' }, days(answer.rows, !filter.key, context.route.query)),
+        h('p', { class: 'empty' }, emptyText(b)),
+        answer.bar && !answer.next && doorBar(answer.bar))]);
 }

@@ -18,7 +18,7 @@ ANSWERS = {
     'Who entered or was refused?': r'Visitor 1 was refused entry with a PIN\s+Gym[^]*17:05:00\s+Staff Two was let in',
     'Which door stood open?': r'10:30:02\s+The door stood open for 1 h 35 min\s+Closed at 12:05:02.*\s+Back door, Yard',
     'Which door was forced?': r'^(?![^]*Staff)[^]*23:48:00\s+The door was forced open\s+Reported .* later\s+Back door',
-    'What happened at night?': r'^(?![^]*Staff)[^]*forced open[^]*0[23]:13:00\s+Cleaner was let in by card'}
+    'What happened at night?': r'^(?![^]*Staff)[^]*forced open[^]*03:13:00\s+Cleaner was let in by card'}
 
 
 class Visitor(Browser):
@@ -64,6 +64,7 @@ def page():
             school.name(f'school/t{n}', 'Thermostat', room)
         visitor = Visitor(estate.folder / 'profile')
         visitor.driver.execute_cdp_cmd('Emulation.setTimezoneOverride', {'timezoneId': 'Pacific/Auckland'})
+        visitor.driver.execute_cdp_cmd('Emulation.setScrollbarsHidden', {'hidden': True})
         yield visitor
         visitor.driver.quit()
 
@@ -92,9 +93,10 @@ def test_chosen_days_limit_the_answer_and_its_download(page):
 @pytest.mark.parametrize('width', WIDTHS)
 def test_a_forced_door_names_nobody_outside_their_own_entry(page, width):
     page.open_device(BACK, f'period=dates&since={DAY}&until={DAY}', width=width)
-    page.shows(r'Door forced[^]*forced open[^]*17:05:00\s+Staff Two was let in[^]*Open 3 times, 1 h 36 min in all')
+    page.shows(r'Door forced[^]*forced open[^]*17:05:00\s+Staff Two was let in[^]*Open 3 times, 1 h 36 min')
     text = page.run('return document.body.innerText')
     assert (text.count('Staff Two'), text.count('192.0.2.4'), page.each('.readings .critical', '1')) == (1, 0, [])
+    assert page.each('.days li', 'one.getBoundingClientRect().bottom < innerHeight')[0]
     page.examine('door')
 
 

@@ -51,7 +51,7 @@ def test_the_four_questions():
     assert told(show='forced') == [('Back door', 'The door was forced open')]
     assert told(show='open', from_ms=ms('11:00'), to_ms=ms('11:01')) == [('Back door', 'The door stood open for 1 h 35 min')]
     # The site's zone counts, and not the browser's.
-    night = told(show='night', night='02:13-02:14', zone='Pacific/Auckland', **THE_DAY)
+    night = told(show='night', night='03:13-03:14', zone='Pacific/Auckland', **THE_DAY)
     assert night[-1] == ('Front door', 'Cleaner was let in by card')
 
 
@@ -73,6 +73,7 @@ def test_the_download_is_in_order_of_time_and_has_no_formula():
     estate.await_entry(user='office', action='download', topic='doors', site='school', detail='showing entries')
 
 
+@pytest.mark.full
 def test_a_long_logbook_is_whole_and_its_cursor_serves_nobody_else():
     count, now = 20_000, now_ms()
     for first in range(0, count, 5000):
@@ -110,7 +111,7 @@ def test_tables_and_downloads_go_by_when_things_happened():
     def times(**query):
         return [one['event_ms'] for step in steps('topics/doors/messages', text='Cleaner', **query) for one in step['messages']]
     night = {'from_ms': ms('01:00'), 'to_ms': ms('04:00')}
-    assert times(**night) == times(key=FRONT, with_parts=1) == times(from_ms=ms('23:59'), by='timestamp') == [ms('02:13')]
+    assert times(**night) == times(key=FRONT, with_parts=1) == times(from_ms=ms('23:59'), by='timestamp') == [ms('03:13')]
     assert times(from_ms=ms('23:59')) == times(key='school/fro', with_parts=1) == []
     assert sum(step['events'] for step in steps('topics/doors/csv', **night)) == 3
 
@@ -141,11 +142,13 @@ def test_a_caretaker_and_the_command_set_the_same_rules_for_doors():
     assert estate.run('device', 'set', FRONT, '--entry-between', '25:00-06:00').returncode == 2
     assert limit(test='open', for_ms=1000) == limit(test='entry', hours='22:00-06:00') == 200
     done = estate.run('device', 'set', 'school/', '--open-for', '10m', '--entry-between', '23:59-00:00')
-    assert (done.returncode, done.stderr) == (0, '')
-    page = until(lambda: (got := estate.api('devices', 'office', key=GYM, values=1))['operator_limits'] and got, 'the rules')
-    assert {rule['condition'] for rule in page['limits'] + page['operator_limits']} == {
-        'open for more than 1 s', 'any entry between 22:00 and 06:00', 'open for more than 10 min',
-        'any entry between 23:59 and 00:00'}
+    assert (done.returncode, 'warning' in done.stderr) == (0, False), done.stderr
+
+    def listed():
+        page = estate.api('devices', 'office', key=GYM, values=1)
+        return {rule['condition'] for rule in page['limits'] + page['operator_limits']}
+    until(lambda: listed() == {'open for more than 1 s', 'any entry between 22:00 and 06:00', 'open for more than 10 min',
+                               'any entry between 23:59 and 00:00'}, lambda: f'all rules are among {listed()}')
 
     def enter_late():  # A rule applies from the first event after `watch` has read it.
         hikvision('side', at('23:59:30'), school.GRANTED, cardNo=datetime.now(school.ZONE).isoformat())

@@ -56,7 +56,7 @@ def play_a_day():
     enter('front', '07:41', 'Staff One', '0084101')
     enter('front', '08:02', f'={MARKUP}', '0084666')
     hikvision('front', at('09:15'), DENIED, cardNo='4E123456')
-    enter('front', '02:13', 'Cleaner', '0084900')  # out of order
+    enter('front', '03:13', 'Cleaner', '0084900')  # out of order
     enter('back', '10:30', 'Kitchen supplier', '0084300', seconds=95 * 60)
     enter('back', '17:05', 'Staff Two', '0084677')
     hikvision('back', at('23:48'), FORCED)
@@ -115,5 +115,5 @@ def opened(bin_dir, log='cloud-broker'):
         name(BACK, 'Back door', 'Yard')
         until(lambda: estate.api('sites/school', 'office').get('zone'), 'the school has its zone')
         until(lambda: logbook()['matching'] == 22, lambda: f'all events arrive: {logbook()}')
-        until(lambda: estate.api('devices', 'office', key=GYM)['devices'], 'the last door is listed')
+        until(lambda: '"open"' in json.dumps(estate.api('devices', 'office', key=GYM, values=1)), 'the last contact is listed')
         yield
