@@ -1,7 +1,5 @@
 """The demo's books: what its devices made, held against what any consumer finds in the log."""
 import collections
-import json
-import statistics
 import threading
 import time
 from dataclasses import dataclass
@@ -32,11 +30,12 @@ class Account:
 class Reader(threading.Thread):
     """Follows the event topics as any consumer does, and keeps the account: which device's number came how often."""
 
-    def __init__(self, kafka, topics, results):
+    def __init__(self, kafka, topics):
         super().__init__(daemon=True)
-        self.kafka, self.topics, self.results = kafka, topics, results
+        self.kafka, self.topics = kafka, topics
         self.count = collections.Counter()      # (key, boot, number) -> times
-        self.ages, self.inside, self.alarms, self.gaps = [], {}, 0, 0
+        self.delays = collections.deque(maxlen=1_000_000)  # (topic, when it was made, seconds until it was read)
+        self.samples, self.gaps = {}, 0         # topic -> (key, value) of its first event; of doors, the first entry
         self.stopping, self.lock = threading.Event(), threading.Lock()
 
     def run(self):
@@ -44,12 +43,12 @@ class Reader(threading.Thread):
         consumer = Consumer({'bootstrap.servers': self.kafka, 'group.id': 'demo', 'enable.auto.commit': False,
                              'reconnect.backoff.max.ms': 1000, 'log_level': 0})
         assigned = []
-        for topic in (*self.topics, *self.results, 'edgelog.gaps'):
+        for topic in (*self.topics, 'edgelog.gaps'):
             listed = consumer.list_topics(topic, 30).topics[topic]
             assigned += [TopicPartition(topic, partition, 0) for partition in listed.partitions]
         consumer.assign(assigned)
         while not self.stopping.is_set():
-            for message in consumer.consume(2_000, 0.2):
+            for message in consumer.consume(2_000, 0.01):
                 if not message.error():
                     with self.lock:
                         self.take(message)
@@ -61,11 +60,10 @@ class Reader(threading.Thread):
             return
         if message.topic() in self.topics:
             self.count[message.key(), headers.get('edgelog.boot'), headers.get('edgelog.number')] += 1
-            self.ages.append(time.time() * 1000 - message.timestamp()[1])
-        elif message.topic() == 'building':
-            self.inside[message.key()] = json.loads(message.value())['inside']
-        elif message.topic() == 'alarms':
-            self.alarms += json.loads(message.value())['hot']
+            made = message.timestamp()[1] / 1000
+            self.delays.append((message.topic(), made, time.time() - made))
+            if message.topic() != 'doors' or all(word in message.value() for word in (b'"granted"', b'"in"')):
+                self.samples.setdefault(message.topic(), (message.key(), message.value()))
         else:
             self.gaps += 1
 
@@ -73,7 +71,7 @@ class Reader(threading.Thread):
         with self.lock:
             return sum(self.count.values()), len(self.count)
 
-    def latency(self):
+    def delays_of(self, topics, begin, end):
+        """Of the events that were made between these two times."""
         with self.lock:
-            ages, self.ages = sorted(self.ages), []
-        return (statistics.median(ages), ages[int(len(ages) * 0.99)]) if ages else None
+            return [delay for topic, made, delay in self.delays if topic in topics and begin <= made <= end]

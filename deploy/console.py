@@ -25,11 +25,12 @@ class Console:
 
 class Watch:
     def __init__(self, bin_dir: Path, brokers: str, port: int, logs: Path, *, workers: Sequence[str] = (),
-                 flags: Sequence[str | Path] = ()) -> None:
+                 flags: Sequence[str | Path] = (), links: bool = True) -> None:
+        """With `links`, its alerts lead to the console of the same stack."""
         self.port, self.url = port, f'http://127.0.0.1:{port}'
         self.process = Process('watch', [
             bin_dir / 'edgelog', 'watch', '--brokers', brokers, '--admin', f'127.0.0.1:{port}',
-            '--console-url', f'http://127.0.0.1:{port - WATCH_PORT + CONSOLE_PORT}',
+            *(['--console-url', f'http://127.0.0.1:{port - WATCH_PORT + CONSOLE_PORT}'] if links else []),
             *(['--workers', ','.join(workers)] if workers else []), *flags], logs / 'watch.log')
 
     def start(self, seconds: float = 60) -> None:

@@ -5,10 +5,10 @@ Each site has devices, an agent that they connect to, and a Mosquitto behind it.
 cluster of three brokers, and SQL queries and two services that derive new topics. The devices of house-1 keep each event
 until the agent confirms it. Those of house-2 and house-3 are as most devices: they send an event until MQTT
 acknowledges it, and never again. The demo cuts the link of house-2, then kills with -9 and restarts: the gateway, the
-broker that leads a topic, and the agent of house-3. It also sends a setpoint to a radiator in house-1. Watch it in the
-console, whose address it prints.
-The last line counts: sent N, received N, lost 0, duplicated 0. It leaves nothing behind.
-The first run compiles for some minutes, and its devices send until everything is built. Later runs take under 3 minutes.
+broker that leads a topic, and the agent of house-3. Then it raises a smoke alarm, sends a setpoint to a radiator and
+answers a question in SQL. Its account reads: sent N, received N, lost 0, duplicated 0. On a terminal, the console then
+stays open until Enter or for five minutes. It leaves nothing behind.
+The first run compiles for some minutes. Later runs take under 3 minutes.
 
 Exit code 0: nothing was lost or duplicated; 1: something was, or a program could not be started; 130: stopped by Ctrl-C
 or SIGTERM before the events were counted.
@@ -19,8 +19,10 @@ or SIGTERM before the events were counted.
 """
 import argparse
 import collections
+import contextlib
 import json
 import os
+import statistics
 import subprocess
 import sys
 import time
@@ -30,6 +32,8 @@ import base_port
 import foreground
 from account import Account, Reader
 from brokers import Brokers
+from demo_faults import Fault
+from demo_screen import Screen
 from demo_setpoint import Setpoint
 from demo_tools import PORT_OFFSETS, Tools
 from flags import BROKERS, number, words
@@ -39,10 +43,9 @@ from sites import Site
 
 SITES = ['house-1', 'house-2', 'house-3']
 KEEPS = 'house-1'      # its devices keep an event until the agent confirms it
-COLUMN = 9             # characters; the table of progress has 11
 SECONDS = 75           # of events
-ENCORE = 10            # seconds more of events, as often as the build of the console and the queries needs
-ENCORE_SPEED = 10      # times the clock; at the profile's 300, unoptimised programs leave the compiler a third of two cores
+LINGER_MS = {'doors': 20, 'climate': 200}  # how long an agent collects events for a batch
+OPEN_SECONDS = 300     # of the console, after the account
 LIMIT = 75             # at most, from the devices' end until everything has arrived
 
 Sent = collections.namedtuple('Sent', 'made dropped')
@@ -56,7 +59,8 @@ class Demo:
         self.stack = Stack(args.bin, directory, args.base_port, SITES, [*(f'{topic}:3' for topic in self.topics), 'zigbee:1'],
                            self.brokers.bootstrap if self.brokers else ','.join(args.brokers))
         mapping = 'nordwijk' if self.recorded else 'edgelog-devices'
-        fast = '[stream.doors]\nlinger = "20ms"\npriority = 10\n\n[stream.climate]\nlinger = "200ms"\n'
+        fast = ('[stream.doors]\nlinger = "{doors}ms"\npriority = 10\n\n'
+                '[stream.climate]\nlinger = "{climate}ms"\n').format(**LINGER_MS)
         detector = f'\n[[input]]\nname = "zigbee"\nmapping = "zigbee2mqtt-2"\nport = {self.stack.ports.site(0)}\n'
         self.sites = [Site(self.stack, k, name, mapping, name, fast + (detector if k == 0 else ''))
                       for k, name in enumerate(SITES)]
@@ -65,80 +69,47 @@ class Demo:
                     self.stack.logs / 'overheating.log'),
             Process('who-is-in', [sys.executable, ROOT / 'examples' / 'who_is_in.py', '--kafka', self.stack.brokers,
                                   '--from', 'doors', '--to', 'building'], self.stack.logs / 'who-is-in.log')]
-        self.reader = Reader(self.stack.brokers, self.topics, [] if self.recorded else ['alarms', 'building'])
+        self.reader = Reader(self.stack.brokers, self.topics)
         self.tools = Tools(args.bin, self.stack.brokers, args.base_port, directory, self.topics, must_build=must_build)
         self.setpoint = Setpoint(args.bin, self.stack.brokers, self.sites[0])
-        self.rows = 0
-        self.begin = time.monotonic()
-        self.story = collections.deque(maxlen=8)
-        self.figures = {}
-        self.earlier = Sent(0, 0)  # by devices that have ended and were started again
-        self.live = sys.stdout.isatty()
+        self.screen = Screen()
+        self.tell = self.screen.tell
+        self.unshown = self.topics[:2]
+        self.faults = self.plan_faults()
 
     # ---- telling
-    def tell(self, text):
-        line = f'{time.monotonic() - self.begin:5.1f} s  {text}'
-        self.story.append(line)
-        if not self.live:
-            print(line, flush=True)
+    def show_samples(self):
+        for topic in [topic for topic in self.unshown if topic in self.reader.samples]:
+            self.unshown.remove(topic)
+            what = {'doors': 'a door entry', 'climate': 'a reading'}.get(topic, 'an event')
+            key, value = (part.decode(errors='replace') for part in self.reader.samples[topic])
+            self.tell(f'a Kafka client reads {what} from the topic {topic}, with the key {key}:', value)
 
-    def tell_row(self, cells):
-        if self.rows % 20 == 0:
-            groups = {'events': 3, 'waiting at the agents': len(SITES), 'latency, ms': 2}
-            print(' ' * COLUMN + ''.join('  ' + f' {name} '.center(COLUMN * size - 2, '-') for name, size in groups.items()))
-            print(' ' * COLUMN + ''.join(name.rjust(COLUMN) for name in cells))
-        self.rows += 1
-        self.tell(''.join(str(cell).rjust(COLUMN) for cell in cells.values()))
+    def show_status(self):
+        waiting = sum(metrics(site.admin).get('edgelog_agent_backlog_events', 0) for site in self.sites)
+        self.screen.status(f'{self.reader.received()[0]} events read by the consumer, {waiting:.0f} waiting at the agents')
 
-    def look(self):
-        backlog = {}
-        for site in self.sites:
-            devices = metrics(site.devices_admin) if site.devices else {}
-            if devices:
-                self.figures[site.k] = [int(devices[f'edgelog_devices_{what}_total']) for what in ('made', 'confirmed')]
-            elif site.devices and (last := self.report(site)):
-                self.figures[site.k] = [last['made'], last['confirmed']]
-            agent = metrics(site.admin)
-            backlog[site.agent_id] = (int(agent['edgelog_agent_backlog_events'])
-                                      if 'edgelog_agent_backlog_events' in agent else 'down')
-        made, durable = (sum(column) for column in zip(*self.figures.values())) if self.figures else (0, 0)
-        return made + self.earlier.made, durable + self.earlier.made, backlog
-
-    def show(self):
-        made, durable, backlog = self.look()
-        received, _ = self.reader.received()
-        latency = self.reader.latency()
-        if not self.live:
-            return self.tell_row({
-                'made': made, 'stored': durable, 'read': received, **backlog,
-                **{name: f'{latency[i]:.0f}' if latency else '-' for i, name in enumerate(('median', 'p99'))},
-                **({} if self.recorded else {'people': sum(self.reader.inside.values()), 'alarms': self.reader.alarms})})
-        age = f'median {latency[0]:.0f} ms, p99 {latency[1]:.0f} ms' if latency else 'nothing arrived'
-        processes = [*(self.brokers.processes if self.brokers else []), *self.stack.processes]
-        up = ', '.join(p.name + ('' if p.running() else ' (down)') for p in processes)
-        print('\x1b[H\x1b[2J' + '\n'.join([
-            f'edgelog demo, {time.monotonic() - self.begin:.0f} s', '',
-            f'  events made by devices      {made:>9}', f'  stored by the agents        {durable:>9}',
-            f'  read by the consumer        {received:>9}', f'  from device to consumer     {age}', '',
-            *(f'  waiting at {name:<12}     {events!s:>9}' for name, events in backlog.items()), '',
-            *([] if self.recorded else [f'  people inside               {sum(self.reader.inside.values()):>9}',
-                                        f'  overheating alarms          {self.reader.alarms:>9}', '']),
-            f'  {up}', '', *self.story, '', 'Look for yourself:', *self.hints()]), flush=True)
+    def show_costs(self):
+        if self.recorded:  # Their events carry the times of the recording.
+            return
+        usual = [f'{topic:<8} {statistics.median(delays) * 1000:4.0f} ms; the agents are set to collect a batch for {linger} ms'
+                 for topic, linger in LINGER_MS.items() if (delays := self.reader.delays_of([topic], 0, self.faults[0].began_at))]
+        if usual:
+            self.tell('the median time from device to consumer before the faults, with unoptimised programs:'
+                      if self.tools.must_build else 'the median time from device to consumer before the faults:', *usual)
+        self.tell('what the faults cost:', *(fault.cost(self.reader.delays_of(self.topics, fault.began_at, fault.ended_at))
+                                             for fault in self.faults))
 
     def hints(self):
-        if not self.tools.started:
-            return ['  the console and the queries start as soon as they are built']
         broker = self.stack.brokers.split(',')[0]
         edgelog = min(str(self.args.bin / 'edgelog'), os.path.relpath(self.args.bin / 'edgelog'), key=len)
-        return [f'  {self.tools.console.url}', f'  {edgelog} --brokers {broker} agent list',
-                f'  {edgelog} --brokers {broker} consume {self.topics[0]} --follow', f'  kcat -b {broker} -L',
-                f'  curl {self.tools.queries.url}']
+        return [f'{edgelog} --brokers {broker} agent list', f'{edgelog} --brokers {broker} consume {self.topics[0]} --follow',
+                f'curl {self.tools.queries.url}']
 
     # ---- doing
     def start(self):
         self.tell('starting Mosquitto, gateway and three brokers' if self.brokers else 'starting Mosquitto and gateway')
         check_free([*self.tools.ports, *(port for site in self.sites for port in site.ports)])
-        self.tools.begin_build()
         if self.brokers:
             self.stack.check_ports()
             self.brokers.check_ports()
@@ -148,33 +119,26 @@ class Demo:
             self.make_topics(['alarms', 'building'])
         for site in self.sites:
             site.start()
-        for service in self.services:
-            service.start()
         self.reader.start()
+        self.tools.begin_build()
         self.start_tools()
-        if self.recorded:  # A recording cannot be played for longer.
-            self.await_tools()
-        if not self.tools.started:
-            self.tell('the console and the queries are still being built, and start later')
         for site in self.sites:
             self.play(site, 10_000_000 if self.args.keep else self.args.seconds)
         self.tell(f'devices of {len(self.sites)} sites start; only those of {KEEPS} can send an event again later')
 
     def start_tools(self):
         if self.tools.start_if_built():
-            if not self.live:
-                print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
-            self.tell(f'edgelog {self.setpoint.words}')
-            self.setpoint.send()
-        if outcome := self.setpoint.take_outcome():
-            self.tell(outcome)
+            for service in self.services:
+                service.start()
+            self.tell(f'the console is open at {self.tools.console.url}; in another terminal, try:', *self.hints())
 
     def await_tools(self):
         if self.tools.build.running():
-            self.tell('waiting for the build of the queries, which count the events too')
+            self.tell(f'waiting for the compiler to finish the other programs{self.tools.time_left()}')
         while not self.tools.started:
+            self.screen.status(f'compiling{self.tools.time_left()}')
+            time.sleep(0.5)
             self.start_tools()
-            time.sleep(0.1)
 
     def play(self, site, seconds, *flags):
         kind = (['--resend', '1s', '--resend-most', '4s'] if site.agent_id == KEEPS else
@@ -195,54 +159,71 @@ class Demo:
         self.killed = self.brokers.processes[self.brokers.leader(self.topics[0]) - 1]
         self.killed.kill()
 
-    def make_smoke(self):
+    def raise_alarm(self):
+        self.tell(f'a detector in the kitchen of {SITES[0]} reports smoke')
         subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.sites[0].server_port), '-q', '1', '-t',
                         'zigbee2mqtt/kitchen', '-m', '{"smoke":true,"battery":92}'], check=True, timeout=60)
+        alarm = self.tools.await_alarm('Smoke')
+        self.tell(f'the console shows the alarm "{alarm["title"]}" at {alarm["site"]}')
 
-    def troubles(self):
-        """(after how many seconds, what the line says, what happens)."""
-        cut, killed = self.sites[1], self.sites[2]
-        gateway = self.stack.gateways[0]
-        plan = [
-            (5, f'a detector in {SITES[0]} reports smoke; the console shows the alarm', self.make_smoke),
-            (12, f'{cut.agent_id} loses its link to the cloud; its agent stores events', cut.link.cut),
-            (24, f'{cut.agent_id} has its link again', cut.link.restore),
-            (32, 'kill -9 gateway', gateway.kill), (36, 'gateway restarted', gateway.start),
-            *([(44, f'kill -9 broker that leads topic {self.topics[0]}; the other two continue', self.kill_leader),
-               (52, 'broker restarted', lambda: self.killed.start())] if self.brokers else []),
-            (56, f'kill -9 agent of {killed.agent_id}; its devices have nowhere to send', killed.agent.kill),
-            (59, f'agent of {killed.agent_id} restarted', killed.agent.start)]
-        return [(at * self.args.seconds / SECONDS, said, done) for at, said, done in plan]
+    def send_setpoint(self):
+        self.setpoint.send()
+        while not (outcome := self.setpoint.take_outcome()) and not self.setpoint.reported:
+            time.sleep(0.1)
+        self.tell(f'edgelog {self.setpoint.words}', outcome)
+
+    def ask(self):
+        figure = 'count(*) AS events' if self.recorded else 'max(temperature_c) AS top'
+        sql = f'SELECT key, {figure} FROM climate GROUP BY key ORDER BY 2 DESC LIMIT 3'
+        rows = self.tools.answer(sql)
+        width = max((row.find('\t') for row in rows), default=0) + 2
+        self.tell('edgelog query answers a question in SQL:', sql, *(row.expandtabs(width) for row in rows))
+
+    def plan_faults(self):
+        cut, killed, gateway = self.sites[1], self.sites[2], self.stack.gateways[0]
+        return [
+            Fault('link', (12, 24), f'{cut.agent_id} loses its link to the cloud; its agent stores events', cut.link.cut,
+                  f'{cut.agent_id} has its link again', cut.link.restore),
+            Fault('gateway', (32, 36), 'kill -9 gateway', gateway.kill, 'gateway restarted', gateway.start),
+            *([Fault('broker', (44, 52), f'kill -9 broker that leads topic {self.topics[0]}; the other two continue',
+                     self.kill_leader, 'broker restarted', lambda: self.killed.start())] if self.brokers else []),
+            Fault('agent', (56, 59), f'kill -9 agent of {killed.agent_id}; its devices have nowhere to send', killed.agent.kill,
+                  f'agent of {killed.agent_id} restarted', killed.agent.start)]
+
+    def go_through_faults(self):
+        first, shown = time.monotonic(), 0
+        while True:
+            elapsed = time.monotonic() - first
+            self.show_samples()
+            if fault := next((fault for fault in self.faults if not fault.ended_at), None):
+                fault.advance(elapsed * SECONDS / self.args.seconds, self.tell)
+            elif self.all_done() or elapsed > self.args.seconds + (0 if self.args.keep else LIMIT):
+                return
+            self.start_tools()
+            if self.screen.erase and elapsed >= shown + 1:
+                shown = elapsed
+                self.show_status()
+            time.sleep(0.1)
 
     def run(self):
-        first = time.monotonic()
-        plan, shown = self.troubles(), 0
-        deadline = first + self.args.seconds + LIMIT
-        while time.monotonic() < deadline or self.args.keep:
-            while plan and time.monotonic() - first >= plan[0][0]:
-                _, text, act = plan.pop(0)
-                self.tell(text)
-                act()
-            self.start_tools()
-            if not self.tools.started and not any(site.devices.running() for site in self.sites):
-                self.play_on()
-                deadline = time.monotonic() + ENCORE + LIMIT
-            if not plan and self.args.keep:
-                first, plan = time.monotonic(), self.troubles()
-            if time.monotonic() - shown >= (1 if self.live else 5):
-                shown = time.monotonic()
-                self.show()
-            if not plan and not self.args.keep and self.tools.started and self.all_done():
-                break
-            time.sleep(0.1)
-        self.show()
+        self.go_through_faults()
+        self.show_samples()
+        self.show_costs()
+        self.await_tools()
+        self.raise_alarm()
+        self.send_setpoint()
+        self.ask()
+        while self.args.keep:
+            self.faults = self.plan_faults()
+            self.go_through_faults()
 
-    def play_on(self):
-        if not self.earlier.made:
-            self.tell('the devices keep sending, slowly, until the console and the queries are built')
-        self.earlier, self.figures = self.sent(), {}
-        for site in self.sites:
-            self.play(site, ENCORE, '--speed', str(ENCORE_SPEED))
+    def stay_open(self):
+        if not self.recorded:
+            for site in self.sites:
+                self.play(site, OPEN_SECONDS, '--speed', '10')
+        with contextlib.suppress(Stopped):  # The events are counted, so Ctrl-C leaves the exit code as it is.
+            self.screen.await_enter(f'\nThe console stays open at {self.tools.console.url} for five minutes. '
+                                    'Press Enter to end the demo.', OPEN_SECONDS)
 
     def all_done(self):
         if any(site.devices.running() for site in self.sites):
@@ -252,7 +233,7 @@ class Demo:
 
     def sent(self):
         """What the devices report when they end: events made, and how many of them were dropped."""
-        made, lost = self.earlier
+        made, lost = 0, 0
         for site in self.sites:
             if site.devices.running():
                 site.devices.stop()
@@ -272,9 +253,7 @@ class Demo:
             time.sleep(0.2)
         account = Account(made, *self.reader.received())
         self.await_tools()
-        while not self.setpoint.reported:
-            self.start_tools()
-            time.sleep(0.1)
+        self.screen.line('')
         self.tools.queries.check(self.reader.received()[0])
         for service in self.services:
             service.stop()
@@ -339,7 +318,13 @@ def watch(demo):
         if not demo.args.keep:
             raise
         raise_when_stopped()  # a second Ctrl-C ends it without an account
-    return demo.account()
+        for fault in demo.faults:
+            if fault.began_at and not fault.ended_at:
+                fault.end()
+    account = demo.account()
+    if not demo.args.keep and demo.screen.is_attended():
+        demo.stay_open()
+    return account
 
 
 def main():

@@ -2,14 +2,19 @@
 
 No event needs them, and they are a quarter of the build. So a first demo builds them while its events already flow.
 """
+import json
+import re
+import subprocess
+import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
-from procs import ROOT, Process, Trouble
+from console import CONSOLE_PORT, WATCH_PORT, Console, Watch  # type: ignore[attr-defined]  # mypy finds the folder of C++
+from procs import ROOT, Process, Trouble, get
 from queries import QUERIES_PORT, Queries
 
 PORT_OFFSETS = CONSOLE_PORT, WATCH_PORT, QUERIES_PORT
+ANSWER_SECONDS = 120
 
 
 class Tools:
@@ -21,6 +26,7 @@ class Tools:
         self.console = Console(bin_dir, brokers, base_port + CONSOLE_PORT, logs, workers=[self.queries.address])
         self.ports = [base_port + offset for offset in PORT_OFFSETS]
         self.build = Process('the build', ['nice', ROOT / 'run', 'build', 'quick', 'demo'], logs / 'build.log')
+        self.edgelog, self.brokers = bin_dir / 'edgelog', brokers
         self.must_build = must_build
         self.started = False
 
@@ -39,6 +45,28 @@ class Tools:
         self.watch.start()
         self.console.start()
         return True
+
+    def time_left(self) -> str:
+        """The build's latest estimate, if it has one."""
+        return ''.join(re.findall(r', about .* left', self.build.tail(1)))
+
+    def await_alarm(self, title: str) -> dict[str, str]:
+        """The alarm as the console shows it."""
+        until = time.monotonic() + ANSWER_SECONDS
+        while time.monotonic() < until:
+            status, text = get(f'{self.console.url}/api/v1/alarms', 10)
+            for alarm in json.loads(text)['alarms'] if status == 200 else ():
+                if alarm['title'] == title:
+                    return dict(alarm)
+            time.sleep(0.2)
+        raise Trouble(f'the console shows no alarm "{title}"; the log of edgelog watch ends:\n{self.watch.process.tail()}')
+
+    def answer(self, sql: str) -> list[str]:
+        done = subprocess.run([self.edgelog, 'query', sql, '--from', 'start', '--brokers', self.brokers], capture_output=True,
+                              stdin=subprocess.DEVNULL, text=True, timeout=ANSWER_SECONDS, check=False)
+        if done.returncode:
+            raise Trouble(f'edgelog query failed: {done.stderr.strip()}')
+        return done.stdout.splitlines()
 
     def stop(self) -> None:
         self.build.stop()

@@ -1,10 +1,14 @@
 """TLS, logins and rights for `./run up --secure`, with all files in one directory."""
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 
 import certificates
 import logins
 from procs import Trouble
+
+# It has a name of its own, so that it widens the rights of no user whom somebody has added to the same --data.
+CARETAKER = 'trial-caretaker'
 
 
 class Security:
@@ -33,12 +37,20 @@ class Security:
     def client_flags(self, user: str) -> list[str | Path]:
         return ['--kafka-config', self.config(user)]
 
+    def add_user(self, user: str, role: Sequence[str], brokers: str) -> None:
+        words = logins.add_user(user, role, self.password(user), brokers=brokers, admin=self.config('admin'))
+        done = subprocess.run([self.program, *words], capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise Trouble(f'cannot create the user {user}: {done.stderr.strip()}')
+
     def add_users(self, brokers: str) -> None:
         for user in ('gateway', 'console', 'watch'):
-            words = logins.add_user(user, logins.ROLES[user], self.password(user), brokers=brokers, admin=self.config('admin'))
-            done = subprocess.run([self.program, *words], capture_output=True, text=True, check=False)
-            if done.returncode:
-                raise Trouble(f'cannot create the user {user}: {done.stderr.strip()}')
+            self.add_user(user, logins.ROLES[user], brokers)
+
+    def add_people(self, brokers: str) -> dict[str, str]:
+        """Returns the file with the password of each person who can log in to the console."""
+        self.add_user(CARETAKER, ('--role', 'caretaker', '--sites', '*', '--topics', '*'), brokers)
+        return {user: str(self.password(user)) for user in (CARETAKER, 'admin')}
 
     def endpoints(self) -> dict[str, str]:
         return {'kafka_config': str(self.config('admin')), 'kafka_properties': str(self.properties)}

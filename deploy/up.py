@@ -13,8 +13,13 @@ and third have the ports behind those of the first.
 
 With --secure, the brokers demand TLS and a login, and the other programs have only the rights of their roles. The JSON
 line then names the administrator's login: kafka_config for `edgelog --kafka-config`, kafka_properties for `kcat -F`.
+The console then asks for a login too: admin, or trial-caretaker, who may act at every site. console_logins names
+their passwords' files.
+
+With --quick, it uses the demo's unoptimised programs, so after ./run demo nothing is compiled.
 
   ./run up
+  ./run up --quick --secure --sites home
   ./run up --secure
   ./run up --nodes 3
   ./run up --sites house-1 --mapping zigbee2mqtt-2
@@ -25,6 +30,7 @@ import argparse
 import os
 import sys
 import time
+import tomllib
 from pathlib import Path
 
 import foreground
@@ -44,6 +50,7 @@ def arguments():
     parser = argparse.ArgumentParser(prog='./run up', description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser.add_argument('--quick', action='store_true', help="use the demo's unoptimised programs")
     parser.add_argument('--base-port', type=number(1, 64_000), default=9092)
     parser.add_argument('--data', help='directory for what is durable; what is there is continued. Without it, a '
                         'temporary one that is removed')
@@ -68,7 +75,7 @@ def arguments():
                         help='HOST:PORT,... of each edgelog-connect and edgelog-streams that the console shall show')
     parser.add_argument('--alerts', type=lambda text: Path(text).absolute(), metavar='FILE',
                         help='settings of edgelog watch, whose [[notify]] tables say where alerts go')
-    parser.add_argument('--secure', action='store_true', help='TLS, logins and ACLs at the brokers')
+    parser.add_argument('--secure', action='store_true', help='TLS, logins and ACLs at the brokers, and logins in the console')
     args = parser.parse_args()
     if args.brokers and args.secure:
         parser.error('--secure sets up the brokers that it starts, --brokers uses others: expected one of them')
@@ -96,16 +103,30 @@ def mapping_of(args: argparse.Namespace, folder: Path) -> Path | str:
     return 'plain-json' if numbered else 'json'
 
 
+def chosen_programs(args: argparse.Namespace) -> Path:
+    bin_dir: Path = programs(args.bin, group='demo', preset='quick') if args.quick else programs(args.bin)
+    if not args.bin and (ROOT / 'run').exists():
+        say("These are the demo's unoptimised programs. Before you measure anything, leave out --quick." if args.quick else
+            'These programs are less optimised than the packages, so they may be slower. To use the same build: '
+            './run build package && ./run up --bin build/package/bin')
+    return bin_dir
+
+
+def names_console(alerts: Path | None) -> bool:
+    """Whether the user's file says where links in alerts lead. `edgelog watch` explains a file that is wrong."""
+    try:
+        return alerts is not None and bool(tomllib.loads(alerts.read_text()).get('console_url'))
+    except (OSError, ValueError):
+        return False
+
+
 def main():
     args = arguments()
 
     def work(folder, started):
         ports = Ports(args.base_port)  # The usual busy ports are named before the build.
         check_free([ports.mqtt, ports.gateway_admin, *([] if args.brokers else [ports.kafka, ports.broker_admin])])
-        bin_dir, folder = programs(args.bin), folder.absolute()
-        if not args.bin and (ROOT / 'run').exists():
-            say('These programs are less optimised than the packages, so they may be slower. To use the same build: '
-                './run build package && ./run up --bin build/package/bin')
+        bin_dir, folder = chosen_programs(args), folder.absolute()
         security = Security(bin_dir, folder / 'security') if args.secure else None
         brokers = cluster(args, bin_dir, folder, security)
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
@@ -114,10 +135,10 @@ def main():
         mapping = mapping_of(args, folder)
         sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
         console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers,
-                          flags=security.client_flags('console') if security else ())
+                          flags=[*security.client_flags('console'), '--logins'] if security else ())
         watch = Watch(bin_dir, stack.brokers, args.base_port + WATCH_PORT, stack.logs, workers=args.workers,
                       flags=[*(security.client_flags('watch') if security else ()),
-                             *(('--config', args.alerts) if args.alerts else ())])
+                             *(('--config', args.alerts) if args.alerts else ())], links=not names_console(args.alerts))
         check_free([console.port, watch.port, *(port for site in sites for port in site.ports)])
         if brokers:
             stack.check_ports()
@@ -126,6 +147,7 @@ def main():
             brokers.start()
         started.callback(stack.stop)
         stack.start()
+        people = security.add_people(stack.brokers) if security else {}
         for site in sites:
             started.callback(site.stop)
             site.start()
@@ -134,8 +156,10 @@ def main():
         started.callback(console.stop)
         console.start()
         say(f'up in {stack.data}; logs in {stack.logs}; console at {console.url}; Ctrl-C stops it')
+        for user, file in people.items():
+            say(f'log in there as {user}, with the password in {file}')
         devices = {site.agent_id: f'127.0.0.1:{site.mqtt_port}' for site in sites}
-        endpoints = stack.endpoints() | (security.endpoints() if security else {})
+        endpoints = stack.endpoints() | ({**security.endpoints(), 'console_logins': people} if security else {})
         if brokers:
             endpoints['admin'] = brokers.admins() + endpoints['admin']
         json_line({**endpoints, 'console': console.url, **({'devices': devices} if devices else {})})

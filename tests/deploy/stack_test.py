@@ -1,6 +1,7 @@
 """stack_test.py --bin DIR: what deploy/up.py and deploy/demo.py promise, as real processes: one line on stdout, two
 side by side, a directory that is continued, ports in use named, and nothing left behind, however they end. Exit code
 77 where the programs, Mosquitto or confluent_kafka are not there."""
+import base64
 import contextlib
 import json
 import os
@@ -14,12 +15,13 @@ import sys
 import tempfile
 import time
 import unittest
+import urllib.request
 from pathlib import Path
 from unittest import mock
 from account import Account
 from demo_tools import Tools
 from tests.support import harness
-from procs import Trouble, find_mosquitto, get, port_is_free, ready, wait_until
+from procs import DIRECT, Trouble, find_mosquitto, get, port_is_free, ready, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -30,6 +32,13 @@ DEMO_THAT_AWAITS_A_REPEAT = '''import sys, demo
 from account import Account
 all_done = demo.Demo.all_done
 demo.Demo.all_done = lambda self: all_done(self) and Account(0, *self.reader.received()).duplicated > 0
+sys.exit(demo.main())
+'''
+DEMO_WITH_A_SLOW_BUILD = '''import sys, demo, demo_tools
+def begin_build(tools):
+    tools.build.command = ['sh', '-c', 'until [ -e "$0.built" ]; do sleep 0.1; done', __file__]
+    tools.build.start()
+demo_tools.Tools.begin_build = begin_build
 sys.exit(demo.main())
 '''
 
@@ -58,6 +67,14 @@ def runs(pid):
         return False
 
 
+def ask_console(endpoints, user, path, **form):
+    login = f'{user}:{Path(endpoints["console_logins"][user]).read_text().strip()}'
+    headers = {'Authorization': f'Basic {base64.b64encode(login.encode()).decode()}', 'Content-Type': 'application/json'}
+    request = urllib.request.Request(f'{endpoints["console"]}/api/v1/{path}', json.dumps(form).encode() if form else None, headers)
+    with DIRECT.open(request, timeout=SECONDS) as reply:
+        return json.load(reply)
+
+
 class Script:
     """up.py or demo.py as a child, with a TMPDIR of its own."""
 
@@ -70,7 +87,8 @@ class Script:
         environment = {**os.environ, 'TMPDIR': str(self.temporary), 'PATH': path + os.environ['PATH'], 'PYTHONUNBUFFERED': ''}
         with open(self.out, 'wb') as out, open(self.err, 'wb') as err:
             self.process = subprocess.Popen(
-                [sys.executable, ROOT / 'deploy' / name, '--bin', BIN, *map(str, flags)], stdin=subprocess.DEVNULL,
+                [sys.executable, ROOT / 'deploy' / name, '--bin', BIN, *map(str, flags)],
+                stdin=terminal if terminal is not None else subprocess.DEVNULL,
                 stdout=terminal if terminal is not None else out, stderr=err, env=environment, start_new_session=True)
         self.seen = set()
         case.addCleanup(self.end)
@@ -153,8 +171,30 @@ class Up(unittest.TestCase):
         self.assertNotEqual(subprocess.run(metadata, capture_output=True).returncode, 0)
         seen = subprocess.run([*metadata, '-m', str(SECONDS), '-F', endpoints['kafka_properties']], capture_output=True, text=True)
         self.assertIn('door-motion', seen.stdout, seen.stderr)  # the gateway created it, with its own login
-        self.assertIn('door-motion', get(f'{endpoints["console"]}/api/v1/topics', SECONDS)[1])
+        self.assertEqual(get(f'{endpoints["console"]}/api/v1/topics', SECONDS)[0], 401)
+        self.assertIn('door-motion', str(ask_console(endpoints, 'admin', 'topics')))
         self.assertEqual(up.end(signal.SIGTERM), 0)
+
+    def test_secure_has_a_caretaker_who_can_act_and_keeps_the_links_of_alerts(self):
+        alerts = Path(self.enterContext(tempfile.TemporaryDirectory()), 'watch.toml')
+        alerts.write_text('console_url = "http://127.0.0.1:1"\n')
+        up = self.up(base_port(), '--secure', '--sites', 'home', '--alerts', alerts)
+        endpoints = up.endpoints()
+        self.assertFalse(any('--console-url' in Path(f'/proc/{pid}/cmdline').read_text() for pid in up.seen))
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', endpoints['devices']['home'].partition(':')[2], '-q', '1',
+                        '-t', 'events/safety/kitchen', '-m', '{"smoke":true}'], check=True, timeout=SECONDS)
+        wait_until(lambda: ask_console(endpoints, 'trial-caretaker', 'alarms')['alarms'], 'the alarm is shown', 2 * SECONDS)
+        ask_console(endpoints, 'trial-caretaker', 'acts/mute', site='home', for_ms=3_600_000, why='painters')
+        wait_until(lambda: 'painters' in str(ask_console(endpoints, 'admin', 'sites/home')), 'the mute is shown', SECONDS)
+
+    def test_quick_takes_the_programs_that_the_demo_has_built(self):
+        import up
+        with mock.patch('subprocess.Popen') as started, mock.patch('up.say') as said:
+            started.return_value.wait.return_value = 0
+            self.assertEqual(up.chosen_programs(mock.Mock(bin=None, quick=False)), ROOT / 'build/release/bin')
+            self.assertEqual(up.chosen_programs(mock.Mock(bin=None, quick=True)), ROOT / 'build/quick/bin')
+        self.assertEqual(started.call_args.args[0][1:], ['build', 'quick', 'demo'])
+        self.assertIn('unoptimised', said.call_args.args[0])
 
     def test_children_end_with_a_supervisor_that_is_killed(self):
         up = self.up(base_port())
@@ -274,19 +314,23 @@ class Demo(unittest.TestCase):
             tools.build.child.wait(SECONDS)
             self.assertRaisesRegex(Trouble, 'no compiler', tools.start_if_built)
 
-    def test_its_devices_send_until_the_build_has_ended(self):
-        slow = ("import sys, demo, demo_tools; "
-                "demo_tools.Tools.begin_build = lambda tools: setattr(tools.build, 'command', ['sh', '-c', WAIT]) or tools.build.start(); "
-                "demo.ENCORE = 2; play_on = demo.Demo.play_on; "
-                "demo.Demo.play_on = lambda self: (play_on(self), open(GO, 'w').close()); "
-                "sys.exit(demo.main())")
-        with tempfile.TemporaryDirectory() as folder:
-            given = f'GO = "{folder}/go"; WAIT = f"until [ -e {{GO}} ]; do sleep 0.1; done"; '
-            done = subprocess.run([sys.executable, '-c', given + slow, '--bin', BIN, '--seconds', '5', '--base-port',
-                                   str(base_port())], capture_output=True, text=True, timeout=600)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertIn('the devices keep sending', done.stdout)
-        self.assertNotIn('waiting for the build', done.stdout)
+    def test_a_first_run_names_the_console_only_once_it_runs_and_keeps_it_open_on_a_terminal(self):
+        script = Path(self.enterContext(tempfile.TemporaryDirectory()), 'first_demo.py')
+        script.write_text(DEMO_WITH_A_SLOW_BUILD)
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        demo = self.demo('--seconds', 5, script=script, terminal=theirs)
+        os.close(theirs)
+        self.assertNotRegex(demo.watch(ours, b'waiting for the compiler'), b'console|alarm|query')
+        os.write(ours, b'\n')  # This one comes too early to count.
+        Path(f'{script}.built').touch()
+        rest = demo.watch(ours, b'Press Enter')
+        self.assertLessEqual(rest.partition(b'the console is open')[0].count(b'\n'), 2)
+        self.assertIn(b'lost 0, duplicated 0', rest)
+        self.assertIn('Smoke', get(f'http://127.0.0.1:{self.base + 800}/api/v1/alarms', SECONDS)[1])
+        os.write(ours, b'\n')
+        self.assertEqual(demo.process.wait(SECONDS), 0, demo.err.read_text())
+        self.assertEqual((demo.end(), demo.left_behind()), (0, []))
 
     def test_it_holds_through_all_kills(self):
         demo = self.demo('--seconds', 10)
@@ -299,7 +343,10 @@ class Demo(unittest.TestCase):
                      'house-1/radiator: published'):
             self.assertIn(what, told)
         self.assertIn(console, told)
-        self.assertRegex(told, r'made +stored +read +house-1 .*\n +[\d.]+ s( +[\w-]+){10}\n')
+        for shown in (r'a door entry from .*\n +\{"', r'a reading from .*\n +\{.*"temperature_c"', 'the alarm "Smoke" at house-1',
+                      r'link +down for +[\d.]+ s', r'LIMIT 3\n +key +top\n +house-\d/\S+\s+[\d.]+\n'):
+            self.assertRegex(told, shown)
+        self.assertLessEqual(len(told.splitlines()), 50)
         self.assertEqual([line for line in told.splitlines() if len(line) > 100 and '--brokers' not in line], [])
         self.assertRegex(told.splitlines()[-1], r'^sent (\d{3,}), received \1, lost 0, duplicated 0$')
         self.assertEqual((demo.end(), demo.left_behind()), (0, []))
@@ -330,7 +377,7 @@ class Demo(unittest.TestCase):
             self.skipTest(f'no terminal to be had: {none}')
         demo = self.demo(terminal=theirs)
         os.close(theirs)
-        self.assertIn(b'\x1b[2J', demo.watch(ours, b'read by the consumer'))  # the live view
+        self.assertIn(b'\r\x1b[K', demo.watch(ours, b'read by the consumer'))  # the line of status
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGINT):  # as often as one likes
             demo.process.send_signal(number)
         self.assertEqual(demo.process.wait(SECONDS), 130, demo.err.read_text())
