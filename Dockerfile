@@ -10,6 +10,7 @@ FROM debian:${DEBIAN} AS build
 WORKDIR /src
 # The packages alone first: this layer stays while only sources change.
 COPY run ./
+COPY tools/run tools/run
 RUN ./run packages base
 COPY --from=sources /src ./
 RUN CCACHE_DISABLE=1 ./run build package programs
@@ -19,7 +20,7 @@ FROM debian:${DEBIAN}
 COPY --from=build /src/build/package/packages.txt /tmp/packages.txt
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(cat /tmp/packages.txt) \
-      ca-certificates tzdata libargon2-1 mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat curl runit nano \
+      ca-certificates tzdata libargon2-1 mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat curl runit nano age \
  && rm -rf /var/lib/apt/lists/* /tmp/packages.txt \
  && useradd --system --uid 900 --home-dir /data edgelog \
  && install -d -o edgelog -g edgelog /data /secrets /site /for

@@ -4,13 +4,14 @@
 Most of that time would go to the standard library. So a few sets of its headers are precompiled, and each of our headers
 gets the largest set that it includes anyway, directly or not. Headers also share a run of the compiler, in a chain where
 each includes the one before it anyway. A missing include still fails. A header is skipped if it has passed before with
-the same text, and the same text of everything of ours that it includes."""
+the same text, and the same text of everything of ours that it includes. So is one that changes.py leaves out."""
 import functools
 import itertools
 import subprocess
 import tempfile
 from pathlib import Path
 
+import changes
 import includes
 import passed
 import sources
@@ -61,7 +62,7 @@ def check(root: Path) -> list[str]:
     compiler = [sources.tool('clang++-19', 'clang++'), *FLAGS]
     command = ' '.join(compiler).encode()
     marks = {each: passed.mark('headers', command + includes.digest(root, each))
-             for each in sources.cpp_files(root, endings=('.h',))}
+             for each in changes.to_lint(root, sources.cpp_files(root, endings=('.h',)), includes.of)}
     headers = [header for header, mark in marks.items() if not mark.exists()]
     if not headers:
         return []

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""ruff over the Python files that are newer than the release in new_files.py, and mypy over those outside of tests/.
+"""ruff over the Python files that new_files.py names, and mypy over those outside of tests/.
 Both are installed from PyPI into build/python-tools, in the versions named here."""
 import subprocess
 import sys
@@ -29,9 +29,6 @@ def installed(root: Path) -> Path | None:
 
 def check(root: Path) -> list[str]:
     files = new_files.new_files(root, '.py')
-    if files is None:
-        print('SKIPPED: needs git and the history since the release')
-        sys.exit(sources.SKIPPED)
     programs = installed(sources.ROOT)
     if programs is None:
         print('SKIPPED: ruff and mypy cannot be installed')

@@ -1,16 +1,17 @@
 #!/usr/bin/env python3
-"""clang-tidy over the C++ files that are newer than the release in new_files.py, with the checks of .clang-tidy. It reads
+"""clang-tidy over the C++ files that new_files.py names, with the checks of .clang-tidy. It reads
 them in the units of a configured build/release. A unit is skipped if it has passed before with the same text, and the same
-text of everything of ours that it includes.
+text of everything of ours that it includes. Of the other units it reads only the files that have changed since the commit
+in changes.py, or name a changed header themselves. EDGELOG_LINT=all makes it read all.
 
 Half of a unit's time would go to the standard library. So units share a run where their names cannot collide."""
 import functools
 import re
 import subprocess
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
+import changes
 import includes
 import new_files
 import passed
@@ -83,21 +84,26 @@ def units_of(root: Path, files: list[Path]) -> list[Path]:
     return units + sorted(map(Path, left))
 
 
-def files_to_check(root: Path) -> list[Path]:
-    """The new files of a checkout, or all files of an example."""
-    if not (root / 'run').exists():
-        return list(sources.cpp_files(root, endings=('.cc',)))
-    files = new_files.new_files(root, '.cc')
-    if files is None:
-        print('SKIPPED: needs git and the history since the release')
-        sys.exit(sources.SKIPPED)
-    return list(files)
+def narrowed(root: Path, unit: Path, wanted: set[Path]) -> Path | None:
+    """The unit with only the wanted files, or None if it has none."""
+    if unit.parts[0] != 'build':
+        return unit if unit in wanted else None
+    whole = (root / unit).read_text()
+    text = SOURCE.sub(lambda line: line[0] if Path(line[1]) in wanted else '', whole)
+    if text == whole:
+        return unit
+    part = unit.with_name(f'part_of_{unit.name}')
+    (root / part).write_text(text)
+    return part if SOURCE.search(text) else None
 
 
 def check(root: Path) -> list[str]:
     tidy = sources.tool('clang-tidy-22', 'clang-tidy-19', 'clang-tidy')
     rules = subprocess.check_output([tidy, '--version']) + ' '.join(FLAGS).encode() + (root / '.clang-tidy').read_bytes()
-    marks = {path: passed.mark('tidy', rules + includes.digest(root, path)) for path in units_of(root, files_to_check(root))}
+    files = new_files.new_files(root, '.cc')
+    wanted = set(changes.to_lint(root, files, includes.direct))
+    whole_of = {part: unit for unit in units_of(root, files) if (part := narrowed(root, unit, wanted))}
+    marks = {path: passed.mark('tidy', rules + includes.digest(root, path)) for path in (*whole_of, *whole_of.values())}
 
     def look(paths: list[Path]) -> list[str]:
         path = paths[0]
@@ -112,9 +118,12 @@ def check(root: Path) -> list[str]:
             return []
         if len(paths) > 1:  # Only what a unit shows alone counts.
             return [line for each in paths for line in look([each])]
+        if 'clang-diagnostic-error' in run.stdout and whole_of.get(path, path) != path:
+            return look([whole_of[path]])  # A file may rely on what its neighbours include.
         return complaints_in(run.stdout) or [f'{path}:1: clang-tidy failed: {run.stderr[-300:]}']
 
-    runs = runs_of([describe(root, path) for path, mark in marks.items() if not mark.exists()])
+    runs = runs_of([describe(root, part) for part, whole in whole_of.items()
+                    if not marks[part].exists() and not marks[whole].exists()])
     return [line for lines in sources.parallel(look, runs) for line in lines]
 
 

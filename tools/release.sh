@@ -59,6 +59,7 @@ run_step() {
       rm -rf "$work/debian$debian"
       folder=$(./run package --debian "$debian")
       install -D -m 644 -t "$work/debian$debian/amd64" "$folder"/*.deb
+      cp -r "$folder/image" "$work/debian$debian/image"
       folder=$(./run package --debian "$debian" --arch arm64)
       install -D -m 644 -t "$work/debian$debian/arm64" "$folder"/*.deb
       ;;
@@ -81,8 +82,9 @@ run_step() {
       "${python[@]}" -m tests.debian.packages archive --archives "$work/archives" --packages "$work/debian12/amd64"
       ;;
     image)  # This step needs package sources, and its trial needs the engine's own networks.
+      need_step "$1" packages-12
       "${python[@]}" -c 'from tests.compat import packages; packages.testcontainers()'
-      docker build --network host --tag edgelog --tag "edgelog:$version" .
+      tools/image.sh build "$work/debian12/image" --tag edgelog --tag "edgelog:$version"
       docker save edgelog:latest "edgelog:$version" | gzip >"$work/image.tar.gz"
       ;;
     try-image)

@@ -52,7 +52,19 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - id: list  # The shards' container has no Docker engine, so the job "release" runs the tests of "containers".
-        run: echo "names=$(./run test --shards | grep -vx containers | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        # Shards that need the same instrumented build share a machine, so each preset is built once.
+        run: |
+          names=$(./run test --shards | grep -vx containers |
+            jq -Rnc '[inputs] | group_by(if test("^(dev|tsan|fuzz)-") then split("-")[0] else . end) | map(join(" "))')
+          echo "names=$names" >>"$GITHUB_OUTPUT"
+
+  dockerfile:  # A release makes its image from the packages' programs, so only this job compiles as users of Docker do.
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v7
+      - run: docker build --tag edgelog . && docker run --rm edgelog edgelog --version
 
   full:
     name: ${{ matrix.shard }}
@@ -83,9 +95,14 @@ jobs:
             ~/.cache/edgelog
           key: ccache-13-${{ github.sha }}
           restore-keys: ccache-13-
-      - run: ./run test --full "$SHARD"
+      - uses: actions/cache@v6  # Each earlier release has a folder that is named after its commit.
+        with:
+          path: build/released/*/build/release/bin
+          key: released-13-${{ matrix.shard }}-${{ github.run_id }}
+          restore-keys: released-13-${{ matrix.shard }}-
+      - run: echo "$SHARDS" | xargs ./run test --full
         env:
-          SHARD: ${{ matrix.shard }}
+          SHARDS: ${{ matrix.shard }}
 
   release:
     if: github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -35,16 +35,10 @@ def docker(*words, stdin='', env=None, check=True, seconds=600):
 
 def build_around(programs):
     """Builds the Dockerfile with a first stage that only copies programs which were built here."""
-    first, *_, last = (ROOT / 'Dockerfile').read_text().split('\nFROM ')
+    release = re.search(r'VERSION_CODENAME=(\w+)', Path('/etc/os-release').read_text())[1]
     with tempfile.TemporaryDirectory() as folder:
-        for name in ('deploy', 'examples', 'firmware-sim/profiles', 'edge-agent/mappings'):
-            shutil.copytree(ROOT / name, Path(folder, name))
-        shutil.copytree(programs, Path(folder, 'package/bin'))
-        packages = subprocess.check_output([ROOT / 'tools/runtime_packages.sh', *programs.iterdir()], text=True)
-        Path(folder, 'package/packages.txt').write_text(packages)
-        Path(folder, 'Dockerfile').write_text(f'{first}\nFROM scratch AS build\nCOPY package /src/build/package\nFROM {last}')
-        release = re.search(r'VERSION_CODENAME=(\w+)', Path('/etc/os-release').read_text())[1]
-        docker('build', '--network', 'host', '--build-arg', f'DEBIAN={release}-slim', '--tag', 'edgelog', folder, seconds=1800)
+        for words in (['collect', programs, folder], ['build', folder, f'--build-arg=DEBIAN={release}-slim', '--tag=edgelog']):
+            subprocess.run([ROOT / 'tools/image.sh', *words], check=True, timeout=1800)
 
 
 def setUpModule():

@@ -13,11 +13,28 @@ if [ "$2" = --portable ]; then
   mkdir -p build/portable && touch build/portable/edgelog-agent-1.0-linux-{amd64,arm64,armhf}.tar.gz && echo build/portable
   exit
 fi
-arch=${5:-amd64} && mkdir -p build/deb/DEBIAN build/packages/$3-$arch && echo "$3 $arch" >>build/calls
+arch=${5:-amd64} && mkdir -p build/deb/DEBIAN build/packages/$3-$arch/image && echo "$3 $arch" >>build/calls
 printf 'Package: edgelog-agent\nVersion: 1.0+deb%s\nArchitecture: %s\nMaintainer: edgelog\nDescription: a test\n' \
   $3 $arch >build/deb/DEBIAN/control
 dpkg-deb --build build/deb build/packages/$3-$arch >&2 && echo build/packages/$3-$arch'''
 FAKE_PYTHON = '''case "$*" in *containers_test*) cat build/trial; grep -q ' 0 failed' build/trial ;; esac'''
+
+
+class Image(harness.TestCase):
+    def test_built_programs_go_into_the_last_stage_with_all_that_it_copies(self):
+        write_text(self.folder / 'fakes/docker', '#!/bin/bash\ncp -r "${@: -1}" context\n').chmod(0o755)
+        (self.folder / 'bin').mkdir()
+        shutil.copy('/bin/true', self.folder / 'bin')
+        for words in (['collect', 'bin', 'programs'], ['build', 'programs']):
+            subprocess.run([harness.ROOT / 'tools/image.sh', *words], cwd=self.folder, check=True,
+                           env={**os.environ, 'PATH': f'{self.folder}/fakes:{os.environ["PATH"]}'})
+        context = self.folder / 'context'
+        lines = (context / 'Dockerfile').read_text().splitlines()
+        self.assertEqual([line for line in lines if line.startswith(('ARG', 'FROM'))],
+                         ['ARG DEBIAN=bookworm-slim', 'FROM scratch AS build', 'FROM debian:${DEBIAN}'])
+        copied = [line.split()[-2].removeprefix('/src/build/') for line in lines if line.startswith('COPY')]
+        self.assertEqual([name for name in [*copied, 'package/bin/true'] if not (context / name).exists()], [])
+        self.assertIn('libc6', (context / 'package/packages.txt').read_text().split())
 
 
 class Release(harness.TestCase):
@@ -30,7 +47,8 @@ class Release(harness.TestCase):
         self.environment = {**os.environ, 'GNUPGHOME': str(self.folder / 'keys'), 'EDGELOG_SIGNING_KEY': KEY,
                             'PATH': f'{self.folder}/bin:{os.environ["PATH"]}'}
         for name, body in {'tree/run': FAKE_RUN, 'bin/python': FAKE_PYTHON, 'bin/docker': 'echo image', 'bin/ss': '',
-                           'bin/id': 'echo 0', 'bin/uname': 'echo x86_64'}.items():
+                           'bin/id': 'echo 0', 'bin/uname': 'echo x86_64',
+                           'tree/tools/image.sh': '[[ -d $2 && $2 = */debian12/image ]]'}.items():
             write_text(self.folder / name, f'#!/bin/bash\n{body}\n').chmod(0o755)
         for name in ('release.sh', 'apt_repository.sh'):
             text = (harness.ROOT / 'tools' / name).read_text().replace('/usr/bin/python3', f'{self.folder}/bin/python')

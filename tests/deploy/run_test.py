@@ -37,6 +37,7 @@ class Arguments(unittest.TestCase):
         for wrong, said in ((['dmeo'], 'unknown command "dmeo"'), ([], ''), (['help', 'dmeo'], 'unknown command "dmeo"'),
                             (['build', 'fast'], 'unknown preset "fast"'), (['test', '--ful'], 'unknown arguments: --ful'),
                             (['sim', 'fog'], 'unknown simulator "fog"'), (['lint', '--fix'], 'unknown arguments: --fix'),
+                            (['test', '--shards', 'no-such'], 'expected a commit'),
                             (['package', '--arch', 'z80'], 'unknown arguments: --arch z80'),
                             (['up', '--secure', '--brokers', 'log:9092'], 'expected one of them'),
                             (['fmt', 'run'], 'unknown arguments: run'), (['e2e', 'mouse'], 'mouse: expected one of house'),
@@ -63,6 +64,7 @@ class Faked(unittest.TestCase):
         self.folder = Path(tempfile.mkdtemp(prefix='edgelog-run-test.'))
         self.addCleanup(shutil.rmtree, self.folder)
         self.script = Path(shutil.copy(ROOT / 'run', self.folder))
+        shutil.copytree(ROOT / 'tools/run', self.folder / 'tools/run')
         listed = ' '.join(re.findall(r'^packages_\w+="([^"]*)"', self.script.read_text(), re.M)).split()
         self.fake('dpkg-query', ''.join(f'echo "installed {name}"\n' for name in (*listed, 'libboost-dev', 'libboost1.81-dev')))
         self.fake('cmake', 'touch "build/$2/build.ninja"')
@@ -200,6 +202,7 @@ class Faked(unittest.TestCase):
         self.build(CI='true')
         copy = self.folder / 'a copy'
         shutil.copytree(self.folder / 'build', copy / 'build')
+        shutil.copytree(self.folder / 'tools', copy / 'tools')
         self.script = shutil.copy(self.script, copy)
         self.build(CI='true')
         self.assertEqual(['--fresh' in call for call in self.calls('cmake')], [True, False, True])

@@ -41,19 +41,6 @@ class OneTest(Checkout):
         self.assertEqual(done.returncode, 2)
         self.assertIn('is a helper', done.stderr)
 
-    def test_the_named_python_shards_run_in_one_pool(self):
-        self.fake('cmake', 'touch "build/$2/build.ninja"')
-        self.fake('id', 'echo 0')  # --full needs packages that may be missing here
-        self.fake('apt-get', 'exit 0')
-        self.fake('ctest', 'echo "ctest $*" >&2')
-        (self.tree / 'tests').unlink()
-        write_text(self.tree / 'tests/shards.txt', 'one a.\ntwo b.\nother .\n')
-        write_text(self.tree / 'tests/conftest.py', 'import os\nos._exit(0)\n')
-        write_text(self.tree / 'tests/alone.sh', '#!/bin/sh\n').chmod(0o755)
-        done = self.run_script('test', '--full', 'one', 'two', EDGELOG_JOBS='3')
-        (pool,) = [line for line in done.stderr.splitlines() if '--output-junit' in line]
-        self.assertTrue(pool.endswith(' -L ^shard-(one|two)$ -j 6'), pool)
-
 
 class Suites(harness.TestCase):
     """What ctest is told about a few real files."""

@@ -10,8 +10,8 @@ from tests.support import harness
 
 class Pack(harness.TestCase):
     def pack(self, out):
-        command = [sys.executable, harness.ROOT / 'deploy/portable/pack.py', '--bin', self.bin, '--out', self.folder / out, '--quick',
-                   '--version', '1.2.3', '--built', '7']
+        command = [sys.executable, harness.ROOT / 'deploy/portable/pack.py', '--bin', self.bin, '--out', self.folder / out,
+                   '--quick', '--version', '1.2.3', '--built', '7']
         return self.folder / subprocess.check_output(command, text=True).strip()
 
     def test_the_same_program_gives_the_same_plain_files(self):

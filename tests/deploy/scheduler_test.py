@@ -1,0 +1,95 @@
+"""What ./run test, check and --full run and count. ctest is real; the builds are fakes, and each test is a line of shell."""
+import json
+import subprocess
+
+from procs import write_text
+
+from tests.deploy.used_machine_test import Checkout
+from tests.support import harness
+
+SHORT_SUITES = {'path': 'first', 'a': 'check', 'b': 'check', 'c': 'check'}
+TESTS = {
+    'release': {'unit': 'unit', 'slow': 'unit;slow', 'sim': 'sim', 'seeds': 'seeds', 'compat.x': 'compat', 'tidy': 'lint',
+                'year': 'full'},
+    'release/suites': {**SHORT_SUITES, 'x:full': 'full;shard-one', 'y:full': 'full;shard-two', 'z:full': 'full;shard-other'},
+    'dev': {'unit': 'unit', 'decoder': 'unit;decoders'}, 'dev/suites': SHORT_SUITES,
+    'tsan': {'unit': 'unit'}, 'tsan/suites': SHORT_SUITES,
+    'fuzz': {'fuzz.mqtt': 'fuzz'},
+}
+
+
+class Scheduler(Checkout):
+    def setUp(self):
+        super().setUp()
+        for name, body in {'cmake': 'touch "build/$2/build.ninja"', 'ninja': 'echo "$2 ${*:5}" >>builds', 'id': 'echo 0',
+                           'apt-get': 'exit 0', 'apt-cache': 'exit 1'}.items():
+            self.fake(name, body)
+        (self.tree / 'tests').unlink()
+        for name, text in {'shards.txt': 'one x\ntwo y\nother .\n', 'conftest.py': 'import os\nos._exit(0)\n',
+                           'alone.sh': '#!/bin/sh\n', 'deploy/used_machine.sh': '#!/bin/sh\n', 'tsan.supp': '', 'skips.toml': '',
+                           'fuzz/CMakeLists.txt': 'edgelog_fuzzer(mqtt)\n', 'sim/mutants/a.patch': '',
+                           'sim/mutants/run.py': 'print("mutants", file=open("ran", "a"))'}.items():
+            write_text(self.tree / 'tests' / name, text).chmod(0o755)
+
+    def outcome(self, *words, scripts=None):
+        """The exit code, the last line and the tests that ran. `scripts` says what some tests do."""
+        ran = write_text(self.tree / 'ran', '')
+        for folder, tests in TESTS.items():
+            lines = []
+            for name, labels in tests.items():
+                script = f'echo {folder}/{name} >>ran; ' + (scripts or {}).get(f'{folder}/{name}', '')
+                lines.append(f'add_test({name} /bin/sh -c [=[{script}]=])\nset_tests_properties({name} PROPERTIES LABELS '
+                             f'"{labels}" WORKING_DIRECTORY "{self.tree}" SKIP_RETURN_CODE 77 TIMEOUT 120 ENVIRONMENT A=b)\n')
+            write_text(self.tree / 'build' / folder / 'CTestTestfile.cmake', ''.join(lines))
+        done = self.run_script(*words, CI='true', EDGELOG_JOBS='2', EDGELOG_LINT='', ASAN_OPTIONS='')
+        self.said = done.stderr
+        return done.returncode, done.stdout.strip(), sorted(ran.read_text().split())
+
+    def test_test_and_check_share_the_short_tests_and_count_failures_in_the_background(self):
+        self.assertEqual(self.outcome('test'),
+                         (0, '3 passed, 0 failed, 0 skipped', ['release/sim', 'release/suites/path', 'release/unit']))
+        rest = [f'release/{name}' for name in ('compat.x', 'seeds', 'slow', 'suites/a', 'suites/b', 'suites/c', 'tidy')]
+        self.assertEqual(self.outcome('check', scripts={'release/tidy': 'exit 1'}),
+                         (1, '7 passed, 1 failed, 0 skipped', ['dev/decoder', *rest]))
+
+    def test_full_runs_every_test_and_builds_each_preset_once(self):
+        every = [f'{folder}/{name}' for folder, tests in TESTS.items() for name in tests]
+        expected = sorted([*every, 'mutants', 'dev/decoder', 'release/tidy'])  # ./run check has run the last two as well.
+        self.assertEqual(self.outcome('test', '--full'), (0, f'{len(expected) + 1} passed, 0 failed, 0 skipped', expected))
+        self.assertEqual((self.tree / 'builds').read_text().count('build/tsan programs'), 1)
+
+    def test_the_named_shards_run_at_the_same_time_in_one_pool(self):
+        meet = 'until [ $(wc -l <ran) = 3 ]; do sleep 0.1; done; [ "$A $EDGELOG_FUZZ_SECONDS $EDGELOG_LINT" = "b 600 all" ]'
+        names = ['fuzz/fuzz.mqtt', 'release/suites/x:full', 'release/suites/y:full']
+        self.assertEqual(self.outcome('test', '--full', 'one', 'two', 'fuzz-1', scripts=dict.fromkeys(names, meet)),
+                         (0, '3 passed, 0 failed, 0 skipped', names))
+        pool = json.loads(subprocess.check_output(['ctest', '--test-dir', self.tree / 'build/pool', '--show-only=json-v1']))
+        self.assertIn({'name': 'TIMEOUT', 'value': 120}, pool['tests'][0]['properties'])
+
+    def test_a_report_of_a_sanitizer_an_unlisted_skip_and_an_empty_shard_each_fail(self):
+        write_text(self.tree / 'tests/shards.txt', 'empty e\n')
+        scripts = {'dev/unit': 'echo overflow >"${ASAN_OPTIONS##*=}.1"', 'release/year': 'exit 77'}
+        self.assertEqual(self.outcome('test', '--full', 'dev-unit', 'unit', 'empty', scripts=scripts)[:2],
+                         (1, '2 passed, 3 failed, 0 skipped'))
+        for said in ('overflow', 'does not list the reason', 'shard-empty'):
+            self.assertIn(said, self.said)
+
+    def test_a_failed_build_counts_once_and_stops_only_its_own_shards(self):
+        self.fake('ninja', '[ "$2" != build/tsan ]')
+        self.assertEqual(self.outcome('test', '--full', 'tsan-1', 'tsan-2', 'unit'),
+                         (1, '1 passed, 1 failed, 0 skipped', ['release/year']))
+
+
+class Progress(harness.TestCase):
+    def test_the_time_left_goes_by_the_size_of_the_sources_that_are_still_due(self):
+        from tools.run import progress
+        rules = 'rule cc\n  command = touch $out\n  description = Building CXX object $out\n'
+        for name, size in {'built': 10, 'small': 0, 'large': 5 * progress.HEADER_BYTES}.items():
+            write_text(self.folder / f'units/{name}.cc', f'#include "{write_text(self.folder / name, " " * size)}"\n')
+            rules += f'build units/{name}.cc.o: cc units/{name}.cc\n'
+        write_text(self.folder / 'build.ninja', rules)
+        ninja = ['ninja', '-C', str(self.folder)]
+        subprocess.run([*ninja, 'units/built.cc.o'], check=True, capture_output=True)
+        small, large = sorted(progress.planned_work(self.folder, ninja).values())
+        self.assertEqual(progress.time_left(small, large, 60), ', about 6 min left')
+        self.assertEqual(progress.time_left(large, small, 60), ', about 10 s left')

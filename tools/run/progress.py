@@ -1,0 +1,68 @@
+"""progress.py FOLDER ARGUMENT...: runs Ninja in FOLDER, keeps its output in build.log there, and tells the time left.
+
+Ninja counts steps, but one takes a tenth of a second and another half a minute. So each weighs as much as its sources."""
+import math
+import os
+import re
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+STEP = re.compile(r'(\[\d+/\d+\]) (.*)')
+HEADER_BYTES = 45_000  # A unit's headers take as long to compile as this much of its own text.
+PAUSE_SECONDS = 10  # between two lines in a pipe
+ENVIRONMENT = {**os.environ, 'NINJA_STATUS': '[%f/%t] '}
+
+
+def work_of(step: str, folder: Path) -> int:
+    if not step.startswith('Building '):
+        return 0
+    unit = folder / 'units' / Path(step).stem
+    files = map(Path, re.findall(r'^#include "(.+)"', unit.read_text(), re.M) if unit.is_file() else [])
+    return HEADER_BYTES + sum(file.stat().st_size for file in files if file.exists())
+
+
+def planned_work(folder: Path, command: list[str]) -> dict[str, int]:
+    """The work of each step that is due."""
+    if not (folder / 'units').is_dir():
+        return {}
+    # Under its own name, a dry run of the manifest ends at the step that would make the manifest again.
+    (folder / 'plan.ninja').write_text('include build.ninja\n')
+    plan = subprocess.run([*command, '-n', '-f', 'plan.ninja'], env=ENVIRONMENT, capture_output=True, text=True, check=False)
+    return {step: work_of(step, folder) for _, step in STEP.findall(plan.stdout)}
+
+
+def time_left(done: int, left: int, seconds: float) -> str:
+    """Nothing is said before a tenth of the work is done."""
+    if not left or done * 9 < left or seconds < 20:
+        return ''
+    expected = seconds * left / done
+    return f', about {round(expected / 60)} min left' if expected > 90 else f', about {math.ceil(expected / 10) * 10} s left'
+
+
+def main(folder: Path, arguments: list[str]) -> int:
+    command = ['ninja', '-C', str(folder), *arguments]
+    due, done = planned_work(folder, command), 0
+    began = next_line = time.monotonic()
+    erase = '\r\x1b[K' if sys.stderr.isatty() else ''
+    with ((folder / 'build.log').open('w', buffering=1) as log,
+          subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=ENVIRONMENT,
+                           text=True, errors='replace') as ninja):
+        for line in ninja.stdout or ():
+            log.write(line)
+            if step := STEP.match(line):
+                done += due.pop(step[2], 0)
+                now = time.monotonic()
+                if not line.startswith('[0/') and (erase or now >= next_line):
+                    status = f'{step[1]} {re.split("[/ ]", step[2])[-1]}{time_left(done, sum(due.values()), now - began)}'
+                    print(f'{erase}   {status}', end='' if erase else '\n', file=sys.stderr, flush=True)
+                    next_line = now + PAUSE_SECONDS
+            elif erase and not line.startswith('ninja: Entering'):
+                print(erase + line, end='', file=sys.stderr)
+    print(erase, end='', file=sys.stderr)
+    return ninja.returncode
+
+
+if __name__ == '__main__':
+    sys.exit(main(Path(sys.argv[1]), sys.argv[2:]))

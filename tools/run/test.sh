@@ -1,0 +1,59 @@
+# Part of ./run: what ./run test, check and lint run, and in which order.
+
+# Real processes mostly wait, so they run while the unit tests compile.
+test_short() {  # test_short PRESET
+  build_or_fail "$1" programs || return 0
+  ! find_suites "$1" || begin_beside 0 "$1/suites" first -j "$(side_by_side)"
+  if build_or_fail "$1" all; then
+    stage "unit tests and simulators" ctest_stage "$1" "unit|sim" -LE '^slow$' -j "$((jobs + 1))" || true
+  fi
+  [ -z "$beside" ] || stage "one real path through each program" end_beside || true
+}
+
+# Lint and the seeds only compute, so they take the processor time that the real processes and the last build leave.
+check() {
+  if build_or_fail release all benchmarks; then
+    stage "slow unit tests, and the gateway with a real broker" ctest_stage release "slow|compat" -j "$jobs" || true
+    begin_beside 10 release "lint|seeds" -j "$jobs"
+    stage "real processes and clients that we did not write" suites_stage release check -j "$(side_by_side)" || true
+  fi
+  if build_or_fail dev decoders; then
+    stage "decoders, sanitized" sanitized dev ctest_stage dev decoders -j "$jobs" || true
+  fi
+  [ -z "$beside" ] || stage "lint and more seeds" end_beside || true
+}
+
+googletest_of() {  # googletest_of PATH: prints that folder's program, if it has one
+  local folder=${1%/}
+  case "$folder" in
+    tests/sim/scenarios) echo test_sim_scenarios ;;
+    tests/sim/cluster/scenarios) echo test_cluster_scenarios ;;
+    tests/sim/power_cuts | tests/property) echo "test_${folder##*/}" ;;
+    tests/unit/*) folder=${folder#tests/unit/}; echo "test_${folder//\//_}" ;;
+  esac
+}
+
+test_one() {  # test_one PRESET PATH ARGUMENT...
+  local program
+  program=$(googletest_of "$2")
+  if [ -z "$program" ]; then
+    build "$1" programs test_helpers || exit 1
+    program=${2%.py}
+    [[ $2 != *.py || $2 = *_test.py ]] || exec "${module[@]}" "${program//\//.}" --bin "build/$1/bin" "${@:3}"
+    exec "${module[@]}" pytest "--bin=build/$1/bin" "${@:2}"
+  fi
+  build "$1" "$program" || exit 1
+  [[ $("build/$1/tests/$program" "${@:3}" --gtest_list_tests) = *$'\n  '* ]] ||
+    { say "no test of $2 matches ${*:3}; --gtest_list_tests lists them"; exit 1; }
+  exec "build/$1/tests/$program" "${@:3}"
+}
+
+lint() {
+  local bad=0 check code
+  for check in layers bans sizes format headers python tidy; do
+    code=0
+    stage "lint: $check" awaited "$python" "tools/check_$check.py" >&2 || code=$?
+    [ $code = 0 ] || bad=1
+  done
+  return $bad
+}
