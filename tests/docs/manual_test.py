@@ -52,6 +52,14 @@ class Links(harness.TestCase):
             index = folder / 'README.md'
             self.assertEqual(set(folder.glob('*.md')) - {index} - {file for file, _ in links(index)}, set())
 
+    def test_the_architecture_names_each_folder_of_code_and_none_that_is_gone(self):
+        page = (harness.ROOT / 'docs/internals/architecture.md').read_text()
+        for name in set(re.findall(r'^add_subdirectory\(([\w-]+)', (harness.ROOT / 'CMakeLists.txt').read_text(), re.M)):
+            self.assertIn(f'`{name}`', page.partition('## Folders')[2].partition('\n## ')[0])
+        named = [f'{top}/{name}' for top, names in re.findall(r'([\w-]+)/\{(.*?)\}', page) for name in names.split(',')]
+        self.assertIn('ops/model', named)
+        self.assertEqual([name for name in named if not (harness.ROOT / name).is_dir()], [])
+
     def test_the_pages_that_released_programs_name_lead_somewhere(self):
         docs = harness.ROOT / 'docs'
         self.assertEqual([name for name in NAMED_BY_RELEASES if not (docs / f'{name}.md').exists()], [])
@@ -84,8 +92,8 @@ class Checkout(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        (self.folder / 'build/release').mkdir(parents=True)
-        (self.folder / 'build/release/bin').symlink_to(self.bin)
+        (self.folder / 'build/quick').mkdir(parents=True)
+        (self.folder / 'build/quick/bin').symlink_to(self.bin)
         (self.folder / 'run').write_text(f'#!/bin/sh\nscript={harness.ROOT}/deploy/$1.py\nshift\n'
                                          f'exec {sys.executable} "$script" --bin {self.bin} "$@"\n')
         (self.folder / 'run').chmod(0o755)
@@ -104,6 +112,12 @@ class Readme(Checkout):
 
 
 class FirstHour(Checkout):
+    def test_the_event_of_the_readme_is_that_of_the_first_hour(self):
+        (session,) = [text for kind, text in BLOCK.findall((harness.ROOT / 'README.md').read_text()) if kind == 'console']
+        page = (harness.ROOT / 'docs/start.md').read_text().splitlines()
+        for line in session.splitlines():
+            self.assertIn(line.removeprefix('$ ').removeprefix('build/quick/bin/'), page)
+
     def test_the_commands_print_what_the_page_says(self):
         if not all(port_is_free(9092 + offset) for offset in range(0, 900, 100)):
             self.skipTest('SKIPPED: the ports of the page are in use')
