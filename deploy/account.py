@@ -23,6 +23,10 @@ class Account:
     def holds(self):
         return self.sent > 0 and self.lost == 0 and self.duplicated == 0
 
+    def with_unconfirmed(self, events):
+        """A device that is stopped cannot know whether these events have reached its agent."""
+        return Account(self.sent + min(events, max(0, -self.lost)), self.received, self.distinct)
+
     def __str__(self):
         return f'sent {self.sent}, received {self.received}, lost {self.lost}, duplicated {self.duplicated}'
 

@@ -48,7 +48,7 @@ LINGER_MS = {'doors': 20, 'climate': 200}  # how long an agent collects events f
 OPEN_SECONDS = 300     # of the console, after the account
 LIMIT = 75             # at most, from the devices' end until everything has arrived
 
-Sent = collections.namedtuple('Sent', 'made dropped')
+Sent = collections.namedtuple('Sent', 'made dropped unconfirmed')
 
 
 class Demo:
@@ -228,18 +228,17 @@ class Demo:
     def all_done(self):
         if any(site.devices.running() for site in self.sites):
             return False
-        made, _ = self.sent()
-        return self.reader.received()[1] >= made
+        return self.reader.received()[1] >= self.sent().made
 
     def sent(self):
-        """What the devices report when they end: events made, and how many of them were dropped."""
-        made, lost = 0, 0
+        """What the devices report when they end: events made, how many of them were dropped, and those still held."""
+        made, lost, held = 0, 0, 0
         for site in self.sites:
             if site.devices.running():
                 site.devices.stop()
-            if last := self.report(site):  # what a stopped device still holds was not sent
-                made, lost = made + last['made'] - last['open'], lost + last['lost']
-        return Sent(made, lost)
+            if last := self.report(site):
+                made, lost, held = made + last['made'] - last['open'], lost + last['lost'], held + last['open']
+        return Sent(made, lost, held)
 
     @staticmethod
     def report(site):
@@ -247,11 +246,11 @@ class Demo:
         return json.loads(lines[-1]) if lines and not site.devices.running() else None
 
     def account(self):
-        made, forgotten = self.sent()
+        made, forgotten, unconfirmed = self.sent()
         until = time.monotonic() + 20
-        while self.reader.received()[1] < made and time.monotonic() < until:
+        while self.reader.received()[1] < made + unconfirmed and time.monotonic() < until:
             time.sleep(0.2)
-        account = Account(made, *self.reader.received())
+        account = Account(made, *self.reader.received()).with_unconfirmed(unconfirmed)
         self.await_tools()
         self.screen.line('')
         self.tools.queries.check(self.reader.received()[0])
@@ -259,6 +258,8 @@ class Demo:
             service.stop()
             if said := [line for line in service.tail().splitlines() if not line.startswith('%')]:  # librdkafka's own log
                 print(f'{service.name}: {said[-1]}')
+        if unconfirmed:
+            print(f'the devices were stopped with {unconfirmed} events unconfirmed; those that arrived count as sent')
         if forgotten or self.reader.gaps:
             print(f'devices dropped {forgotten} events; records in edgelog.gaps: {self.reader.gaps}')
         print(account, flush=True)

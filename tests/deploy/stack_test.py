@@ -303,6 +303,9 @@ class Demo(unittest.TestCase):
         for bad in (Account(10, 9, 9), Account(10, 11, 10), Account(10, 10, 9), Account(0, 0, 0)):
             self.assertFalse(bad.holds, bad)
 
+    def test_events_that_stopped_devices_still_held_may_or_may_not_arrive(self):
+        self.assertEqual([Account(10, n, n).with_unconfirmed(2).lost for n in range(9, 14)], [1, 0, 0, 0, -1])
+
     def test_its_tools_wait_for_their_build_and_show_why_it_failed(self):
         with tempfile.TemporaryDirectory() as folder:
             tools = Tools(Path(BIN), '127.0.0.1:1', base_port(), Path(folder), ['doors'], must_build=True)
