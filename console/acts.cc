@@ -88,7 +88,9 @@ Status aim_mute(Visit& visit, const Object& form, Mute& mute) {
   return Ok{};
 }
 
-std::string muted_thing(const Mute& mute) { return mute.of_site() ? "all alarms" : mute.alarm + " of one device"; }
+std::string muted_thing(const Mute& mute) {
+  return mute.of_site() ? "all alarms but duress and forced doors" : mute.alarm + " of one device";
+}
 
 Result<DeviceRule> rule_of_form(const Object& form) {
   using Test = DeviceRule::Test;
@@ -140,14 +142,16 @@ Result<Act> plan_acknowledgement(Visit& visit, const Object& form) {
   const auto found = open_alarm_of(visit, form);
   TRY(found);
   const Notice& alarm = **found;
-  if (alarm.is_still_on())
+  const bool takes = form.is_true("take");
+  if (alarm.is_still_on() && !takes)
     return Error{Code::locked, "This alarm is still on. It ends when its device or query says that it is over."};
   const bool watched = !visit.snapshot.watch.misses_alarms(visit.snapshot.at_ms);
-  const Acknowledgement acknowledgement{visit.visitor.name, *note, true};
+  const Acknowledgement acknowledgement{visit.visitor.name, *note, true, takes};
+  const char* const done = takes && alarm.alarm.ends_itself ? "The others will see that you are on it."
+                                                            : "Acknowledged. The alarm ends in a moment.";
   return Act{alerts_topic, acknowledgement_key(alarm.cause, acknowledgement), encode(acknowledgement),
-             fmt::format("{}, alarm {}", alarm.subject, alarm.cause),
-             watched ? "Acknowledged. The alarm ends in a moment."
-                     : "Your acknowledgement is stored, but takes effect only when alarms are watched again."};
+             fmt::format("{}{}, alarm {}", takes ? "took " : "", alarm.subject, alarm.cause),
+             watched ? done : "Your acknowledgement is stored, but takes effect only when alarms are watched again."};
 }
 
 Result<Act> plan_mute(Visit& visit, const Object& form) {

@@ -1,28 +1,60 @@
 #include "console/alerts.h"
 
-#include "console/visit.h"
+#include "ops/devices/alarm_devices.h"
 #include "ops/model/alert_log.h"
 
 namespace edgelog::ops::console {
 
-Status write_notices(Document& out, const http::Request& request, std::string_view name, const Notices& notices,
-                     const FetchEvents& fetch) {
+namespace {
+
+// The page of a site says which devices are muted. Their names need the same right as those of its alarms.
+void put_muted_devices(Document& out, const Visit& visit, const std::string& site, AlarmDevices& devices) {
+  const auto mutes = std::ranges::equal_range(visit.snapshot.mutes, site, {}, &Mute::site);
+  out.put_object("muted_devices", [&] {
+    for (const Mute& mute : mutes) {
+      if (mute.keys.empty()) continue;
+      AlarmDevices::Found found;
+      visit.console.devices.read([&](const Registry& all) { found = devices.find(all, site, mute.keys[0]); });
+      out.put(mute_key(mute), found.given.empty() ? found.key : found.given);
+    }
+  });
+}
+
+}  // namespace
+
+Status write_notices(Document& out, Visit& visit, const Notices& notices) {
+  const http::Request& request = visit.request;
   const auto given = [&](std::string_view parameter) { return std::string(request.parameter(parameter)); };
-  const auto listing = list(notices, {given("show"), given("site"), given("text")});
+  NoticeQuery query{given("show"), given("site"), given("text")};
+  AlarmDevices devices(visit.view());
+  if (asks_for_events(request) && !query.text.empty()) {
+    devices.expect(notices);
+    query.device_text = [&](const Notice& notice) {
+      std::string found;
+      visit.console.devices.read([&](const Registry& all) { found = devices.find(all, notice).text(); });
+      return found;
+    };
+  }
+  const auto listing = list(notices, query);
   TRY(listing);
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(request, "cursor", begin, INT32_MAX));
   TRY(read_parameter(request, "limit", limit, 500));
   std::vector<Notice> page = copies_of(listing->rows, begin, limit);
   const bool needs_events = asks_for_events(request) && std::ranges::any_of(page, &Notice::is_alarm);
-  const Status fetched = needs_events ? fetch(page) : Ok{};
+  const Status fetched = needs_events ? visit.fetch_events(page) : Ok{};
+  if (needs_events) {
+    for (const Notice& notice : page) devices.expect(notice.site, notice.alarm.key_hash);
+    for (Notice& notice : page) visit.console.devices.read([&](const Registry& all) { devices.name(all, notice); });
+  }
+  if (asks_for_events(request)) put_muted_devices(out, visit, query.site, devices);
   out.put("values_error", fetched ? "" : fetched.error().what);
   out.put_object("counts", [&] {
     for (const auto& [filter, count] : listing->counts) out.put(filter, count);
   });
   out.put("matching", std::ssize(listing->rows));
   out.put("next", begin + limit < std::ssize(listing->rows) ? begin + limit : unknown);
-  out.put_rows(name, page);
+  out.put_rows(request.rest, page);
   return Ok{};
 }
 

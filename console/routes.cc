@@ -131,8 +131,7 @@ template <auto notices>
 Status write_alerts(Document& out, Visit& visit) {
   if (asks_for_events(visit.request) && !visit.visitor.sees_events) return Error{Code::locked, no_right_to_events};
   visit.note_site(visit.request.parameter("site"));
-  return write_notices(out, visit.request, visit.request.rest, visit.snapshot.*notices,
-                       [&](std::span<Notice> page) { return visit.fetch_events(page); });
+  return write_notices(out, visit, visit.snapshot.*notices);
 }
 
 Status write_trail_page(Document& out, Visit& visit) {

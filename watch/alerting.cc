@@ -109,7 +109,9 @@ class Alerting {
     behind_ = !*caught_up;
     if (std::exchange(term_->surveyed_at, surveyed.at) != surveyed.at) {
       const Observation nothing_known{{}, [](const std::string&, const std::string&) { return true; }};
-      alerts.update_faults(surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known, *surveyed.sites);
+      Observation seen = surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known;
+      std::ranges::copy(dispatcher_.long_pauses(), std::back_inserter(seen.findings));
+      alerts.update_faults(std::move(seen), *surveyed.sites);
     }
     TRY(alerts.flush());
     dispatcher_.note_marks_stored();

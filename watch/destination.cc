@@ -85,6 +85,7 @@ void read_audience(const config::Table& table, Destination& d) {
   const std::string level = table.choice("level", "warning", {std::begin(level_names), std::end(level_names)});
   audience.level = level == "alarm" ? Level::alarm : level == "critical" ? Level::critical : Level::warning;
   audience.personal = table.boolean("personal", false);
+  audience.reminders = table.boolean("reminders", d.reaches_people());
   audience.id = fmt::format("{:016x}", fnv1a(audience.level == Level::warning ? identity : identity + '\n' + level));
 }
 
@@ -226,8 +227,8 @@ Delivery post_webhook(const Destination& d, const Message& message) {
   transfer.set_list(CURLOPT_HTTPHEADER, headers);
   transfer.set_body(body);
   transfer.hide(fmt::format("{}?{} {}", url_part(d.url, CURLUPART_PATH), url_part(d.url, CURLUPART_QUERY), d.password));
-  if (auto refusal = transfer.perform()) return {.refusal = std::move(refusal)};
-  return Delivery{{d.name()}};
+  auto refusal = transfer.perform(retry_after_unit_ms(d.format, {d.host, url_part(d.url, CURLUPART_PATH)}));
+  return refusal ? Delivery{.refusal = std::move(refusal)} : Delivery{{d.name()}};
 }
 
 }  // namespace

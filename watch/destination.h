@@ -17,6 +17,8 @@ struct Destination {
 
   // Without the path, which is often a secret.
   std::string name() const;
+  // Mail and chat do, and other webhooks reach programs.
+  bool reaches_people() const { return mail || (format != Format::json && format != Format::alertmanager); }
 };
 
 // Reads one [[notify]] table. Mistakes are noted in its document.

@@ -15,10 +15,6 @@ constexpr Duration program_pause = milliseconds(250);
 constexpr Duration message_pause = seconds(1), people_pause = seconds(30), people_allowance = seconds(9 * 30);
 constexpr Duration repost_period = seconds(60);
 
-bool reaches_people(const Destination& destination) {
-  return destination.mail || (destination.format != Format::json && destination.format != Format::alertmanager);
-}
-
 std::int64_t steady_now_ms() { return io::boottime_now().value() / 1'000'000; }
 
 void add_once(std::vector<std::string>& texts, const std::string& text) {
@@ -33,7 +29,7 @@ bool Dispatcher::is_free(const Line& line, const Destination& destination) const
   if (board_.stopping || line.taken || now < line.free_at) return false;
   const auto limit = rate_limits_.find(destination.url);
   if (limit != rate_limits_.end() && limit->second.wait_ms(steady_now_ms()) > 0) return false;
-  return !reaches_people(destination) || line.allowance_from <= now + people_allowance;
+  return !destination.reaches_people() || line.allowance_from <= now + people_allowance;
 }
 
 void Dispatcher::start(Line& line, const Destination& destination, Message message,
@@ -45,7 +41,7 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
   line.title = message.title;
   line.taken = std::move(taken);
   board_.has_unmarked_messages = true;
-  line.free_at = io::boottime_now() + (reaches_people(destination) ? message_pause : program_pause);
+  line.free_at = io::boottime_now() + (destination.reaches_people() ? message_pause : program_pause);
   std::packaged_task<Delivery()> task([destination, sent = std::move(message)] { return deliver(destination, sent); });
   line.sending = task.get_future();
   std::thread(std::move(task)).detach();
@@ -178,6 +174,18 @@ std::vector<std::string> Dispatcher::failures() const {
 std::vector<std::string> Dispatcher::refusals() const {
   std::vector<std::string> all;
   for (const auto& [id, refusal] : refusals_) add_once(all, refusal);
+  return all;
+}
+
+std::vector<Finding> Dispatcher::long_pauses() const {
+  std::vector<Finding> all;
+  for (const Destination& destination : config_.destinations) {
+    const auto limit = rate_limits_.find(destination.url);
+    if (limit == rate_limits_.end() || !limit->second.is_long(steady_now_ms())) continue;
+    all.push_back({std::string(long_pause_kind), destination.host,
+                   "it has asked for a pause of " + duration_text(limit->second.wait_ms(steady_now_ms())), unknown,
+                   destination.audience.pause_cause()});
+  }
   return all;
 }
 

@@ -3,6 +3,7 @@
 // hangs delays no other, and a storm of faults delays no alarm. One thread owns the dispatcher; no call blocks.
 #include <future>
 
+#include "ops/model/alerts.h"
 #include "watch/board.h"
 
 namespace edgelog::ops::watch {
@@ -27,6 +28,8 @@ class Dispatcher {
   // Why messages cannot be sent, and which recipients of a mail are refused.
   std::vector<std::string> failures() const;
   std::vector<std::string> refusals() const;
+  // One fault for each destination that gets nothing for more than five minutes.
+  std::vector<Finding> long_pauses() const;
   // This instance is not the active one, so what it could not send is no longer its concern.
   void stand_by();
 

@@ -44,7 +44,8 @@ class EventFeed {
     Duration time_max;  // of one read()
     // Whether an error of a topic is to be returned. Otherwise that topic is left alone for a minute.
     std::function<bool(const std::string& topic, const Error&)> matters;
-    bool urgent = false;  // It never waits for a bucket, and reads the later events meanwhile.
+    bool urgent = false;        // It never waits for a bucket, and reads the later events meanwhile.
+    bool dead_letters = false;  // It reads those of the sites too.
   };
   EventFeed(Cluster& cluster, Options options) : cluster_(cluster), options_(std::move(options)) {
     reader_.skip_copies();

@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include "common/base/hash.h"
+#include "common/text/uncertain_time.h"
 #include "ops/kafka/readings.h"
+#include "ops/model/losses.h"
 #include "ops/model/object.h"
 
 namespace edgelog::ops::watch {
@@ -28,7 +30,7 @@ StoredAlerts::StoredAlerts(const WatchConfig& config, Cluster& cluster)
                        writer_.put(key, value);
                      }),
       ledger_(faults_, to_millis(config.alert_after)),
-      feed_(cluster, {Reader::Isolation::committed, milliseconds(300), hides_alarms, true}) {}
+      feed_(cluster, {Reader::Isolation::committed, milliseconds(300), hides_alarms, true, true}) {}
 
 Status StoredAlerts::load() {
   TRY(records_.read_on([this](const EventView& record) {
@@ -45,18 +47,30 @@ Status StoredAlerts::load() {
     faults_.introduce(audience);
     alarm_journal_.introduce(audience);
   }
-  alarms_.emplace(alarm_journal_, to_millis(std::max(config_.alert_after, calm_min)));
+  alarms_.emplace(alarm_journal_, mutes_, to_millis(std::max(config_.alert_after, calm_min)));
   alarms_->sensing().use_zones(minutes_in_zone);
-  TRY(device_records_.read_on([this](const EventView& record) {
-    alarms_->sensing().load(record);
-    alarms_->read_name(record);
-    return true;
-  }));
   fetch_events();
+  TRY(load_devices());
   return writer_.flush();
 }
 
-// An alarm whose event cannot be fetched is told without its device.
+// An alarm that has outlived its event takes its key from the list of devices.
+Status StoredAlerts::load_devices() {
+  std::multimap<std::int64_t, Notice*> unnamed;
+  for (auto& [key, alarm] : alarm_journal_.notices())
+    if (!alarm.event) unnamed.emplace(alarm.alarm.key_hash, &alarm);
+  return device_records_.read_on([&](const EventView& record) {
+    alarms_->sensing().load(record);
+    alarms_->read_name(record);
+    for (auto [at, end] = unnamed.equal_range(alarm_key_hash(record.key())); at != end; ++at) {
+      Event event{};
+      event.key = record.key();
+      at->second->event = record.record.value ? std::make_shared<const Event>(std::move(event)) : nullptr;
+    }
+    return true;
+  });
+}
+
 void StoredAlerts::fetch_events() {
   std::vector<Notice> copies;
   for (const auto& [key, notice] : alarm_journal_.notices()) copies.push_back(notice);
@@ -96,8 +110,13 @@ Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences
   const std::uint64_t hash = fnv1a(fmt::format("{}/{}/{}", *lane.topic, lane.place->id, lane.range.partition.value()));
   return [this, &sites, old_end = lane.old_end(), seen = lane.seen, now = alerts_now(),
           origin = Alarms::Origin{*lane.topic, static_cast<std::int64_t>(hash >> 17)}](const EventView& event) mutable {
-    origin.old = (event.offset < old_end && event.time_ms < since_ms_) || seen.contains(event.offset);
-    alarms_->add(event, origin, sites, now);
+    const bool predates = event.offset < old_end && event.time_ms < since_ms_ &&
+                          !record::find_header(event.record, text::uncertain_header);
+    origin.old = predates || seen.contains(event.offset);
+    if (is_dead_letter_topic(origin.topic))
+      alarms_->add_dead_letter(event, origin, sites, now);
+    else
+      alarms_->add(event, origin, sites, now);
     return true;
   };
 }
@@ -113,8 +132,7 @@ Result<bool> StoredAlerts::follow_log(const Presences& sites) {
     alarms_->pass_time(sites, alerts_now());
   }
   alarms_->update(
-      {sites, mutes_},
-      [this](const std::string& topic) { return feed_.has_read_old_events(topic) || !cluster_.topic(topic); },
+      sites, [this](const std::string& topic) { return feed_.has_read_old_events(topic) || !cluster_.topic(topic); },
       alerts_now());
   return !current || *current;
 }

@@ -32,6 +32,7 @@ class StoredAlerts {
  private:
   void take_command(const EventView& record);
   Status read_commands();
+  Status load_devices();
   void fetch_events();
   Reader::Visit visitor(const EventFeed::Lane& lane, const Presences& sites);
 
@@ -42,9 +43,9 @@ class StoredAlerts {
   TableWriter writer_{cluster_, alerts_topic}, detector_writer_{cluster_, devices_topic};
   Journal faults_, alarm_journal_;
   Ledger ledger_;
+  Mutes mutes_;
   std::optional<Alarms> alarms_;  // once the journal is loaded
   EventFeed feed_;
-  Mutes mutes_;
   std::map<std::string, Acknowledgement> acknowledgements_;  // by the key of their record
   std::int64_t since_ms_ = unknown;                          // when alarms were first watched
   bool alarms_changed_ = false;

@@ -17,7 +17,17 @@ Transfer::Transfer(const std::string& url, const std::string& ca_file) {
   set(CURLOPT_HEADERFUNCTION, keep_refusal);
 }
 
-std::optional<Refusal> Transfer::perform() {
+// libcurl reads a date too, but takes each number for seconds, and newer versions cut it at six hours of them.
+std::int64_t Transfer::asked_pause_ms(std::int64_t unit_ms) {
+  curl_header* header = nullptr;
+  if (curl_easy_header(get(), "Retry-After", 0, CURLH_HEADER, -1, &header) != CURLHE_OK) return 0;
+  if (const auto number = text::to_number<std::uint32_t>(header->value)) return unit_ms * *number;
+  curl_off_t pause_s = 0;
+  curl_easy_getinfo(get(), CURLINFO_RETRY_AFTER, &pause_s);
+  return 1000 * std::clamp<std::int64_t>(pause_s, 0, INT32_MAX);
+}
+
+std::optional<Refusal> Transfer::perform(std::int64_t retry_unit_ms) {
   code_ = curl_easy_perform(get());
   if (code_ == CURLE_OK) {
     // A connector of Teams answers with status 200 even if Teams has refused the message.
@@ -26,10 +36,8 @@ std::optional<Refusal> Transfer::perform() {
     if (status() / 100 == 2 && at == std::string::npos) return std::nullopt;
     const int real_status =
         at == std::string::npos ? status() : text::number_in<int>(answer_.substr(at + relayed.size()));
-    curl_off_t retry_after_s = 0;  // libcurl reads both seconds and a date
-    curl_easy_getinfo(get(), CURLINFO_RETRY_AFTER, &retry_after_s);
     return Refusal{fmt::format("it answered with status {}{}", status(), quoted_answer()),
-                   cause_of_http_status(real_status), 1000 * std::clamp<std::int64_t>(retry_after_s, 0, INT32_MAX)};
+                   cause_of_http_status(real_status), asked_pause_ms(retry_unit_ms)};
   }
   std::string why = describe(code_);
   if (!refusal_.text.empty()) why += fmt::format(" (\"{}\")", printable(refusal_.text));

@@ -12,7 +12,7 @@ class Transfer : public curl::Handle {
   Transfer(const std::string& url, const std::string& ca_file);
 
   // Waits for at most 20 seconds. Returns nothing if the other side has taken it.
-  std::optional<Refusal> perform();
+  std::optional<Refusal> perform(std::int64_t retry_unit_ms = 1000);
 
   bool login_failed() const { return code_ == CURLE_LOGIN_DENIED; }
   // What a mail server has said against it; empty: nothing.
@@ -27,6 +27,7 @@ class Transfer : public curl::Handle {
   };
   static std::size_t keep_answer(char* data, std::size_t, std::size_t size, void* answer);
   static std::size_t keep_refusal(char* data, std::size_t, std::size_t size, void* refusal);
+  std::int64_t asked_pause_ms(std::int64_t unit_ms);
   std::string quoted_answer() const;
 
   MailRefusal refusal_;

@@ -36,6 +36,7 @@ constexpr const char* notify_sample = R"(# Where alerts go. Write one table for 
 # labels = { region = "north" }      # only the sites with these labels; default: all, and the pipeline itself
 # level = "alarm"                    # only this and above: warning (the default), critical, alarm
 # personal = true                    # messages may say who was involved; default: they leave out person, name and card
+# reminders = true                   # repeat urgent alarms until somebody takes them; default: only to mail and chat
 )";
 
 struct WatchSettings {

@@ -10,6 +10,7 @@
 #include "common/config/quantity.h"
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
+#include "ops/devices/alarm_devices.h"
 #include "ops/kafka/readings.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/model/alerts.h"
@@ -47,18 +48,30 @@ Result<std::string> site_named(const Snapshot& snapshot, const std::string& name
   return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", name)};
 }
 
+std::string alarm_detail(const Notice& alarm) {
+  std::string detail = alarm.event
+                           ? alarm.event->key.value_or("") + ' ' + alarm.event->value.value_or("").substr(0, 120)
+                           : alarm.device_key;
+  if (alarm.event_unreadable) detail += detail.empty() ? "(unreadable)" : " (unreadable)";
+  const auto add = [&](const std::string& part) { detail += (detail.empty() || part.empty() ? "" : "; ") + part; };
+  add(alarm.device);
+  if (!alarm.alarm.taken_by.empty()) add("taken by " + alarm.alarm.taken_by);
+  add(alarm.alarm.taken_note);
+  add(alarm.note);
+  for (const std::string& doubt : doubts_of(alarm)) add(doubt);
+  return detail;
+}
+
 Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
-  const std::string state = notice.open                   ? "Open"
+  const std::string state = notice.open                   ? (notice.alarm.taken_by.empty() ? "Open" : "Taken")
                             : notice.ended_by == "ack"    ? "Acknowledged"
                             : notice.ended_by == "repeat" ? "Repeated"
                             : notice.ended_by == "rule"   ? "Rule changed"
                                                           : "Over";
-  std::string detail = notice.is_alarm() ? notice.note : Finding{"", notice.subject, notice.note}.text();
-  if (notice.is_alarm() && notice.event)
-    detail = notice.event->key.value_or("") + ' ' + notice.event->value.value_or("").substr(0, 120);
-  if (!notice.is_alarm() && notice.event) detail = Finding{"", notice.event->key.value_or(""), notice.note}.text();
-  if (notice.event_unreadable) detail = "(unreadable)";
-  if (notice.is_alarm() && notice.event && !notice.note.empty()) detail += "; " + notice.note;
+  const std::string detail =
+      notice.is_alarm()
+          ? alarm_detail(notice)
+          : Finding{"", notice.event ? notice.event->key.value_or("") : notice.subject, notice.note}.text();
   return {notice.is_alarm() ? notice.cause : "-",
           label(notice.level_name()),
           notice.title(),
@@ -81,9 +94,20 @@ Status alert_list(Call& call) {
     TRY(site);
     query.site = *site;
   }
+  // The list of devices may be long, so it is read only when it is needed. A login may not see it at all.
+  std::optional<Registry> registry;
+  const auto listed = [&]() -> const Registry& {
+    if (!registry) std::ignore = read_devices(call, query.site, registry.emplace());
+    return *registry;
+  };
+  AlarmDevices devices;
+  devices.expect(snapshot->notices);
+  query.device_text = [&](const Notice& notice) { return devices.find(listed(), notice).text(); };
   const Notices rows = list(snapshot->notices, query)->rows;
   std::vector<Notice> notices = copies_of(rows, 0, limit);
   const Status fetched = fetch_alarm_events(call.cluster(), notices);
+  for (Notice& notice : notices)
+    if (notice.is_alarm() && (registry || !notice.event)) devices.name(listed(), notice);
   name_unusable_devices(call, notices);
   std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL"}};
   for (const Notice& notice : notices) {
@@ -102,8 +126,10 @@ Status alert_list(Call& call) {
                                      duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
 }
 
-Status await_ends(Call& call, const std::set<std::string>& ids) {
-  const auto is_chosen = [&](const auto& alarm) { return ids.contains(alarm->cause); };
+Status await_effect(Call& call, const std::set<std::string>& ids) {
+  const auto is_chosen = [&](const auto& alarm) {
+    return ids.contains(alarm->cause) && (!call.has("take") || alarm->alarm.taken_by.empty());
+  };
   Survey survey(call.cluster(), {.fleet = true, .losses = false},
                 [](const std::string&, std::int64_t) { return true; });
   for (const Instant end = io::boottime_now() + seconds(30); io::boottime_now() < end;
@@ -121,6 +147,9 @@ Status await_ends(Call& call, const std::set<std::string>& ids) {
 
 Status alert_ack(Call& call) {
   if (call.text("note").size() > 1000) return Error{Code::invalid, "--note: expected up to 1,000 bytes"};
+  const bool takes = call.has("take");
+  if (takes && call.has("force"))
+    return Error{Code::invalid, "expected either --take, which leaves a state open, or --force, which ends it"};
   const std::string& name = call.words[0];
   const auto snapshot = survey_alerts(call, false);
   TRY(snapshot);
@@ -130,33 +159,34 @@ Status alert_ack(Call& call) {
     if (alarm->cause != name && alarm->site != name && alarm->subject != name &&
         alarm->alarm.key_hash != alarm_key_hash(name) && alarm->alarm.source_hash() != alarm_key_hash(name))
       continue;
-    if (alarm->is_still_on() && !call.has("force"))
+    if (alarm->is_still_on() && !call.has("force") && !takes)
       ++still_on;
     else
       ids.insert(alarm->cause);
     if (ids.contains(alarm->cause) && !alarm->site.empty()) sites.insert(alarm->site);
   }
-  const std::string left =
-      fmt::format("{} still on, and will end when the device or query says so; if that is gone for good, pass --force",
-                  still_on == 1 ? "1 alarm is" : plural(still_on, "alarm") + " are");
+  const std::string left = fmt::format(
+      "{} still on, and will end when the device or query says so; if that is gone for good, pass --force. To say that "
+      "you are on it, pass --take",
+      still_on == 1 ? "1 alarm is" : plural(still_on, "alarm") + " are");
   if (ids.empty() && still_on > 0) return Error{Code::locked, left};
   if (ids.empty())
     return Error{
         Code::not_found,
         fmt::format("no open alarm has the id, site, device or title \"{}\"; `edgelog alert list` shows all", name)};
   TableWriter writer(call.cluster(), alerts_topic);
-  const Acknowledgement acknowledgement{author_name(), call.text("note")};
+  const Acknowledgement acknowledgement{author_name(), call.text("note"), takes, takes};
   call.concerned_sites.assign(sites.begin(), sites.end());
-  call.concerned = "alarm " + some_of({ids.begin(), ids.end()}, std::ssize(ids));
+  call.concerned = (takes ? "took alarm " : "alarm ") + some_of({ids.begin(), ids.end()}, std::ssize(ids));
   for (const std::string& id : ids) writer.put(acknowledgement_key(id, acknowledgement), encode(acknowledgement));
   TRY(writer.flush());
-  TRY(await_ends(call, ids));
+  TRY(await_effect(call, ids));
   if (still_on > 0) tell(left);
   if (call.has("force"))
     tell(
         "A device that is stuck raises its alarm again; `edgelog alert mute SITE/DEVICE --alarm KIND` keeps that "
         "quiet.");
-  return call.done("Acknowledged " + plural(std::ssize(ids), "alarm"),
+  return call.done((takes ? "Took " : "Acknowledged ") + plural(std::ssize(ids), "alarm"),
                    {{"alarms", std::ssize(ids)}, {"still_on", still_on}});
 }
 
@@ -224,12 +254,16 @@ Status alert_mute(Call& call) {
   TableWriter writer(call.cluster(), alerts_topic);
   writer.put(mute_key(mute), encode(mute));
   TRY(writer.flush());
+  if (Notice{std::string(alarm_kind), mute.alarm}.is_in_air())
+    tell(
+        "If this detector's alarm was sent before, its next onset is sent too. Only a site's mute with --alarms hides "
+        "that.");
   const std::string until = minute_text(mute.until_ms);
   return call.done(
       !mute.of_site()
           ? fmt::format("Muted {} at {} until {}. Its other alarms are still sent.", mute.alarm, call.words[0], until)
           : fmt::format("Muted {} until {}. {}", mute.site, until,
-                        mute.alarms ? "Its alarms reach nobody until then." : "Its alarms are still sent."),
+                        mute.alarms ? "Alarms that begin meanwhile reach nobody." : "Its alarms are still sent."),
       {{"until_ms", mute.until_ms}});
 }
 
@@ -301,12 +335,13 @@ std::vector<Command> alert_commands() {
   return {
     {"alert list", "", "List the open alarms and faults, or their history", alert_list,
      {{"show", "open|all|alarms|faults", "which ones; default: the first. The others include those that have ended"},
-      {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in the title, note, site or labels"},
+      {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in the title, note, device, site or labels"},
       {"limit", "N", "the newest N; default: 1000"}},
      {"", "--show alarms --site ams-0042"}},
-    {"alert ack", "ALARM", "End the alarms with this id, site, device or title, such as a forced door", alert_ack,
-     {{"force", "", "also those that a device or query still reports as on"}, {"note", "TEXT", "for those who get its messages"}},
-     {"3f9c01d27be4", "ams-0042/back-door", "ams-0042"}},
+    {"alert ack", "ALARM", "End or take the alarms with this id, site, device or title", alert_ack,
+     {{"take", "", "say that you are on it; that stops its reminders, and ends only what has no all-clear"},
+      {"force", "", "also end those that a device or query still reports as on"}, {"note", "TEXT", "for those who get its messages"}},
+     {"3f9c01d27be4", "ams-0042/kitchen --take --note 'on my way'", "ams-0042/back-door", "ams-0042"}},
     {"alert mute", "SITE[/DEVICE]", "Send no faults of a site, or one kind of alarm of a device, for some time", alert_mute,
      {{"for", "DURATION", "how long, up to 30d; required"}, {"why", "TEXT", "the reason, which others see; required"},
       {"alarms", "", "send none of the site's alarms either"},

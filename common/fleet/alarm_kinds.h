@@ -13,7 +13,8 @@ struct AlarmKind {
 
 inline constexpr AlarmKind alarm_kinds[] = {
     {"smoke", "Smoke"},           {"gas", "Gas", true},    {"carbon_monoxide", "Carbon monoxide", true},
-    {"water_leak", "Water leak"}, {"tamper", "Tampering"}, {"duress", "Duress"}};
+    {"water_leak", "Water leak"}, {"tamper", "Tampering"}, {"duress", "Duress"},
+    {"heat_alarm", "Heat"}};
 inline constexpr std::string_view forced_title = "Door forced", held_open_title = "Door held open";
 // Values of the field `event` that are an alarm each time.
 inline constexpr std::string_view alarm_events[] = {"forced", "held_open", "duress", "tamper"};

@@ -49,24 +49,32 @@ function announce(text) {
 export const button = (text, form, context, kind = '') =>
   h('button', { type: 'button', class: `act ${kind}`, onclick: () => ask(form(), context) }, text);
 
-export const acknowledge = (alarm, context) => button('Acknowledge', () => ({
-  title: `Acknowledge “${plainCondition(alarm.title)}”`, text: 'This ends the alarm. Everybody who gets its messages sees your name and your note.',
-  fields: [input('Note (optional)', { name: 'note', maxlength: 200 })], confirm: 'Acknowledge',
-  act: ({ note }) => ['acknowledge', { id: alarm.id, note }] }), context, 'primary');
+const noteInput = () => input('Note (optional)', { name: 'note', maxlength: 200 });
 
+export const take = (alarm, context) => button(alarm.taken_by ? 'I am on it too' : 'I am on it', () => ({
+  title: `Take “${plainCondition(alarm.title)}”`, fields: [noteInput()], confirm: 'I am on it',
+  text: `${alarm.ends_itself ? 'The alarm stays open until it is over.' : 'This alarm has no all-clear, so this ends it.'} The others see your name and your note.`,
+  act: ({ note }) => ['acknowledge', { id: alarm.id, note, take: true }] }), context, alarm.taken_by ? '' : 'primary');
+
+// Some controllers never say that a door has closed again.
+export const acknowledge = (alarm, context) => button('It is over', () => ({
+  title: `End “${plainCondition(alarm.title)}”`, text: 'Do this only if you have checked it, and its device does not report the end.',
+  fields: [noteInput()], confirm: 'End the alarm', act: ({ note }) => ['acknowledge', { id: alarm.id, note }] }), context);
+
+const deviceMuteText = 'If this alarm of this device begins meanwhile, it reaches nobody. Smoke, gas or carbon monoxide that comes back is still sent.';
 const muteForm = (title, text, subject, more = []) => () => ({ title, text: `${text} The operators are told.`, confirm: 'Mute',
   fields: [more, select('For', 'for_ms', muteTimes, 60 * minute), input('Reason', { name: 'why', required: true, maxlength: 200 })],
   act: ({ for_ms, ...rest }) => ['mute', { ...subject, ...rest, for_ms: Number(for_ms) }] });
 
 export const muteAlarm = (alarm, context) =>
-  button('Mute', muteForm(`Mute “${plainCondition(alarm.title)}”`, 'This alarm of this device reaches nobody meanwhile.', { id: alarm.id }), context);
+  button('Mute', muteForm(`Mute “${plainCondition(alarm.title)}”`, deviceMuteText, { id: alarm.id }), context);
 
 export const muteSite = (site, context) =>
-  button('Mute for a test', muteForm(`Mute ${site}`, 'No alarm of this building reaches anybody meanwhile, not even smoke.', { site }), context);
+  button('Mute for a test', muteForm(`Mute ${site}`, 'Alarms that begin meanwhile reach nobody, not even smoke. Duress and forced doors are still sent.', { site }), context);
 
 export function muteDevice(device, context) {
   const titles = [...new Set([...device.detectors.map((one) => one.kind), ...device.alarms.map((one) => one.title)])].filter(Boolean);
-  return titles.length > 0 && button('Mute an alarm', muteForm('Mute an alarm', 'This alarm of this device reaches nobody meanwhile.',
+  return titles.length > 0 && button('Mute an alarm', muteForm('Mute an alarm', deviceMuteText,
     { key: device.key }, select('Alarm', 'alarm', titles.map((title) => [title, plainCondition(title)]))), context);
 }
 

@@ -16,49 +16,52 @@ export const labelText = (labels) => Object.entries(labels).filter(([name, value
   .toSorted(([a], [b]) => (b === 'address') - (a === 'address')).map(([name, value]) => (['address', 'name'].includes(name) ? value : `${label(name)} ${value}`)).join(' · ');
 
 const siteLink = (site) => link('sites', site);
+const keyOf = (n) => n.event?.key || n.device_key;
 
 function place(n) {
-  const key = n.event?.key;
+  const key = keyOf(n);
   if (!key) return n.site ? siteLink(n.site) : n.from_query && link('topics', n.topic);
-  return n.from_query ? link('topics', n.topic, key, { tab: 'table', key }) : link('devices', key, n.device ? `${n.device} (${n.site})` : key);
+  return n.from_query && n.event ? link('topics', n.topic, key, { tab: 'table', key }) : link('devices', key, n.device ? `${n.device} (${n.site})` : key);
 }
 
 function values(n) {
-  if (n.event_unreadable) return 'Its device and values cannot be read now';
+  if (n.event_unreadable) return `Its ${n.device_key ? '' : 'device and '}values cannot be read now`;
   const fields = [...(n.event?.value && fieldsOf(n.event.value)) || []]
     .filter(([name, { value }]) => typeof value !== 'object' && !['alarm', 'window_start_ms', 'final'].includes(name));
   return fields.slice(0, valuesMax).map(([name, { value, text }]) => `${fieldOf(name).title} ${shown(name, value, text).slice(0, 60)}`).join(', ');
 }
 
 const repeats = (n) => n.count > 1 && `Raised ${count(n.count)} times`;
+const taken = (n) => n.taken_by && `Taken by ${n.taken_by}${n.taken_note && `: ${n.taken_note}`}`;
 const sentences = (...parts) => parts.filter(Boolean).join(' · ');
 
 // On a building's page, `devices` are its devices. They name an alarm's device even where its event may not be read.
 function alarm(n, data, context, devices) {
   const device = devices?.find((d) => d.alarms.some(({ id }) => id === n.id)), acting = data.acts && n.site;
-  const where = device ? link('devices', device.key, [deviceTitle(device), device.room].filter(Boolean).join(', ')) : (n.event || !devices) && place(n);
-  return h('li', { 'data-key': n.id },
-    status('critical', 'Alarm'),
+  const where = device ? link('devices', device.key, [deviceTitle(device), device.room].filter(Boolean).join(', ')) : (keyOf(n) || !devices) && place(n);
+  return h('li', { 'data-key': n.id, class: n.urgent ? 'urgent' : 'ordinary' },
+    status(n.urgent ? 'critical' : 'warning', n.urgent ? 'Danger' : 'Alarm'),
     h('p', {}, h('b', {}, plainCondition(n.title)), where && ' at ', where,
       h('span', { class: 'remedy' }, sentences(devices ? `Since ${time.date(n.since_ms)}` : labelText(n.labels), !device && values(n), repeats(n))),
-      acting ? n.still_on && h('span', { class: 'remedy' }, `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`)
+      n.doubts.length > 0 && h('span', { class: 'remedy' }, n.doubts.join(' ')),
+      (n.taken_by || n.urgent) && h('strong', { class: 'taker' }, taken(n) || 'Nobody has taken it yet.'),
+      acting ? n.ends_itself && h('span', { class: 'remedy' }, `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`)
         : !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`)),
-      acting && h('span', { class: 'buttons' }, !n.still_on && acts.acknowledge(n, context), acts.muteAlarm(n, context))),
+      acting && h('span', { class: 'buttons' }, acts.take(n, context),
+        n.taken_by && !n.still_on && acts.acknowledge(n, context), !n.urgent && acts.muteAlarm(n, context))),
     h('span', { class: 'since', title: time.full(n.since_ms) }, `for ${duration(data.now_ms - n.since_ms)}`));
 }
 
-const threatensLife = (n) => ['Smoke', 'Gas', 'Carbon monoxide'].includes(n.title);
-
 // `data` is an answer of loadAlarms().
 export const alarmList = (data, context, site, devices) => data.matching > 0 && h('ul', { class: 'alerts alarms', 'aria-label': 'Open alarms' },
-  data.alarms.toSorted((a, b) => threatensLife(b) - threatensLife(a)).map((n) => alarm(n, data, context, devices)),
+  data.alarms.map((n) => alarm(n, data, context, devices)),
   data.matching > data.alarms.length && h('li', {}, h('span', {}),
     h('p', {}, h('a', { href: `#/alerts?${new URLSearchParams({ show: 'open', ...(site && { site }) })}` }, `And ${plural(data.matching - data.alarms.length, 'more alarm')}`))));
 
 const endings = { ack: 'Acknowledged', repeat: 'Repeated', rule: 'Rule changed' };
-const state = (n) => (n.open ? status(n.level === 'warning' ? 'warning' : 'critical', label(n.level)) : status('ok', endings[n.ended_by] ?? 'Over'));
+const state = (n) => (n.open ? status(n.level === 'warning' ? 'warning' : 'critical', n.taken_by ? 'Taken' : label(n.level)) : status('ok', endings[n.ended_by] ?? 'Over'));
 const detail = (n) => (n.kind === 'alarm'
-  ? [n.event && place(n), n.event && ' ', h('span', { class: 'muted' }, sentences(values(n), repeats(n), n.acknowledged_by && `By ${n.acknowledged_by}`, n.note))]
+  ? [keyOf(n) && place(n), keyOf(n) && ' ', h('span', { class: 'muted' }, sentences(values(n), repeats(n), taken(n), ...n.doubts, n.acknowledged_by && `By ${n.acknowledged_by}`, n.note))]
   : sentences(n.subject !== n.site && n.subject, n.note));
 
 const filters = { all: 'All', open: 'Open', alarms: 'Alarms', faults: 'Faults' };
@@ -78,7 +81,7 @@ export function render(data, context) {
     site && h('p', { class: 'up' }, h('a', { href: '#/alerts' }, 'Alerts'), ' / ', siteLink(site)),
     h('h1', {}, site ? `Alerts of ${site}` : 'Alerts'),
     h('p', { class: 'lead', role: 'status' }, data.values_error && status('warning', `Some devices are missing: ${data.values_error}`)),
-    listBody(data, context, { title: 'Alerts', rows: data.alerts, filters, columns: columns(data.now_ms), key, search: 'Title, site or label',
+    listBody(data, context, { title: 'Alerts', rows: data.alerts, filters, columns: columns(data.now_ms), key, search: 'Title, device, site or label',
       none: 'No alarm or fault in the last 90 days.' }),
     commands(`edgelog alert list --show all${site ? ` --site ${word(site)}` : ''}`, `edgelog alert mute ${site ? word(site) : 'SITE'} --for 4h --why TEXT`));
 }

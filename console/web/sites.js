@@ -79,9 +79,10 @@ function rooms({ devices, matching, watched }, site, now) {
     matching > 0 && h('a', { href: `#/devices?${new URLSearchParams({ site })}` }, 'All devices as a table'))];
 }
 
-const muteText = (m) => (m.alarm ? `“${m.alarm}” of one device is` : m.alarms ? 'All alarms are' : 'Faults are');
+const muteText = (m, device) => (m.alarm ? `“${m.alarm}” of ${device || 'one device'} is`
+  : m.caretaker ? 'All alarms but duress and forced doors are' : m.alarms ? 'All alarms are' : 'Faults are');
 const mutes = (s, context) => h('ul', { class: 'mutes' }, s.mutes.map((m) => h('li', { 'data-key': m.id },
-  h('span', {}, `${muteText(m)} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`), s.acts && m.caretaker && acts.unmute(m, context))));
+  h('span', {}, `${muteText(m, s.open.muted_devices?.[m.id])} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`), s.acts && m.caretaker && acts.unmute(m, context))));
 
 const agents = (s) => table({ caption: 'Agents', rows: s.serving, key: (a) => a.name, empty: 'No agent of this site has connected.', columns: [
   { name: 'Agent', narrow: 'main', cell: (a) => link('agents', a.name) },

@@ -27,6 +27,9 @@ void visit_detector_numbers(auto& detector, auto number) {
   number("last_offset", detector.last_offset);
   number("last_ms", detector.last_ms);
   number("test_ms", detector.test_ms);
+  number("mark_ms", detector.order.newest_ms);
+  number("past_ms", detector.order.past_ms);
+  number("cleared_ms", detector.order.cleared_ms);
   number("newest_ms", detector.stopwatch.newest_ms);
   number("overrules_until_ms", detector.stopwatch.overrules_until_ms);
   number("began_ms", detector.stopwatch.began_ms);
@@ -42,6 +45,7 @@ Detector decode_detector(const Object& told) {
   detector.unusable = told.is_true("unusable");
   detector.topic = told.text("topic");
   visit_detector_numbers(detector, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
+  if (detector.order.newest_ms < 0) detector.order.newest_ms = mark_of_arrival(detector.since_ms);
   Stopwatch& stopwatch = detector.stopwatch;
   stopwatch.behind_ms =
       std::max<std::int64_t>(0, told.count("behind_ms")) - std::max<std::int64_t>(0, told.count("ahead_ms"));

@@ -1,6 +1,7 @@
 #pragma once
 // What `edgelog watch` remembers of each field that raises alarms, or looks as if it should. It keeps these beside the
 // rules in edgelog.devices (docs/internals/formats.md, "Watch"). They name devices, but hold no value of an event.
+#include "ops/devices/reading_order.h"
 #include "ops/devices/rules.h"
 #include "ops/devices/stopwatch.h"
 #include "ops/model/log.h"
@@ -14,7 +15,7 @@ struct Detector {
   enum class State : std::uint8_t {
     none,  // It has had no value that could be used.
     quiet,
-    waiting,  // Its value is alarming, and its rule's time or that of a self-test has not elapsed.
+    waiting,  // Its value is alarming, and its rule's time has not elapsed.
     on
   };
 
@@ -35,6 +36,8 @@ struct Detector {
 
   Stopwatch stopwatch = {};        // only of a rule with a time
   std::int64_t test_ms = unknown;  // since when its device has said that it is testing itself
+  AlarmOrder order = {};
+  AlarmOrder::Effect effect = AlarmOrder::Effect::applies;  // of the newest event; it is not stored
 
   // A gas meter is remembered, but is no detector.
   bool is_listed() const { return state != State::none || unusable; }

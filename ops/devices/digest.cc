@@ -44,7 +44,11 @@ Digest digest_of(const Registry& registry, const std::function<bool(const std::s
     const Site& site = entry.second;
     if (site.written.silent_devices + site.written.low_batteries == 0 || !wanted(entry.first)) continue;
     for_each_device(site, [&](const WholeDevice& device) {
-      if (site.present && !site.written.silent && (device.offline() || device.silent()))
+      // A dead hub is one fault of its site.
+      const auto blames_hub = [](const Device* key) { return key->offline && (key->is_hub || key->via_hub); };
+      const bool is_explained =
+          site.written.silent || (site.written.dead_hubs > 0 && std::ranges::any_of(device.keys, blames_hub));
+      if (site.present && !is_explained && (device.offline() || device.silent()))
         add_silent(digest, registry.names(), entry.first, device, now_ms);
       if (device.low_battery()) add_low_battery(digest, registry.names(), entry.first, device);
     });

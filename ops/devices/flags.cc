@@ -37,7 +37,8 @@ std::vector<std::string> words_of_name(std::string_view name) {
 
 constexpr std::pair<std::string_view, std::string_view> own_names[] = {
     {"smoke", "smoke"},          {"gas", "gas"},       {"carbonmonoxide", "carbon_monoxide"},
-    {"waterleak", "water_leak"}, {"tamper", "tamper"}, {"duress", "duress"}};
+    {"waterleak", "water_leak"}, {"tamper", "tamper"}, {"duress", "duress"},
+    {"heatalarm", "heat_alarm"}};
 constexpr std::pair<std::string_view, std::string_view> similar_names[] = {
     {"fire", "smoke"},         {"gasleak", "gas"},      {"co", "carbon_monoxide"},      {"leak", "water_leak"},
     {"leakage", "water_leak"}, {"flood", "water_leak"}, {"waterleakage", "water_leak"}, {"flooding", "water_leak"},

@@ -23,8 +23,9 @@ struct Source {
 // The latest event with one set of fields. A sensor may send its temperature and its battery in separate events.
 struct Latest {
   std::int64_t offset = 0;
-  std::uint32_t source = 0;  // see Registry::source()
-  std::uint32_t fields = 0;  // a hash of the topic and the fields' names
+  std::uint32_t source = 0;        // see Registry::source()
+  std::uint32_t fields = 0;        // a hash of the topic and the fields' names
+  std::int64_t mark_ms = unknown;  // see ReadingTime::mark_ms()
 };
 
 // How urgently the row in the log must be replaced.
@@ -48,7 +49,10 @@ struct Device {
   bool offline : 1 = false;      // its last event said `online: false`
   bool only_online : 1 = false;  // the key tells nothing but whether the device is connected
   bool may_sleep : 1 = false;    // devices of its make disconnect between reports if they run on batteries
+  bool is_hub : 1 = false;       // the key tells whether a hub is online
+  bool via_hub : 1 = false;      // it is offline because its hub is
   Change change = Change::none;
+  std::int64_t battery_ms = unknown;  // the mark of the reading that told of its battery
 
   bool low_battery() const {
     return battery_flag > 0 || (battery_percent >= 0 && battery_percent <= low_battery_percent);

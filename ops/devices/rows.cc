@@ -38,6 +38,7 @@ std::vector<Latest> read_latest(Registry& registry, json::Reader& reader, const 
     if (offset < 0 || offset == INT64_MAX || source.partition.value() < 0 || !uplink::valid_event_topic(source.topic))
       continue;
     all.push_back({offset, registry.source_number(source), text::number_in<std::uint32_t>(place.value("fields").raw)});
+    all.back().mark_ms = place.has("mark_ms") ? place.count("mark_ms") : mark_of_arrival(told.count("last_ms"));
   }
   return all;
 }
@@ -59,12 +60,16 @@ std::string device_row(const Registry& registry, std::string_view site_name, con
     if (device.offline) out.put("offline", true);
     if (device.only_online) out.put("only_online", true);
     if (device.may_sleep) out.put("may_sleep", true);
+    if (device.is_hub) out.put("hub", true);
+    if (device.via_hub) out.put("via_hub", true);
+    if (device.battery_ms >= 0) out.put("battery_ms", device.battery_ms);
     out.put_rows("latest", device.latest, [&](const Latest& latest) {
       const Source& source = registry.source(latest.source);
       out.put("topic", source.topic);
       out.put("partition", source.partition.value());
       out.put("offset", latest.offset);
       out.put("fields", latest.fields);
+      out.put("mark_ms", latest.mark_ms);
     });
   });
 }
@@ -77,6 +82,7 @@ std::string site_row(const Site& site) {
     out.put("low_batteries", site.written.low_batteries);
     out.put("silent", site.written.silent);
     out.put("overfull", site.written.overfull);
+    if (site.written.dead_hubs > 0) out.put("dead_hubs", site.written.dead_hubs);
     out.put("last_ms", site.last_ms);
     out.put("quiet_ms", site.clock_ms - site.heard_ms);
     put_rhythm(out, site.rhythm);
@@ -127,6 +133,9 @@ Device* read_device_row(Registry& registry, json::Reader& reader, const EventVie
   device->offline = told.is_true("offline");
   device->only_online = told.is_true("only_online");
   device->may_sleep = told.is_true("may_sleep");
+  device->is_hub = told.is_true("hub");
+  device->via_hub = told.is_true("via_hub");
+  device->battery_ms = told.count("battery_ms");
   const bool flagged = told.value("battery_low").kind == json::Kind::boolean;
   device->battery_flag = static_cast<std::int8_t>(flagged ? int{told.is_true("battery_low")} : unknown);
   return device;
@@ -144,6 +153,7 @@ void read_site_row(Registry& registry, json::Reader& reader, const EventView& re
   const auto count = [&](std::string_view field) { return std::max<std::int64_t>(0, told.count(field)); };
   site->written = {
       "", count("devices"), count("silent_devices"), count("low_batteries"), told.is_true("silent"), site->overfull};
+  site->written.dead_hubs = count("dead_hubs");
 }
 
 }  // namespace edgelog::ops

@@ -31,6 +31,40 @@ void note_latest(Device& device, const Latest& latest, bool newest) {
   device.latest.insert(newest || device.latest.empty() ? device.latest.end() : device.latest.end() - 1, latest);
 }
 
+// Later entries override earlier ones, so an older reading adds only the fields that no newer one has.
+void note_older(Device& device, const Latest& older) {
+  std::vector<Latest>& all = device.latest;
+  const auto same = std::ranges::find(all, older.fields, &Latest::fields);
+  if (same == all.end() ? all.size() == Device::latest_max : same->mark_ms > older.mark_ms) return;
+  if (same != all.end()) all.erase(same);
+  all.insert(std::ranges::find_if(all, [&](const Latest& one) { return one.mark_ms > older.mark_ms; }), older);
+}
+
+void note_connection(Device& device, const std::vector<json::Field>& fields) {
+  device.offline = device.only_online = device.is_hub = device.via_hub = false;
+  for (const auto& [name, value] : fields) {
+    if (name == "hub") device.is_hub = value.raw == "true";
+    if (name == "via") device.via_hub = device.name.ends_with("/online");
+    if (name != "online" || value.kind != json::Kind::boolean) continue;
+    device.offline = value.raw == "false";
+    device.only_online = device.name.ends_with("/online");
+  }
+}
+
+void note_battery(Device& device, const std::vector<json::Field>& fields, std::int64_t mark_ms) {
+  for (const auto& [name, value] : fields) {
+    if (name == "battery_low" && value.kind == json::Kind::boolean) {
+      device.battery_flag = value.raw == "true" ? 1 : 0;
+      device.battery_ms = mark_ms;
+    }
+    if (name != "battery_percent" || value.kind != json::Kind::number) continue;
+    if (const auto percent = text::number_in<double>(value.raw, unknown); percent >= 0 && percent <= 100) {
+      device.battery_percent = static_cast<std::int8_t>(std::lround(percent));
+      device.battery_ms = mark_ms;
+    }
+  }
+}
+
 // After a restart, events since the last saved place come again. The time tells them from those of a replaced topic.
 bool was_counted(const Device& device, const EventView& event, std::uint32_t source) {
   const auto covers = [&](const Latest& latest) { return latest.source == source && latest.offset >= event.offset; };
@@ -71,6 +105,7 @@ SiteDevices update_site(Site& site) {
     counts.low_batteries += device.low_battery() ? 1 : 0;
     expects_events = expects_events || device.limit_ms() >= 0;
   });
+  counts.dead_hubs = std::ranges::count_if(site.devices, [](const Device& key) { return key.is_hub && key.offline; });
   counts.silent = expects_events && site_is_silent(site);
   return counts;
 }
@@ -103,20 +138,36 @@ std::uint32_t Tracker::read_fields(const EventView& event, std::string_view topi
   std::uint64_t hash = fnv1a(topic);
   if (const std::size_t bytes = device_name_bytes(device.name, topic, fields_); bytes > 0)
     device.name_bytes = static_cast<std::uint16_t>(bytes);
-  device.offline = device.only_online = false;
   device.may_sleep = topic == "shelly";
-  for (const auto& [name, value] : fields_) {
-    if (name == "online" && value.kind == json::Kind::boolean) {
-      device.offline = value.raw == "false";
-      device.only_online = device.name.ends_with("/online");
-    }
-    hash += fnv1a(name);  // in any order
-    if (name == "battery_low" && value.kind == json::Kind::boolean) device.battery_flag = value.raw == "true" ? 1 : 0;
-    if (name != "battery_percent" || value.kind != json::Kind::number) continue;
-    if (const auto percent = text::number_in<double>(value.raw, unknown); percent >= 0 && percent <= 100)
-      device.battery_percent = static_cast<std::int8_t>(std::lround(percent));
-  }
+  for (const json::Field& field : fields_) hash += fnv1a(field.name);  // in any order
   return static_cast<std::uint32_t>(hash ^ (hash >> 32));
+}
+
+bool Tracker::is_older(const EventView& event, const ReadingTime& time, const Device& device) {
+  if (!time.is_own || device.latest.empty()) return false;
+  const auto known = doubts_.find(event.key());
+  ClockDoubt doubt = known == doubts_.end() ? ClockDoubt{} : known->second;
+  const bool older =
+      doubt.judge(time, std::ranges::max(device.latest, {}, &Latest::mark_ms).mark_ms) == ClockDoubt::Verdict::older;
+  if (known != doubts_.end()) doubts_.erase(known);
+  if (doubts_.size() >= Registry::devices_max) doubts_.clear();
+  if (older) doubts_.emplace(event.key(), doubt);
+  return older;
+}
+
+void Tracker::take_values(const EventView& event, std::uint32_t source, bool arrived_last, Device& device) {
+  const ReadingTime time = reading_time_of(event, event.time_ms);
+  const Latest latest{event.offset, source, read_fields(event, registry_.source(source).topic, device), time.mark_ms()};
+  if (is_older(event, time, device)) {
+    if (device.battery_ms >= 0 && latest.mark_ms >= device.battery_ms) note_battery(device, fields_, latest.mark_ms);
+    return note_older(device, latest);
+  }
+  note_connection(device, fields_);
+  note_battery(device, fields_, latest.mark_ms);
+  note_latest(device, latest, arrived_last);
+  if (!arrived_last) return;
+  // Its clock may have been set back.
+  for (Latest& earlier : device.latest) earlier.mark_ms = std::min(earlier.mark_ms, time.at_ms);
 }
 
 void Tracker::add(const EventView& event, std::uint32_t source) {
@@ -139,7 +190,7 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   const bool newest =
       device->latest.empty() || device->latest.back().source == source || event.time_ms >= device->last_ms;
   device->rhythm.add(gap_before(event, device->last_ms, site->clock_ms - device->heard_ms), event.time_ms);
-  note_latest(*device, {event.offset, source, read_fields(event, registry_.source(source).topic, *device)}, newest);
+  take_values(event, source, newest, *device);
   if (newest) device->last_ms = event.time_ms;
   device->heard_ms = site->clock_ms;
   device->silent = false;

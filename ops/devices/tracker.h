@@ -36,11 +36,14 @@ class Tracker {
   std::int64_t gap_before(const EventView& event, std::int64_t last_ms, std::int64_t counted_ms) const;
   void hear(Site& site, const EventView& event) const;
   std::uint32_t read_fields(const EventView& event, std::string_view topic, Device& device);
+  bool is_older(const EventView& event, const ReadingTime& time, const Device& device);
+  void take_values(const EventView& event, std::uint32_t source, bool arrived_last, Device& device);
   void write_device(const std::string& site_name, const Site& site, Device& device, const Write& write) const;
 
   Registry& registry_;
   const std::int64_t since_ms_;
-  std::string swept_site_, swept_device_;  // where the sweep goes on
+  std::string swept_site_, swept_device_;                  // where the sweep goes on
+  std::map<std::string, ClockDoubt, std::less<>> doubts_;  // of the keys whose last readings were older ones
   json::Reader reader_;
   std::vector<json::Field> fields_;
 };

@@ -42,7 +42,10 @@ void AlertLog::clear() {
 Notices AlertLog::alarms() const {
   Notices all;
   for (const auto& [key, notice] : alarms_) all.push_back(notice);
-  return newest_first(std::move(all));
+  all = newest_first(std::move(all));
+  std::ranges::stable_sort(all, std::greater{},
+                           [](const auto& alarm) { return std::pair(alarm->is_urgent(), alarm->is_in_air()); });
+  return all;
 }
 
 Notices AlertLog::history() {
@@ -70,11 +73,14 @@ Result<NoticeListing> list(const Notices& notices, const NoticeQuery& query) {
   for (const std::string_view filter : filters) listing.counts.emplace_back(filter, 0);
   const SearchText search(query.text);
   for (const auto& notice : notices) {
-    if ((!query.site.empty() && notice->site != query.site) || !mentions(*notice, search)) continue;
+    if (!query.site.empty() && notice->site != query.site) continue;
+    if (!mentions(*notice, search) && !(query.device_text && search.is_in(query.device_text(*notice)))) continue;
     const std::array<bool, filters.size()> passes{true, notice->open, notice->is_alarm(), !notice->is_alarm()};
     for (std::size_t i = 0; i < passes.size(); ++i) listing.counts[i].second += passes[i] ? 1 : 0;
     if (passes[static_cast<std::size_t>(chosen - filters.begin())]) listing.rows.push_back(notice);
   }
+  if (query.show == "open")
+    std::ranges::stable_partition(listing.rows, [](const auto& row) { return row->is_urgent(); });
   return listing;
 }
 

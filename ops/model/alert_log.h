@@ -1,5 +1,7 @@
 #pragma once
 // Follows edgelog.alerts for a snapshot: the open alarms, the mutes, and on request the history of all alerts.
+#include <functional>
+
 #include "ops/model/notice.h"
 #include "ops/model/search_text.h"
 
@@ -14,7 +16,7 @@ class AlertLog {
   void add(const EventView& record);
   void clear();
 
-  // The newest first.
+  // The urgent ones first, and otherwise the newest.
   Notices alarms() const;
   // Alarms and faults, open and ended, the newest first. Empty without `with_history`.
   Notices history();
@@ -32,6 +34,7 @@ class AlertLog {
 
 struct NoticeQuery {
   std::string show, site, text;  // the text is a part of the title, subject, note, site or labels
+  std::function<std::string(const Notice&)> device_text = {};  // is searched too, for those who may see devices
 };
 
 struct NoticeListing {

@@ -22,6 +22,10 @@ void put_notice_basics(Document& out, const Notice& notice) {
   out.put("ended_ms", notice.ended_ms);
   out.put("ended_by", notice.ended_by);
   out.put("acknowledged_by", notice.acknowledged_by);
+  if (notice.is_alarm()) {
+    out.put("taken_by", notice.alarm.taken_by);
+    out.put("taken_note", notice.alarm.taken_note);
+  }
   out.put("site", notice.site);
   out.put("topic", notice.topic);
   out.put_object("labels", [&] {
@@ -45,6 +49,13 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
   number("last_ms", facts.last_ms);
   number("channel", facts.channel);
   number("detector_hash", facts.detector_hash);
+  number("test_until_ms", facts.test_until_ms);
+  number("taken_id", facts.taken_id);
+  number("reminder_id", facts.reminder_id);
+  number("told_ms", facts.told_ms);
+  number("told_count", facts.told_count);
+  number("reminders", facts.reminders);
+  number("site_heard_ms", facts.site_heard_ms);
   flag("from_query", facts.from_query);
   flag("personal", facts.personal);
   flag("ends_itself", facts.ends_itself);
@@ -52,6 +63,14 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
   flag("stranger", facts.stranger);
   flag("borrowed_labels", facts.borrowed_labels);
   flag("stuck", facts.stuck);
+  flag("unmutable", facts.unmutable);
+  flag("follows_told", facts.follows_told);
+  flag("replaces", facts.replaces);
+  flag("ended_in_mute", facts.ended_in_mute);
+  flag("undated", facts.undated);
+  flag("possible_repeat", facts.possible_repeat);
+  flag("from_absence", facts.from_absence);
+  flag("site_unheard", facts.site_unheard);
 }
 
 }  // namespace
@@ -59,6 +78,14 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
 // A door controller may never say that a door has closed again.
 bool Notice::is_still_on() const {
   return alarm.ends_itself && alarm.off_ms < 0 && (alarm.from_query || subject != held_open_title);
+}
+
+bool Notice::is_in_air() const {
+  return is_alarm() && (subject == "Smoke" || subject == "Gas" || subject == "Carbon monoxide");
+}
+
+bool Notice::is_urgent() const {
+  return is_in_air() || (is_alarm() && (subject == "Heat" || subject == "Water leak" || subject == "Duress"));
 }
 
 Level Notice::level() const { return is_alarm() ? Level::alarm : is_critical(kind) ? Level::critical : Level::warning; }
@@ -106,6 +133,8 @@ std::optional<Notice> decode_notice(json::Reader& reader, std::string_view value
   for (const auto& [name, text] : labels.fields())
     if (notice.labels.size() < labels_max) notice.labels.emplace(name, text.text.substr(0, 1024));
   if (!notice.is_alarm()) return notice;
+  notice.alarm.taken_by = told.text("taken_by", 4096);
+  notice.alarm.taken_note = told.text("taken_note", 4096);
   notice.alarm.partition =
       PartitionIndex{static_cast<std::int32_t>(std::min<std::int64_t>(told.count("partition"), INT32_MAX))};
   visit_alarm_facts(
@@ -127,7 +156,32 @@ void describe(Document& out, const Notice& notice) {
   out.put("from_query", notice.alarm.from_query);
   if (notice.event_unreadable) out.put("event_unreadable", true);
   out.put("device", notice.device);
+  out.put("device_key", notice.device_key);
+  out.put("urgent", notice.is_urgent());
+  out.put_texts("doubts", doubts_of(notice));
   if (notice.event) out.put_object("event", [&] { describe(out, *notice.event, false); });
+}
+
+std::vector<std::string> doubts_of(const Notice& alarm) {
+  constexpr std::int64_t late_ms = 5 * 60'000;
+  const AlarmFacts& facts = alarm.alarm;
+  std::vector<std::string> doubts;
+  if (facts.undated) doubts.emplace_back("It is of unknown age, and may have begun earlier.");
+  if (facts.possible_repeat)
+    doubts.emplace_back("It is a possible repeat: its site could not tell whether it had delivered this event before.");
+  const std::int64_t delay_ms = std::min(facts.event_ms, facts.raised_ms) - alarm.since_ms;
+  if (alarm.open && alarm.is_urgent() && !facts.possible_repeat && delay_ms > late_ms)
+    doubts.push_back(
+        fmt::format("It was reported {} after it began. If its device's clock is wrong, it is that much newer.",
+                    duration_text(delay_ms)));
+  if (!facts.from_absence) return doubts;
+  std::string& site = doubts.emplace_back("It rests on a missing event");
+  site += facts.site_unheard ? ", and its site was not heard or was behind, so that event may still come."
+                             : ", which is unconfirmed.";
+  if (facts.site_heard_ms > 0)
+    site += fmt::format(" The site was last heard {} before the alarm.",
+                        duration_text(std::max<std::int64_t>(0, alarm.since_ms - facts.site_heard_ms)));
+  return doubts;
 }
 
 bool Mute::has_title(const std::string& title) const {
@@ -135,8 +189,10 @@ bool Mute::has_title(const std::string& title) const {
 }
 
 bool Mute::covers(const Notice& notice) const {
-  if (notice.site != site || of_site()) return notice.site == site && alarms;
-  return has_title(notice.subject) && std::ranges::count(keys, notice.alarm.source_hash()) > 0;
+  if (notice.site != site) return false;
+  if (of_site()) return alarms && !(caretaker && (notice.subject == "Duress" || notice.subject == forced_title));
+  return !notice.alarm.follows_told && has_title(notice.subject) &&
+         std::ranges::count(keys, notice.alarm.source_hash()) > 0;
 }
 
 std::string acknowledgement_key(std::string_view id, const Acknowledgement& acknowledgement) {
@@ -155,12 +211,13 @@ std::string encode(const Acknowledgement& acknowledgement) {
     out.put("by", acknowledgement.by);
     out.put("note", acknowledgement.note);
     out.put("unless_on", acknowledgement.unless_on);
+    if (acknowledgement.takes) out.put("take", true);
   });
 }
 
 Acknowledgement decode_acknowledgement(json::Reader& reader, std::string_view value) {
   const Object told = Object::parse(reader, value);
-  return {told.text("by"), told.text("note", 1024), told.is_true("unless_on")};
+  return {told.text("by"), told.text("note", 1024), told.is_true("unless_on"), told.is_true("take")};
 }
 
 std::string mute_key(const Mute& mute) {
@@ -195,7 +252,9 @@ void Mutes::add(json::Reader& reader, const EventView& record) {
   if (!other && !key.starts_with(mute_prefix)) return;
   const std::string site = other ? key.substr(other_mute_prefix.size(), key.rfind('/') - other_mute_prefix.size())
                                  : key.substr(mute_prefix.size(), 256);
+  Mute before;
   if (const auto found = by_site_.find(site); found != by_site_.end()) {
+    if (found->second.contains(key)) before = found->second.at(key);
     size_ -= found->second.erase(key);
     if (found->second.empty()) by_site_.erase(found);
   }
@@ -209,6 +268,8 @@ void Mutes::add(json::Reader& reader, const EventView& record) {
   for (const json::Value& hash : told.array("keys", keys_max))
     mute.keys.push_back(text::number_in<std::int64_t>(hash.raw, unknown));
   mute.caretaker = told.is_true("caretaker");
+  const bool renews = record.time_ms < before.until_ms && before.alarms == mute.alarms;
+  mute.from_ms = renews ? before.from_ms : record.time_ms;
   if (!told.valid() || site.empty() || mute_key(mute) != key || size_ >= Fleet::agents_max) return;
   by_site_[site][key] = std::move(mute);
   ++size_;
@@ -222,11 +283,20 @@ bool Mutes::mutes(std::string_view site, Level level, std::int64_t now_ms) const
          });
 }
 
-bool Mutes::mutes(const Notice& alarm, std::int64_t now_ms) const {
+bool Mutes::hides(const Notice& alarm, std::int64_t now_ms) const {
+  if (alarm.alarm.unmutable || alarm.alarm.stranger) return false;
   const auto found = by_site_.find(alarm.site);
   return found != by_site_.end() && std::ranges::any_of(found->second, [&](const auto& entry) {
-           return now_ms < entry.second.until_ms && entry.second.covers(alarm);
+           return entry.second.from_ms <= alarm.since_ms && now_ms < entry.second.until_ms &&
+                  entry.second.covers(alarm);
          });
+}
+
+bool Mutes::would_hide_next(Notice alarm, std::int64_t now_ms) const {
+  alarm.since_ms = now_ms;
+  alarm.alarm.unmutable = false;
+  alarm.alarm.follows_told = alarm.is_in_air();
+  return hides(alarm, now_ms);
 }
 
 std::vector<Mute> Mutes::active(std::int64_t now_ms) const {

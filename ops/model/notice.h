@@ -18,6 +18,8 @@ inline constexpr std::string_view alarm_kind = "alarm";
 inline constexpr std::string_view unusable_kind = "detector";
 // The fault by which the operators hear that a caretaker has muted alarms.
 inline constexpr std::string_view muted_kind = "muted";
+// The fault by which the other destinations hear that one has asked for a long pause.
+inline constexpr std::string_view long_pause_kind = "destination_paused";
 
 // In order of urgency.
 enum class Level : std::uint8_t { warning, critical, alarm };
@@ -50,6 +52,24 @@ struct AlarmFacts {
   bool borrowed_labels = false;          // Nobody served its site, so it has the labels of its agent's recorded site.
   bool stuck = false;                    // It repeats an alarm that its detector has not ended for a day.
 
+  // What may hold it back.
+  std::int64_t test_until_ms = unknown;  // Its device was testing itself, which explains it until then.
+  bool unmutable = false;                // One of its onsets was outside every mute, or may have been.
+  bool follows_told = false;   // It is the next onset after one that was sent, so only a test of its site hides it.
+  bool replaces = false;       // It takes the place of an open alarm, and must share a message with that one's end.
+  bool ended_in_mute = false;  // A mute would have hidden its next onset.
+
+  // Its life after it was sent. The ids are changes of the journal.
+  std::string taken_by = {}, taken_note = {};
+  std::int64_t taken_id = unknown, reminder_id = unknown;
+  std::int64_t told_ms = unknown, told_count = unknown;  // at its last message; unknown if version 0.6 sent that
+  std::int64_t reminders = unknown;
+
+  // What is in doubt; see doubts_of().
+  bool undated = false, possible_repeat = false;
+  bool from_absence = false, site_unheard = false;
+  std::int64_t site_heard_ms = unknown;
+
   std::int64_t source_hash() const { return detector_hash < 0 ? key_hash : detector_hash; }
 };
 
@@ -72,10 +92,15 @@ struct Notice {
   std::shared_ptr<const Event> event = {};
   bool event_unreadable = false;  // The log may have it, but has not delivered it.
   std::string device = {};        // The name and room that people have given its event's device. It is never stored.
+  std::string device_key = {};    // Its device in the list of devices. It is never stored.
 
   bool is_alarm() const { return kind == alarm_kind; }
   // Whether its device or query has yet to say that it is over.
   bool is_still_on() const;
+  // Smoke, gas or carbon monoxide.
+  bool is_in_air() const;
+  // Those, heat, a leak or duress. Such an alarm comes first, and is repeated until somebody takes it.
+  bool is_urgent() const;
   Level level() const;
   std::string_view level_name() const { return level_names[static_cast<std::size_t>(level())]; }
   // "Smoke", or "1 agent offline".
@@ -90,6 +115,9 @@ std::optional<Notice> decode_notice(json::Reader& reader, std::string_view value
 // For the API and --json. It includes the key and the value if the notice has its event.
 void describe(Document& out, const Notice& notice);
 
+// Sentences about what is not certain of an alarm. They name no device.
+std::vector<std::string> doubts_of(const Notice& alarm);
+
 // Identifies the key of an event in 47 bits. The alarms of a door may have a key of their own, "DOOR/alarm".
 std::int64_t alarm_key_hash(std::string_view key);
 
@@ -97,6 +125,7 @@ std::int64_t alarm_key_hash(std::string_view key);
 struct Acknowledgement {
   std::string by, note = {};
   bool unless_on = false;  // It is void if the alarm is on when `watch` reads it.
+  bool takes = false;      // It only says that this person is on it, which ends no state.
 };
 // It replaces none that says more. Version 0.5 reads only the key of an operator's acknowledgement without a note.
 std::string acknowledgement_key(std::string_view id, const Acknowledgement& acknowledgement);
@@ -112,9 +141,11 @@ struct Mute {
   std::string alarm = {};               // its title, or the field of a limit
   std::vector<std::int64_t> keys = {};  // alarm_key_hash() of the device's name, and then of its other keys
   bool caretaker = false;               // set by one, beside any that an operator has set
+  std::int64_t from_ms = unknown;       // the time of its record, or of the one that it has renewed
 
   bool of_site() const { return alarm.empty(); }
   bool has_title(const std::string& title) const;
+  // Whether it is meant for such an alarm, whenever that began.
   bool covers(const Notice& notice) const;
 };
 // The key of its record. A mute replaces the one with the same key.
@@ -128,7 +159,10 @@ class Mutes {
   void add(json::Reader& reader, const EventView& record);
   // Whether the whole site is muted.
   bool mutes(std::string_view site, Level level, std::int64_t now_ms) const;
-  bool mutes(const Notice& alarm, std::int64_t now_ms) const;
+  // Whether the alarm began during a mute that covers it and still lasts.
+  bool hides(const Notice& alarm, std::int64_t now_ms) const;
+  // Whether it would be hidden if it began again now.
+  bool would_hide_next(Notice alarm, std::int64_t now_ms) const;
   // By site.
   std::vector<Mute> active(std::int64_t now_ms) const;
   // The keys of the records that ended before this time.

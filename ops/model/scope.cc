@@ -84,7 +84,7 @@ Notices own_notices(const Notices& all, const View& view) {
   const auto is_own = [&](const Notice& notice) {
     if (!find_named(view.snapshot.buildings, notice.site)) return false;
     if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
-    if (notice.kind == "site_silent" || notice.kind == "devices" || notice.kind == muted_kind ||
+    if (notice.kind == "site_silent" || notice.kind == "hub" || notice.kind == "devices" || notice.kind == muted_kind ||
         notice.kind == unusable_kind)
       return view.whole_sites.contains(notice.site);
     return view.has(notice.site, sender_named(notice.subject));

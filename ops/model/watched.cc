@@ -82,6 +82,7 @@ void Watched::add(const EventView& record) {
                   told.is_true("silent"),
                   told.is_true("overfull"),
                   told.count("last_ms")};
+  sites_[name].dead_hubs = count("dead_hubs");
 }
 
 void Watched::clear() {

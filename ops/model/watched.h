@@ -38,6 +38,7 @@ struct SiteDevices {
   std::int64_t last_ms = unknown;
   bool present = false;  // see presence_of()
   std::string agent = {};
+  std::int64_t dead_hubs = 0;  // They have said that they are offline.
 
   bool operator==(const SiteDevices&) const = default;
 };

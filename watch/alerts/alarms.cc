@@ -2,17 +2,10 @@
 
 #include <fmt/core.h>
 
-#include "common/base/hash.h"
 #include "ops/model/scope.h"
 
 namespace edgelog::ops::watch {
 namespace {
-
-// An alarm that is older than the first came in a backlog, and waits for the second in case its end follows.
-constexpr std::int64_t backlog_age_ms = 5000, backlog_wait_ms = 3000;
-constexpr std::int64_t survey_wait_ms = 12'000;       // Two surveys, since the first may have begun too early.
-constexpr std::int64_t query_memory_ms = 86'400'000;  // corrections of a query's windows may come this much later
-constexpr std::size_t event_bytes_kept = 4096;
 
 // A device may report one field in several topics, but the results of two queries have nothing in common.
 std::string source_title(const std::string& title, bool from_query, const std::string& topic, std::int64_t channel) {
@@ -28,17 +21,6 @@ std::string title_at_site(const std::string& title, std::string_view site, std::
   return sender > 0 && site.find('/') != std::string_view::npos ? fmt::format("{}\n/{}", title, site) : title;
 }
 
-std::int64_t agent_sender_of(const EventView& event) {
-  return event.from_agent ? std::max<std::int64_t>(0, sender_of(event.producer)) : 0;
-}
-
-std::pair<std::int64_t, std::string> source_name_of(const Notice& notice) {
-  const AlarmFacts& facts = notice.alarm;
-  const std::string title = source_title(notice.subject, facts.from_query, notice.topic, facts.channel);
-  return {facts.source_hash(),
-          facts.stranger ? stranger_title(title, facts.sender) : title_at_site(title, notice.site, facts.sender)};
-}
-
 // The agent that raised the alarm is gone, and nobody knows what its device has said since.
 bool is_orphaned(const Notice& alarm, ProducerId producer, const Presences& sites) {
   const auto site = sites.find(alarm.site);
@@ -51,43 +33,31 @@ bool is_orphaned(const Notice& alarm, ProducerId producer, const Presences& site
 // hide the next fire. A leak may well last for days.
 bool is_stuck(const Notice& alarm, const EventView& event, Now now) {
   constexpr std::int64_t stuck_after_ms = 86'400'000;
-  const bool is_in_air = alarm.subject == "Smoke" || alarm.subject == "Gas" || alarm.subject == "Carbon monoxide";
-  return is_in_air && alarm.is_still_on() && !alarm.alarm.from_query &&
+  return alarm.is_in_air() && alarm.is_still_on() && !alarm.alarm.from_query &&
          std::min(event.time_ms, now.wall_ms) - alarm.alarm.raised_ms >= stuck_after_ms;
+}
+
+// What happens now must not be a mere count in an alarm that came with an old date.
+bool is_live_after_history(const Notice& next, const Notice& earlier, Now now) {
+  constexpr std::int64_t live_ms = 60'000, history_ms = 3'600'000;
+  return now.wall_ms - next.since_ms < live_ms &&
+         std::min(earlier.alarm.event_ms, now.wall_ms) - earlier.since_ms > history_ms;
+}
+
+// Whether an alarm that has ended with this event lay within its device's self-test.
+bool was_self_test(const Notice& alarm, const EventView& event) {
+  return alarm.id == 0 && event.time_ms < alarm.alarm.test_until_ms &&
+         alarm.ended_ms - alarm.since_ms < Sensing::self_test_ms;
 }
 
 std::string_view source_key_of(const EventView& event, const Signal& signal) {
   return signal.key.empty() ? event.key() : signal.key;
 }
 
-// The key of a query's result may be anything, such as a person, so only a known site is taken from it.
-std::string_view site_of_alarm(const EventView& event, const Presences& sites) {
-  const std::string_view known = attribution_of(sites, event).site;
-  return known.empty() && event.from_agent ? event.key().substr(0, std::min<std::size_t>(event.key().find('/'), 256))
-                                           : known;
-}
-
-// An agent's alarm may overtake the survey that tells of its new site, and so of the labels that route it.
-Attribution attribution_now(const Notice& alarm, const Presences& sites) {
-  if (alarm.alarm.sender <= 0) return {alarm.site};
-  return attribution_of(sites, alarm.event && alarm.event->key ? *alarm.event->key : alarm.site, alarm.alarm.sender);
-}
-
-// An alarm whose site stays unknown goes to those who look after its agent.
-void place_alarm(Notice& alarm, const Presences& sites) {
-  const Attribution found = attribution_now(alarm, sites);
-  if (!found.site.empty()) alarm.site = std::string(found.site);
-  alarm.alarm.stranger = alarm.alarm.stranger || found.stranger;
-  const bool is_unknown = found.site.empty() && alarm.alarm.sender > 0;
-  alarm.labels = labels_of(sites, is_unknown ? site_served_by(sites, alarm.alarm.sender) : alarm.site);
-  const auto site = sites.find(alarm.site);
-  const bool is_claimed = site != sites.end() && std::ranges::count(site->second.senders, 0, &Presence::Sender::id) > 0;
-  alarm.alarm.borrowed_labels = is_unknown || is_claimed;
-}
-
 }  // namespace
 
-Alarms::Alarms(Journal& journal, std::int64_t calm_ms) : journal_(journal), calm_ms_(calm_ms) {
+Alarms::Alarms(Journal& journal, const Mutes& mutes, std::int64_t calm_ms)
+    : journal_(journal), mutes_(mutes), calm_ms_(calm_ms) {
   for (const auto& [key, notice] : journal_.notices()) {
     const AlarmFacts& facts = notice.alarm;
     Source& source = sources_[source_name_of(notice)];
@@ -103,7 +73,16 @@ Alarms::Alarms(Journal& journal, std::int64_t calm_ms) : journal_(journal), calm
               facts.window_ms,
               facts.window_ms,
               facts.window_ms};
+    source.order.newest_ms =
+        facts.told_ms < 0 ? mark_of_arrival(notice.since_ms) : ReadingTime{notice.since_ms}.mark_ms();
   }
+}
+
+Alarms::SourceName Alarms::source_name_of(const Notice& notice) {
+  const AlarmFacts& facts = notice.alarm;
+  const std::string title = source_title(notice.subject, facts.from_query, notice.topic, facts.channel);
+  return {facts.source_hash(),
+          facts.stranger ? stranger_title(title, facts.sender) : title_at_site(title, notice.site, facts.sender)};
 }
 
 Notice* Alarms::open_alarm(const Source& source) {
@@ -130,7 +109,7 @@ void Alarms::apply_changed_rules(Now now) {
     for (auto at = sources_.lower_bound(plain); at != sources_.end() && at->first.first == plain.first; ++at) {
       const std::string& title = at->first.second;
       const bool of_rule = title == plain.second || title.starts_with(plain.second + '\n');
-      if (of_rule && open_alarm(at->second)) end(at->second, now.wall_ms, "rule", now);
+      if (of_rule && open_alarm(at->second)) end(at->second, now.wall_ms, Ending::rule, now);
     }
   });
 }
@@ -176,7 +155,19 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
   source.place = origin.place;
   source.offset = event.offset;
   source.time_ms = std::min(event.time_ms, now.wall_ms);
-  if (off) {
+  Signal ordered = signal;
+  if (signal.window_ms < 0 && (signal.key.empty() || origin.stranger)) {
+    const Notice* alarm = open_alarm(source);
+    ordered.effect =
+        source.order.take(reading_time_of(event, now.wall_ms), !off, alarm != nullptr && alarm->alarm.ends_itself);
+    if (off && ordered.effect == AlarmOrder::Effect::stale) return;
+  }
+  follow(source, {event, origin, ordered, sites, now});
+}
+
+void Alarms::follow(Source& source, const Step& step) {
+  const Signal& signal = step.signal;
+  if (signal.says == Signal::Says::off) {
     if (signal.window_ms >= source.on_until_ms || signal.window_ms < 0) switch_off(source, step);
   } else if (signal.window_ms >= 0 && signal.window_ms < source.window_ms) {
     take_older_window(source, step);
@@ -194,7 +185,8 @@ void Alarms::end_claimed(const SourceName& name, const Step& step) {
   if (claimed == sources_.end() || !open_alarm(claimed->second) || step.signal.says == Signal::Says::unsure) return;
   Source& source = claimed->second;
   if (!was_seen(step.event, step.origin, {source.place, source.offset, source.time_ms}))
-    end(source, step.event.time_ms, step.signal.says == Signal::Says::off ? "" : "repeat", step.now);
+    end(source, step.event.time_ms, step.signal.says == Signal::Says::off ? Ending::source : Ending::successor,
+        step.now);
 }
 
 // A meter that has counted through 1 before the first start has raised nothing. A later 2 may be a worse alarm than 1.
@@ -213,7 +205,7 @@ void Alarms::take_older_window(Source& source, const Step& step) {
   if (step.signal.says == Signal::Says::happened) return switch_on(source, step);
   if (open_alarm(source)) return;
   switch_on(source, step);
-  if (open_alarm(source)) end(source, step.event.time_ms, "", step.now);
+  if (open_alarm(source)) end(source, step.event.time_ms, Ending::source, step.now);
 }
 
 void Alarms::switch_on(Source& source, const Step& step) {
@@ -223,29 +215,46 @@ void Alarms::switch_on(Source& source, const Step& step) {
   if (happened && same_window) return;
   Notice* newest = journal_.find(source.newest);
   const bool untold = newest && newest->id == 0;
-  if (!untold && !(newest && newest->open)) return raise(source, step);
-  const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
+  if (!untold && !(newest && newest->open)) return raise(source, step, new_alarm(step));
+  if (untold && newest->alarm.test_until_ms > step.signal.test_until_ms) {
+    newest->alarm.test_until_ms = unknown;  // It has outlasted the self-test.
+    store(source);
+  }
+  using Effect = AlarmOrder::Effect;
+  const Effect effect = step.signal.effect;
   // Nothing says that the last happening is over, so a state that follows it is news too.
   const bool follows_happening = !step.signal.from_query && step.signal.ends_itself && !newest->alarm.ends_itself;
   const bool stuck = !happened && is_stuck(*newest, step.event, step.now);
-  const bool is_news = happened || follows_happening || stuck || is_orphaned(*newest, step.event.producer, step.sites);
-  if (is_news && !untold && !rattles) {
-    end(source, step.event.time_ms, "repeat", step.now);
-    return raise(source, step, stuck);
+  const bool is_news = happened || follows_happening || effect == Effect::anew;
+  const bool is_onset = is_news || effect == Effect::again || !newest->open || newest->alarm.off_ms >= 0;
+  const bool is_outdated = stuck || is_orphaned(*newest, step.event.producer, step.sites);
+  if (!is_onset && !is_outdated && window_ms <= source.on_until_ms) return;
+
+  Notice next = new_alarm(step);
+  next.alarm.stuck = stuck;
+  next.alarm.replaces = !untold;
+  const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
+  const bool is_older = effect == Effect::stale || effect == Effect::again;
+  // A successor that a mute hides would leave the end of this one as the last message (A5).
+  const bool succeeds = next.alarm.unmutable && !is_older &&
+                        ((is_onset && is_live_after_history(next, *newest, step.now)) ||
+                         (!untold && !rattles && (is_news || is_outdated)));
+  if (succeeds) {
+    if (newest->open) end(source, next.since_ms, Ending::successor, step.now);
+    return raise(source, step, std::move(next));
   }
-  // It belongs to the newest alarm.
-  const bool again = happened || follows_happening || !newest->open || newest->alarm.off_ms >= 0;
-  if (!again && window_ms <= source.on_until_ms) return;
-  if (again) {
-    ++newest->alarm.count;
-    source.raised_ms = step.now.wall_ms;
-  }
-  newest->open = true;
+  if (!is_onset && window_ms <= source.on_until_ms) return;
   if (follows_happening) newest->alarm.ends_itself = true;
-  newest->ended_ms = newest->alarm.off_ms = unknown;
-  newest->ended_by.clear();
+  if (is_onset) count_onset(source, step, next);
   source.on_until_ms = std::max(source.on_until_ms, window_ms);
   store(source);
+}
+
+void Alarms::count_onset(Source& source, const Step& step, const Notice& onset) {
+  Notice& alarm = *journal_.find(source.newest);
+  Life(alarm).recur();
+  alarm.alarm.unmutable = alarm.alarm.unmutable || onset.alarm.unmutable;
+  source.raised_ms = step.now.wall_ms;
 }
 
 void Alarms::switch_off(Source& source, const Step& step) {
@@ -265,67 +274,21 @@ void Alarms::switch_off(Source& source, const Step& step) {
     journal_.erase(source.newest);
     source.raised_ms = unknown;
   } else if (alarm->id > 0 && source.in_a_row >= rattles_at && is_recent(source, step.now)) {
-    alarm->alarm.off_ms = step.now.wall_ms;
+    Life(*alarm).calm(step.now.wall_ms);
     store(source);
   } else {
-    end(source, step.signal.since_ms < 0 ? step.event.time_ms : step.signal.since_ms, "", step.now);
+    end(source, time_of(step), Ending::source, step.now);
+    if (!was_self_test(*alarm, step.event)) return;
+    --source.in_a_row;
+    drop_unsent(source.newest, "its device was testing itself");
   }
 }
 
-void Alarms::raise(Source& source, const Step& step, bool stuck) {
-  const auto& [event, origin, signal, sites, now] = step;
-  const std::string site(site_of_alarm(event, sites));
-  // Doors, limits and queries must leave room for the detectors.
-  const bool detector = !signal.from_query && std::ranges::count(alarm_kinds, signal.title, &AlarmKind::title) > 0;
-  if (site_alarms_[site] >= (detector ? 2 * site_alarms_max : site_alarms_max) ||
-      journal_.notices().size() >= (detector ? Journal::notices_max : Journal::notices_max / 4 * 3)) {
-    overfull_ = site;
-    return;
-  }
-  ++site_alarms_[site];
-  const std::string seed = fmt::format("{}/{}/{}/{}", origin.place, event.offset, event.time_ms,
-                                       source_title(signal.title, false, "", signal.channel));
-  const std::string id = fmt::format("{:016x}", fnv1a(seed + seed)).substr(0, 12);
-  source.in_a_row = is_recent(source, now) ? source.in_a_row + 1 : 1;
-  source.raised_ms = now.wall_ms;
-  source.on_from_ms = source.on_until_ms = signal.window_ms;
-  source.newest = std::string(alarm_prefix) + id;
-  Notice notice{std::string(alarm_kind),
-                signal.title,
-                "",
-                std::clamp<std::int64_t>(signal.since_ms < 0 ? event.time_ms : signal.since_ms, 0, now.wall_ms),
-                id,
-                site,
-                origin.topic};
-  notice.labels = labels_of(sites, site);
-  notice.alarm = {event.partition,
-                  event.offset,
-                  event.time_ms,
-                  alarm_key_hash(event.key()),
-                  agent_sender_of(event),
-                  signal.from_query,
-                  signal.personal,
-                  signal.ends_itself,
-                  origin.old};
-  notice.alarm.channel = signal.channel;
-  notice.alarm.stranger = origin.stranger;
-  notice.alarm.stuck = stuck;
-  notice.device = names_.text_for(site, event.key());
-  if (source_key_of(event, signal) != event.key()) notice.alarm.detector_hash = alarm_key_hash(signal.key);
-  notice.event = std::make_shared<const Event>(copy_event(event, event_bytes_kept));
-  journal_.notices()[source.newest] = std::move(notice);
-  store(source);
-}
-
-void Alarms::end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now) {
-  Notice& notice = *open_alarm(source);
-  notice.open = false;
-  notice.ended_ms = std::max(notice.since_ms, std::min(ended_ms, now.wall_ms));
-  notice.ended_by = ended_by;
-  if (notice.id > 0) {
-    notice.id = journal_.next_id(now.wall_ms);
-    journal_.archive(notice);
-  }
+void Alarms::end(Source& source, std::int64_t ended_ms, Ending ending, Now now) {
+  Notice& alarm = *open_alarm(source);
+  Life(alarm).end(ending, ended_ms, telling(now));
+  alarm.alarm.ended_in_mute = mutes_.would_hide_next(alarm, now.wall_ms);
+  if (stage_of(alarm) == Stage::ended) journal_.archive(alarm);
   store(source);
 }
 
@@ -338,105 +301,6 @@ void Alarms::store(const Source& source) {
   facts.last_offset = source.offset;
   facts.last_ms = source.time_ms;
   journal_.store(source.newest);
-}
-
-void Alarms::acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now) {
-  Notice* notice = journal_.find(std::string(alarm_prefix).append(id));
-  if (!notice || !notice->open) return add_note(id, acknowledgement, now);
-  if (acknowledgement.unless_on && notice->is_still_on()) return;
-  Source& source = sources_[source_name_of(*notice)];
-  source.newest = std::string(alarm_prefix).append(id);
-  notice->acknowledged_by = acknowledgement.by;
-  notice->note = acknowledgement.note;
-  source.in_a_row = 0;
-  end(source, now.wall_ms, "ack", now);
-}
-
-// Those who have heard of the first acknowledgement hear of this one too. After a crash, the same note may come twice.
-void Alarms::add_note(std::string_view id, const Acknowledgement& acknowledgement, Now now) {
-  constexpr std::size_t notes_bytes_max = 4000;
-  const auto& [by, note, unless_on] = acknowledgement;
-  if (note.empty()) return;
-  const std::string key = std::string(alarm_prefix).append(id);
-  const bool is_listed = journal_.find(key) != nullptr;
-  Notice* alarm = is_listed ? journal_.find(key) : journal_.recall(id);
-  if (!alarm) return;
-  const std::string added = alarm->acknowledged_by.empty() ? note : fmt::format("{} adds: {}", by, note);
-  const bool is_known = (alarm->acknowledged_by == by && alarm->note.find(note) != std::string::npos) ||
-                        (!alarm->acknowledged_by.empty() && alarm->note.find(added) != std::string::npos);
-  if (!is_known && alarm->note.size() + added.size() <= notes_bytes_max) {
-    if (alarm->acknowledged_by.empty()) alarm->acknowledged_by = by;
-    alarm->note += (alarm->note.empty() ? "" : "; ") + added;
-    if (alarm->id > 0 && alarm->ended_by == "ack") alarm->id = journal_.next_id(now.wall_ms);
-    if (alarm->id > 0 || !is_listed) journal_.archive(*alarm);
-  }
-  // One that was muted has only its place in the history.
-  if (alarm->id == 0 && !is_listed) return journal_.erase(key);
-  journal_.store(key);
-}
-
-void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
-  Notice& notice = *journal_.find(key);
-  const bool was_old = std::exchange(notice.alarm.old, false);
-  place_alarm(notice, facts.sites);
-  if (!notice.alarm.stranger && facts.mutes.mutes(notice, now.wall_ms)) {
-    if (notice.open && was_old) journal_.store(key);
-    if (notice.open) return;
-    notice.note += notice.note.empty() ? "" : "; ";
-    notice.note += facts.mutes.mutes(notice.site, Level::alarm, now.wall_ms) ? "not sent, because the site was muted"
-                                                                             : "not sent, because it was muted";
-    journal_.archive(notice);
-    return journal_.erase(key);
-  }
-  notice.id = notice.opened_id = journal_.next_id(now.wall_ms);
-  if (!notice.open) journal_.archive(notice);
-  journal_.store(key);
-}
-
-void Alarms::hold_for_survey(std::vector<std::string>& due, const Presences& sites, Now now) {
-  const auto before = std::exchange(unplaced_since_ms_, {});
-  std::erase_if(due, [&](const std::string& key) {
-    const Notice& alarm = *journal_.find(key);
-    if (alarm.alarm.sender <= 0 || !attribution_now(alarm, sites).site.empty()) return false;
-    const std::int64_t since_ms = unplaced_since_ms_[key] = before.contains(key) ? before.at(key) : now.steady_ms;
-    return now.steady_ms - since_ms < survey_wait_ms;
-  });
-}
-
-void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) {
-  std::vector<std::string> due;
-  site_alarms_.clear();
-  if (std::exchange(names_changed_, false))
-    for (auto& [key, notice] : journal_.notices())
-      if (notice.event) notice.device = names_.text_for(notice.site, notice.event->key.value_or(""));
-  for (const auto& [key, notice] : journal_.notices()) {
-    if (notice.open) ++site_alarms_[notice.site];
-    const AlarmFacts& alarm = notice.alarm;
-    const bool settling = notice.open && alarm.ends_itself && alarm.count == 1 &&
-                          alarm.raised_ms - notice.since_ms > backlog_age_ms &&
-                          std::abs(now.wall_ms - alarm.raised_ms) < backlog_wait_ms;
-    if (notice.id == 0 && (alarm.old ? caught_up(notice.topic) : !settling)) due.push_back(key);
-  }
-  hold_for_survey(due, facts.sites, now);
-  for (const std::string& key : due) release(key, facts, now);
-  for (auto at = sources_.begin(); at != sources_.end();) {
-    Source& source = at->second;
-    const Notice* alarm = open_alarm(source);
-    if (alarm && alarm->alarm.off_ms >= 0 && std::abs(now.wall_ms - alarm->alarm.off_ms) >= calm_ms_)
-      end(source, alarm->alarm.off_ms, "", now);
-    const bool may_be_corrected = source.window_ms >= 0 && std::abs(now.wall_ms - source.raised_ms) < query_memory_ms;
-    at =
-        journal_.find(source.newest) || is_recent(source, now) || may_be_corrected ? std::next(at) : sources_.erase(at);
-  }
-  if (overfull_ && site_alarms_[*overfull_] < site_alarms_max / 2 &&
-      journal_.notices().size() < Journal::notices_max / 2)
-    overfull_.reset();
-}
-
-std::string Alarms::problem() const {
-  if (!overfull_) return sensing_.problem();
-  return fmt::format("there are too many alarms{}, and further ones are not raised; `edgelog alert ack` ends them",
-                     overfull_->empty() ? "" : " at " + *overfull_);
 }
 
 }  // namespace edgelog::ops::watch

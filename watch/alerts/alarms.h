@@ -1,15 +1,12 @@
 #pragma once
-// Follows the events and keeps the alarms in their journal.
-//
-//   raised --> held back --> told --> ended by its source, `edgelog alert ack`, the next happening, or a changed rule
-//
-// An alarm is held back only while it is muted, while the end of an old one may be next in a backlog, while the events
-// from before the first start are read, and for a moment if its site is new. Silence never ends an alarm.
+// Follows the events, and takes each alarm in the journal through its life (life.h). alarms.cc decides which alarm a
+// signal belongs to, alarms_raising.cc what a new one says, and alarms_telling.cc when people hear of it.
 //
 // An agent that is not recorded for the site in its keys has sources of its own. So it neither ends nor hides an alarm
 // of that site.
 #include "ops/devices/names.h"
 #include "watch/alerts/ledger.h"
+#include "watch/alerts/life.h"
 #include "watch/alerts/sensing.h"
 
 namespace edgelog::ops::watch {
@@ -24,14 +21,17 @@ class Alarms {
   using CaughtUp = std::function<bool(const std::string& topic)>;
 
   // The journal is loaded already. A rattling alarm ends once it has been off for `calm_ms`.
-  Alarms(Journal& journal, std::int64_t calm_ms);
+  Alarms(Journal& journal, const Mutes& mutes, std::int64_t calm_ms);
 
   // Events that were added before a restart may come again.
   void add(const EventView& event, const Origin& origin, const Presences& sites, Now now);
-  // Ends the alarm with this id. If somebody or something was quicker, it only adds the note.
+  // Takes any dead letter. An alarm in one whose event may never have arrived is told as a possible repeat.
+  void add_dead_letter(const EventView& letter, Origin origin, const Presences& sites, Now now);
+  // Takes or ends the alarm with this id. If somebody or something was quicker, it only adds the note.
   void acknowledge(std::string_view id, const Acknowledgement& acknowledgement, Now now);
-  // Lets the destinations hear of the alarms that need not be held back, and ends those that have calmed down.
-  void update(const SiteFacts& facts, const CaughtUp& caught_up, Now now);
+  // Lets the destinations hear of the alarms that need not be held back, reminds them, and ends those that have calmed
+  // down.
+  void update(const Presences& sites, const CaughtUp& caught_up, Now now);
   // Ends the alarms of rules that have changed or gone. Call it after sensing() has taken records, and before add().
   void apply_changed_rules(Now now);
   // Raises the alarms whose rules' times have elapsed. Call it only when all events have been read.
@@ -51,6 +51,7 @@ class Alarms {
     std::int64_t in_a_row = 0, raised_ms = unknown;
     std::int64_t window_ms = unknown;                          // the newest one that had a result
     std::int64_t on_from_ms = unknown, on_until_ms = unknown;  // the windows of its newest alarm
+    AlarmOrder order = {};  // of the signals that no remembered detector has put in order
   };
   // The hash of the key, and the title with a query's topic or a channel.
   using SourceName = std::pair<std::int64_t, std::string>;
@@ -62,25 +63,38 @@ class Alarms {
     Now now;
   };
 
+  static SourceName source_name_of(const Notice& notice);
+  static std::string_view site_of_alarm(const EventView& event, const Presences& sites);
+  static std::int64_t agent_sender_of(const EventView& event);
+  // When the signal's state began.
+  static std::int64_t time_of(const Step& step);
+
   Sensing::Emit taker(const Presences& sites, Now now);
   std::string own_title(const SourceName& plain, const Step& step);
   void take(const Step& step, std::int64_t key_hash);
+  void follow(Source& source, const Step& step);
   void end_claimed(const SourceName& name, const Step& step);
   void stop_expecting_end(Source& source);
   void take_older_window(Source& source, const Step& step);
   void switch_on(Source& source, const Step& step);
   void switch_off(Source& source, const Step& step);
-  void raise(Source& source, const Step& step, bool stuck = false);
-  void end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now);
+  void count_onset(Source& source, const Step& step, const Notice& onset);
+  Notice new_alarm(const Step& step) const;
+  void raise(Source& source, const Step& step, Notice alarm);
+  void end(Source& source, std::int64_t ended_ms, Ending ending, Now now);
+  Telling telling(Now now) { return {journal_.next_id(now.wall_ms), now.wall_ms}; }
+  void drop_unsent(const std::string& key, std::string_view reason);
+  void remind(Now now);
   void add_note(std::string_view id, const Acknowledgement& acknowledgement, Now now);
   void store(const Source& source);
   // Takes the alarms out of `due` whose site may be known after the next survey.
   void hold_for_survey(std::vector<std::string>& due, const Presences& sites, Now now);
-  void release(const std::string& key, const SiteFacts& facts, Now now);
+  void release(const std::string& key, const Presences& sites, Now now);
   bool is_recent(const Source& source, Now now) const;
   Notice* open_alarm(const Source& source);
 
   Journal& journal_;
+  const Mutes& mutes_;
   const std::int64_t calm_ms_;
   std::map<SourceName, Source> sources_;
   std::map<std::string, std::int64_t> site_alarms_;  // how many notices each site has

@@ -1,6 +1,6 @@
 // A message for Alertmanager's POST /api/v2/alerts. Alertmanager knows an alert by its labels, so these come only from
 // the stored notice and are the same after a restart. What the event says goes into the annotations.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "common/text/iso8601.h"
 #include "ops/model/alerts.h"
@@ -47,6 +47,9 @@ std::string alert_json(const Notice& notice, std::int64_t ends_ms, const Message
       out.put("summary", without_links(printable(notice.title() + (where.empty() ? "" : ": " + where))));
       if (!message.brief)
         out.put("description", without_links(printable(notice.is_alarm() ? values_text(details) : notice.note)));
+      if (!notice.alarm.taken_by.empty()) out.put("taken_by", printable(notice.alarm.taken_by));
+      if (const auto doubts = doubts_of(notice); !doubts.empty())
+        out.put("doubts", fmt::format("{}", fmt::join(doubts, " ")));
       out.put("source", message.sender.name);
       if (!notice.open && notice.ended_ms >= 0) out.put("ended", text::format_iso8601(WallMillis{notice.ended_ms}));
     });
@@ -64,7 +67,8 @@ std::string alertmanager_json(const Message& message) {
   const auto add = [&](const Notice& notice, std::int64_t ends_ms) {
     list += (list.empty() ? "" : ",") + alert_json(notice, ends_ms, message);
   };
-  for (const Notice& notice : message.news.opened) add(notice, now_ms + open_lifetime_ms);
+  for (const auto* open : {&message.news.opened, &message.news.reminded, &message.news.taken})
+    for (const Notice& notice : *open) add(notice, now_ms + open_lifetime_ms);
   for (const Notice& notice : message.news.missed) add(notice, now_ms + missed_lifetime_ms);
   for (const Notice& notice : message.news.resolved)
     add(notice, std::min(notice.ended_ms > 0 ? notice.ended_ms : now_ms, now_ms - end_age_ms_min));

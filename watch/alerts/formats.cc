@@ -4,6 +4,7 @@
 
 #include "common/json/writer.h"
 #include "common/text/base64.h"
+#include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "ops/model/format.h"
@@ -41,9 +42,9 @@ std::string code_block(const Message& message, Format format, std::size_t bytes_
 void put_notice(Document& out, Notice notice, const Message& message) {
   const AlarmDetails details = details_of(notice, message.personal);
   notice.event.reset();
+  if (details.key.empty()) notice.device.clear();
   describe(out, notice);
   if (notice.is_alarm() || !details.key.empty()) out.put("key", details.key);
-  if (!details.key.empty() && !notice.device.empty()) out.put("device", notice.device);
   if (!notice.is_alarm()) return;
   out.put_object("values", [&] {
     for (const auto& [name, value] : details.values) out.put_json(name, value);
@@ -72,6 +73,8 @@ std::string plain_json(const Message& message, std::size_t listed_max, std::size
     out.put("link", message.link);
     put_notices(out, "opened", message.news.opened, message, listed_max);
     put_notices(out, "resolved", ended, message, listed_max);
+    if (!message.news.reminded.empty()) put_notices(out, "reminded", message.news.reminded, message, listed_max);
+    if (!message.news.taken.empty()) put_notices(out, "taken", message.news.taken, message, listed_max);
     if (message.brief) out.put("brief", true);
     out.put("missed_count", std::ssize(message.news.missed));
   });
@@ -161,6 +164,16 @@ Format format_of(const UrlParts& url) {
     return Format::teams;
   if (host.starts_with("ntfy.") && !in_query("template=") && !in_query("tpl=")) return Format::ntfy;
   return is_mattermost_path(url.path) ? Format::mattermost : Format::json;
+}
+
+// Discord changed the unit with version 8 of its API, and an address without a version means 6 (discord-api-docs
+// #2360).
+std::int64_t retry_after_unit_ms(Format format, const UrlParts& url) {
+  if (format != Format::discord && !is_discord(url.host)) return 1000;
+  constexpr std::string_view mark = "/api/v";
+  const std::size_t at = url.path.find(mark);
+  std::string_view rest = at == std::string::npos ? "" : std::string_view(url.path).substr(at + mark.size());
+  return text::number_in<int>(text::take_until(rest, '/')) >= 8 ? 1000 : 1;
 }
 
 Post post_of(const Message& message, Format format, std::string_view host) {

@@ -14,6 +14,8 @@ struct UrlParts {
 };
 // The format of the service that such a URL belongs to; json if it is not a known one.
 Format format_of(const UrlParts& url);
+// What the service means by 1 in the header Retry-After.
+std::int64_t retry_after_unit_ms(Format format, const UrlParts& url);
 
 struct Post {
   std::string body;

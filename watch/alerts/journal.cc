@@ -37,6 +37,27 @@ Notice shown_to(const Audience& audience, Notice notice) {
   return notice;
 }
 
+// Whether it is another destination than the paused one, and their labels do not exclude each other.
+bool may_stand_in(const Audience& audience, const std::string& pause_cause) {
+  const auto has = [&](const std::string& part) { return pause_cause.find(part) != std::string::npos; };
+  return !pause_cause.starts_with(audience.id + ';') && std::ranges::all_of(audience.labels, [&](const auto& label) {
+    const std::string start = fmt::format(";{}=", label.first);
+    return !has(start) ||
+           std::ranges::any_of(label.second, [&](const std::string& value) { return has(start + value + ';'); });
+  });
+}
+
+// The list for what has happened to a notice since the change `sent`; null: nothing that this audience hears.
+std::vector<Notice>* list_in(News& news, const Notice& notice, const Audience& audience, std::int64_t sent) {
+  if (notice.id > sent) return notice.open ? &news.opened : notice.opened_id > sent ? &news.missed : &news.resolved;
+  if (!audience.reminders || !notice.open || notice.id == 0) return nullptr;
+  return notice.alarm.taken_id > sent ? &news.taken : notice.alarm.reminder_id > sent ? &news.reminded : nullptr;
+}
+
+std::int64_t last_change_of(const Notice& notice) {
+  return std::max({notice.id, notice.alarm.taken_id, notice.alarm.reminder_id});
+}
+
 }  // namespace
 
 bool Audience::covers(const std::string& site, const fleet::Labels& its_labels) const {
@@ -47,7 +68,15 @@ bool Audience::covers(const std::string& site, const fleet::Labels& its_labels) 
   });
 }
 
+std::string Audience::pause_cause() const {
+  std::string cause = id + ';';
+  for (const auto& [name, values] : labels)
+    for (const std::string& value : values) cause += fmt::format("{}={};", name, value);
+  return cause;
+}
+
 bool Audience::wants(const Notice& notice) const {
+  if (notice.kind == long_pause_kind) return may_stand_in(*this, notice.cause);
   if (notice.level() < level) return false;
   if (notice.kind == "misplaced" || notice.kind == "register_lost") return labels.empty() || is_last_resort;
   if (!notice.alarm.stranger) return covers(notice.site, notice.labels);
@@ -75,7 +104,7 @@ void Journal::load(const EventView& record) {
     notices_.erase(key);
     auto notice = decode_notice(reader_, record.value());
     if (!notice || notice->is_alarm() != (sort_ == Sort::alarms) || notices_.size() >= notices_max) return;
-    last_id_ = std::max(last_id_, notice->id);
+    last_id_ = std::max(last_id_, last_change_of(*notice));
     notices_[key] = std::move(*notice);
   }
 }
@@ -94,7 +123,10 @@ void Journal::erase(const std::string& key) {
 
 void Journal::archive(const Notice& notice) {
   const std::uint64_t hash = fnv1a(notice.cause, fnv1a(notice.subject, fnv1a(notice.kind)));
-  const std::string key = fmt::format("{}/{:016x}", history_key(prefix(), notice.ended_ms), hash);
+  // A wrong clock must not take an alarm out of the history.
+  const bool is_dated_back = notice.alarm.raised_ms - notice.ended_ms > 86'400'000;
+  const std::string key =
+      fmt::format("{}/{:016x}", history_key(prefix(), is_dated_back ? notice.alarm.raised_ms : notice.ended_ms), hash);
   history_.insert(key);
   write_(key, encode(notice));
   keep_ended(key, notice);
@@ -103,6 +135,10 @@ void Journal::archive(const Notice& notice) {
 void Journal::keep_ended(const std::string& key, Notice notice) {
   constexpr std::size_t last_ended_max = 1000;
   if (!notice.is_alarm() || notice.open) return;
+  if (notice.id > 0 && notice.is_in_air()) {
+    std::string& newest = told_in_air_[{notice.alarm.source_hash(), notice.subject}];
+    newest = std::max(newest, key);
+  }
   last_ended_[key] = std::move(notice);
   if (last_ended_.size() > last_ended_max) last_ended_.erase(last_ended_.begin());
 }
@@ -137,12 +173,10 @@ News Journal::news_for(const Audience& audience) const {
   const Cursor told = cursor(cursor_name(audience));
   if (told.sent >= last_id_) return news;
   for (const auto& [key, notice] : notices_) {
-    if (notice.id <= told.sent || (!notice.open && notice.id <= told.introduced) || !audience.wants(notice)) continue;
-    (notice.open                    ? news.opened
-     : notice.opened_id > told.sent ? news.missed
-                                    : news.resolved)
-        .push_back(shown_to(audience, notice));
-    news.id = std::max(news.id, notice.id);
+    std::vector<Notice>* const list = list_in(news, notice, audience, told.sent);
+    if (!list || (!notice.open && notice.id <= told.introduced) || !audience.wants(notice)) continue;
+    list->push_back(shown_to(audience, notice));
+    news.id = std::max(news.id, last_change_of(notice));
   }
   return news;
 }
@@ -182,6 +216,8 @@ void Journal::tidy(const std::vector<Audience>& audiences, std::int64_t wall_ms)
   for (; !history_.empty() && (history_.size() > history_max || *history_.begin() < oldest_kept);
        history_.erase(history_.begin()))
     write_(*history_.begin(), std::nullopt);
+  std::erase_if(told_in_air_,
+                [this](const auto& entry) { return history_.empty() || entry.second < *history_.begin(); });
 }
 
 }  // namespace edgelog::ops::watch

@@ -25,17 +25,23 @@ struct Audience {
   Level level = Level::warning;  // and above
   bool personal = false;         // its messages may say who was involved
   bool is_last_resort = false;   // Every destination has labels, so it also gets those of strangers.
+  bool reminders = false;        // It also hears of open alarms again, and of who has taken them.
 
   bool covers(const std::string& site, const fleet::Labels& its_labels) const;
   bool wants(const Notice& notice) const;
+  // The cause of the fault about its long pause, which tells the other destinations whether they share its sites.
+  std::string pause_cause() const;
 };
 
 struct News {
   std::int64_t id = 0;  // of the newest change in it
   std::vector<Notice> opened = {}, resolved = {};
-  std::vector<Notice> missed = {};  // began and ended since the last message
+  std::vector<Notice> missed = {};                // began and ended since the last message
+  std::vector<Notice> reminded = {}, taken = {};  // open alarms of which it has heard before
 
-  bool empty() const { return opened.empty() && resolved.empty() && missed.empty(); }
+  bool empty() const {
+    return opened.empty() && resolved.empty() && missed.empty() && reminded.empty() && taken.empty();
+  }
 };
 
 class Journal {
@@ -60,6 +66,10 @@ class Journal {
   void archive(const Notice& notice);
   // Puts one of the alarms that have ended last among the notices again. Returns null if it is not among those.
   Notice* recall(std::string_view id);
+  // Whether the history has smoke, gas or carbon monoxide of the same detector that was sent.
+  bool has_told_of(const Notice& alarm) const {
+    return told_in_air_.contains({alarm.alarm.source_hash(), alarm.subject});
+  }
   std::int64_t next_id(std::int64_t wall_ms) { return last_id_ = std::max(last_id_ + 1, wall_ms); }
   std::int64_t last_id() const { return last_id_; }
 
@@ -93,8 +103,9 @@ class Journal {
   const Write write_;
   ByKey notices_;
   std::map<std::string, Cursor, std::less<>> cursors_;
-  std::set<std::string, std::less<>> history_;  // its keys, which sort by time
-  ByKey last_ended_;                            // the newest alarms of the history
+  std::set<std::string, std::less<>> history_;                               // its keys, which sort by time
+  ByKey last_ended_;                                                         // the newest alarms of the history
+  std::map<std::pair<std::int64_t, std::string>, std::string> told_in_air_;  // with their newest keys in the history
   std::int64_t last_id_ = 0;
   json::Reader reader_;
 };

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/text/iso8601.h"
+#include "common/text/personal.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "ops/model/alerts.h"
@@ -50,8 +51,9 @@ std::string span_text(std::int64_t from_ms, std::int64_t to_ms) {
 
 std::string times_text(const Notice& notice, const Sender& sender) {
   const std::string local = sender.local_time ? sender.local_time(zone_of(notice.labels), notice.since_ms) : "";
-  const std::string began = fmt::format("Began {} ({} ago)", local.empty() ? utc_text(notice.since_ms) : local,
-                                        span_text(notice.since_ms, sender.now_ms));
+  const std::string began =
+      fmt::format("{} {} ({} ago)", notice.alarm.undated ? "Noticed" : "Began",
+                  local.empty() ? utc_text(notice.since_ms) : local, span_text(notice.since_ms, sender.now_ms));
   if (notice.open || notice.ended_ms < 0) return began + ".";
   return fmt::format("{} and lasted {}.", began, span_text(notice.since_ms, notice.ended_ms));
 }
@@ -109,9 +111,7 @@ std::string alarm_name(const Notice& alarm, bool personal) {
 }
 
 // Nothing may hide smoke, so it comes before the doors in a long message.
-bool threatens_life(std::string_view title) {
-  return title == "Smoke" || title == "Gas" || title == "Carbon monoxide" || title == "Duress";
-}
+int rank_of(const Notice& alarm) { return !alarm.is_urgent() ? 2 : alarm.subject == "Water leak" ? 1 : 0; }
 
 std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
   if (alarms.size() == 1) return alarm_name(alarms[0], personal);
@@ -123,7 +123,8 @@ std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
   }
   std::vector<std::string> named(titles.begin(), titles.end());
   if (joined(named).size() > titles_bytes_max)
-    std::ranges::stable_partition(named, [](const std::string& title) { return threatens_life(title); });
+    std::ranges::stable_sort(named, {},
+                             [](const std::string& title) { return rank_of({std::string(alarm_kind), title}); });
   const std::string where = sites.size() > 1 ? plural(std::ssize(sites), "site") : *sites.begin();
   return without_links(
       printable(fmt::format("{}{}{}: {}", plural(std::ssize(alarms), "alarm"), where.empty() ? "" : " at ", where,
@@ -132,7 +133,11 @@ std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
 
 std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const Message& message) {
   std::string text =
-      fmt::format("{}: {}\n  {}\n{}", alarm.ended_by == "ack" ? "Acknowledged" : heading,
+      fmt::format("{}: {}\n  {}\n{}",
+                  alarm.ended_by == "ack"      ? "Acknowledged"
+                  : alarm.ended_by == "repeat" ? "Replaced"
+                  : alarm.ended_by == "rule"   ? "No longer watched"
+                                               : heading,
                   alarm_name(alarm, message.personal), times_text(alarm, message.sender), labels_line(alarm, "  "));
   if (const std::string values = values_text(details_of(alarm, message.personal));
       !values.empty() && heading != "Resolved")
@@ -142,6 +147,17 @@ std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const
   if (!alarm.acknowledged_by.empty())
     text += fmt::format("  {} has acknowledged it{}\n", printable(alarm.acknowledged_by),
                         alarm.note.empty() ? "." : ": " + inert_text(alarm.note));
+  if (!alarm.alarm.taken_by.empty())
+    text += fmt::format("  Taken by {}{}\n", printable(alarm.alarm.taken_by),
+                        alarm.alarm.taken_note.empty() ? "." : ": " + inert_text(alarm.alarm.taken_note));
+  if (heading != "Resolved")
+    for (const std::string& doubt : doubts_of(alarm)) text += fmt::format("  {}\n", doubt);
+  if (!alarm.open && alarm.alarm.ended_in_mute)
+    text += "  It is muted. If it comes back, you will not hear of that before the mute ends.\n";
+  if (alarm.open && alarm.alarm.ends_itself && alarm.is_urgent() && alarm.alarm.taken_by.empty())
+    text += fmt::format(
+        "  Nobody has taken it. Say that you are on it, in the console or with `edgelog alert ack --take {}`.\n",
+        alarm.cause);
   if (alarm.alarm.stranger)
     text += "  Its agent is not recorded for this site, so it may be from elsewhere. See `edgelog status`.\n";
   if (alarm.open && alarm.alarm.stuck)
@@ -171,8 +187,9 @@ std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view
 
 std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {
   std::set<std::string> links;
-  for (const auto* notices : {&news.opened, &news.resolved, &news.missed}) {
-    if (!links.empty() && !news.opened.empty() && news.opened[0].is_alarm()) break;  // Open alarms come first.
+  for (const auto* notices : {&news.opened, &news.reminded, &news.taken, &news.resolved, &news.missed}) {
+    if (!links.empty() && (!news.reminded.empty() || (!news.opened.empty() && news.opened[0].is_alarm())))
+      break;  // Open alarms come first.
     for (const Notice& notice : std::span(*notices).first(std::min(notices->size(), examples_max)))
       links.insert(link_to(notice, sender));
   }
@@ -190,20 +207,45 @@ std::string digest_part(const std::string& heading, std::int64_t count, const st
 }
 
 // Nested values are the device's own, and may hold a name under any field.
-bool may_name_a_person(const json::Field& field, const AlarmFacts& facts) {
-  const std::string name = text::lower_case(field.name);
-  for (const char* word : {"person", "name", "card", "user", "auth_id", "code_id", "badge", "employee", "holder",
-                           "visitor", "credential", "rfid", "mail", "phone"})
-    if (name.find(word) != std::string::npos) return true;
-  const bool text = field.value.kind == json::Kind::string;
-  return field.value.raw.starts_with('{') || field.value.raw.starts_with('[') || (facts.personal && text);
+bool may_name_a_person(const json::Field& field, const Notice& alarm) {
+  if (text::is_personal_name(field.name) || field.value.kind == json::Kind::nested) return true;
+  const auto spares_numbers = [](const auto& header) {
+    return header.first == text::personal_header && header.second == text::personal_texts;
+  };
+  return alarm.alarm.personal &&
+         (field.value.kind == json::Kind::string ||
+          (field.value.kind == json::Kind::number && std::ranges::none_of(alarm.event->headers, spares_numbers)));
+}
+
+// Only a device or a query may give the all-clear.
+std::string_view word_for_ends(const std::vector<Notice>& ended) {
+  const auto count = [&](std::string_view by) { return std::ranges::count(ended, by, &Notice::ended_by); };
+  if (count("rule") > 0) return count("rule") == std::ssize(ended) ? "No longer watched" : "Ended";
+  return count("ack") == std::ssize(ended)      ? "Acknowledged"
+         : count("repeat") == std::ssize(ended) ? "Replaced"
+                                                : "Resolved";
+}
+
+std::string alarms_title(const News& news, const std::vector<Notice>& resolved, const Message& message) {
+  const auto part = [&](std::string_view words, const std::vector<Notice>& alarms) {
+    return alarms.empty() ? "" : std::string(words) + alarm_headline(alarms, message.personal);
+  };
+  // A long body is cut, and smoke must not vanish behind doors.
+  if (!news.opened.empty() || !news.reminded.empty())
+    return part("", news.opened) + part(news.opened.empty() ? "Still open: " : "; still open: ", news.reminded) +
+           part("; over by now: ", news.missed);
+  if (!news.missed.empty())
+    return fmt::format("{}, {} ago", part("Over by now: ", news.missed),
+                       span_text(news.missed[0].since_ms, message.sender.now_ms));
+  if (!news.taken.empty()) return part("Taken: ", news.taken) + part("; ended: ", resolved);
+  return part(fmt::format("{}: ", word_for_ends(resolved)), resolved);
 }
 
 }  // namespace
 
 std::optional<Level> Message::level() const {
   std::optional<Level> highest;
-  for (const auto* notices : {&news.opened, &news.missed})
+  for (const auto* notices : {&news.opened, &news.missed, &news.reminded})
     for (const Notice& notice : *notices) highest = std::max(highest.value_or(Level::warning), notice.level());
   return highest;
 }
@@ -221,7 +263,7 @@ AlarmDetails details_of(const Notice& alarm, bool personal) {
     const bool bookkeeping =
         alarm.alarm.from_query && (field.name == "alarm" || field.name == "window_start_ms" || field.name == "final");
     if (bookkeeping || field.value.raw.size() > value_bytes_max || details.values.size() == values_max) continue;
-    if (personal || !may_name_a_person(field, alarm.alarm)) details.values.emplace_back(field.name, field.value.raw);
+    if (personal || !may_name_a_person(field, alarm)) details.values.emplace_back(field.name, field.value.raw);
   }
   return details;
 }
@@ -275,27 +317,17 @@ Message fault_message(News news, const Sender& sender) {
 Message alarm_message(News news, const Sender& sender, bool personal) {
   Message message{fmt::format("alarms-{}", news.id), "alarms", sender};
   message.personal = personal;
-  for (auto* alarms : {&news.opened, &news.missed})
-    std::ranges::sort(*alarms, {},
-                      [](const Notice& alarm) { return std::pair(!threatens_life(alarm.subject), alarm.opened_id); });
-  // The alarm that has replaced an earlier one says all that people need to know.
+  for (auto* alarms : {&news.opened, &news.missed, &news.reminded})
+    std::ranges::sort(*alarms, {}, [](const Notice& alarm) { return std::pair(rank_of(alarm), alarm.opened_id); });
+  // The alarm that has replaced an earlier one says all that people need to know, except its count.
   std::vector<Notice> resolved = news.resolved;
   if (!news.opened.empty() || !news.missed.empty())
-    std::erase_if(resolved, [](const Notice& alarm) { return alarm.ended_by == "repeat"; });
-  if (!news.opened.empty()) {
-    // A long body is cut, and smoke that has cleared must not vanish behind doors.
-    message.title = alarm_headline(news.opened, personal) +
-                    (news.missed.empty() ? "" : "; over by now: " + alarm_headline(news.missed, personal));
-  } else if (!news.missed.empty()) {
-    message.title = fmt::format("Over by now: {}, {} ago", alarm_headline(news.missed, personal),
-                                span_text(news.missed[0].since_ms, sender.now_ms));
-  } else if (!resolved.empty()) {
-    const bool acknowledged = std::ranges::count(resolved, "ack", &Notice::ended_by) == std::ssize(resolved);
-    message.title = (acknowledged ? "Acknowledged: " : "Resolved: ") + alarm_headline(resolved, personal);
-  }
-  message.body = alarm_paragraphs(news.opened, "Alarm", message) +
-                 alarm_paragraphs(news.missed, "Over by now", message) +
-                 alarm_paragraphs(resolved, "Resolved", message) + "`edgelog alert list` shows all open alarms.\n";
+    std::erase_if(resolved, [](const Notice& alarm) { return alarm.ended_by == "repeat" && alarm.alarm.count == 1; });
+  message.title = alarms_title(news, resolved, message);
+  message.body =
+      alarm_paragraphs(news.opened, "Alarm", message) + alarm_paragraphs(news.reminded, "Still open", message) +
+      alarm_paragraphs(news.missed, "Over by now", message) + alarm_paragraphs(news.taken, "Taken", message) +
+      alarm_paragraphs(resolved, "Resolved", message) + "`edgelog alert list` shows all open alarms.\n";
   message.link = link_for(news, sender, "alerts?show=alarms");
   message.news = std::move(news);
   return message;

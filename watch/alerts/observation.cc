@@ -20,7 +20,7 @@ bool is_told_by_agent(std::string_view kind) {
 }
 
 bool is_about_sites(std::string_view kind) {
-  return is_told_by_agent(kind) || is_among(kind, {"offline", "silent", "gateway", "twin", "site_silent"});
+  return is_told_by_agent(kind) || is_among(kind, {"offline", "silent", "gateway", "twin", "site_silent", "hub"});
 }
 
 // The gateways through which several agents were connected and none is heard any more, with their number.
@@ -38,7 +38,8 @@ std::map<std::string, std::int64_t> failed_gateways(const std::vector<Agent>& ag
 // A mute that is renewed has another cause, and is told again.
 Finding finding_of(const Mute& mute, std::int64_t now_ms) {
   const std::string note =
-      fmt::format("{} has muted {} for {}: {}", mute.by, mute.of_site() ? "all alarms" : mute.alarm + " of one device",
+      fmt::format("{} has muted {} for {}: {}", mute.by,
+                  mute.of_site() ? "all alarms but duress and forced doors" : mute.alarm + " of one device",
                   duration_text((mute.until_ms - now_ms + 59'999) / 60'000 * 60'000), mute.why);
   return {std::string(muted_kind),
           mute.site,
@@ -58,6 +59,10 @@ bool cannot_be_known(const Snapshot& snapshot, const std::string& kind, const st
   if (is_among(kind, {"connector", "corrections", "query"})) return !snapshot.silent_workers.empty();
   if (is_among(kind, {"disk", "disk_full", "overdue", "group_lag", "group_overtaken"}))
     return !std::ranges::all_of(snapshot.nodes, &Node::online);
+  if (kind == "hub") {
+    const SiteDevices* site = find_named(snapshot.sites, subject);
+    return site != nullptr && site->dead_hubs > 0;
+  }
   if (kind == "site_silent") {
     const SiteDevices* site = find_named(snapshot.sites, subject);
     return site != nullptr && site->silent;

@@ -30,6 +30,7 @@ void RateLimit::note_refusal(const Refusal& refusal, std::int64_t now_ms) {
     until_ms_ = now_ms + pause_ms_;
   }
   until_ms_ = std::max(until_ms_, now_ms + std::min(refusal.retry_after_ms, asked_ms_max));
+  if (wait_ms(now_ms) > 5 * 60'000) long_until_ms_ = until_ms_;
 }
 
 // A missed alert must fire first. It needs an end too, since a post that timed out may have opened it for a week.

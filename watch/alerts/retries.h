@@ -19,11 +19,13 @@ class RateLimit {
  public:
   void note_refusal(const Refusal& refusal, std::int64_t now_ms);
   void note_success() { pause_ms_ = 0; }
+  // Whether a pause of more than five minutes is running.
+  bool is_long(std::int64_t now_ms) const { return now_ms < long_until_ms_; }
   // How long nothing may be sent.
   std::int64_t wait_ms(std::int64_t now_ms) const { return std::max<std::int64_t>(0, until_ms_ - now_ms); }
 
  private:
-  std::int64_t until_ms_ = 0, pause_ms_ = 0;
+  std::int64_t until_ms_ = 0, pause_ms_ = 0, long_until_ms_ = 0;
 };
 
 // The ends that are repeated to one Alertmanager, whose manual asks for that. Its clock may differ from ours.

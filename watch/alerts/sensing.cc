@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "common/base/hash.h"
+#include "common/json/repeats.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::watch {
@@ -26,6 +27,8 @@ bool is_superseded(const RuleMatches& rules, std::string_view key, const Detecto
 Signal signal_of(std::string_view key, const Detector& detector, Signal::Says says) {
   Signal signal{detector.title, says, says != Signal::Says::happened};
   signal.key = key;
+  signal.effect = detector.effect;
+  signal.was_on = detector.state == Detector::State::on;
   const bool plain = detector.rule == 0 && find_alarm_kind(detector.field);
   signal.channel =
       plain ? 0 : static_cast<std::int64_t>(fnv1a(fmt::format("{}/{}", detector.rule, detector.field)) >> 17);
@@ -33,6 +36,7 @@ Signal signal_of(std::string_view key, const Detector& detector, Signal::Says sa
 }
 
 bool take_if_newer(Detector& detector, const EventView& event, const Origin& origin, Now now) {
+  detector.effect = AlarmOrder::Effect::applies;
   if (was_seen(event, origin, {detector.last_place, detector.last_offset, detector.last_ms})) return false;
   detector.last_place = origin.place;
   detector.last_offset = event.offset;
@@ -85,6 +89,7 @@ void Sensing::read(const EventView& event, const Origin& read_from, const Presen
   fields_.clear();
   reader_.clear(event.value().size(), 1);
   if (!reader_.read(event.value(), fields_)) return;
+  json::take_repeated(fields_);
   // A site's name may begin with that of another.
   std::erase_if(rules, [&](const Rules::Entry* entry) {
     return entry->rule.of_caretaker() && entry->rule.site != attribution_of(sites, event).site;
@@ -99,7 +104,7 @@ void Sensing::read(const EventView& event, const Origin& read_from, const Presen
 
 // Without room, a detector still raises and ends alarms, as far as one event can tell.
 Detector& Sensing::detector_of(const Sighting& seen, std::string_view key, const Detector& fresh) {
-  if (seen.origin.stranger) return unremembered_ = fresh;
+  if (seen.origin.stranger || seen.origin.possible_repeat) return unremembered_ = fresh;
   auto at = table_.by_key.find(key);
   if (at == table_.by_key.end() && table_.by_key.size() < DetectorTable::keys_max &&
       key.size() <= DetectorTable::key_bytes_max)
@@ -130,6 +135,14 @@ void Sensing::change_state(const Sighting& seen, std::string_view key, Detector&
   detector.sender = std::max<std::int64_t>(0, seen.event.producer.value() >> 32);
   detector.near_ms = unknown;
   note_change(key, detector);
+}
+
+bool Sensing::put_in_order(const Sighting& seen, std::string_view key, Detector& detector, bool alarming) {
+  const ReadingTime time = reading_time_of(seen.event, seen.now.wall_ms);
+  const bool is_on = detector.state >= Detector::State::waiting;
+  detector.effect = detector.order.take(time, alarming, is_on);
+  if (is_on && (time.is_own || detector.effect != AlarmOrder::Effect::applies)) note_change(key, detector);
+  return alarming || detector.effect != AlarmOrder::Effect::stale;
 }
 
 void Sensing::note_change(std::string_view key, const Detector& detector) {

@@ -1,7 +1,7 @@
 #pragma once
 // Reads the fields of devices' events by the event model and by people's rules, and keeps the state of each detector.
 //
-//   quiet --> waiting (for its rule's time, or the end of a self-test) --> on --> quiet
+//   quiet --> waiting (for its rule's time) --> on --> quiet
 //
 // Signals may be repeated, and after a restart events come again; Alarms drops what it knows. One thread.
 #include <set>
@@ -36,7 +36,7 @@ class Sensing {
   void apply_changed_rules(const Retired& retired);
 
   void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit);
-  // Lets self-tests elapse, and the rules' times at the sites that deliver. Call it only when all events have been
+  // Lets the rules' times elapse at the sites that deliver. Call it only when all events have been
   // read.
   void pass(const Presences& sites, Now now, const Emit& emit);
 
@@ -95,6 +95,8 @@ class Sensing {
   std::optional<json::Value> find_value(const std::vector<json::Field>& fields, std::string_view path);
   Detector& detector_of(const Sighting& seen, std::string_view key, const Detector& fresh);
   void change_state(const Sighting& seen, std::string_view key, Detector& detector, Detector::State state);
+  // Sets the detector's `effect`. Returns false for an all-clear that is older than what the detector knows.
+  bool put_in_order(const Sighting& seen, std::string_view key, Detector& detector, bool alarming);
   void note_change(std::string_view key, const Detector& detector);
   void note_change(std::string_view key);
   void index(const std::string& key);

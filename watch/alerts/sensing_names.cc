@@ -124,28 +124,23 @@ void Sensing::follow_flag(const Sighting& seen, std::string_view key, Detector& 
   using State = Detector::State;
   const bool on = meaning_of(value) == Meaning::on, pulse = on && is_pulse(fields_, kind);
   const bool testing = has_self_test(kind) && !pulse && &detector != &unremembered_ && says_self_test();
-  const Signal signal = signal_of(key, detector,
-                                  pulse ? Signal::Says::happened
-                                  : on  ? Signal::Says::on
-                                        : Signal::Says::off);
+  const Signal::Says says = pulse ? Signal::Says::happened : on ? Signal::Says::on : Signal::Says::off;
+  const ReadingTime time = reading_time_of(seen.event, seen.now.wall_ms);
   if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
-    if (!on || !testing) seen.emit(seen.event, seen.origin, signal);
+    const bool was_stale = detector.state == State::on && time.is_own && time.at_ms < detector.order.newest_ms;
+    if (on ? !testing : !was_stale) seen.emit(seen.event, seen.origin, signal_of(key, detector, says));
     return;
   }
-  const bool test_is_over = detector.test_ms >= 0 && detector.last_ms - detector.test_ms >= self_test_ms;
+  if (!put_in_order(seen, key, detector, on)) return;
   if (testing != (detector.test_ms >= 0)) {
     detector.test_ms = testing ? detector.last_ms : unknown;
     note_change(key, detector);
   }
   if (detector.state == State::none && !seen.origin.stranger) withdraw_suspicion_of_channel(key);
-  if (on && testing && !test_is_over && detector.state != State::on) {
-    change_state(seen, key, detector, State::waiting);
-    return keep_waiting_value(seen, key, detector, value);
-  }
-  if (!on && test_is_over && detector.state == State::waiting)
-    raise_waiting(std::string(key), detector, detector.since_ms, seen.origin.old, seen.emit);
+  Signal signal = signal_of(key, detector, says);
+  if (testing && !time.is_undated) signal.test_until_ms = detector.test_ms + self_test_ms;
   seen.emit(seen.event, seen.origin, signal);
-  if (on && detector.state != State::on) detector.went_off_ms = detector.last_ms;
+  if (on && detector.state != State::on) detector.went_off_ms = std::max(detector.went_off_ms, time.at_ms);
   change_state(seen, key, detector, on ? State::on : State::quiet);
   if (pulse) change_state(seen, key, detector, State::quiet);
 }

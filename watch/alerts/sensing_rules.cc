@@ -1,6 +1,7 @@
 // The fields for which people have set an alarm or a limit.
 #include <fmt/core.h>
 
+#include "common/json/repeats.h"
 #include "common/json/writer.h"
 #include "common/text/event_columns.h"
 #include "watch/alerts/sensing.h"
@@ -47,6 +48,7 @@ std::vector<json::Field> Sensing::members_of(const json::Value& nested) {
   std::vector<json::Value> elements;
   if (!(nested.raw.starts_with('[') ? reader_.read_array(nested.raw, elements) : reader_.read(nested.raw, members)))
     return {};
+  json::take_repeated(members);
   for (std::size_t i = 0; i < std::min(elements.size(), std::size(positions)); ++i)
     members.push_back({positions[i], elements[i]});
   return members;
@@ -79,6 +81,9 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
                                                      : !is_limit && detector.unusable;
   if (std::exchange(detector.unusable, unusable) != unusable) note_change(key, detector);
   if (verdict == Verdict::unusable) return;
+  // The stopwatch judges the older readings of a wait, and of a backlog that comes newest first.
+  const bool is_timed = rule.for_ms > 0 && (detector.state != Detector::State::on || detector.order.past_ms >= 0);
+  if (!put_in_order(seen, key, detector, verdict == Verdict::alarming) && !is_timed) return;
   follow_verdict(seen, detector, rule, verdict);
   keep_waiting_value(seen, key, detector, *value);
 }
@@ -96,7 +101,10 @@ void Sensing::keep_waiting_value(const Sighting& seen, std::string_view key, con
 std::optional<Stopwatch::Lap> Sensing::time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
                                                     bool alarming) {
   // A stranger's detector is not remembered, so its wait would never end.
-  if (rule.for_ms == 0 || seen.origin.stranger) return Stopwatch::Lap{detector.last_ms, detector.last_ms, alarming};
+  if (rule.for_ms == 0 || seen.origin.stranger) {
+    const std::int64_t at_ms = reading_time_of(seen.event, seen.now.wall_ms).at_ms;
+    return Stopwatch::Lap{at_ms, at_ms, alarming};
+  }
   Stopwatch& stopwatch = detector.stopwatch;
   const Stopwatch before = stopwatch;
   const std::int64_t arrival_ms = std::max<std::int64_t>(0, detector.last_ms);
@@ -158,7 +166,7 @@ void Sensing::raise_waiting(const std::string& key, Detector& detector, std::int
   note_change(key);
 }
 
-// A fire may have cut the site's link, so a self-test elapses without it.
+// Version 0.6 let a detector without a rule wait for the end of its self-test.
 std::vector<Detector*> Sensing::overdue(const std::string& key, const Presences& sites, Now now) {
   const auto site = sites.find(known_site_of(sites, key));
   const bool delivers = site != sites.end() && site->second.present;

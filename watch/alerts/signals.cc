@@ -1,7 +1,10 @@
 #include "watch/alerts/signals.h"
 
 #include "common/fleet/alarm_kinds.h"
+#include "common/json/repeats.h"
 #include "common/text/numbers.h"
+#include "common/text/personal.h"
+#include "common/text/uncertain_time.h"
 
 namespace edgelog::ops::watch {
 namespace {
@@ -9,7 +12,7 @@ namespace {
 using Says = Signal::Says;
 
 // docs/internals/formats.md, "Queries".
-constexpr std::string_view alarm_header = "edgelog.alarm", personal_header = "edgelog.personal";
+constexpr std::string_view alarm_header = "edgelog.alarm";
 
 }  // namespace
 
@@ -23,7 +26,8 @@ Origin origin_of(const EventView& event, Origin read_from, const Presences& site
 bool was_seen(const EventView& event, const Origin& origin, const SeenEvent& newest) {
   constexpr std::int64_t clock_error_ms = 60'000;
   if (newest.place != origin.place)
-    return event.time_ms < newest.time_ms || (event.time_ms == newest.time_ms && event.offset == newest.offset);
+    return (event.time_ms < newest.time_ms && !record::find_header(event.record, text::uncertain_header)) ||
+           (event.time_ms == newest.time_ms && event.offset == newest.offset);
   return event.offset <= newest.offset && event.time_ms <= newest.time_ms + clock_error_ms;
 }
 
@@ -40,6 +44,7 @@ const std::vector<Signal>& SignalReader::read(const EventView& event) {
   fields_.clear();
   reader_.clear(event.value().size(), 1);
   if (!reader_.read(event.value(), fields_)) return signals_;
+  json::take_repeated(fields_);
   if (event.from_agent)
     read_device_event();
   else if (!event.header(alarm_header).empty())
@@ -74,7 +79,7 @@ void SignalReader::read_query_result(const EventView& event) {
                       off             ? Says::off
                       : state.empty() ? Says::happened
                                       : Says::on,
-                      !state.empty(), true, !event.header(personal_header).empty(),
+                      !state.empty(), true, !event.header(text::personal_header).empty(),
                       text::number_in<std::int64_t>(field("window_start_ms"), unknown)});
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // What one event says about alarms. SignalReader finds what happened at doors and the results of queries with `alarm`;
 // sensing.h finds the states of detectors.
+#include "ops/devices/reading_order.h"
 #include "ops/model/notice.h"
 #include "ops/model/watched.h"
 
@@ -9,9 +10,10 @@ namespace edgelog::ops::watch {
 // The partition that an event was read from.
 struct Origin {
   std::string topic;
-  std::int64_t place = 0;  // a hash of the topic's id and the partition, in 47 bits
-  bool old = false;        // the event was in the log before the first start, so only what is still on counts
-  bool stranger = false;   // its agent does not serve its site, so it changes no detector's state
+  std::int64_t place = 0;        // a hash of the topic's id and the partition, in 47 bits
+  bool old = false;              // the event was in the log before the first start, so only what is still on counts
+  bool stranger = false;         // its agent does not serve its site, so it changes no detector's state
+  bool possible_repeat = false;  // It was in a dead letter, so it changes no state either.
 };
 
 // The origin with `stranger` set. That costs a search among the sites, so call it only for events that matter.
@@ -36,6 +38,9 @@ struct Signal {
   std::string_view key = {};         // of its detector; empty: the event's
   std::int64_t channel = 0;          // tells apart the fields and rules of one key that have the same title
   std::int64_t since_ms = unknown;   // if it began or ended before its event arrived
+  AlarmOrder::Effect effect = AlarmOrder::Effect::applies;
+  bool was_on = false;                   // Its detector was on before, so this is no onset.
+  std::int64_t test_until_ms = unknown;  // see AlarmFacts
 };
 
 class SignalReader {

@@ -1,6 +1,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "common/record/builder.h"
+#include "ops/devices/alarm_devices.h"
 #include "ops/devices/device_sheet.h"
 #include "ops/devices/digest.h"
 #include "ops/devices/rows.h"
@@ -24,6 +26,21 @@ struct Building {
                   .record = {.key = as_bytes(key), .value = as_bytes(value)},
                   .from_agent = true},
                  registry.source_number({"climate", PartitionIndex{0}}));
+  }
+
+  // An event that its device has dated.
+  void send_dated(std::string_view value, std::int64_t age) {
+    const std::string time = std::to_string(now - age);
+    const std::vector<record::HeaderView> headers{{"edgelog.time", as_bytes(time)}, {"edgelog.clock", as_bytes("ok")}};
+    record::BatchBuilder builder;
+    builder.append(now, as_bytes("ams/logger"), as_bytes(value), headers);
+    record::Compressor compressor;
+    const Buffer batch = builder.finish({}, compressor);
+    record::Scratch scratch;
+    auto opened = record::open_records(batch, *record::parse_header(batch), scratch, 1 << 20);
+    EventView event{.offset = ++offset, .time_ms = now, .from_agent = true};
+    ASSERT(opened->next(event.record));
+    tracker->add(event, registry.source_number({"climate", PartitionIndex{0}}));
   }
 
   // Each device sends every so many minutes.
@@ -324,6 +341,54 @@ TEST(DeviceSheet, EachFieldHasAColumnAndNoTextIsAFormula) {
   EXPECT_EQ(text.substr(3),
             "site,device,status,last_event,silent_after_s,battery_percent,battery_low,c,extra.=x,value.site\r\n"
             "ams,'=hall,ok,then,,,,-3.50,,\r\nams,'=hall,ok,then,,,,,'@SUM(1),true\r\n");
+}
+
+TEST(Devices, AnOlderReadingReplacesNoValueUntilItsClockProvesToBeSetBack) {
+  Building b;
+  b.send_dated(R"({"c":21,"battery_percent":90})", 0);
+  const std::int64_t live = b.offset;
+  b.restart();
+  b.send_dated(R"({"c":5,"battery_percent":3})", 900 * day);
+  b.send_dated(R"({"c":5})", 899 * day);
+  EXPECT_EQ(b.site().devices[0].latest.back().offset, live);
+  EXPECT_FALSE(b.site().devices[0].low_battery());
+  for (const bool proven : {false, true}) {
+    b.now += hour;
+    b.send_dated(R"({"c":5,"battery_percent":3})", day);
+    EXPECT_EQ(b.site().devices[0].latest.back().offset, proven ? b.offset : live);
+    EXPECT_EQ(b.site().devices[0].low_battery(), proven);
+  }
+}
+
+TEST(Devices, ADeadHubIsCountedOnceAndItsDetectorsAreNotInTheDigest) {
+  Building b;
+  b.send("hub/online", R"({"online":false,"hub":true})");
+  b.send("hall/online", R"({"online":false,"via":"hub"})");
+  b.restart();
+  b.live(minute, {});
+  EXPECT_EQ(b.rows(), (Names{"hall:offline", "hub:offline"}));
+  EXPECT_EQ(b.site().written.dead_hubs, 1);
+  EXPECT_EQ(b.digest.silent, 0);
+  b.send("hub/online", R"({"online":true,"hub":true})");
+  b.live(minute, {});
+  EXPECT_EQ(b.site().written.dead_hubs, 0);
+}
+
+TEST(Devices, AnAlarmNamesItsDeviceOnlyToThoseWhoSeeItInTheList) {
+  Building b;
+  b.send("hall/smoke", R"({"smoke":true})");
+  b.site().devices[0].sender = 7;
+  View view;
+  const auto named = [&](const View* by) {
+    return AlarmDevices(by).find(b.registry, "ams", alarm_key_hash("ams/hall/smoke")).key;
+  };
+  EXPECT_EQ(named(nullptr), "ams/hall");
+  view.whole_sites.insert("ams");
+  EXPECT_EQ(named(&view), "");
+  view.senders[7]["ams"] = true;
+  EXPECT_EQ(named(&view), "ams/hall");
+  view.whole_sites.clear();
+  EXPECT_EQ(named(&view), "");
 }
 
 }  // namespace

@@ -465,7 +465,7 @@ TEST_F(Moves, ACaretakersMuteIsToldAtOnceAlthoughTheSiteIsMuted) {
   tower.findings = observe(snapshot).findings;
   tower.turn();
   ASSERT_EQ(tower.titles(), (Titles{"A caretaker has muted alarms at 1 site: ams"}));
-  EXPECT_NE(tower.last().body.find("ada has muted all alarms for 1 h"), std::string::npos);
+  EXPECT_NE(tower.last().body.find("ada has muted all alarms but duress and forced doors for 1 h"), std::string::npos);
 }
 
 }  // namespace

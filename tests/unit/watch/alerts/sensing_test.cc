@@ -175,16 +175,20 @@ TEST_F(SensingTest, EachPulseAndEachDuressIsTold) {
                                     "Duress at ams/door", "Duress at ams/door", "Duress at ams/door"));
 }
 
-TEST_F(SensingTest, ASelfTestRaisesNothing) {
+TEST_F(SensingTest, ASelfTestSendsNothingAndIsInTheHistory) {
   for (const char* flag : {R"("test":true)", R"("extra":{"test":true})", R"("extra":{"self_test":"checking"})"}) {
     say("ams/hall", fmt::format(R"({{"smoke":true,{}}})", flag));
-    EXPECT_THAT(listed("ams/hall"), ElementsAre("Smoke waiting")) << flag;
+    EXPECT_THAT(listed("ams/hall"), ElementsAre("Smoke on")) << flag;
     restart();
     pass(30'000);
     say("ams/hall", R"({"smoke":false})");
     pass(2 * minute_ms);
   }
   EXPECT_THAT(titles(), IsEmpty());
+  const auto is_test = [](const auto& record) {
+    return record.first.starts_with(past_prefix) && record.second.find("testing itself") != std::string::npos;
+  };
+  EXPECT_EQ(std::ranges::count_if(records, is_test), 3);
 }
 
 TEST_F(SensingTest, AFireDuringATestIsToldAfterAMinuteAlsoIfItsSiteHasGone) {

@@ -30,6 +30,7 @@ class Watchtower {
       headers.push_back({"edgelog.time", as_bytes(device_time)});
       headers.push_back({"edgelog.clock", as_bytes("ok")});
     }
+    for (const auto& [name, text] : more_headers) headers.push_back({name, as_bytes(text)});
     record::BatchBuilder builder;
     builder.append(now_ms - age_ms, as_bytes(key), as_bytes(value), headers);
     events_.push_back(
@@ -40,7 +41,7 @@ class Watchtower {
   }
   void mute(const Mute& wanted) {
     const std::string key = mute_key(wanted), value = encode(wanted);
-    mutes.add(json_, {.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+    mutes.add(json_, {.time_ms = now_ms, .record = {.key = as_bytes(key), .value = as_bytes(value)}});
   }
   // A record of edgelog.devices, as a command writes it.
   void write_device_record(const std::string& key, const std::optional<std::string>& value) {
@@ -60,7 +61,7 @@ class Watchtower {
     alarms->apply_changed_rules(now);
     for (; next_ < std::ssize(events_); ++next_) read(next_, now);
     alarms->pass_time(sites, now);
-    alarms->update({sites, mutes}, [](const std::string&) { return true; }, now);
+    alarms->update(sites, [](const std::string&) { return true; }, now);
     update_faults(now);
     if (marks) alarms->sensing().write_changes([this](auto&... record) { store_device_record(record...); });
     // A crash may come between the alarms' records and the place that follows them.
@@ -89,7 +90,7 @@ class Watchtower {
       for (const Audience& audience : audiences()) journal->introduce(audience);
     }
     ledger_.emplace(*fault_journal_, wait_ms);
-    alarms.emplace(*alarm_journal, wait_ms);
+    alarms.emplace(*alarm_journal, mutes, wait_ms);
     for (const auto& [key, value] : device_records)
       alarms->sensing().load({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
     next_ = saved_next_;
@@ -107,6 +108,7 @@ class Watchtower {
   std::int64_t now_ms = first_ms;
   ProducerId producer{-1};                // of the next events
   std::optional<std::int64_t> device_ms;  // their own time
+  std::map<std::string, std::string> more_headers;
   std::vector<Listener> listeners{{{"ops"}}};
   Presences sites{{"ams", {.labels = std::make_shared<fleet::Labels>(fleet::Labels{{"region", "north"}})}},
                   {"rtm", {}}};
