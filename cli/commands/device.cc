@@ -199,7 +199,7 @@ std::vector<Command> device_commands() {
      {"--site ams-0042", "--show detectors", "--show battery --sort battery", "--show silent --csv > silent.csv"}},
     {"device set", "SITE/DEVICE", "Set an alarm or a limit on a device's field, or say how often it reports", device_set,
      {{"field", "NAME", "the field of an alarm or limit; SITE/DEVICE may then have * for any text"},
-      {"alarm", "KIND", "smoke, gas, carbon_monoxide, water_leak, tamper or duress; none: the field is no alarm"},
+      {"alarm", "KIND", "smoke, gas, carbon_monoxide, heat_alarm, water_leak, tamper or duress; none: the field is no alarm"},
       {"when", "VALUE", "this value raises the alarm, and others end it; may be repeated; default: true, 1 or on"},
       {"above", "NUMBER", "a greater value raises an alarm"}, {"below", "NUMBER", "a smaller value raises an alarm"},
       {"for", "DURATION", "only once the value has lasted this long"},

@@ -5,7 +5,8 @@ const states = { quiet: ['ok', 'Quiet'], waiting: ['warning', 'Waiting'], on: ['
 
 function detector(d, one, now) {
   const part = one.key.slice(d.key.length + 1), detail = one.rule || (one.state === 'unusable' && `field ${one.field}`);
-  return h('li', {}, status(...states[one.state]), ` ${one.rule.startsWith(one.kind) ? one.rule : one.kind}`, part && ` (${part})`,
+  const unheard = one.state === 'quiet' && !['ok', 'learning'].includes(d.state);
+  return h('li', {}, unheard ? status('warning', 'Not heard') : status(...states[one.state]), ` ${one.rule.startsWith(one.kind) ? one.rule : one.kind}`, part && ` (${part})`,
     h('span', { class: 'muted' }, detail && !detail.startsWith(one.kind) && `, ${detail}`,
       one.went_off_ms === null ? ', never went off' : [', last went off ', ago(one.went_off_ms, now)]));
 }

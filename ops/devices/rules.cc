@@ -160,7 +160,8 @@ Status check(const DeviceRule& rule) {
     return wrong("", "one device of " + rule.site, rule.devices);
   if (!is_short_text(rule.field)) return wrong("--field: ", "a name as `edgelog device list` shows it", rule.field);
   if (!rule.alarm.empty() && rule.alarm != DeviceRule::no_alarm && !find_alarm_kind(rule.alarm))
-    return wrong("--alarm: ", "smoke, gas, carbon_monoxide, water_leak, tamper, duress or none", rule.alarm);
+    return wrong("--alarm: ", "smoke, gas, carbon_monoxide, heat_alarm, water_leak, tamper, duress or none",
+                 rule.alarm);
   const bool is_limit = rule.test != DeviceRule::Test::when;
   const bool is_entry = rule.test == DeviceRule::Test::entry;
   if (is_entry && (!is_short_text(rule.limit) || !Hours::parse(rule.limit)))

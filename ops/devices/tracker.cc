@@ -43,6 +43,7 @@ void note_older(Device& device, const Latest& older) {
 void note_connection(Device& device, const std::vector<json::Field>& fields) {
   device.offline = device.only_online = device.is_hub = device.via_hub = false;
   for (const auto& [name, value] : fields) {
+    if (name == "state" && value.text == "unavailable") device.offline = true;  // Home Assistant's word
     if (name == "hub") device.is_hub = value.raw == "true";
     if (name == "via") device.via_hub = device.name.ends_with("/online");
     if (name != "online" || value.kind != json::Kind::boolean) continue;

@@ -61,6 +61,10 @@ constexpr Rule critical_rules[] = {
      "Alarms are still sent, by the sites that the agents report. Run `edgelog site rebuild --dry-run`."},
     {"muted", "A caretaker has muted alarms at {}", "site", "",
      "They are sent when the mute ends, if they are still on. `edgelog alert unmute` ends it early."},
+    {"destination_paused", "No alarm reaches {}", "destination", "",
+     "It limits how many messages it takes. Its messages wait, so pass on what is urgent."},
+    {"hub", "A hub is offline at {}", "site", "devices?show=silent",
+     "Its detectors are not heard. Start it; if it is gone for good, run `edgelog device forget SITE/HUB`."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
      "`edgelog consume edgelog.gaps` names each range."},
     {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
@@ -235,7 +239,9 @@ void examine_devices(const Snapshot& snapshot, Findings& findings) {
   if (watch.unusable_devices > 0)
     findings.push_back({std::string(unusable_kind), "", plural(watch.unusable_devices, "device")});
   for (const SiteDevices& site : snapshot.sites) {
-    if (site.silent && site.present)
+    if (site.dead_hubs > 0 && site.present)
+      findings.push_back({"hub", site.name, plural(site.dead_hubs, "hub"), unknown, "", site.name});
+    else if (site.silent && site.present)
       findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms, "", site.name});
     if (site.overfull)
       findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed", unknown, "", site.name});

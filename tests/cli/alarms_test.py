@@ -29,6 +29,8 @@ class Alarms(unittest.TestCase):
         cls.twice = cls.enterClassContext(Webhook())
         settings += ''.join(cls.twice.notify_table() + f'labels = ["{label}"]\nlevel = "alarm"\n'
                             for label in ('site=ams', 'region=west', 'region=wets'))
+        cls.reminded = cls.enterClassContext(Webhook())
+        settings += cls.reminded.notify_table() + 'labels = { region = "west" }\nlevel = "alarm"\nreminders = true\n'
         cls.addClassCleanup(start_watch(world.bin, world.folder, world.log.brokers, settings, alert_after='1s').stop)
         until(lambda: cls.west.posts, 'what is still on is told')
 
@@ -76,6 +78,39 @@ class Alarms(unittest.TestCase):
         self.assertNotIn(('Water leak', 'ams/cellar'), self.told())
         world.run('alert', 'unmute', 'ams')
         until(lambda: ('Water leak', 'ams/cellar') in self.told(), 'it is told after the mute')
+
+    def test_taking_a_state_leaves_it_open_and_is_told_on_request(self):
+        self.say('ams/sauna', heat_alarm=True)
+        until(lambda: ('Heat', 'ams/sauna') in self.told(), 'it is told')
+        world.run('alert', 'ack', 'ams/sauna', '--take', '--force', code=2)
+        self.assertEqual(world.run('alert', 'ack', 'ams/sauna', '--take', '--note', 'on my way').stdout, 'Took 1 alarm\n')
+        self.assertRegex(world.run('alert', 'list').stdout, 'Heat\tams\tTaken.*taken by .*on my way')
+        taken = until(lambda: [one for post in self.reminded.posts for one in post.get('taken', [])], 'the taker is named')
+        self.assertEqual((taken[0]['taken_note'], taken[0]['open']), ('on my way', True))
+        self.say('ams/sauna', heat_alarm=False)
+        until(lambda: ('Heat', 'ams/sauna') in self.told('resolved'), 'its device ends it')
+        self.assertFalse([post for post in self.west.posts if 'taken' in post])
+
+    def test_the_history_names_a_door_whose_events_are_gone(self):
+        world.topic('gone', [event('ams/hatch', now_ms(), event='forced')])
+        until(lambda: ('Door forced', 'ams/hatch') in self.told(), 'it is told')
+        until(lambda: 'ams/hatch' in world.run('device', 'list').stdout, 'it is listed')
+        world.run('alert', 'ack', 'ams/hatch', '--take')
+        world.run('topic', 'delete', 'gone', '--yes')
+        for search in ([], ['--text', 'HATCH']):
+            self.assertRegex(world.run('alert', 'list', '--show', 'alarms', *search).stdout, 'Acknowledged.*\tams/hatch')
+
+    def test_the_alarm_in_an_unresolved_dead_letter_is_a_possible_repeat(self):
+        letter = event('ams/pit', now_ms(), agent='ams', reason='unresolved', stream='safety', payload='{"duress":true}')
+        world.topic('edgelog.dead-letters', [letter])
+        until(lambda: ('Duress', 'ams/pit') in self.told(), 'it is told')
+        self.assertIn('possible repeat', world.run('alert', 'list').stdout)
+        world.run('alert', 'ack', 'ams/pit')
+
+    def test_a_dead_hub_is_a_fault_of_its_site(self):
+        for online in (False, True):
+            self.say('ams/zigbee2mqtt/online', online=online, hub=True)
+            until(lambda online=online: ('A hub is offline at 1 site' in self.status()) != online, 'the status follows the hub')
 
     def detectors(self, *flags):
         return world.run('device', 'list', '--show', 'detectors', *flags)

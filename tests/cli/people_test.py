@@ -352,6 +352,29 @@ class Caretaker(unittest.TestCase):
                       [(one['acknowledged_by'], one['note']) for one in estate.api('alerts', 'caretaker')['alerts']])
         estate.await_entry(user='of-north', action='acknowledge', site='north', detail=door)
 
+    def test_taking_smoke_leaves_it_open_and_shows_who_is_on_it(self):
+        smoke = self.alarm('north', 'Smoke')
+        self.act('acknowledge', 404, 'of-south', id=smoke, take=True)
+        self.act('acknowledge', id=smoke, take=True)
+        until(lambda: (smoke, 'of-north') in [(one['id'], one['taken_by']) for one in estate.api('alarms', 'admin')['alarms']],
+              'the others see it')
+        estate.await_entry(user='of-north', action='acknowledge', site='north', detail='took Smoke')
+
+    def test_an_alarm_names_its_device_without_the_right_to_its_topic(self):
+        found = until(lambda: estate.api('alerts', 'of-south', values=1, text='vault-smoke')['alerts'], 'the search finds it')
+        self.assertEqual([(one['device_key'], 'event' in one) for one in found], [('south/vault-smoke', False)])
+        self.assertEqual(estate.api('alerts', 'of-north', values=1, text='vault-smoke')['alerts'], [])
+        self.assertEqual(estate.api('alerts', 'of-south', text='vault-smoke')['alerts'], [])
+
+    def test_the_trail_says_which_rule_was_set_for_which_sites(self):
+        rule = 'device', 'set', '*/vault*', '--field', 'gas'
+        estate.edgelog(*rule, '--alarm', 'none')
+        estate.await_entry(action='change-device', site='south, *', detail='set the rule gas is no alarm')
+        estate.edgelog(*rule, '--remove')
+        estate.await_entry(action='change-device', detail='removed the rule gas is no alarm')
+        listed = estate.edgelog('audit', '--site', 'south', '--action', 'change-device')
+        self.assertEqual((listed.count('gas is no alarm'), listed.count('vault')), (2, 0))
+
     def test_a_mute_is_told_and_leaves_the_operators_alone(self):
         estate.edgelog('alert', 'mute', 'north', '--for', '7d', '--why', 'works')
         self.act('mute', 400, site='north', for_ms=86_400_001, why='holiday')

@@ -374,6 +374,14 @@ TEST(Devices, ADeadHubIsCountedOnceAndItsDetectorsAreNotInTheDigest) {
   EXPECT_EQ(b.site().written.dead_hubs, 0);
 }
 
+TEST(Devices, AnUnavailableEntityIsOfflineUntilItsNextReading) {
+  Building b;
+  b.send("hall", R"({"state":"unavailable"})");
+  EXPECT_EQ(b.rows(), Names{"hall:offline"});
+  b.send("hall", R"({"state":"off"})");
+  EXPECT_EQ(b.rows(), Names{"hall:learning"});
+}
+
 TEST(Devices, AnAlarmNamesItsDeviceOnlyToThoseWhoSeeItInTheList) {
   Building b;
   b.send("hall/smoke", R"({"smoke":true})");
