@@ -6,7 +6,6 @@
 #include "common/text/base64.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "common/uplink/names.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/losses.h"
 #include "ops/model/object.h"
@@ -214,7 +213,7 @@ Status EventFeed::read_lane(Lane& lane, const Visitor& visitor) {
 std::vector<Topic> EventFeed::find_ends() {
   std::vector<Topic> topics = cluster_.topics();
   std::erase_if(topics, [this](const Topic& topic) {
-    return !holds_site_events(topic) && !(options_.dead_letters && topic.name == uplink::dead_letter_topic);
+    return !holds_site_events(topic) && !(options_.dead_letters && topic.name == "edgelog.dead-letters");
   });
   add_offsets(cluster_, topics, options_.isolation == Reader::Isolation::committed);
   return topics;

@@ -96,8 +96,9 @@ Status alert_list(Call& call) {
   }
   // The list of devices may be long, so it is read only when it is needed. A login may not see it at all.
   std::optional<Registry> registry;
+  Status devices_read = Ok{};
   const auto listed = [&]() -> const Registry& {
-    if (!registry) std::ignore = read_devices(call, query.site, registry.emplace());
+    if (!registry) devices_read = read_devices(call, query.site, registry.emplace());
     return *registry;
   };
   AlarmDevices devices;
@@ -105,9 +106,10 @@ Status alert_list(Call& call) {
   query.device_text = [&](const Notice& notice) { return devices.find(listed(), notice).text(); };
   const Notices rows = list(snapshot->notices, query)->rows;
   std::vector<Notice> notices = copies_of(rows, 0, limit);
-  const Status fetched = fetch_alarm_events(call.cluster(), notices);
+  Status fetched = fetch_alarm_events(call.cluster(), notices);
   for (Notice& notice : notices)
     if (notice.is_alarm() && (registry || !notice.event)) devices.name(listed(), notice);
+  if (!devices_read && devices_read.error().code == Code::timeout) fetched = devices_read;
   name_unusable_devices(call, notices);
   std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL"}};
   for (const Notice& notice : notices) {

@@ -8,6 +8,7 @@
 #include "cli/fleet/signer.h"
 #include "common/config/quantity.h"
 #include "common/fleet/alarm_kinds.h"
+#include "common/text/personal.h"
 #include "common/text/strings.h"
 #include "ops/adapters/zones.h"
 #include "ops/kafka/readings.h"
@@ -107,6 +108,20 @@ Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vect
   return reach;
 }
 
+// The trail names no device or person. It has the sites that the rule matches now, and the pattern of those to come.
+void note_in_trail(Call& call, std::string_view verb, DeviceRule rule, const Registry& registry) {
+  if (text::is_personal_name(rule.field) && !rule.words.empty()) rule.words = {"(left out)"};
+  call.concerned += fmt::format("{}{} the rule {}{}", call.concerned.empty() ? "" : "; ", verb, rule.condition(),
+                                find_alarm_kind(rule.alarm) ? " as " + rule.title() : "");
+  call.concerned_sites.clear();
+  for (const auto& site : registry.sites()) {
+    const auto is_covered = [&](const Device& key) { return rule.covers(site.first + '/' + key.name); };
+    if (std::ranges::any_of(site.second.devices, is_covered)) call.concerned_sites.push_back(site.first);
+  }
+  if (const std::size_t star = rule.devices.find('*'); star < rule.devices.find('/'))
+    call.concerned_sites.push_back(rule.devices.substr(0, star + 1));
+}
+
 void tell_reach(const RuleReach& reach, const DeviceRule& rule) {
   if (reach.devices == 0)
     return tell(printable(fmt::format(
@@ -138,15 +153,16 @@ Status remove_rules(Call& call) {
   for (const char* flag : {"alarm", "when", "above", "below", "for", "open-for", "entry-between"})
     if (call.has(flag)) return Error{Code::invalid, "--remove takes only --field"};
   TRY(call.connect());
-  const auto table = read_detectors(call);
-  if (!table) return table.error();
+  Registry registry;
+  TRY(read_devices(call, call.words[0].substr(0, call.words[0].find_first_of("/*")), registry));
   TableWriter writer(call.cluster(), devices_topic);
   std::vector<std::string> removed;
-  for (const auto& [key, entry] : table->rules.all()) {
+  for (const auto& [key, entry] : registry.detectors().rules.all()) {
     const DeviceRule& rule = entry.rule;
     if (rule.devices != devices_of_call(call) || rule.field != call.text("field", rule.field)) continue;
     writer.put(key, std::nullopt);
     removed.push_back(rule.condition());
+    note_in_trail(call, "removed", rule, registry);
   }
   if (removed.empty())
     return Error{Code::not_found,
@@ -194,6 +210,7 @@ Status set_device_rule(Call& call) {
   Registry registry;
   TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));
   const auto reach = reach_of(call, registry, *rules);
+  for (const DeviceRule& rule : *rules) note_in_trail(call, "set", rule, registry);
   TRY(write_rules(call, registry.detectors().rules, *rules));
   if (reach)
     tell_reach(*reach, first);

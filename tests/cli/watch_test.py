@@ -182,14 +182,30 @@ class Destinations(Case):
         world.topic('storm', [event(f'storm/{i}', now_ms(), smoke=True) for i in range(20)])
         self.addCleanup(world.run, 'topic', 'delete', 'storm', '--yes')
         self.watch(''.join(one.notify_table() + 'level = "alarm"\n' for one in (small, busy, mail)), wait=False)
-        until(lambda: sum(post['opened_count'] for post in small.posts) == 20, 'the short message arrives')
-        self.assertRegex(small.posts[-1]['text'], r'alarms at storm: Smoke\n```\nhttp')
-        self.assertIn('storm', mail.wait_for(1)[0][0])
+
+        def alarms():
+            return [post for post in small.posts if post['type'] == 'alarms']
+
+        until(lambda: sum(post['opened_count'] for post in alarms()) == 20, 'the short message arrives')
+        self.assertRegex(alarms()[-1]['text'], r'alarms at storm: Smoke\n```\nhttp')
+        for words in ('storm', 'No alarm reaches 1 destination'):
+            until(lambda words=words: any(words in subject for subject, _ in mail.messages), f'a mail says "{words}"')
         world.produce('storm', [event('storm/door', now_ms(), event='forced')])
-        until(lambda: 'storm/door' in small.posts[-1]['title'], 'the next alarm arrives')
-        self.assertEqual(small.posts[-1]['opened'][0]['key'], 'storm/door')
+        until(lambda: 'storm/door' in alarms()[-1]['title'], 'the next alarm arrives')
+        self.assertEqual(alarms()[-1]['opened'][0]['key'], 'storm/door')
         until(lambda: re.search('status 429.*a pause of (10|9) min', self.status()), 'the pause is shown')
         self.assertEqual(len(busy.refused), 1)
+
+    def test_discord_asks_for_its_pause_in_milliseconds(self):
+        discord = self.enterContext(Webhook())
+        discord.status, discord.headers = 429, {'Retry-After': '2000'}
+        self.enterContext(Sites('chat'))
+        world.topic('chat', [event('chat/hall', now_ms(), smoke=True)])
+        self.addCleanup(world.run, 'topic', 'delete', 'chat', '--yes')
+        self.watch(discord.notify_table() + 'format = "discord"\nlevel = "alarm"\n', wait=False)
+        until(lambda: discord.refused, 'it asks for a pause')
+        discord.status = 200
+        until(lambda: discord.posts, 'the alarm arrives')
 
     def test_a_refusal_is_shown_with_its_reason_and_without_the_secret(self):
         hook = self.enterContext(Webhook())
