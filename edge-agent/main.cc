@@ -22,10 +22,12 @@
 #include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/adapters/log/acknowledgement_file.h"
 #include "edge-agent/adapters/log/data_folder.h"
+#include "edge-agent/adapters/log/disk_budget.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/site_commands.h"
 #include "edge-agent/adapters/status_board.h"
 #include "edge-agent/adapters/storage.h"
+#include "edge-agent/adapters/system_clock.h"
 #include "edge-agent/adapters/try_command.h"
 #include "edge-agent/manage/liaison.h"
 #include "edge-agent/upgrade/adapters/launcher.h"
@@ -38,10 +40,7 @@ namespace {
 constexpr const char* compiled_version = EDGELOG_VERSION;
 constexpr int exit_log_failed = 70;  // the log could not be read or written: what is on disk decides, after a restart
 constexpr int exit_in_use = 75;      // EX_TEMPFAIL: another process has the data folder
-constexpr std::int64_t log_reserve_bytes = std::int64_t{8} << 20;  // more than the WAL and a round take
 constexpr Duration refresh_period = seconds(1), stop_patience = seconds(5);
-
-Moment moment_now() { return {io::boottime_now(), io::wall_now()}; }
 
 // Rounds of half a megabyte come and go: what is freed goes back at once, and threads share their heaps.
 void keep_memory_small() {
@@ -94,7 +93,8 @@ class AgentProcess {
     options.agent = config_.id;
     if (config_.compression == "zstd") options.codec = record::Codec::zstd;
     options.writes_sectors = true;
-    options.reserve_bytes = log_reserve_bytes;
+    options.reserve_bytes = reserve_bytes_within(usable_bytes(config_.data).value_or(INT64_MAX));
+    options.wal_bytes_max = wal_bytes_beside(options.reserve_bytes);
     options.program = program_.version;
     options.on_trial = program_.launch.role == upgrade::Role::trial;
     options.takes_over = program_.launch.role == upgrade::Role::good;
@@ -129,6 +129,7 @@ class AgentProcess {
     Plan plan = liaison_.first_plan();
     Config core = config_.core;
     core.streams = std::move(plan.streams);
+    core.boot = boot_id();
     limit_linger(core, config_.data, program_.launch);
     const Medium medium = medium_of(config_.data);
     core.flash = config_.flash == "auto" ? medium == Medium::flash : config_.flash == "true";
@@ -142,7 +143,7 @@ class AgentProcess {
     driver_ =
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version, ports);
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
-    if (medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
+    if (medium == Medium::memory || medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
     open_inputs(std::move(plan.inputs), input_rows);
     if (!config_.command_rules.empty()) open_commands(input_rows);
     const config::Endpoint& admin = config_.admin_endpoint;

@@ -7,9 +7,12 @@
 
 #include "cli/commands/commands.h"
 #include "cli/lake/requests.h"
+#include "common/fleet/erased_topic.h"
+#include "common/fleet/records.h"
 #include "common/io/process.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/deleted.h"
+#include "ops/kafka/table_writer.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops::cli {
@@ -79,6 +82,21 @@ Error no_deleted_history(const Call& call) {
                                        call.words[0], call.has("id") ? " with that --id" : "")};
 }
 
+// Without edgelog.sites there is no site to tell.
+void announce_erasure(Cluster& cluster, const std::string& topic, std::int64_t deleted_ms) {
+  if (!uplink::valid_event_topic(topic)) return;
+  Status status = cluster.refresh();
+  if (status && !cluster.topic(fleet::sites_topic)) return;
+  if (status) {
+    TableWriter sites(cluster, std::string(fleet::sites_topic));
+    sites.put(std::string(fleet::erased_topic_prefix) + topic, std::to_string(deleted_ms));
+    status = sites.flush();
+  }
+  if (!status)
+    tell(fmt::format("edgelog: cannot write to {}: {}. After a power cut, a site may send its last events of {} again",
+                     fleet::sites_topic, status.error().what, topic));
+}
+
 }  // namespace
 
 void add_deletion(Consequences& consequences, Cluster& cluster, const std::string& name) {
@@ -128,6 +146,13 @@ std::string set_aside_text(Cluster& cluster, const std::string& topic, WallMilli
     return {};
   return fmt::format(". The bucket keeps {} until {}: see `edgelog topic undelete` and `edgelog topic purge`",
                      plural(newest.events, "event"), second_text(newest.until_ms));
+}
+
+void announce_if_erased(Cluster& cluster, const std::string& topic, WallMillis deleted) {
+  const auto histories = deleted_histories(cluster, topic);
+  const auto can_return = [](const DeletedHistory& row) { return row.is_listed() && row.until_ms > row.deleted_ms; };
+  if (histories ? std::ranges::none_of(histories->rows, can_return) : histories.error().code == Code::unsupported)
+    announce_erasure(cluster, topic, deleted.value());
 }
 
 Status topic_list_deleted(Call& call) {
@@ -222,6 +247,11 @@ Status topic_purge(Call& call) {
   consequences.list(rows);
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
+  // This comes first, because sites may send again as soon as the name is free.
+  std::int64_t deleted_ms = -1;
+  for (const DeletedHistory& row : *histories)
+    if (row.cause == "deleted") deleted_ms = std::max(deleted_ms, row.deleted_ms);
+  if (deleted_ms >= 0) announce_erasure(call.cluster(), name, deleted_ms);
   TRY(purge_histories(call.cluster(), ids, show_waiting));
   return call.done(fmt::format("Erased {} of {} from the bucket. Backup files and lakes may still have them.",
                                plural(events, "deleted event"), name),

@@ -246,6 +246,7 @@ Status topic_delete(Call& call) {
   const bool was_for_commands = wait_of_commands(call.cluster(), name).has_value();
   TRY(delete_topic(call.cluster(), name));
   if (was_for_commands) TRY(withdraw_declaration(call.cluster(), name));
+  announce_if_erased(call.cluster(), name, began);
   return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began));
 }
 

@@ -62,6 +62,20 @@ struct SiteTopic {
   }
 };
 
+// An operator has deleted a topic of this name at that time, and nobody can bring its events back.
+struct Erasure {
+  std::string topic;
+  WallMillis at;
+  template <class V>
+  static void describe(V& v, auto& m) {
+    v.field(m.topic);
+    v.field(m.at);
+  }
+};
+
+// Heartbeat::clock_trusted of a site whose clock NTP or a gateway has confirmed. Gateways up to 0.6 take it for 1.
+inline constexpr std::int8_t clock_confirmed = 2;
+
 inline constexpr std::int8_t site_list_format = 2;
 inline constexpr std::array call_payload{std::byte{3}};
 
@@ -74,6 +88,7 @@ struct SiteList {
   std::vector<SiteTopic> topics;  // those of the heartbeat that agents may write
   // The site's batches that have come in pieces, at most 255. Nothing: the gateway takes no pieces, as up to 0.4.
   std::optional<std::vector<Assembled>> assembled = {};
+  std::vector<Erasure> erasures = {};  // of `topics`; they travel only behind `assembled`
   template <class V>
   static void describe(V& v, auto& m) {
     v.field(m.format);

@@ -88,7 +88,8 @@ write_service() {
     procd)
       cp "$home/share/edgelog-agent.init" "$init"
       # A firmware upgrade erases all files that no such list names.
-      [ ! -d "${kept_by_sysupgrade%/*}" ] || printf '%s\n' "${config%/*}/" "$kept_by_sysupgrade" >"$kept_by_sysupgrade"
+      [ ! -d "${kept_by_sysupgrade%/*}" ] ||
+        printf '%s\n' "${config%/*}/" "$data/mqtt.users" "$data/enrolment/" "$kept_by_sysupgrade" >"$kept_by_sysupgrade"
       ;;
   esac
 }
@@ -143,7 +144,7 @@ choose_data() {
   [ -e "$config" ] || check_way_to_data
   # The folder is given to the agent's user, so it must not be one that others use, such as the top of a disk.
   [ -z "$(ls -A "$data/" 2>/dev/null)" ] || [ -e "$data/agent.db" ] || [ -d "$data/enrolment" ] ||
-    [ "$(ls -dn "$data/" | awk '{ print $3 }')" = "$(id -u "$user" 2>/dev/null)" ] ||
+    [ -e "$data/mqtt.users" ] || [ "$(ls -dn "$data/" | awk '{ print $3 }')" = "$(id -u "$user" 2>/dev/null)" ] ||
     refuse "$data has other files. Name a folder for the agent alone, such as $data/edgelog"
 }
 

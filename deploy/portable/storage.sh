@@ -15,7 +15,8 @@ existing_part() (
 
 # Succeeds if a reboot would empty the folder: on a tmpfs, a RAM disk, or an overlay that writes to one of these.
 is_in_memory() {
-  awk -v folder="$(existing_part "$1")" '
+  awk -v folder="$(existing_part "$1")" -v memory="$(awk 'NR == 1 { print $2 }' /proc/meminfo)" \
+    -v size="$(df -Pk "$(existing_part "$1")" 2>/dev/null | awk 'NR == 2 { print $2 }')" '
     # Of several mounts at one place, the last hides the others.
     function mount_of(path,  i, best) {
       best = 0
@@ -28,6 +29,8 @@ is_in_memory() {
       at = mount_of(folder)
       if (type[at] == "overlay" && match(options[at], /upperdir=[^,]*/))
         at = mount_of(substr(options[at], RSTART + 9, RLENGTH - 9))
+      # Raspberry Pi OS hides the tmpfs under its overlay. That has half of the memory, and hardly any disk is so small.
+      if (type[at] == "overlay") exit !(size + 0 > 0 && size / 51 <= memory / 100)
       exit !(type[at] ~ /^(tmpfs|ramfs|devtmpfs|rootfs)$/ || source[at] ~ /^\/dev\/z?ram/)
     }' /proc/mounts
 }

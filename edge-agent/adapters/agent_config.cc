@@ -64,7 +64,8 @@ bytes = "256MiB"             # unacknowledged events, at most; when_full says wh
 age = "400d"                 # of what was never published, counted anew when the agent starts
 priority = 10                # the greater goes first
 when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest.
-                             # The default is block, but drop-oldest if all inputs are sockets
+                             # The default is block, but drop-oldest if all inputs are sockets. Without this
+                             # line, subscribers and QoS 0 use the log's free room, and then drop with a gap
 
 # [[command]]                # without such a table, the site accepts no command (docs/commands.md)
 # topic = "setpoints"        # the Kafka topic
@@ -209,6 +210,7 @@ StreamSettings read_stream(const Table& table, const StreamSettings& defaults) {
   stream.age_max = table.duration("age", stream.age_max);
   stream.priority = static_cast<std::int32_t>(table.integer("priority", stream.priority, {-1000, 1000}));
   const std::string full = table.choice("when_full", "block", {"drop-oldest", "drop-newest", "block"});
+  stream.borrows = !table.has("when_full");
   stream.when_full = full == "block"         ? WhenFull::block
                      : full == "drop-newest" ? WhenFull::drop_newest
                                              : WhenFull::drop_oldest;
@@ -262,6 +264,7 @@ void choose_when_full(AgentConfig& config) {
       !config.inputs.empty() && std::all_of(config.inputs.begin(), config.inputs.end(), is_socket);
   const WhenFull usual = only_sockets ? WhenFull::drop_oldest : WhenFull::block;
   config.core.defaults.when_full = usual;
+  config.core.defaults.borrows = true;
   for (const std::string& name : config.streams_without_when_full) config.core.streams.at(name).when_full = usual;
 }
 
@@ -456,7 +459,7 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       "if it does not",
       "0: wait for room without limit, and not for the log; the agent sends the rest when it runs again");
   settings
-      .add("log_bytes_max", config.log_bytes_max, "bound of the log on disk, all streams",
+      .add("log_bytes_max", config.log_bytes_max, "bound of the log on disk, all streams; a small disk lowers it",
            "a small machine's spare space; below 64 MiB, which leave room beside the WAL, what is set aside, and "
            "sources, it is taken for that")
       .range = {1 << 20, std::int64_t{1} << 50};
@@ -478,7 +481,8 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       .choices = {"normal", "metered"};
   settings
       .add("flash", config.flash,
-           "true: commit about once a second, to spare an SD card; doors, alarms and senders that have stopped to wait "
+           "true: commit 1 to 5 times a second, to spare an SD card; doors, alarms and senders that have stopped to "
+           "wait "
            "still commit at once",
            "auto: true if the data folder is on an SD card or eMMC")
       .choices = {"auto", "true", "false"};

@@ -209,7 +209,7 @@ void StatusBoard::show_renewal(const std::string& trouble, const std::string& ex
 
 void StatusBoard::show_data_in_memory(const std::string& folder) {
   const std::string note = fmt::format(
-      "{} lies on an overlay that keeps its changes in memory, so a power cut loses the events that wait there; mount "
+      "{} is kept in memory, so a power cut loses the events that wait there; mount "
       "a writable partition at that folder",
       folder);
   LOG(warning, "{}", note);
@@ -231,7 +231,7 @@ void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
   ready_.note("clock", clock.empty() ? std::vector<std::string>{} : std::vector{clock});
   if (clock_note_.empty() && !clock.empty()) LOG(warning, "{}", clock);
   clock_note_ = clock;
-  ready_.report("disk", driver_.disk_full() ? "disk full: inputs wait until there is space" : "");
+  ready_.report("disk", driver_.disk_full() ? "disk full: readings wait or are dropped until there is space" : "");
   for (auto& input : inputs_) {
     const std::string trouble = input.intake->trouble(), name = input.intake->options().input;
     if (input.trouble != nullptr) ready_.report("input " + name, *input.trouble);

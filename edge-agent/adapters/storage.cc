@@ -54,7 +54,7 @@ StoragePath upper_folder(const Mount& overlay) {
   return {};
 }
 
-std::vector<StoragePath> sysfs_entries(const StoragePath& folder) {
+std::vector<StoragePath> folder_entries(const StoragePath& folder) {
   std::vector<StoragePath> entries;
   std::error_code error;
   for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end; at.increment(error))
@@ -72,7 +72,7 @@ std::optional<bool> leads_to_card(const StoragePath& link, int depth = 0) {
   const StoragePath device = std::filesystem::canonical(link, error);
   if (error || depth > depth_max || device.filename().string().starts_with("loop")) return std::nullopt;
   if (is_card(device)) return true;
-  for (const StoragePath& slave : sysfs_entries(device / "slaves"))
+  for (const StoragePath& slave : folder_entries(device / "slaves"))
     if (const auto found = leads_to_card(slave, depth + 1); found.value_or(true)) return found;
   return false;
 }
@@ -80,7 +80,7 @@ std::optional<bool> leads_to_card(const StoragePath& link, int depth = 0) {
 // Only hardware has the link `device`. An empty drive has no size, and a boot ROM holds no data.
 bool has_only_cards(const StoragePath& root) {
   bool has_card = false;
-  for (const StoragePath& disk : sysfs_entries(root / "sys/block")) {
+  for (const StoragePath& disk : folder_entries(root / "sys/block")) {
     std::error_code error;
     std::int64_t sectors = 0;
     std::ifstream(disk / "size") >> sectors;
@@ -99,15 +99,42 @@ bool is_flash_mount(const Mount& mount, const StoragePath& root) {
   return found ? *found : has_only_cards(root);
 }
 
+bool is_memory_mount(const Mount& mount) {
+  return mount.type == "tmpfs" || mount.type == "ramfs" || mount.type == "devtmpfs" || mount.type == "rootfs" ||
+         mount.source.starts_with("/dev/ram") || mount.source.starts_with("/dev/zram");
+}
+
+// An overlay has the size of what it writes to. A tmpfs usually has half of the memory, and hardly any disk is so
+// small.
+bool has_size_of_tmpfs(const StoragePath& folder, const StoragePath& root) {
+  std::string name;
+  std::uintmax_t memory_kib = 0;
+  std::ifstream(root / "proc/meminfo") >> name >> memory_kib;
+  std::error_code error;
+  const std::uintmax_t kib = std::filesystem::space(folder, error).capacity / 1024;
+  return !error && kib <= memory_kib / 100 * 51;
+}
+
 }  // namespace
 
 Medium medium_of(const std::filesystem::path& folder, const std::filesystem::path& root) {
   Mount mount = mount_of(folder, root);
   if (mount.type == "overlay") {
     mount = mount_of(upper_folder(mount), root);
-    if (mount.type == "tmpfs") return Medium::memory_overlay;
+    const bool is_hidden = mount.type.empty() || mount.type == "overlay";
+    if (is_hidden ? has_size_of_tmpfs(folder, root) : is_memory_mount(mount)) return Medium::memory_overlay;
   }
+  if (is_memory_mount(mount)) return Medium::memory;
   return is_flash_mount(mount, root) ? Medium::flash : Medium::disk;
+}
+
+std::optional<std::int64_t> usable_bytes(const std::filesystem::path& folder) {
+  std::error_code error;
+  std::uintmax_t bytes = std::filesystem::space(folder, error).available;
+  if (error) return std::nullopt;
+  for (const StoragePath& file : folder_entries(folder))
+    if (const std::uintmax_t size = std::filesystem::file_size(file, error); !error) bytes += size;
+  return static_cast<std::int64_t>(bytes);
 }
 
 std::optional<std::int64_t> bytes_written_by_process() {

@@ -35,7 +35,7 @@ bool is_amount(const json::Value& value) {
 
 }  // namespace
 
-bool AlarmChanges::changes(std::string_view key, std::string_view value) {
+bool AlarmChanges::read(std::string_view key, std::string_view value, bool remember) {
   fields_.clear();
   reader_.clear(value.size(), 1);
   if (!reader_.read(value, fields_)) return false;
@@ -45,15 +45,17 @@ bool AlarmChanges::changes(std::string_view key, std::string_view value) {
     pulse = pulse || says_momentary(field.name, field.value.text);
     if (field.value.kind == json::Kind::nested || !is_alarm_field(field.name) || is_amount(field.value)) continue;
     has_alarm_field = true;
-    if (changes(key, field)) changed = true;
+    if (changes(key, field, remember)) changed = true;
   }
   return changed || (pulse && has_alarm_field);
 }
 
-bool AlarmChanges::changes(std::string_view key, const json::Field& field) {
+bool AlarmChanges::changes(std::string_view key, const json::Field& field, bool remember) {
   if (field.value.kind == json::Kind::null) return false;
   const std::uint64_t name = 31 * fnv1a(key) + fnv1a(field.name), value = fnv1a(field.value.text);
-  if (field.value.text == "false" || field.value.text == "0") return not_false_.erase(name) > 0;
+  const bool is_false = field.value.text == "false" || field.value.text == "0";
+  if (!remember) return not_false_.contains(name) ? not_false_.at(name) != value : !is_false;
+  if (is_false) return not_false_.erase(name) > 0;
   if (not_false_.size() >= alarm_fields_max && !not_false_.contains(name)) not_false_.erase(not_false_.begin());
   return std::exchange(not_false_[name], value) != value;
 }

@@ -54,6 +54,7 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
     }
     message.events.push_back({known->second, static_cast<std::int32_t>(bytes_of(content))});
   }
+  classify(message, contents);
   const Taking taking = core_.step(ports_.clock(), message, effects_);
   if (taking.outcome != Outcome::taken) return taking;
   ASSERT(taking.events.size() == contents.size());
@@ -62,6 +63,7 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
     const auto at = static_cast<std::size_t>(given.stream.value());
     if (gathered_.size() <= at) gathered_.resize(at + 1);
     Gathered& run = gathered_[at];
+    if (!run.events.empty() && run.next < given.index) interrupted_.emplace_back(given.stream, std::exchange(run, {}));
     if (run.events.empty()) {
       run.first = run.next = given.index;
       run.base_time = run.last_time = given.timestamp;
@@ -72,8 +74,25 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
     run.last_time = given.timestamp;
     run.next = run.next + 1;
   }
-  if (on_flash()) note_urgency(message, contents);
+  if (follows_alarms_) note_urgency(message, contents);
   return taking;
+}
+
+void Driver::classify(Taken& message, std::span<const Content> contents) {
+  message.unacknowledged = unacknowledged_;
+  message.alarm = false;
+  if (!core_.lacks_room(message)) return;
+  follows_alarms_ = true;
+  message.alarm =
+      std::ranges::any_of(contents, [this](const Content& one) { return alarms_.would_change(one.key, one.value); });
+}
+
+Outcome Driver::begin_group(std::vector<TakenEvent> events, std::span<const Content> contents, bool awaited) {
+  Taken all;
+  all.events = std::move(events);
+  all.awaited = awaited;
+  classify(all, contents);
+  return core_.begin_group(all);
 }
 
 // A ring waits for its confirmations whichever input it uses, and the server of a subscription is one sender.
@@ -81,10 +100,15 @@ void Driver::note_urgency(const Taken& message, std::span<const Content> content
   for (std::size_t i = 0; i < contents.size(); ++i)
     if (alarms_.changes(contents[i].key, contents[i].value)) core_.expedite(message.events[i].stream);
   if (message.kind == SourceKind::ring) awaited_by(message.source.input, "ring " + message.source.device);
-  if (message.awaited) awaited_by(message.source.input, "");
+  if (message.awaited) note_sender(message.source.input, "");
 }
 
 void Driver::awaited_by(std::string_view input, std::string_view sender) {
+  if (on_flash()) core_.await_commit(now().now);
+  note_sender(input, sender);
+}
+
+void Driver::note_sender(std::string_view input, std::string_view sender) {
   if (!on_flash() || core_.all_durable()) return;
   if (senders_.sent(now().now, std::string(input).append(" ").append(sender))) sender_waits_ = true;
 }
@@ -171,11 +195,13 @@ void Driver::perform(const Commit& effect) {
 Run Driver::take_gathered(const InsertEvents& op) {
   const auto at = static_cast<std::size_t>(op.stream.value());
   ASSERT(at < gathered_.size());
-  Gathered& run = gathered_[at];
+  const bool is_interrupted = !interrupted_.empty() && interrupted_.front().first == op.stream;
+  Gathered& run = is_interrupted ? interrupted_.front().second : gathered_[at];
   ASSERT(run.first == op.first && op.last < run.next);
   if (op.last + 1 == run.next) {
     Run whole{op.stream, op.first, op.last, run.base_time, std::move(run.events)};
     run.events = {};
+    if (is_interrupted) interrupted_.pop_front();
     return whole;
   }
   const auto split = split_run({run.events, run.first, run.base_time}, op.last + 1);
@@ -220,10 +246,12 @@ void Driver::committed(CommitDone done) {
 
 void Driver::tell_usage() {
   const LogUsage usage = ports_.log.usage();
-  if (usage.short_of_space != short_of_space_)
-    LOG(warning, "{}", usage.short_of_space ? "disk full: inputs wait" : "disk space available; reading inputs");
-  short_of_space_ = usage.short_of_space;
-  core_.step(ports_.clock(), Usage{usage.log_bytes, usage.short_of_space}, effects_);
+  core_.step(ports_.clock(), Usage{usage.log_bytes, usage.short_of_space, usage.takes_alarms, usage.disk_bytes_max},
+             effects_);
+  const bool full = core_.is_disk_full();
+  if (std::exchange(short_of_space_, full) != full)
+    LOG(warning, "{}",
+        full ? "disk full: the remaining space is kept for alarms" : "disk space available; reading inputs");
 }
 
 void Driver::report_drops() {

@@ -59,8 +59,11 @@ class Driver {
   // Why a mapping on trial may not store these, with `headers_bytes` each; empty: it may. A stream is never removed,
   // so a trial leaves a quarter of them to the mapping that it may give way to.
   std::string_view objection_on_trial(std::span<const Content> contents, std::size_t headers_bytes) const;
-  // As in Agent.
-  Outcome begin_group(std::span<const TakenEvent> events) { return core_.begin_group(events); }
+  // As in Agent. `contents`: the events among which an alarm may be. `awaited`: as in Taken.
+  Outcome begin_group(std::vector<TakenEvent> events, std::span<const Content> contents, bool awaited);
+  void hold_commits(bool hold) { core_.hold_commits(hold); }
+  // Sets Taken::unacknowledged of the following messages.
+  void set_unacknowledged(bool unacknowledged) { unacknowledged_ = unacknowledged; }
   void end_group(const std::optional<Receipt>& receipt) { core_.end_group(now(), receipt, effects_); }
   void set_cannot_wait(bool cannot) { core_.set_cannot_wait(cannot); }
   void set_streams(std::map<std::string, StreamSettings> streams);
@@ -73,8 +76,8 @@ class Driver {
   void hurry();
   // Then an input hurries only for a sender that it knows to have stopped, and tells awaited_by() of the others.
   bool on_flash() const { return config_.flash; }
-  // This sender gets an acknowledgement for what was just taken. If it has shown that it waits for that, the next
-  // settle() commits it. Only on flash.
+  // This device gets an acknowledgement for what was just taken, so the commit starts within 200 ms. If the device has
+  // shown that it sends nothing meanwhile, the next settle() starts it. Only on flash.
   void awaited_by(std::string_view input, std::string_view sender);
   // Performs what was decided and sets the alarm.
   void settle();
@@ -114,7 +117,9 @@ class Driver {
 
   const Agent& core() const { return core_; }
   Moment now() const { return ports_.clock(); }
-  bool disk_full() const { return disk_full_ || short_of_space_; }
+  // The disk has no room for readings. Alarms are still taken, unless commits fail.
+  bool disk_full() const { return disk_full_ || core_.is_disk_full(); }
+  bool commit_fails() const { return disk_full_; }
   const LinkMeter& link() const { return link_; }
   // As in SendQueue.
   bool waits_for_link() const { return queue_.is_waiting(); }
@@ -150,6 +155,8 @@ class Driver {
   void perform(const ConfirmDevice&);
   void perform(const Notice&);
 
+  void classify(Taken& message, std::span<const Content> contents);
+  void note_sender(std::string_view input, std::string_view sender);
   void note_urgency(const Taken& message, std::span<const Content> contents);
   void hand_in(CommitWork work);
   void committed(CommitDone done);
@@ -199,8 +206,11 @@ class Driver {
   WaitingSenders senders_;
   bool sender_waits_ = false;  // since the last settle()
   AlarmChanges alarms_;
-  std::vector<Gathered> gathered_;    // by stream id
-  std::optional<CommitWork> failed_;  // payloads of a transaction that will be handed out again
+  bool follows_alarms_ = config_.flash;  // That reads each event again, so a disk begins only once room was short.
+  bool unacknowledged_ = false;
+  std::deque<std::pair<StreamId, Gathered>> interrupted_;  // runs behind which the core has put a batch of its own
+  std::vector<Gathered> gathered_;                         // by stream id
+  std::optional<CommitWork> failed_;                       // payloads of a transaction that will be handed out again
   bool under_way_ = false;
   std::vector<Waiting> waiting_, waiting_under_way_;
   std::map<std::string, Inlet*, std::less<>> inputs_;

@@ -152,7 +152,7 @@ void Driver::adapt_to_link() {
 // Streams that block stop an eighth below the log's limit.
 void Driver::watch_backlog() {
   const LogUsage usage = ports_.log.usage();
-  std::int64_t room = usage.short_of_space ? 0 : config_.log_bytes_max - config_.log_bytes_max / 8 - usage.log_bytes;
+  std::int64_t room = usage.short_of_space ? 0 : core_.log_limit() - core_.log_limit() / 8 - usage.log_bytes;
   if (usage.disk_free_bytes >= 0) room = std::min(room, usage.disk_free_bytes);
   const bool knew = !link_problem().empty();
   shortfall_.observe(now().now, {ports_.uplink.connected(), queue_.is_waiting(), link_.estimate().bytes_per_second,
@@ -234,6 +234,8 @@ bool Driver::question_answered(const uplink::SiteList& list) {
   const bool listened = pulse_.listens();
   if (!pulse_.answered(list)) return false;
   stamp_heard_ = stamp_heard_ || list.number == stamped_question_;
+  for (const uplink::Erasure& erasure : list.erasures)
+    if (erasure.at <= list.gateway_time) core_.topic_erased(erasure.topic, erasure.at);
   queue_.listed(list.number, list.assembled);
   adapt_to_link();
   if (listened) ports_.uplink.listen_to_broadcast(false);

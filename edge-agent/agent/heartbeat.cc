@@ -25,6 +25,7 @@ HeartbeatDraft draft_heartbeat(const Agent& core, const Config& config, Moment m
   const bool trusted = drift_ms < clock_tolerance_ms && drift_ms > -clock_tolerance_ms;
   draft.message.agent_time = moment.wall;
   draft.message.clock_trusted = trusted ? 1 : 0;
+  if (trusted && core.is_time_confirmed()) draft.message.clock_trusted = uplink::clock_confirmed;
   Vitals& vitals = draft.vitals;
   vitals.shape = trusted ? "" : "clock;";
   vitals.unsettled = core.needs_list();

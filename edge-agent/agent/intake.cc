@@ -210,7 +210,11 @@ Outcome Intake::begin_group(std::span<const Translated> messages) {
     if (message.verdict == Mapped::Verdict::refused && options_.dead_letters)
       add(uplink::dead_letter_topic, std::min(message.source_bytes().size(), dead_letter_payload_max));
   }
-  return driver_.begin_group(events);
+  contents_.clear();
+  for (const Translated& message : messages)
+    for (const MappedEvent& event : std::span(message.events).first(message.count))
+      contents_.push_back({event.stream, event.key, event.value, {}});
+  return driver_.begin_group(std::move(events), contents_, options_.awaited);
 }
 
 // Leaves out the states that a bridge publishes again when it starts.

@@ -6,7 +6,9 @@
 #include <iterator>
 
 #include "common/base/assert.h"
+#include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
+#include "edge-agent/agent/json.h"
 
 namespace edgelog::agent {
 namespace {
@@ -32,6 +34,30 @@ int level_for(record::Codec codec, std::size_t plain_bytes, std::int64_t gathere
 
 bool is(const record::HeaderView& header, std::string_view name) { return header.key == name; }
 
+// The device's time was judged against a guess. One of an unknown zone may have been called `ahead` too, so only a time
+// close to the corrected one becomes `ok`.
+void judge_device_time_again(std::vector<record::HeaderView>& headers, WallMillis arrival) {
+  constexpr std::int64_t device_lead_max_ms = 300'000;
+  text::TimeHeaders given;
+  for (const auto& header : headers) given.note(header.key, as_text(header.value.value_or(Bytes{})));
+  const auto device_ms = text::event_times(-1, given).device_time;
+  if (!device_ms || (given.clock != "ok" && given.clock != "ahead")) return;
+  const std::int64_t lead_ms = *device_ms - arrival.value();
+  if (lead_ms < -device_lead_max_ms) return;
+  for (auto& header : headers)
+    if (is(header, text::TimeHeaders::clock_name))
+      header.value = as_bytes(std::string_view(lead_ms > device_lead_max_ms ? "ahead" : "ok"));
+}
+
+// docs/internals/formats.md, "Events". The names of agents and topics need no escapes.
+std::string unresolved_letter(std::string_view agent, const CopyAsLetters& op, EventIndex index, Bytes value) {
+  std::string out =
+      fmt::format(R"({{"agent":"{}","reason":"{}","stream":"{}","origin":"{}","index":{},"bytes":{},"payload":)", agent,
+                  gap_reason::unresolved, op.topic, op.from.origin.value(), index.value(), value.size());
+  append_json_string(out, as_text(value));
+  return out + '}';
+}
+
 }  // namespace
 
 void Sealer::begin(const BatchRow& row) {
@@ -47,6 +73,10 @@ void Sealer::add(const BatchRow& row, EventIndex index, WallMillis time, std::op
   const auto has = [&](std::string_view name) {
     return std::any_of(headers_.begin(), headers_.end(), [&](const auto& h) { return is(h, name); });
   };
+  time = marking.dating.correction.of(time);
+  if (marking.dating.correction.shift_ms != 0) judge_device_time_again(headers_, time);
+  if (marking.dating.uncertain && !has(text::uncertain_header))
+    headers_.push_back({text::uncertain_header, as_bytes(std::string_view(text::uncertain_value))});
   if (earliest_.value() < 0) earliest_ = time;
   latest_ = time;
   if (index < marking.late_before && !has(uplink::header_late)) headers_.push_back({uplink::header_late, Bytes{}});
@@ -93,7 +123,8 @@ Result<Buffer> Sealer::seal(const BatchRow& row, std::span<const RunPart> parts,
   return finish(row);
 }
 
-Result<Buffer> Sealer::reseal(const BatchRow& row, Bytes batch, EventIndex first, const Marking& marking) {
+template <class Use>
+Result<Buffer> Sealer::rebuild(const BatchRow& row, Bytes batch, EventIndex first, EventIndex from, const Use& use) {
   const auto header = record::parse_header(batch);
   if (!header) return Error{Code::corrupt, "reseal: no batch"};
   auto reader = record::open_records(batch, *header, scratch_, plain_bytes_max);
@@ -102,15 +133,32 @@ Result<Buffer> Sealer::reseal(const BatchRow& row, Bytes batch, EventIndex first
   record::RecordView view;
   while (reader->next(view)) {
     const EventIndex index = first + view.offset_delta;
-    if (index < row.first || index > row.last) continue;
+    if (index < from || index >= from + row.count()) continue;
     headers_.clear();
     record::HeaderReader headers(view);
     for (record::HeaderView h; headers.next(h);)
       if (!is(h, uplink::header_origin)) headers_.push_back(h);
-    add(row, index, WallMillis{header->base_timestamp + view.timestamp_delta}, view.key, view.value, marking);
+    use(index, WallMillis{header->base_timestamp + view.timestamp_delta}, view);
   }
   if (!reader->ok() || builder_.count() != row.count()) return Error{Code::corrupt, "reseal: records are missing"};
   return finish(row);
+}
+
+Result<Buffer> Sealer::reseal(const BatchRow& row, Bytes batch, EventIndex first, const Marking& marking) {
+  return rebuild(row, batch, first, row.first, [&](EventIndex index, WallMillis time, const record::RecordView& view) {
+    add(row, index, time, view.key, view.value, marking);
+  });
+}
+
+// A dead letter stays as it is. Inside another one, it would no longer say whose readers may see it.
+Result<Buffer> Sealer::copy_as_letters(const CopyAsLetters& op, Bytes batch, std::string_view agent) {
+  const auto copy = [&](EventIndex index, WallMillis time, const record::RecordView& view) {
+    const Bytes value = view.value.value_or(Bytes{});
+    const std::string letter = op.topic == uplink::dead_letter_topic ? std::string(as_text(value))
+                                                                     : unresolved_letter(agent, op, index, value);
+    add(op.row, op.row.first + (index - op.first), time, view.key, as_bytes(letter), {.stamp = op.row.newest});
+  };
+  return rebuild(op.row, batch, op.from.first, op.first, copy);
 }
 
 Result<RunSplit> split_run(const RunPart& run, EventIndex index) {

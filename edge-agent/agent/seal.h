@@ -8,7 +8,7 @@
 #include "common/base/result.h"
 #include "common/record/builder.h"
 #include "edge-agent/agent/run.h"
-#include "edge-agent/core/rows.h"
+#include "edge-agent/core/effects.h"
 
 namespace edgelog::agent {
 
@@ -23,6 +23,7 @@ struct RunPart {
 struct Marking {
   EventIndex late_before{-1};
   WallMillis stamp{-1};
+  Dating dating = {};
 };
 
 class Sealer {
@@ -34,8 +35,13 @@ class Sealer {
   Result<Buffer> seal(const BatchRow& row, std::span<const RunPart> parts, const Marking& marking);
   // The records of `batch` (whose first event is `first`) that `row` names, as a batch of their own.
   Result<Buffer> reseal(const BatchRow& row, Bytes batch, EventIndex first, const Marking& marking);
+  // `batch`: the bytes of op.from.
+  Result<Buffer> copy_as_letters(const CopyAsLetters& op, Bytes batch, std::string_view agent);
 
  private:
+  // Calls `use(index, time, record)` for row.count() records from `from` on, with `headers_` set, and seals the result.
+  template <class Use>
+  Result<Buffer> rebuild(const BatchRow& row, Bytes batch, EventIndex first, EventIndex from, const Use& use);
   void begin(const BatchRow& row);
   void add(const BatchRow& row, EventIndex index, WallMillis time, std::optional<Bytes> key, std::optional<Bytes> value,
            const Marking& marking);

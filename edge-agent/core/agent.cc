@@ -4,11 +4,13 @@
 
 #include "common/uplink/names.h"
 #include "edge-agent/core/bounds.h"
+#include "edge-agent/core/dating.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/pace.h"
 #include "edge-agent/core/recovery.h"
+#include "edge-agent/core/room.h"
 #include "edge-agent/core/state.h"
 #include "edge-agent/core/taking.h"
 #include "edge-agent/core/transport.h"
@@ -21,6 +23,7 @@ struct Agent::Parts {
 
   // Everything that may go, in the order of priorities, and then what needs a transaction.
   void go_on(Moment moment, Effects& out) {
+    review_time(state, moment);
     for (const StreamId id : state.by_priority) {
       Stream& stream = state.stream(id);
       enforce_age(state, moment, stream);
@@ -83,6 +86,7 @@ void Agent::step(Moment moment, const Connected& in, Effects& out) {
   State& state = parts_->state;
   state.payload_bytes_max = in.payload_bytes_max;
   state.connected = true;
+  state.connected_at = moment.now;
   state.listed = false;
   forget_publishes(state);
   for (auto& [id, stream] : state.streams) {
@@ -117,14 +121,14 @@ void Agent::step(Moment moment, const Incomplete& in, Effects& out) {
 }
 
 void Agent::step(Moment moment, const Usage& in, Effects& out) {
-  parts_->state.short_of_space = in.short_of_space;
-  enforce_log(parts_->state, moment, in.log_bytes);
+  parts_->state.usage = in;
+  enforce_log(parts_->state, moment);
   parts_->go_on(moment, out);
 }
 
 void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
   State& state = parts_->state;
-  if (state.clock.told(moment, in.gateway_time)) clock_was_set_back(state);
+  gateway_told_time(state, moment, in.gateway_time);
   state.memory =
       milliseconds(std::clamp<std::int64_t>(in.producer_memory_ms, 0, 10LL * 366 * 86'400'000));  // ten years
   state.topics.clear();
@@ -133,6 +137,7 @@ void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
   state.list_unheeded = false;
   for (auto& [id, stream] : state.streams) {
     state.list_unheeded = state.list_unheeded || !stream->in_state(Flowing{});
+    stream->erasure_told = stream->erasure_coming;
     on_listed(state, *stream);
   }
   parts_->go_on(moment, out);
@@ -140,7 +145,7 @@ void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
 
 void Agent::step(Moment moment, const uplink::Answers& in, Effects& out) {
   State& state = parts_->state;
-  if (state.clock.told(moment, in.gateway_time)) clock_was_set_back(state);
+  gateway_told_time(state, moment, in.gateway_time);
   for (const uplink::BatchAnswer& answer : in.batches) on_batch_answer(state, moment, answer);
   for (const uplink::LookAnswer& answer : in.looks) on_look_answer(state, moment, answer);
   parts_->go_on(moment, out);
@@ -159,8 +164,13 @@ void Agent::step(Moment moment, const Input& input, Effects& out) {
   std::visit([&](const auto& in) { step(moment, in, out); }, input);
 }
 
-Outcome Agent::begin_group(std::span<const TakenEvent> events) {
-  const Outcome room = room_for_group(parts_->state, events);
+bool Agent::lacks_room(const Taken& message) const {
+  const auto decide = message.events.size() > 1 ? room_for_group : room_for;
+  return !is_busy() && decide(parts_->state, message) != Outcome::taken;
+}
+
+Outcome Agent::begin_group(const Taken& all) {
+  const Outcome room = room_for_group(parts_->state, all);
   if (room != Outcome::blocked) parts_->state.group = room;
   return room;
 }
@@ -181,14 +191,28 @@ bool Agent::knows_identity(std::string_view input, std::uint64_t identity) const
 
 void Agent::expedite(StreamId id) { agent::expedite(parts_->state, parts_->state.stream(id)); }
 
+void Agent::await_commit(Instant now) {
+  Instant& until = parts_->state.pace.awaited_until;
+  if (is_gathering()) until = std::min(until, now + awaited_commit_within);
+}
+
+void Agent::hold_commits(bool hold) { parts_->state.pace.held = hold; }
+
+void Agent::topic_erased(std::string_view topic, WallMillis at) {
+  State& state = parts_->state;
+  if (const auto id = state.by_topic.find(topic); id != state.by_topic.end())
+    state.stream(id->second).erasure_coming = at;
+}
+
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
 
 void Agent::keep_notes(NotesRow row) { parts_->state.journal.add(PutNotes{std::move(row)}); }
 
-bool Agent::is_busy() const {
-  const State& state = parts_->state;
-  return state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max;
-}
+bool Agent::is_busy() const { return has_too_much_pending(parts_->state); }
+
+bool Agent::is_disk_full() const { return agent::is_disk_full(parts_->state); }
+
+std::int64_t Agent::log_limit() const { return agent::log_limit(parts_->state); }
 
 void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
 
@@ -234,13 +258,12 @@ bool disagrees_with_list(const State& state, const Stream& stream) {
   return listed.value() >= 0 && listed != stream.row.leader_epoch;
 }
 
-uplink::StreamPhase phase_of(const Stream& stream) {
+uplink::StreamPhase phase_of(const State& state, const Stream& stream) {
   using uplink::StreamPhase;
   if (stream.lacks_topic) return StreamPhase::topic_not_listed;
   if (!stream.waits_for.empty()) return StreamPhase::refused;
   if (!stream.in_state(Flowing{})) return stream.in_state(Fencing{}) ? StreamPhase::fencing : StreamPhase::looking;
-  const bool full = stream.bytes >= stream.settings.bytes_max - stream.settings.bytes_max / 16;
-  return full ? StreamPhase::full : StreamPhase::flowing;
+  return is_nearly_full(state, stream) ? StreamPhase::full : StreamPhase::flowing;
 }
 
 }  // namespace
@@ -250,7 +273,7 @@ std::vector<StreamStatus> Agent::status() const {
   for (const auto& [id, stream] : parts_->state.streams) {
     const auto flight = static_cast<std::uint32_t>(stream->window.end() - stream->window.begin());
     all.push_back({{stream->row.topic, oldest_index(*stream), stream->row.next, oldest_index(*stream), stream->bytes,
-                    oldest_taken(*stream).value(), static_cast<std::int8_t>(phase_of(*stream))},
+                    oldest_taken(*stream).value(), static_cast<std::int8_t>(phase_of(parts_->state, *stream))},
                    stream->waits_for,
                    flight,
                    stream->row.partition,
@@ -262,7 +285,7 @@ std::vector<StreamStatus> Agent::status() const {
 
 bool Agent::needs_list() const {
   const State& state = parts_->state;
-  return state.clock.is_doubted() || state.list_unheeded ||
+  return state.clock.is_doubted() || (state.clock.known() && !state.site_clock.is_certain()) || state.list_unheeded ||
          std::any_of(state.streams.begin(), state.streams.end(),
                      [&](const auto& entry) { return disagrees_with_list(state, *entry.second); });
 }
@@ -288,7 +311,7 @@ void Agent::set_cannot_wait(bool cannot) { parts_->state.cannot_wait = cannot; }
 bool Agent::waits_for_commit() const {
   constexpr std::size_t gathered_ops_max = 10'000;  // each dropped event adds one
   const State& state = parts_->state;
-  return (!state.short_of_space && state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max) ||
+  return (!state.usage.short_of_space && has_too_much_pending(state)) ||
          state.journal.gathered_ops() > gathered_ops_max;
 }
 
@@ -302,6 +325,10 @@ bool Agent::all_acknowledged() const {
          });
 }
 
-WallMillis Agent::best_time(Moment moment) const { return parts_->state.clock.best(moment); }
+bool Agent::is_time_confirmed() const {
+  return parts_->state.site_clock.is_certain() && parts_->state.site_clock.row().confirmed;
+}
+
+WallMillis Agent::best_time(Moment moment) const { return parts_->state.site_clock.time(moment); }
 
 }  // namespace edgelog::agent

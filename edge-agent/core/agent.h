@@ -67,9 +67,11 @@ class Agent {
   void step(Moment, const Tick&, Effects&);
   void step(Moment, const Input&, Effects&);
 
-  // The messages between these two calls share a transaction and one decision about room. `events`: what they will add.
+  // The messages between these two calls share a transaction and one decision about room. `all` has their events.
   // Returns what would become of them; unless that is `blocked`, the group is open.
-  Outcome begin_group(std::span<const TakenEvent> events);
+  Outcome begin_group(const Taken& all);
+  // Whether it matters to a message, or to such a group, that it is an alarm.
+  bool lacks_room(const Taken& message) const;
   // `receipt`: for a group that stored something.
   void end_group(Moment, const std::optional<Receipt>& receipt, Effects&);
   // The content hash of the receipt for `key`, which may not be durable yet.
@@ -78,11 +80,20 @@ class Agent {
   bool knows_identity(std::string_view input, std::uint64_t identity) const;
   // What the stream has taken is an alarm: on flash too it is committed and sent at once. The caller steps Tick.
   void expedite(StreamId);
+  // A device awaits the acknowledgement of what is gathered, so on flash too its commit starts soon.
+  void await_commit(Instant now);
+  // While set, no commit starts, so that a message and the notes about it share one.
+  void hold_commits(bool hold);
+  // An operator has erased all that the topic had at that time. Call it before the list that says so.
+  void topic_erased(std::string_view topic, WallMillis at);
   // These store it with the next transaction.
   void keep_birth(BirthRow row);
   void keep_notes(NotesRow row);
   // Every message is blocked until a commit has finished.
   bool is_busy() const;
+  // As in room.h.
+  bool is_disk_full() const;
+  std::int64_t log_limit() const;
 
   // Replaces Config::streams. The caller sees to it that no backlog is beyond the new limits, and steps Tick.
   void set_streams(std::map<std::string, StreamSettings> streams);
@@ -116,7 +127,9 @@ class Agent {
   bool all_durable() const;
   // And nothing waits for the cloud.
   bool all_acknowledged() const;
-  // The best clock: the system's, or the gateway's where the two are far apart.
+  // Two sources have agreed on the time, so a server that differs is wrong.
+  bool is_time_confirmed() const;
+  // The time that an event gets now. It may be a guess.
   WallMillis best_time(Moment) const;
 
  private:

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "edge-agent/core/gaps.h"
+#include "edge-agent/core/room.h"
 
 namespace edgelog::agent {
 namespace {
@@ -21,6 +22,8 @@ struct Drop {
 
   void name(const Lane& lane, EventIndex first, EventIndex last, WallMillis first_time, WallMillis last_time,
             std::int64_t bytes) {
+    first_time = corrected(lane, first, first_time);
+    last_time = corrected(lane, last, last_time);
     freed += bytes;
     account(stream, -bytes);
     state.counts.events_dropped += static_cast<std::uint64_t>(last - first + 1);
@@ -57,14 +60,6 @@ std::deque<Batch>::iterator first_unpublished(Lane& lane) {
 }
 
 }  // namespace
-
-bool is_full(const State&, const Stream& stream, std::int64_t more) {
-  return stream.bytes + more > stream.settings.bytes_max;
-}
-
-bool is_log_nearly_full(const State& state) {
-  return state.log_bytes > state.config.log_bytes_max - state.config.log_bytes_max / 8;
-}
 
 std::int64_t drop_oldest(State& state, Moment moment, Stream& stream, std::int64_t bytes, const char* reason) {
   Drop drop{state, moment, stream, reason};
@@ -124,14 +119,14 @@ void enforce_age(State& state, Moment moment, Stream& stream) {
   }
 }
 
-void enforce_log(State& state, Moment moment, std::int64_t log_bytes) {
-  state.log_bytes = log_bytes;
-  if (log_bytes <= state.config.log_bytes_max) return;
+void enforce_log(State& state, Moment moment) {
+  const std::int64_t limit = log_limit(state);
+  if (state.usage.log_bytes <= limit) return;
   if (!state.journal.is_durable(state.log_dropped_in)) return;  // what was dropped last still counts
-  std::int64_t wanted = std::max(log_bytes - state.config.log_bytes_max, state.config.log_bytes_max / 16);
+  std::int64_t wanted = std::max(state.usage.log_bytes - limit, limit / 16);
   for (auto id = state.by_priority.rbegin(); id != state.by_priority.rend() && wanted > 0; ++id) {
     Stream& stream = state.stream(*id);
-    if (stream.row.topic != uplink::gaps_topic)
+    if (stream.row.topic != uplink::gaps_topic && stream.settings.when_full == WhenFull::drop_oldest)
       wanted -= drop_oldest(state, moment, stream, wanted, gap_reason::overflow);
   }
   state.log_dropped_in = state.journal.open_id();

@@ -21,6 +21,8 @@ struct StreamSettings {
   Duration age_max = seconds(400LL * 24 * 3600);     // of what was never published, since the opening
   std::int32_t priority = 0;                         // the greater goes first
   WhenFull when_full = WhenFull::drop_oldest;
+  // `block` is only the default, so a sender that must not wait uses the log's free room, and then loses its events.
+  bool borrows = false;
 };
 
 struct Config {
@@ -55,6 +57,7 @@ struct Config {
   std::uint32_t incarnations_max = 8;   // kept per device
   std::uint32_t producers_max = 64;     // own ids remembered per stream
   std::uint32_t fences_max = 64;        // in one round of a recovery
+  std::int64_t boot = 0;                // names this boot of the machine; 0: not known
 };
 
 }  // namespace edgelog::agent

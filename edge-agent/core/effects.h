@@ -64,6 +64,9 @@ struct PutBirth {
 struct PutNotes {
   NotesRow row;
 };
+struct PutTimes {
+  TimesRow row;
+};
 
 // Events that were taken: the driver has their payloads. [first, last].
 struct InsertEvents {
@@ -86,6 +89,11 @@ struct Seal {
   EventIndex late_before{-1};
   WallMillis stamp{-1};
 };
+// What happens to the timestamps of records before any `stamp`: a correction, or the header edgelog.uncertain.
+struct Dating {
+  Correction correction = {};
+  bool uncertain = false;
+};
 // The batch at (stream, first) is decoded; `parts`, disjoint subranges of it, take its place, each encoded as in
 // Seal. Records in no part are gone.
 struct Reseal {
@@ -94,6 +102,14 @@ struct Reseal {
   std::vector<BatchRow> parts;  // sealed_bytes: one for each
   EventIndex late_before{-1};
   WallMillis stamp{-1};
+  Dating dating = {};
+};
+// Records of the stored batch `from`, beginning at `first`, are copied into the batch `row` as dead letters.
+struct CopyAsLetters {
+  std::string topic;  // of `from`
+  BatchRow from;
+  EventIndex first;
+  BatchRow row;  // sealed_bytes: one for it
 };
 // The row's fields alone change (published, producer, sequence); the bytes stay as they are.
 struct PutBatch {
@@ -113,7 +129,7 @@ struct SetAside {
 
 using Op = std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource,
                         DeleteSource, PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch,
-                        DeleteBatch, SetAside, PutReceipts, PutBirth, PutNotes>;
+                        DeleteBatch, SetAside, PutReceipts, PutBirth, PutNotes, PutTimes, CopyAsLetters>;
 
 struct Transaction {
   std::int64_t id = 0;

@@ -7,6 +7,7 @@
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
 #include "edge-agent/core/delivered.h"
+#include "edge-agent/core/doubt.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/recovery.h"
@@ -31,6 +32,18 @@ bool any_old(const State& state, Instant now, const Stream& stream) {
   for (std::size_t i = 0; i < in_flight(stream); ++i)
     if (is_old(state, now, lane.batches[i].row.oldest, lane.batches[i].row.newest)) return true;
   return false;
+}
+
+bool any_forgotten(const State& state, Instant now, const Stream& stream) {
+  for (std::size_t i = 0; i < in_flight(stream); ++i)
+    if (may_be_forgotten(state, now, stream.lanes.front().batches[i].row)) return true;
+  return false;
+}
+
+// By its stored times, with which version 0.6 in another life may have published it, or by its corrected ones.
+bool is_old_batch(const State& state, Instant now, const Lane& lane, const BatchRow& row) {
+  return is_old(state, now, row.oldest, row.newest) ||
+         is_old(state, now, corrected(lane, row.first, row.oldest), corrected(lane, row.last, row.newest));
 }
 
 // Rule 4: one as long as the log may not know the id, or may be about to forget it.
@@ -64,7 +77,7 @@ bool send_again(State& state, Moment moment, Stream& stream, Effects& out) {
       stream.window.defer(*number);
       continue;
     }
-    if (any_old(state, moment.now, stream)) {  // rule 8
+    if (any_forgotten(state, moment.now, stream)) {  // rule 8
       begin_recovery(state, moment, stream, {too_old});
       return false;
     }
@@ -96,12 +109,13 @@ bool mark_next(State& state, Moment moment, Stream& stream) {
   Lane& lane = stream.lanes.front();
   if (!fit_to_link(state, stream, in_flight(stream))) return false;
   batch = &lane.batches[in_flight(stream)];
-  const bool old = is_old(state, moment.now, batch->row.oldest, batch->row.newest);
+  const bool old = is_old_batch(state, moment.now, lane, batch->row);
   if (old && lane.row.opening < state.opening()) {  // rule 8
     begin_recovery(state, moment, stream, {too_old});
     return false;
   }
-  if (batch->row.anew || old) seal_anew(state, moment, stream, lane, *batch);
+  if (batch->row.anew || old || undated_span(lane, batch->row.first) != nullptr)
+    seal_anew(state, moment, stream, lane, *batch);
   const std::uint64_t number = stream.window.admit();
   stream.window.defer(number);
   batch->row.published = true;
@@ -169,7 +183,7 @@ bool can_place(const State& state, const Stream& stream) {
 // A lone event then costs one synced commit instead of two. The stream's row is dirty, so it goes with the deletion.
 void delete_acknowledged(State& state, Instant now, const BatchRow& row) {
   const Config& config = state.config;
-  const bool lingers = config.deletion_linger > Duration{0} && !state.short_of_space &&
+  const bool lingers = config.deletion_linger > Duration{0} && !state.usage.short_of_space &&
                        state.journal.lingering().bytes + row.bytes <= config.lingering_bytes_max;
   if (!lingers) return state.journal.add(DeleteBatch{row.stream, row.first});
   state.journal.add_lingering(DeleteBatch{row.stream, row.first}, now + config.deletion_linger, row.bytes);
@@ -272,7 +286,7 @@ bool awaits_answer(const State& state, Instant now, const Stream& stream, const 
   for (std::size_t i = 0; i < in_flight(stream); ++i) {
     const BatchRow& sent = stream.lanes.front().batches[i].row;
     if (sent.producer == row.producer && sent.sequence == row.sequence && sent.last == row.last)
-      return !stream.window.is_answered(stream.window.begin() + i) && !any_old(state, now, stream);
+      return !stream.window.is_answered(stream.window.begin() + i) && !any_forgotten(state, now, stream);
   }
   return false;
 }
@@ -361,6 +375,7 @@ void marked(State& state, Stream& stream) {
 void pump(State& state, Moment moment, Stream& stream, Effects& out) {
   if (!state.connected || !state.listed) return;
   stream.waits_for.clear();
+  heed_erasure(state, stream);
   if (stream.row.partition.value() < 0) on_listed(state, stream);  // it began after the list came
   const bool listed = told(state, stream) != nullptr;
   // Gateways create a topic only for an agent that has events for it, so an empty stream would wait without an end.

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/core/dating.h"
 
 namespace edgelog::agent {
 namespace {

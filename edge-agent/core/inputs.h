@@ -16,6 +16,7 @@ namespace edgelog::agent {
 struct Moment {
   Instant now;
   WallMillis wall;
+  bool synchronised = false;  // the kernel says that NTP keeps `wall`
 };
 
 enum class SourceKind : std::uint8_t { plain, numbered, ring };
@@ -36,7 +37,7 @@ struct Taken {
   std::int64_t number = 0;   // numbered and ring; 0 <= number, and < modulus where there is one
   std::int64_t modulus = 0;  // 0: numbers do not wrap. A ring's numbers begin at 1 in each incarnation and do not wrap
   std::uint64_t payload_hash = 0;  // of the message; numbered without incarnation
-  bool awaited = false;            // its sender waits until it is durable: many of these are committed at once
+  bool awaited = false;            // of a subscription, whose server waits: many of these are committed at once
   std::vector<TakenEvent> events;
   bool restarts = false;  // a numbered source counts from this number again, whatever it sent before
   // Identifies the message; its input keeps it with the events. A source that has identities may send late.
@@ -44,6 +45,8 @@ struct Taken {
   bool stored_before = false;                 // its input knows its identity, so it is a repeat
   std::optional<std::int64_t> previous = {};  // the number that the source sent before, if it skips some by design
   std::string notes = {};                     // NotesRow::entries of its input, which are stored with its events
+  bool unacknowledged = false;                // its sender will never send it again, as with QoS 0
+  bool alarm = false;                         // it begins or ends one; only needed where room is short
 };
 
 // What became of a Taken, at once. The driver keeps the payloads of what was taken until the transaction that
@@ -112,7 +115,9 @@ struct Incomplete {
 // What the log takes on disk: what deletions that are durable freed is no part of it.
 struct Usage {
   std::int64_t log_bytes = 0;
-  bool short_of_space = false;  // nothing is taken: what is left is for marks and deletions
+  bool short_of_space = false;              // what is left is for marks and deletions
+  bool takes_alarms = false;                // and it is enough for alarms too
+  std::int64_t disk_bytes_max = INT64_MAX;  // what the disk allows the log
 };
 
 // Somebody waits for what was taken, and sends nothing more before it is durable: no linger.

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/core/dating.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/gaps.h"
 
@@ -87,7 +88,8 @@ void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
   for (auto& [input, rows] : persisted.identities) state.identities_of(input).open(rows);
   open_streams(state, persisted);
   open_queues(state, persisted);
-  gaps_stream(state);
+  gaps_stream(state).gaps.assign(persisted.gaps.begin(), persisted.gaps.end());
+  open_times(state, moment, persisted.times);
   for (const Acknowledgement& last : persisted.acknowledgements)
     if (state.streams.contains(last.stream)) take_acknowledgement(state, moment.now, state.stream(last.stream), last);
   for (auto& [id, stream] : state.streams) {

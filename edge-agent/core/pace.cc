@@ -6,16 +6,6 @@
 #include "edge-agent/core/taking.h"
 
 namespace edgelog::agent {
-namespace {
-
-Duration period_after(Pace& pace, Duration took) {
-  const Duration shortest{flash_commit_period.value() / 2};
-  pace.slow_commit = std::max(std::min(took, flash_commit_period), Duration{pace.slow_commit.value() / 8 * 7});
-  return std::clamp(Duration{flash_acknowledgement_within.value() - pace.slow_commit.value()}, shortest,
-                    flash_commit_period);
-}
-
-}  // namespace
 
 void expedite(State& state, Stream& stream) {
   if (!state.config.flash) return;
@@ -38,7 +28,7 @@ void pace_commit_began(State& state, Instant now) {
 void pace_committed(State& state, Instant now) {
   Pace& pace = state.pace;
   const Duration took = now - pace.began;
-  if (state.config.flash) pace.next_commit = pace.began + period_after(pace, took);
+  if (state.config.flash) pace.next_commit = pace.began + flash_commit_period;
   if (!std::exchange(pace.sender_awaits_this, false)) return;
   pace.expects_event_until = now + std::min(Duration{2 * took.value()}, state.config.round_linger);
 }
@@ -51,8 +41,8 @@ Instant earliest_seal(const State& state, const Stream& stream, const Lane& lane
 }
 
 bool seals_join_commit(const State& state, Instant now) {
-  return (state.config.flash || now < state.pace.expects_event_until) && !state.group && !state.journal.under_way() &&
-         round_due(state) <= now;
+  return (state.config.flash || now < state.pace.expects_event_until) && !state.group && !state.pace.held &&
+         !state.journal.under_way() && round_due(state) <= now;
 }
 
 }  // namespace edgelog::agent

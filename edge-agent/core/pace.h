@@ -8,8 +8,8 @@ namespace edgelog::agent {
 // Between the starts of two commits on flash. It is no round figure, so that devices with a timer do not keep in step
 // with it.
 inline constexpr Duration flash_commit_period = milliseconds(850);
-// Some MQTT libraries give up after a second. So a slow card gets a shorter period, down to half of the usual one.
-inline constexpr Duration flash_acknowledgement_within = milliseconds(950);
+// The longest that a device's acknowledgement waits for its commit to start. It leaves a timer 10 ms to be late.
+inline constexpr Duration awaited_commit_within = milliseconds(190);
 
 // On flash, what the stream has taken so far is committed and sealed without waiting for the period.
 void expedite(State&, Stream&);

@@ -10,6 +10,7 @@
 #include "common/base/ids.h"
 #include "common/base/strong.h"
 #include "common/base/time.h"
+#include "edge-agent/core/time_rows.h"
 
 namespace edgelog::agent {
 
@@ -156,6 +157,7 @@ inline constexpr const char* age = "age";                      // the stream's b
 inline constexpr const char* full = "full";                    // policy drop-newest
 inline constexpr const char* refused = "refused";              // the log refused it for itself: set aside
 inline constexpr const char* unresolved = "unresolved";        // retention took where it might have been seen
+inline constexpr const char* erased = "erased";                // it was sent to a topic that has been erased since
 inline constexpr const char* log_went_back = "log_went_back";  // the cloud log was put back behind our acknowledgements
 inline constexpr const char* log_lost = "log_lost";            // the agent's own log was damaged
 inline constexpr const char* source_hole = "source_hole";      // a number was skipped
@@ -229,6 +231,7 @@ struct Persisted {
   ReceiptRows requests;                           // idempotency keys
   std::map<std::string, ReceiptRows> identities;  // by input
   InputRows of_inputs;
+  TimesRow times;
   std::vector<Gap> lost;  // of a damaged log: what is known not to be in these rows
   // What an earlier run has left in memory. It need not be of this database.
   std::vector<Acknowledgement> acknowledgements;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
+#include "edge-agent/core/dating.h"
 #include "edge-agent/core/pace.h"
 
 namespace edgelog::agent {
@@ -47,6 +48,12 @@ bool is_old(const State& state, Instant now, WallMillis oldest, WallMillis newes
   return ahead || time - oldest > Duration{state.memory.value() / 2};
 }
 
+bool may_be_forgotten(const State& state, Instant now, const BatchRow& row) {
+  constexpr Duration margin = seconds(7 * 86'400);
+  const Duration beyond_half{std::max<std::int64_t>(0, state.memory.value() / 2 - margin.value())};
+  return is_old(state, now, row.oldest + beyond_half, row.newest);
+}
+
 Batch& seal_front(State& state, Moment moment, Stream& stream, Lane& lane) {
   const FrontRun run = front_run(lane, batch_bytes(state));
   Batch batch;
@@ -59,7 +66,8 @@ Batch& seal_front(State& state, Moment moment, Stream& stream, Lane& lane) {
   row.newest = run.newest;
   row.bytes = static_cast<std::int32_t>(run.bytes);  // until the driver says what they came to
   number(lane, row);
-  const WallMillis stamp = stamp_for(state, moment, lane, run.first, run.oldest, run.newest);
+  const bool undated = undated_span(lane, run.first) != nullptr;  // then seal_anew() follows, and knows its age
+  const WallMillis stamp = undated ? WallMillis{-1} : stamp_for(state, moment, lane, run.first, run.oldest, run.newest);
   if (stamp.value() >= 0) row.oldest = row.newest = stamp;
   lane.unsealed.erase(lane.unsealed.begin(), lane.unsealed.begin() + static_cast<std::ptrdiff_t>(run.events));
   lane.unsealed_bytes -= run.bytes;
@@ -81,10 +89,11 @@ void seal_anew(State& state, Moment moment, Stream& stream, Lane& lane, Batch& b
   ASSERT(!batch.row.published);  // A4
   BatchRow& row = batch.row;
   row.anew = false;
+  const Dating dating = date_batch(state, lane, row);
   const WallMillis stamp = stamp_for(state, moment, lane, row.first, row.oldest, row.newest);
   if (stamp.value() >= 0) row.oldest = row.newest = stamp;
   ++state.counts.batches_resealed;
-  state.journal.add(Reseal{stream.row.id, row.first, {row}, lane.row.late_before, stamp});
+  state.journal.add(Reseal{stream.row.id, row.first, {row}, lane.row.late_before, stamp, dating});
 }
 
 Instant linger_end(const State& state, const Stream& stream, const Lane& lane) {

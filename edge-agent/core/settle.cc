@@ -7,6 +7,7 @@
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
 #include "edge-agent/core/delivered.h"
+#include "edge-agent/core/doubt.h"
 #include "edge-agent/core/gaps.h"
 #include "edge-agent/core/sealing.h"
 
@@ -91,11 +92,13 @@ struct Settlement {
   bool range_is_gone;
   Offset end;  // of the look
   std::deque<Batch> kept;
+  std::vector<Batch> in_doubt = {};
 
   void name(const BatchRow& row, EventIndex first, EventIndex last, const char* reason) {
     state.counts.events_dropped += static_cast<std::uint64_t>(last - first + 1);
     add_gap(state, moment,
-            {reason, stream.row.topic, row.origin, first, last, last - first + 1, row.taken, row.newest});
+            {reason, stream.row.topic, row.origin, first, last, last - first + 1, corrected(lane, first, row.taken),
+             corrected(lane, last, row.newest)});
   }
   void note_found(const BatchRow& row, const std::vector<std::pair<EventIndex, EventIndex>>& missing) {
     EventIndex next = row.first;
@@ -143,13 +146,17 @@ struct Settlement {
     state.counts.events_found += static_cast<std::uint64_t>(row.count() - missing);
     note_found(row, pieces);
     if (pieces.empty()) return drop(batch);
+    if (was_erased(stream, row)) {
+      for (const auto& [first, last] : pieces) name(row, first, last, gap_reason::erased);
+      return drop(batch);
+    }
     if (row.damaged) {
       for (const auto& [first, last] : pieces) name(row, first, last, gap_reason::log_lost);
       return drop(batch);
     }
     if (range_is_gone && row.published) {
       for (const auto& [first, last] : pieces) name(row, first, last, gap_reason::unresolved);
-      return drop(batch);
+      return in_doubt.push_back(batch);
     }
     if (row.first == stream.cause.batch && refused_for_itself(stream.cause.error)) return refused(batch, missing);
     if (missing < row.count()) return replace(batch, pieces);
@@ -174,6 +181,14 @@ struct Settlement {
     ++state.counts.set_aside;
     account(stream, -row.bytes);
     state.journal.add(SetAside{stream.row.id, row.first, stream.cause.error});
+  }
+  // Last of all, because the lane may itself be one of dead letters.
+  void move_doubtful() {
+    for (const Batch& batch : in_doubt) {
+      for (const auto& [first, last] : found.missing(batch.row.first, batch.row.last))
+        copy_to_dead_letters(state, moment, batch.row, first, last);
+      drop(batch);
+    }
   }
   void unsealed() {
     std::deque<Unsealed> left;
@@ -229,6 +244,7 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   for (const Batch& batch : lane.batches) settlement.one(batch);
   lane.batches = std::move(settlement.kept);
   settlement.unsealed();
+  settlement.move_doubtful();
   put_origin(state, lane);
   if (stream.cause.error == static_cast<std::int16_t>(ErrorCode::invalid_timestamp)) stream.row.floor = WallMillis{0};
   expect_fence(stream, answer, lane.row.origin, std::max(stream.row.acknowledged.last_index, found.highest()));

@@ -32,7 +32,8 @@ std::size_t places_kept(const State& state, std::string_view but) {
 Stream* create_stream(State& state, std::string_view topic) {
   const bool kept = topic == uplink::gaps_topic || topic == uplink::dead_letter_topic ||
                     state.config.streams.contains(std::string(topic));
-  if (state.streams.size() + (kept ? 0 : places_kept(state, topic)) >= state.config.streams_max) return nullptr;
+  const bool is_over = state.streams.size() + (kept ? 0 : places_kept(state, topic)) >= state.config.streams_max;
+  if (is_over && topic != uplink::dead_letter_topic) return nullptr;
   std::int32_t id = 1;
   if (!state.streams.empty()) id = state.streams.rbegin()->first.value() + 1;
   StreamRow row;
@@ -94,12 +95,6 @@ void learn_producer(State& state, Stream& stream, ProducerId id, bool stranger) 
     stream.producers_by_age.erase(old);
     return;
   }
-}
-
-WallMillis timestamp_now(const State& state, Moment moment, const Stream& stream) {
-  const WallMillis best = state.clock.best(moment), floor = stream.row.floor;
-  if (state.clock.known() && floor - state.clock.time(moment.now) > state.config.ahead_max) return best;
-  return std::max(floor, best);
 }
 
 bool of_earlier_opening(const State& state, const Lane& lane) {

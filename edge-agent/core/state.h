@@ -12,6 +12,7 @@
 #include "edge-agent/core/clock.h"
 #include "edge-agent/core/journal.h"
 #include "edge-agent/core/receipts.h"
+#include "edge-agent/core/site_clock.h"
 #include "edge-agent/core/sources.h"
 #include "edge-agent/core/stream.h"
 
@@ -23,7 +24,8 @@ struct Pace {
   Instant next_commit{};                                        // on flash, none starts before, unless it is urgent
   bool sender_awaits_this = false, sender_awaits_next = false;  // the commit under way, and the one being gathered
   Instant expects_event_until{};
-  Duration slow_commit{0};  // the longest of the recent ones
+  Instant awaited_until = never;  // a device awaits what is gathered, so its commit starts by then
+  bool held = false;              // see Agent::hold_commits()
 };
 
 struct State {
@@ -34,6 +36,9 @@ struct State {
   Journal journal;
   Pace pace;
   CloudClock clock;
+  SiteClock site_clock;
+  bool has_guesses = false;  // a span may be waiting for the time to become certain
+  bool times_dirty = false;  // the next transaction must have the TimesRow
   Counts counts;
   Sources sources;
   Receipts receipts{config.receipts_max};
@@ -51,6 +56,7 @@ struct State {
 
   // Uplink.
   bool connected = false;
+  Instant connected_at{};
   bool listed = false;         // a list of topics came since
   bool list_unheeded = false;  // the last one came while a stream was in a check or a recovery
   std::map<std::string, uplink::TopicEntry> topics;
@@ -68,8 +74,7 @@ struct State {
   std::int64_t new_bytes = 0;
   std::int64_t under_way_bytes = 0;
   Instant new_since = never;
-  bool short_of_space = false;
-  std::int64_t log_bytes = 0;       // on disk, as Usage told it last
+  Usage usage;                      // as told last
   std::int64_t log_dropped_in = 0;  // the transaction with what the log's bound dropped last
   bool cannot_wait = false;         // see Agent::set_cannot_wait()
   bool urgent = false;              // a decision waits for its transaction: no linger
@@ -89,9 +94,6 @@ Lane& current_lane(State&, Stream&);
 void put_stream(State&, Stream&);
 void put_origin(State&, const Lane&);
 void learn_producer(State&, Stream&, ProducerId, bool stranger);
-// Of what is taken now: by the best clock, not before the one given last, unless that lies ahead of the cloud's clock
-// and so was given by one that was wrong.
-WallMillis timestamp_now(const State&, Moment, const Stream&);
 // Ages by the cloud's clock were too young: what may stand in the log is looked for before it is sent again (rule 8).
 void clock_was_set_back(State&);
 // The lane holds events that an earlier opening took, so another life of this log may hold them too.

@@ -21,9 +21,11 @@ FrontRun front_run(const Lane& lane, std::int64_t bytes_max) {
   ASSERT(!lane.unsealed.empty());
   const Unsealed& front = lane.unsealed.front();
   FrontRun run{front.index, front.index, front.timestamp, front.timestamp, front.bytes, 1};
+  const UndatedSpan* const span = undated_span(lane, front.index);
   for (std::size_t i = 1; i < lane.unsealed.size(); ++i) {
     const Unsealed& event = lane.unsealed[i];
     if (event.index != run.last + 1 || run.bytes + event.bytes > bytes_max) break;
+    if (undated_span(lane, event.index) != span) break;
     run.last = event.index;
     run.oldest = std::min(run.oldest, event.timestamp);
     run.newest = std::max(run.newest, event.timestamp);
@@ -31,6 +33,17 @@ FrontRun front_run(const Lane& lane, std::int64_t bytes_max) {
     ++run.events;
   }
   return run;
+}
+
+const UndatedSpan* undated_span(const Lane& lane, EventIndex index) {
+  for (const UndatedSpan& span : lane.undated)
+    if (span.first <= index && index < span.end) return &span;
+  return nullptr;
+}
+
+WallMillis corrected(const Lane& lane, EventIndex index, WallMillis stored) {
+  const UndatedSpan* const span = undated_span(lane, index);
+  return span == nullptr ? stored : span->correction.of(stored);
 }
 
 Stream::GapKey key_of(const Gap& gap) { return {gap.reason, gap.stream, gap.origin, gap.source, gap.incarnation}; }
@@ -56,8 +69,8 @@ EventIndex oldest_index(const Stream& stream) {
 
 WallMillis oldest_taken(const Stream& stream) {
   for (const Lane& lane : stream.lanes) {
-    if (!lane.batches.empty()) return lane.batches.front().row.taken;
-    if (!lane.unsealed.empty()) return lane.unsealed.front().timestamp;
+    if (!lane.batches.empty()) return corrected(lane, lane.batches.front().row.first, lane.batches.front().row.taken);
+    if (!lane.unsealed.empty()) return corrected(lane, lane.unsealed.front().index, lane.unsealed.front().timestamp);
   }
   return WallMillis{-1};
 }

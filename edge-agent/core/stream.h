@@ -43,6 +43,7 @@ struct Lane {
   OriginRow row;
   std::deque<Batch> batches;
   std::deque<Unsealed> unsealed;
+  std::vector<UndatedSpan> undated;  // ascending; no batch crosses the border of one
   std::int64_t unsealed_bytes = 0;
   Instant linger_from{};        // when the first unsealed event was taken
   bool is_current = false;      // of this opening: it takes
@@ -103,14 +104,17 @@ struct Stream {
   StreamSettings settings;
   std::int32_t urgency;
   std::deque<Lane> lanes;
-  window::Window window;                 // number window.begin() + i is lanes[0].batches[i]
-  std::int64_t bytes = 0;                // of all lanes, with overhead
-  EventIndex new_from;                   // events from here on are not yet part of a transaction
+  window::Window window;                                      // number window.begin() + i is lanes[0].batches[i]
+  std::int64_t bytes = 0;                                     // of all lanes, with overhead
+  EventIndex new_from;                                        // events from here on are not yet part of a transaction
+  std::vector<std::pair<EventIndex, EventIndex>> new_before;  // nor are these, which lie before a copied batch
+  // When its topic was erased: by the next list, by the last one, and as far as the stream has dealt with it.
+  WallMillis erasure_coming{-1}, erasure_told{-1}, erasure_heeded{-1};
   EventIndex expedited_before{-1};       // see expedite()
   bool dirty = false;                    // row differs from what was added to the journal last
   std::map<ProducerId, bool> producers;  // ids known; true: a stranger's
   std::deque<ProducerId> producers_by_age;
-  // For edgelog.gaps alone: what is unsealed of the current lane, and of each kind and source the last of them.
+  // For edgelog.gaps alone: what is unsealed, and of each kind and source the last one of the current lane.
   std::deque<GapRow> gaps;
   using GapKey = std::tuple<std::string, std::string, ProducerId, SourceName, std::string>;
   std::map<GapKey, EventIndex> last_gaps;
@@ -149,6 +153,9 @@ struct FrontRun {
   std::size_t events = 0;
 };
 FrontRun front_run(const Lane& lane, std::int64_t bytes_max);
+const UndatedSpan* undated_span(const Lane& lane, EventIndex index);  // null: the event's timestamp is right
+// The stored timestamp of an event, with the correction that is known for it.
+WallMillis corrected(const Lane& lane, EventIndex index, WallMillis stored);
 Stream::GapKey key_of(const Gap& gap);
 // Gaps from `first` through `last` are sealed or gone: nothing is merged into them.
 void close_gaps(Stream& stream, EventIndex first, EventIndex last);

@@ -1,13 +1,16 @@
 #include "edge-agent/core/taking.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "edge-agent/core/bounds.h"
+#include "edge-agent/core/dating.h"
 #include "edge-agent/core/gaps.h"
 #include "edge-agent/core/pace.h"
 #include "edge-agent/core/refusals.h"
+#include "edge-agent/core/room.h"
 #include "edge-agent/core/sealing.h"
 
 namespace edgelog::agent {
@@ -31,29 +34,6 @@ const char* unfit(const State& state, const Taken& in) {
   return "";
 }
 
-// What the fullest of its streams says: take it, wait, or drop it. A ring keeps what is not confirmed: it need not be
-// dropped, nor may it hold up what comes behind it from other devices.
-Outcome room_for(const State& state, const Taken& in) {
-  const Outcome given_up = in.kind == SourceKind::ring ? Outcome::later : Outcome::dropped;
-  if (state.short_of_space) return state.cannot_wait ? given_up : Outcome::blocked;
-  if (state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max) return Outcome::blocked;
-  Outcome worst = Outcome::taken;
-  for (const TakenEvent& event : in.events) {
-    const Stream& stream = *state.streams.at(event.stream);
-    const WhenFull full = stream.settings.when_full;
-    const bool stream_full = is_full(state, stream, event.bytes + state.config.event_overhead);
-    const bool no_room = stream_full || (full == WhenFull::block && is_log_nearly_full(state));
-    if (!no_room || full == WhenFull::drop_oldest) continue;
-    if (in.kind == SourceKind::ring)
-      worst = Outcome::later;
-    else if (full == WhenFull::block && !state.cannot_wait)
-      return Outcome::blocked;
-    else
-      worst = Outcome::dropped;
-  }
-  return worst;
-}
-
 void name_hole(State& state, Moment moment, const Taken& in, const Sources::Verdict& verdict) {
   Gap gap;
   gap.reason = gap_reason::source_hole;
@@ -72,7 +52,7 @@ void drop_newest(State& state, Moment moment, const Taken& in) {
     gap.reason = gap_reason::full;
     if (in.kind == SourceKind::plain) gap.stream = state.stream(event.stream).row.topic;
     gap.count = 1;
-    gap.first_time = gap.last_time = state.clock.best(moment);
+    gap.first_time = gap.last_time = state.site_clock.time(moment);
     if (in.kind != SourceKind::plain) {
       gap.source = in.source;
       gap.incarnation = in.incarnation;
@@ -125,6 +105,7 @@ Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdi
 
 Taking take(State& state, Moment moment, const Taken& in) {
   state.assigned.clear();
+  review_time(state, moment);
   const char* reason = unfit(state, in);
   if (*reason != 0) {
     ++state.counts.refused;
@@ -154,18 +135,6 @@ Taking take(State& state, Moment moment, const Taken& in) {
   return outcome(Outcome::dropped, "the stream is full");
 }
 
-Outcome room_for_group(const State& state, std::span<const TakenEvent> events) {
-  const std::int32_t overhead = state.config.event_overhead;
-  std::map<StreamId, std::int64_t> totals;
-  for (const TakenEvent& event : events) totals[event.stream] += event.bytes + overhead;
-  Taken whole;
-  for (const auto& [stream, total] : totals) {
-    const std::int64_t bytes = std::min(total, state.streams.at(stream)->settings.bytes_max);
-    whole.events.push_back({stream, static_cast<std::int32_t>(bytes - overhead)});
-  }
-  return room_for(state, whole);
-}
-
 void device_says(State& state, Moment moment, const DeviceSays& in) {
   const Sources::Lost lost = state.sources.says(in, state.config);
   const auto name = [&](const char* reason, std::int64_t first, std::int64_t last) {
@@ -186,23 +155,26 @@ void device_says(State& state, Moment moment, const DeviceSays& in) {
 
 Instant round_due(const State& state) {
   if (state.journal.under_way()) return state.journal.retry_at();
-  if (state.urgent || state.new_bytes > state.config.round_bytes) return Instant{};
-  if (state.awaited >= state.config.round_messages) return state.pace.next_commit;
+  if (state.urgent || state.new_bytes > state.config.round_bytes || has_too_much_pending(state)) return Instant{};
+  if (state.awaited >= state.config.round_messages) return std::min(state.pace.next_commit, state.pace.awaited_until);
   const Instant due = state.new_since == never ? never : state.new_since + state.config.round_linger;
-  return std::max(std::min(due, state.journal.lingering().due), state.pace.next_commit);
+  const Instant paced = std::max(std::min(due, state.journal.lingering().due), state.pace.next_commit);
+  return std::min(paced, state.pace.awaited_until);
 }
 
 void commit_round(State& state, Instant now, Effects& out) {
   state.sources.emit_confirmations(now, out);
   if (state.journal.under_way()) return state.journal.retry(now, out);
   if (!state.journal.empty()) state.new_since = std::min(state.new_since, now);
-  if (state.group || round_due(state) > now) return;  // A10
+  if (state.group || state.pace.held || round_due(state) > now) return;  // A10
   std::vector<Op> head;
   state.receipts.collect(head);
   for (auto& [input, identities] : state.identities) identities.collect(head, input);
   for (auto& [id, stream] : state.streams) {
     if (stream->dirty) head.push_back(PutStream{stream->row});
     stream->dirty = false;
+    for (const auto& [first, last] : std::exchange(stream->new_before, {}))
+      head.push_back(InsertEvents{id, first, last});
     if (stream->new_from < stream->row.next)
       head.push_back(InsertEvents{id, stream->new_from, EventIndex{stream->row.next.value() - 1}});
     stream->new_from = stream->row.next;
@@ -211,8 +183,9 @@ void commit_round(State& state, Instant now, Effects& out) {
     state.sources.collect(head);
     state.meta.source_used = state.sources.used();
   }
+  collect_times(state, head);
   state.awaited = 0;
-  state.new_since = never;
+  state.new_since = state.pace.awaited_until = never;
   state.urgent = false;
   if (head.empty() && state.journal.empty()) return;
   state.under_way_bytes = state.new_bytes;
@@ -248,6 +221,8 @@ void round_committed(State& state, Instant now, const Committed& in, Effects& ou
       set_size(state, seal->row, next_size());
     } else if (const auto* reseal = std::get_if<Reseal>(&op)) {
       for (const BatchRow& part : reseal->parts) set_size(state, part, next_size());
+    } else if (const auto* copy = std::get_if<CopyAsLetters>(&op)) {
+      set_size(state, copy->row, next_size());
     }
   }
   state.under_way_bytes = 0;

@@ -6,8 +6,6 @@
 namespace edgelog::agent {
 
 Taking take(State&, Moment, const Taken&);
-// Whether the streams have room for all of `events`. More than a stream can hold fits once that stream is empty.
-Outcome room_for_group(const State&, std::span<const TakenEvent> events);
 void device_says(State&, Moment, const DeviceSays&);
 // Hands out the next transaction if there is reason to and none is under way.
 void commit_round(State&, Instant now, Effects&);

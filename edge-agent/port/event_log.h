@@ -41,6 +41,8 @@ struct LogUsage {
   std::int64_t log_bytes = 0;  // on disk: the database without its free pages, and the WAL
   std::int64_t disk_free_bytes = -1;
   bool short_of_space = false;  // the reserve was given back: what is taken now might leave no room to delete in
+  bool takes_alarms = false;    // though half of the reserve is left
+  std::int64_t disk_bytes_max = INT64_MAX;  // what the disk allows `log_bytes`
 };
 
 class EventLog {

@@ -122,6 +122,8 @@ bool ProxySession::device_publishes(const mqtt::Frame& frame, std::size_t missin
   const bool raised = event && asks_ && packet.qos == Qos::at_most_once;  // P1
   if (raised) packet.id = window_.free_id();
   if (raised && packet.id == 0) return fail("left all packet ids unreleased"), true;
+  if (event && packet.qos == Qos::exactly_once && in_flight_->holds(packet.id, topic, kept_of(packet)))
+    packet.duplicate = true;
   if (packet.qos != Qos::at_most_once) {
     deferred_ = deferred_ || (event && deferring_) || acks_.full();  // P6
     if (deferred_)
@@ -148,10 +150,15 @@ bool ProxySession::device_publishes(const mqtt::Frame& frame, std::size_t missin
   return true;
 }
 
+Bytes ProxySession::kept_of(const mqtt::Publish& packet) const {
+  return packet.payload.first(std::min(packet.payload.size(), options_.payload_bytes_max + 1));
+}
+
 // False: it is a resend, and the server has it already.
 bool ProxySession::keep_event(const mqtt::Publish& packet, std::string_view topic, std::size_t missing) {
-  const Bytes kept = packet.payload.first(std::min(packet.payload.size(), options_.payload_bytes_max + 1));
+  const Bytes kept = kept_of(packet);
   InFlight::Event event{std::string(topic), Buffer(kept.begin(), kept.end()), packet.payload.size() + missing};
+  event.unacknowledged = packet.qos == Qos::at_most_once;
   event.bridged = packet.retain && hello_.is_bridge();
   event.maybe_replayed = event.bridged && phase_ == Phase::connected && now_ - since_ < bridge_replay;
   Buffer due;

@@ -61,7 +61,10 @@ bool ProxySession::server_packet(const mqtt::Frame& frame, std::size_t missing) 
     case Type::disconnect: return server_disconnects(frame), true;
     case Type::pubcomp:
       if (const auto sent = window_.complete(mqtt::packet_id(frame)); sent && sent->own) return true;
-      break;
+      if (!in_flight_ || !in_flight_->is_releasing(mqtt::packet_id(frame))) break;
+      if (std::ranges::count(held_pubcomps_, mqtt::packet_id(frame)) == 0)
+        held_pubcomps_.push_back(mqtt::packet_id(frame));
+      return true;
     case Type::pingresp:
       if (device_pings_ == 0 && own_pings_ > 0) return --own_pings_, true;
       if (device_pings_ > 0) --device_pings_;
@@ -114,7 +117,8 @@ bool ProxySession::server_connack(const mqtt::Frame& frame) {
       told.session_expiry_s.value_or(hello_.properties.session_expiry_s.value_or(persistent ? mqtt::never_expires : 0));
   will_is_event_ = hello_.will && options_.is_event(hello_.will->topic);
   in_flight_ = options_.admit(translates() ? hello_.client_id : told.assigned_client_id.value_or(hello_.client_id));
-  in_flight_->connected(packet.session_present);
+  const bool cannot_say = hello_.is_version_31() && !translates();  // Its CONNACK has no such flag.
+  in_flight_->connected(cannot_say ? persistent : packet.session_present, session_expiry_s_ > 0);
   heard_at_ = sent_at_ = now_;
   enter(Phase::connected);
   return true;
@@ -173,6 +177,12 @@ void ProxySession::acknowledge(Bytes packets) {
     }
     for (Buffer next = acks_.next(); !next.empty(); next = acks_.next()) send(mqtt::beginning(next));
   } while (!packets.empty());
+  for (const std::uint16_t id : std::exchange(held_pubcomps_, {})) {
+    if (in_flight_->is_releasing(id))
+      held_pubcomps_.push_back(id);
+    else
+      to_device_.encode(mqtt::Pubcomp{{}, id, 0, {}}, hello_.version());
+  }
 }
 
 template <class Ack>

@@ -16,7 +16,7 @@ std::size_t bytes_of(const InFlight::Event& event) {
   return event.topic.size() + event.payload.size() + event_overhead;
 }
 
-// It is never stored, so it can take eight bytes a step, unlike mqtt::digest_of().
+// It takes eight bytes a step, unlike mqtt::digest_of(). The notes of QoS 2 store it, so it must stay as it is.
 std::uint64_t quick_digest(Bytes bytes, std::uint64_t digest = 0) {
   const auto mix = [&digest](std::uint64_t word) {
     digest = (digest ^ word) * 0x9e3779b97f4a7c15;
@@ -61,6 +61,13 @@ bool InFlight::publish(const mqtt::Publish& packet, Event event, Buffer& to_clie
   return true;
 }
 
+bool InFlight::holds(std::uint16_t id, std::string_view topic, Bytes payload) {
+  const Mark mark{id, mqtt::Qos::exactly_once, quick_digest(payload, quick_digest(as_bytes(topic)))};
+  bool found = stored_.contains(id) && stored_.at(id).same_as(mark);
+  each_mark([&](const Mark& one) { found = found || (one.client != Client::over && one.same_as(mark)); });
+  return found;
+}
+
 bool InFlight::sent_again(const Mark& mark, Buffer& to_client) {
   bool found = false;
   each_mark([&](Mark& one) {
@@ -87,7 +94,7 @@ bool InFlight::sent_again(const Mark& mark, Buffer& to_client) {
 }
 
 void InFlight::forget(std::uint16_t id) {
-  stored_.erase(id);
+  erase_stored(id);
   pubacks_.published(id);
   if (!some_gone_) return;
   some_gone_ = false;
@@ -136,9 +143,11 @@ bool InFlight::is_over(Mark& mark) {
   return mark.qos == mqtt::Qos::exactly_once || std::exchange(mark.last_chance, true);
 }
 
-void InFlight::connected(bool session_kept) {
+void InFlight::connected(bool session_kept, bool lasting) {
+  lasting_ = lasting;
   pubacks_.connected();
   if (session_kept) return;
+  while (!noted_.empty()) erase_stored(*noted_.begin());
   for (auto one = stored_.begin(); one != stored_.end();) one = is_over(one->second) ? stored_.erase(one) : ++one;
   each_mark([](Mark& one) {
     if (one.client == Client::gone && is_over(one)) one.client = Client::over;
@@ -176,10 +185,15 @@ bool InFlight::taken(std::uint64_t round, std::string_view refusal) {
   if (!refusal.empty())
     mark.acknowledgement = mark.qos == mqtt::Qos::at_least_once ? refusal_of<mqtt::Puback>(mark.id, refusal)
                                                                 : refusal_of<mqtt::Pubrec>(mark.id, refusal);
+  if (lasting_ && mark.qos == mqtt::Qos::exactly_once && mark.client != Client::over && refusal.empty()) {
+    noted_.insert(mark.id);
+    notes_.push_back({mark.id, mark.digest});
+  }
   return mark.client == Client::waits;
 }
 
 void InFlight::durable(std::uint64_t round, Buffer& to_client) {
+  std::erase_if(releasing_, [round](const auto& entry) { return entry.second <= round; });
   while (!taken_.empty() && taken_.front().round <= round) {
     Mark mark = std::move(taken_.front().mark);
     taken_.pop_front();
@@ -193,8 +207,28 @@ void InFlight::durable(std::uint64_t round, Buffer& to_client) {
 }
 
 void InFlight::remember(Mark mark) {
-  if (stored_.size() >= stored_max) stored_.erase(stored_.begin());
+  if (stored_.size() >= stored_max) erase_stored(stored_.begin()->first);
   stored_.insert_or_assign(mark.id, std::move(mark));
+}
+
+void InFlight::erase_stored(std::uint16_t id) {
+  stored_.erase(id);
+  if (noted_.erase(id) == 0) return;
+  notes_.push_back({id, std::nullopt});
+  releasing_[id] = UINT64_MAX;
+}
+
+std::vector<InFlight::Note> InFlight::take_notes(std::uint64_t round) {
+  for (const Note& note : notes_)
+    if (!note.digest) releasing_[note.id] = round;
+  return std::exchange(notes_, {});
+}
+
+void InFlight::restore(std::uint16_t id, std::uint64_t digest) {
+  Mark mark{id, mqtt::Qos::exactly_once, digest, Client::gone};
+  encode(mqtt::Pubrec{{}, id, 0, {}}, mqtt::Version::v311, mark.acknowledgement);  // the same in MQTT 5
+  noted_.insert(id);
+  remember(std::move(mark));
 }
 
 }  // namespace edgelog::agent

@@ -9,8 +9,10 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "common/mqtt/packets.h"
@@ -26,20 +28,25 @@ class InFlight {
     std::size_t whole_bytes = 0;
     bool bridged = false;         // retained, and from a bridge
     bool maybe_replayed = false;  // which has just connected
+    bool unacknowledged = false;  // QoS 0
   };
   static constexpr std::uint8_t refused_by_agent = mqtt::reason::implementation_specific;
 
   // The client publishes an event. False: the server and we have it already, so that it is not to be passed on;
   // an acknowledgement that was due is appended to `to_client`. QoS 0 waits for the server too if it has an id.
   bool publish(const mqtt::Publish& packet, Event event, Buffer& to_client);
+  // Whether this message with QoS 2 has come before and was not released. Its DUP flag does not matter (MQTT 5, 4.3.3).
+  bool holds(std::uint16_t id, std::string_view topic, Bytes payload);
   // The client publishes something that is no event: whatever had this packet id before is over.
   void forget(std::uint16_t id);
   // The server's PUBACK or PUBREC. A refusal is passed on at once, and returns the event.
   std::optional<Event> answered(std::uint16_t id, std::uint8_t reason, Bytes packet, Buffer& to_client);
   // PUBREL: the client has got the PUBREC.
-  void released(std::uint16_t id) { stored_.erase(id); }
-  // The server accepted the client, and kept its session or not.
-  void connected(bool session_kept);
+  void released(std::uint16_t id) { erase_stored(id); }
+  // The PUBCOMP has to wait while the log has the packet id. After a kill, it would hide an equal new message.
+  bool is_releasing(std::uint16_t id) const { return releasing_.contains(id); }
+  // The server accepted the client, and kept its session or not. `lasting`: the session outlives this connection.
+  void connected(bool session_kept, bool lasting = false);
   // The connection is over. What the server had not answered is forgotten: the client sends it again.
   void disconnected();
   void drop_unanswered();
@@ -55,9 +62,18 @@ class InFlight {
   std::optional<Event> shed(bool any_qos);
   void durable(std::uint64_t round, Buffer& to_client);
 
+  // The log keeps a lasting session's messages with QoS 2 until their release. Without a digest, it deletes the note.
+  struct Note {
+    std::uint16_t id;
+    std::optional<std::uint64_t> digest;
+  };
+  // The changes since the last call, which will be durable with `round`.
+  std::vector<Note> take_notes(std::uint64_t round);
+  void restore(std::uint16_t id, std::uint64_t digest);
+
   // Events that are not durable yet. Without any, only the memory of what was stored remains.
   bool idle() const { return waiting_.empty() && taken_.empty(); }
-  bool empty() const { return idle() && stored_.empty() && !pubacks_.helps(); }
+  bool empty() const { return idle() && stored_.empty() && releasing_.empty() && !pubacks_.helps(); }
   bool holds_acknowledgements() const;          // of events that are not taken
   std::size_t bytes() const { return bytes_; }  // memory of the events that are not taken
 
@@ -88,6 +104,7 @@ class InFlight {
   bool sent_again(const Mark& mark, Buffer& to_client);
   Event remove(const std::deque<Waiting>::iterator& one);
   void remember(Mark mark);
+  void erase_stored(std::uint16_t id);
   template <class F>
   void each_mark(F&& visit) {
     for (Waiting& one : waiting_) visit(one.mark);
@@ -98,6 +115,10 @@ class InFlight {
   std::deque<Taken> taken_;               // not durable, by round
   std::map<std::uint16_t, Mark> stored_;  // durable, and the client was not told, or not released it; by packet id
   RecentPubacks pubacks_;                 // durable, and the client was told
+  std::set<std::uint16_t> noted_;
+  std::map<std::uint16_t, std::uint64_t> releasing_;  // the round that deletes the note
+  std::vector<Note> notes_;
+  bool lasting_ = false;
   std::size_t bytes_ = 0;
   bool some_gone_ = false;  // of waiting_ and taken_
 };

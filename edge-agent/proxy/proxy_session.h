@@ -85,6 +85,7 @@ class ProxySession {
   void device_disconnects(const mqtt::Frame& frame);
   bool device_publishes(const mqtt::Frame& frame, std::size_t missing);
   Alias* alias_of(const mqtt::Publish& packet);
+  Bytes kept_of(const mqtt::Publish& packet) const;
   bool keep_event(const mqtt::Publish& packet, std::string_view topic, std::size_t missing);
 
   // from_server.cc. False: malformed, or more of it is needed.
@@ -125,6 +126,7 @@ class ProxySession {
   mqtt::Connect hello_;
   PacketQueue to_device_;
   AckOrder acks_;
+  std::vector<std::uint16_t> held_pubcomps_;  // P8
   std::map<std::uint16_t, Alias> aliases_;
   std::size_t skip_ = 0;  // bytes of a resend that the server has already
   Instant heard_at_{};

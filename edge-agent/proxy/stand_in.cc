@@ -119,7 +119,7 @@ std::string_view StandIn::topic_of(const mqtt::Publish& packet) {
   return topic;
 }
 
-// The session's InFlight knows which events await their PUBREL. After a restart nobody does, and they are stored.
+// The session's InFlight knows which events await their PUBREL.
 bool StandIn::answer_release(const mqtt::Frame& frame) {
   mqtt::Pubrel packet;
   if (!decode(frame, version_, packet)) return false;

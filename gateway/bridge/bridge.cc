@@ -489,10 +489,10 @@ Duration Bridge::spread() const { return milliseconds(fleet_.metrics().agents.va
 void Bridge::tell_sites() {
   const Instant now = ports_.timer.now();
   if (sites_.send_due() > now) return;
-  const bool sent =
-      sites_.send(now, {ports_.wall(), spread(), &assemblies_}, [this](const std::string& agent, Bytes payload) {
-        return ports_.uplink.answer(uplink::ack_topic(agent), payload);
-      });
+  const bool sent = sites_.send(now, {ports_.wall(), spread(), &assemblies_, &courier_.erasures()},
+                                [this](const std::string& agent, Bytes payload) {
+                                  return ports_.uplink.answer(uplink::ack_topic(agent), payload);
+                                });
   sites_retry_at_ = sent ? Instant{} : now + no_place_pause;
 }
 

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/fleet/erased_topic.h"
 #include "common/fleet/records.h"
+#include "common/text/numbers.h"
 #include "common/uplink/names.h"
 #include "gateway/bridge/obstacles.h"
 
@@ -39,6 +41,7 @@ OwnTopic::Events Courier::site_events() {
             caught_up_ = false;
             declarations_.clear();
             bookmarks_.clear();
+            erasures_.clear();
             stamps_.forget_log(ports_.timer.now());
             downloads_.forget_log();
           },
@@ -65,7 +68,19 @@ void Courier::write_bookmark(const std::string& topic, const fleet::Bookmark& ne
   if (next != bookmark(topic)) sites_.write(fleet::bookmark_key(topic), fleet::encode(next));
 }
 
+void Courier::erasure_record(const OwnTopic::Record& record) {
+  constexpr std::size_t erasures_max = 10'000;
+  const std::string topic(record.key.substr(fleet::erased_topic_prefix.size()));
+  erasures_.erase(topic);
+  const auto at_ms = text::to_number<std::int64_t>(record.value.value_or(""));
+  if (!at_ms) return;
+  if (erasures_.size() >= erasures_max)
+    erasures_.erase(std::ranges::min_element(erasures_, {}, [](const auto& entry) { return entry.second; }));
+  erasures_.emplace(topic, WallMillis{*at_ms});
+}
+
 void Courier::site_record(const OwnTopic::Record& record) {
+  if (record.key.starts_with(fleet::erased_topic_prefix)) return erasure_record(record);
   if (const auto topic = fleet::declared_topic(record.key)) return declaration_record(*topic, record);
   if (const auto topic = fleet::bookmarked_topic(record.key)) return bookmark_record(*topic, record);
   if (record.key == fleet::command_secret_key)

@@ -62,6 +62,8 @@ class Courier {
   fleet::Bookmark bookmark(const std::string& topic) const;
   // Tries once.
   void write_bookmark(const std::string& topic, const fleet::Bookmark& next);
+  // When topics were deleted for good, by name.
+  const std::map<std::string, WallMillis>& erasures() const { return erasures_; }
   // Empty until it has been read.
   const std::string& command_secret() const { return command_secret_; }
   const CourierMetrics& metrics() const { return metrics_; }
@@ -72,6 +74,7 @@ class Courier {
   OwnTopic::Events site_events();
   void site_record(const OwnTopic::Record& record);
   void declaration_record(const std::string& topic, const OwnTopic::Record& record);
+  void erasure_record(const OwnTopic::Record& record);
   void bookmark_record(const std::string& topic, const OwnTopic::Record& record);
   void upgrade_record(const std::string& agent, const OwnTopic::Record& record);
   void question_record(const OwnTopic::Record& record);
@@ -94,6 +97,7 @@ class Courier {
   bool caught_up_ = false;
   Declarations declarations_;
   std::map<std::string, fleet::Bookmark> bookmarks_;
+  std::map<std::string, WallMillis> erasures_;
   std::string command_secret_;
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;

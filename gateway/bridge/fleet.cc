@@ -58,6 +58,7 @@ std::string fleet_json(const std::string& agent, const AgentState& state, const 
   if (state.link && state.link->bytes_per_second > 0)
     out += fmt::format(R"(,"link_bytes_per_s":{})", state.link->bytes_per_second);
   if (const auto& beat = state.heartbeat) {
+    if (beat->clock_trusted == uplink::clock_confirmed) out += R"(,"clock_confirmed":true)";
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
                        json::quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
                        beat->disk_free_bytes);

@@ -169,6 +169,9 @@ bool Sites::send_lists(Instant now, Stamp stamp, const Publish& publish) {
     list.gateway_time = stamp.wall;
     list.spread_ms = static_cast<std::int32_t>(to_millis(stamp.spread));
     if (stamp.assemblies != nullptr) list.assembled = stamp.assemblies->of(agent);
+    for (const uplink::SiteTopic& topic : list.topics)
+      if (stamp.erasures != nullptr && stamp.erasures->contains(topic.name))
+        list.erasures.push_back({topic.name, stamp.erasures->at(topic.name)});
     if (!publish(agent, uplink::encode(list))) return false;
     metrics_.lists.add();
     if (!site.uploading) continue;

@@ -47,7 +47,8 @@ class Sites {
   struct Stamp {
     WallMillis wall;
     Duration spread;
-    const Assemblies* assemblies = nullptr;  // null: lists offer no pieces
+    const Assemblies* assemblies = nullptr;                       // null: lists offer no pieces
+    const std::map<std::string, WallMillis>* erasures = nullptr;  // by topic
   };
   // Publishes the lists and calls that are due. False: one found no room, and is kept.
   bool send(Instant now, Stamp stamp, const Publish& publish);

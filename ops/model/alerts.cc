@@ -95,7 +95,12 @@ constexpr Rule warning_rules[] = {
      "Its backlog waits at the site. Find the device that sends so much, or raise `site_rates` at the gateways."},
     {"limit", "Clients refused by a limit of {}", "broker", "",
      "Correct the client that it names, or raise that setting of the broker."},
-    {"clock", "Wrong clock on {}", "agent", "agents?show=clock", "Set up NTP at the site: events get this time."},
+    {"clock", "Wrong clock on {}", "agent", "agents?show=clock",
+     "Set up NTP at the site. Without it, events between two power cuts offline get uncertain times."},
+    {"server_clock", "Wrong clock on {}", "server", "agents?show=clock",
+     "Set that server's clock, and do not expire topics meanwhile. If it is right, check the sites' NTP server."},
+    {"in_memory", "Events wait in memory at {}", "agent", "agents",
+     "A power cut loses them. Mount a writable partition at the agent's data folder."},
     {"under_replicated", "{} under-replicated", "topic", "topics?show=attention",
      "Restart no further broker until the replicas are in sync."},
     {"disk", "Disk almost full on {}", "broker", "topics?sort=-bytes",
@@ -197,8 +202,11 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
   for (const Agent::StuckStream& stream : agent.stuck_streams())
     findings.push_back({std::string(agent_state_names[static_cast<std::size_t>(stream.state)]), agent.name,
                         stream.reason, agent.flow.oldest_ms, "stream " + stream.topic});
-  if (agent.connected() && agent.clock_wrong())
+  if (agent.connected() && agent.clock_wrong() && agent.report->clock != "server")
     findings.push_back({"clock", agent.name, std::string(agent.report->clock)});
+  if (agent.connected() && agent.health)
+    for (const fleet::Remark& note : agent.health->report.notes)
+      if (note.subject == "disk") findings.push_back({"in_memory", agent.name});
   if (agent.twin()) findings.push_back({"twin", agent.name, "", agent.health->received_ms});
   for (const std::string& problem : agent.problems())
     findings.push_back(
@@ -209,7 +217,16 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
     findings.push_back(finding_by_reason("upgrade", agent.name, std::move(failed)));
 }
 
+void examine_server_clocks(const Snapshot& snapshot, Findings& findings) {
+  std::map<std::string, std::int64_t> witnesses;  // by gateway
+  for (const Agent& agent : snapshot.agents)
+    if (agent.report->clock == "server" && agent.state != AgentState::offline) ++witnesses[agent.report->gateway];
+  for (const auto& [gateway, count] : witnesses)
+    findings.push_back({"server_clock", gateway, "it differs from the confirmed time of " + plural(count, "site")});
+}
+
 void examine_fleet(const Snapshot& snapshot, Findings& findings) {
+  examine_server_clocks(snapshot, findings);
   if (!snapshot.agents.empty() && gateways_of(snapshot) == Gateways::gone)
     findings.push_back({"no_gateway", "", "the group of the gateways has no member"});
   if (snapshot.site_register && snapshot.site_register->is_lost())

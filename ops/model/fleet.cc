@@ -36,6 +36,7 @@ Report parse_heartbeat(json::Reader& reader, const Object& told) {
   report.disk_free_bytes = told.count("disk_free_bytes");
   const std::int64_t clock_ahead_ms = told.count("agent_time_ms") - report.seen_ms;
   report.clock = clock_state(told.is_true("clock_trusted"), clock_ahead_ms);
+  if (report.clock != "ok" && told.is_true("clock_confirmed")) report.clock = "server";
   const auto streams = told.array("streams", streams_max);
   report.streams.reserve(streams.size());
   for (const json::Value& value : streams) {

@@ -13,6 +13,7 @@ constexpr std::pair<std::string_view, std::string_view> gap_reasons[] = {
     {"full", "Stream full: new events rejected"},
     {"refused", "Rejected by the broker"},
     {"unresolved", "Sent, but delivery cannot be confirmed"},
+    {"erased", "Sent to a topic that was erased since"},
     {"log_went_back", "Lost by the broker after it stored them"},
     {"log_lost", "Corrupted on the agent's disk"},
     {"source_hole", "Missing in the device's sequence: never reached the agent"},

@@ -12,7 +12,7 @@ from tests.agent.guarded_site import GuardedSite, Server, cloud, connect
 from tests.agent.mqtt_wire import CONNACK, DISCONNECT, PUBACK, PUBREC, Client, Message, short
 from tests.support import harness
 
-SMALL_STREAM = '[stream.doors]\nbytes = "1MiB"'
+SMALL_STREAM = '[stream.doors]\nbytes = "1MiB"\nwhen_full = "block"'
 
 
 def event(value: object, qos: int = 1, device: str = 'door', **more: object) -> Message:

@@ -187,7 +187,7 @@ def check_upgrade(site):
 def check_firmware_upgrade(site):
     """It keeps the listed files, and the data is on a disk."""
     listed = '/lib/upgrade/keep.d/edgelog-agent'
-    assert site.type(f'cat {listed}').split() == ['/etc/edgelog/', listed]
+    assert site.type(f'cat {listed}').split() == ['/etc/edgelog/', f'{DATA}/mqtt.users', f'{DATA}/enrolment/', listed]
     site.type(f'{SERVICE} stop; rm -r /opt /usr/bin/edgelog-agent {SERVICE} /etc/rc.d')
     assert 'Started the service' in site.type('edgelog-agent/install')
     site.type(f'{SERVICE} enabled')

@@ -6,6 +6,7 @@
 #include "common/text/base64.h"
 #include "common/text/numbers.h"
 #include "common/text/readings.h"
+#include "common/text/uncertain_time.h"
 #include "common/text/utf8.h"
 #include "connect/lake/requests/exact_numbers.h"
 #include "connect/lake/rows/fixed_columns.h"
@@ -16,6 +17,16 @@ namespace {
 std::string header_json(std::optional<std::string_view> value) {
   if (!value) return "null";
   return text::is_utf8(*value) ? json::quoted(*value) : R"({"base64":")" + text::base64(as_bytes(*value)) + "\"}";
+}
+
+bool has_uncertain_time(const Event& event) {
+  text::TimeHeaders given;
+  bool marked = false;
+  for (const auto& [name, value] : event.headers) {
+    given.note(name, value.value_or(""));
+    marked = marked || name == text::uncertain_header;
+  }
+  return text::is_time_uncertain(marked, given);
 }
 
 // Gives a new field its first column. False if it gets none.
@@ -81,6 +92,7 @@ std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows, const 
     fields_.clear();
     if (json_.read(*event.value, fields_)) {
       if (result != nullptr) adapt_to_result(event, *result, schema, place);
+      if (has_uncertain_time(event)) fields_.push_back({"time_uncertain", {json::Kind::boolean, "true", "true"}});
       add_fields(schema, rows);
     } else {
       rows.set_text(fixed::raw, *event.value);

@@ -212,7 +212,7 @@ void HttpInput::take_arrived() {
     arrived_.clear();
   }
   const std::size_t before = committing_.size();
-  for (; !queued_.empty() && (driver_.disk_full() || !driver_.core().is_busy()); queued_.pop_front())
+  for (; !queued_.empty() && (driver_.commit_fails() || !driver_.core().is_busy()); queued_.pop_front())
     take(*queued_.front());
   if (committing_.size() == before) return driver_.settle();
   driver_.when_durable(*this, last_ticket_);
@@ -222,13 +222,14 @@ void HttpInput::take_arrived() {
 
 // A repeat waits for a commit too: its first copy may not be durable yet.
 void HttpInput::take(Post& post) {
-  if (driver_.disk_full()) return turn_away(post, "the agent's disk is full");
+  if (driver_.commit_fails()) return turn_away(post, "the agent's disk is full");
   const auto stored_content = post.receipt ? driver_.core().find_receipt(post.receipt->key) : std::nullopt;
   if (stored_content && *stored_content != post.receipt->content)
     return post.answer(http::error(status_key_reused,
                                    "this Idempotency-Key was used for another body; give each request its own key"));
   if (!intake_.deliver_request(post.topic, post.body.payloads(), post.receipt))
-    return turn_away(post, "the agent's log is full until the cloud takes its events");
+    return turn_away(post, driver_.disk_full() ? "the agent's disk is full"
+                                               : "the agent's log is full until the cloud takes its events");
   post.once_durable = answer_for(intake_.tally(), intake_.refusal(), post.body.files_skipped());
   post.body.clear();
   const std::string& input = intake_.options().identity;

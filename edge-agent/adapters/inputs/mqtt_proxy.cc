@@ -165,6 +165,7 @@ MqttProxy::~MqttProxy() {
 }
 
 void MqttProxy::restore(const InputRows& rows) {
+  store_.restore(rows);
   if (own_) own_->restore(rows);
 }
 

@@ -1,5 +1,7 @@
 #include "edge-agent/adapters/inputs/proxy_store.h"
 
+#include "common/text/numbers.h"
+
 namespace edgelog::agent {
 namespace {
 constexpr std::size_t gone_clients_max = 10'000;  // whose unacknowledged events are remembered
@@ -10,6 +12,42 @@ ProxyStore::ProxyStore(ProxyStoreOptions options, Intake& intake, Driver& driver
 
 // ---- clients
 
+// A note's key is an entry of user and client id, followed by the packet id. Numbers are decimal.
+void ProxyStore::restore(const InputRows& rows) {
+  for (const NotesRow& row : rows.notes)
+    if (row.input == notes_name_) notes_.apply(row.entries);
+  for (const auto& [key, value] : notes_.values()) {
+    std::string_view rest = key, user, client_id;
+    if (!InputNotes::next_entry(rest, user, client_id)) continue;
+    const auto id = text::to_number<std::uint16_t>(rest);
+    const auto digest = text::to_number<std::uint64_t>(value);
+    if (!id || !digest) continue;
+    const ProxyClient::Name name(user, client_id);
+    if (!clients_.contains(name)) gone_.push_back(name);
+    find(name)->in_flight.restore(*id, *digest);
+  }
+}
+
+// True if there were any.
+bool ProxyStore::store_notes(ProxyClient& client) {
+  std::string entries;
+  for (const InFlight::Note& note : client.in_flight.take_notes(round_ + 1))
+    entries += InputNotes::entry(InputNotes::entry(client.name.first, client.name.second) + std::to_string(note.id),
+                                 note.digest ? std::to_string(*note.digest) : "");
+  if (entries.empty()) return false;
+  notes_.apply(entries);
+  driver_.keep_notes({notes_name_, std::move(entries)});
+  if (auto all = notes_.take_compacted()) driver_.keep_notes({notes_name_, std::move(*all), true});
+  unsettled_ = true;
+  return true;
+}
+
+void ProxyStore::forget(ProxyClient& client) {
+  client.in_flight.connected(false);
+  store_notes(client);
+  clients_.erase(clients_.find(client.name));
+}
+
 ProxyStore::ClientRef ProxyStore::find(const ProxyClient::Name& name) {
   if (const auto known = clients_.find(name); known != clients_.end()) return known->second;
   auto client = std::make_shared<ProxyClient>();
@@ -19,6 +57,10 @@ ProxyStore::ClientRef ProxyStore::find(const ProxyClient::Name& name) {
 }
 
 void ProxyStore::changed(const ClientRef& client) {
+  if (store_notes(*client)) {
+    rounds_.emplace_back(round_ + 1, client);
+    hurried_ = needs_commit_now(*client) || hurried_;
+  }
   count(*client);
   shed(*client);
   if (client->queue != ProxyClient::Queue::none || client->in_flight.next() == nullptr) return;
@@ -36,7 +78,7 @@ void ProxyStore::disconnected(const ClientRef& client) {
   // What the oldest resends may become a second event.
   const auto oldest = clients_.find(gone_.front());
   if (oldest != clients_.end() && oldest->second->connection == 0 && oldest->second->in_flight.idle())
-    clients_.erase(oldest);
+    forget(*oldest->second);
   else if (oldest != clients_.end())
     oldest->second->overdue = true;
   gone_.pop_front();
@@ -45,7 +87,7 @@ void ProxyStore::disconnected(const ClientRef& client) {
 void ProxyStore::forget_if_done(const ProxyClient& client) {
   if (client.connection != 0 || !(client.overdue ? client.in_flight.idle() : client.in_flight.empty())) return;
   const auto known = clients_.find(client.name);
-  if (known != clients_.end() && known->second.get() == &client) clients_.erase(known);
+  if (known != clients_.end() && known->second.get() == &client) forget(*known->second);
 }
 
 // ---- memory
@@ -92,7 +134,9 @@ void ProxyStore::shed(ProxyClient& client) {
 
 Outcome ProxyStore::deliver(const InFlight::Event& event) {
   const bool snapshot = event.maybe_replayed && bridged_.has(event.topic, event.payload);
+  driver_.set_unacknowledged(event.unacknowledged);
   const Outcome outcome = intake_.deliver(event.topic, event.payload, snapshot, event.whole_bytes);
+  driver_.set_unacknowledged(false);
   if (event.bridged && outcome == Outcome::taken) bridged_.put(event.topic, event.payload);
   unsettled_ = unsettled_ || outcome != Outcome::blocked;
   return outcome;
@@ -126,6 +170,7 @@ bool ProxyStore::needs_commit_now(const ProxyClient& client) {
 bool ProxyStore::store(const ClientRef& client) {
   client->queue = ProxyClient::Queue::none;
   bool taken = false, awaited = false;
+  driver_.hold_commits(true);  // P8
   while (const InFlight::Event* event = client->in_flight.next()) {
     const Outcome outcome = deliver(*event);
     if (outcome == Outcome::blocked) {
@@ -137,6 +182,8 @@ bool ProxyStore::store(const ClientRef& client) {
     if (client->in_flight.taken(round_ + 1, refusal) && needs_commit_now(*client)) awaited = true;
     taken = true;
   }
+  taken = store_notes(*client) || taken;
+  driver_.hold_commits(false);
   count(*client);
   shed(*client);
   if (taken) rounds_.emplace_back(round_ + 1, client);

@@ -43,6 +43,7 @@ class ProxyStore {
   ProxyStore(ProxyStoreOptions options, Intake& intake, Driver& driver, Inlet& inlet);
   ~ProxyStore() { save_at_times(save_at_); }
 
+  void restore(const InputRows& rows);
   ClientRef find(const ProxyClient::Name& name);  // or makes it
   void changed(const ClientRef& client);
   void disconnected(const ClientRef& client);
@@ -60,6 +61,8 @@ class ProxyStore {
 
  private:
   bool store(const ClientRef& client);
+  bool store_notes(ProxyClient& client);
+  void forget(ProxyClient& client);
   bool needs_commit_now(const ProxyClient& client);
   Outcome deliver(const InFlight::Event& event);
   bool log_is_full(const ProxyClient& client) const;
@@ -73,6 +76,8 @@ class ProxyStore {
   Driver& driver_;
   Inlet& inlet_;
   BridgedState bridged_;
+  const std::string notes_name_ = intake_.options().identity + "/qos2";
+  InputNotes notes_;  // of all clients: see InFlight::Note
   std::map<ProxyClient::Name, ClientRef> clients_;
   std::deque<ProxyClient::Name> gone_;  // the longest gone first
   std::deque<ClientRef> ready_, blocked_;

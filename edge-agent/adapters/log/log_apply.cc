@@ -9,6 +9,7 @@
 #include "edge-agent/adapters/log/log_input_tables.h"
 #include "edge-agent/adapters/log/log_rows.h"
 #include "edge-agent/adapters/log/log_sql.h"
+#include "edge-agent/adapters/log/log_times.h"
 #include "edge-agent/agent/gap_record.h"
 
 namespace edgelog::agent {
@@ -202,6 +203,8 @@ Status LogApply::perform(const PutBirth& op) { return write_birth(store_.databas
 
 Status LogApply::perform(const PutNotes& op) { return write_notes(store_.database(), op.row); }
 
+Status LogApply::perform(const PutTimes& op) { return write_times(store_.database(), op.row); }
+
 Status LogApply::perform(const InsertEvents& op) {
   ASSERT(next_run_ < work_->runs.size());
   const Run& run = work_->runs[next_run_++];
@@ -231,11 +234,19 @@ Status LogApply::perform(const Reseal& op) {
   if (!former) return std::move(former).error();
   TRY(sql_->delete_batch.bind(1, key_of(op.stream, op.first)).run());
   for (const BatchRow& row : op.parts) {
-    auto bytes = sealer_.reseal(row, *former, op.first, {op.late_before, op.stamp});
+    auto bytes = sealer_.reseal(row, *former, op.first, {op.late_before, op.stamp, op.dating});
     if (!bytes) return std::move(bytes).error();
     TRY(write_batch(row, std::move(*bytes)));
   }
   return Ok{};
+}
+
+Status LogApply::perform(const CopyAsLetters& op) {
+  const auto original = stored_batch(op.from.stream, op.from.first);
+  TRY(original);
+  auto bytes = sealer_.copy_as_letters(op, *original, store_.options().agent);
+  TRY(bytes);
+  return write_batch(op.row, std::move(*bytes));
 }
 
 Status LogApply::perform(const PutBatch& op) {

@@ -51,6 +51,8 @@ class LogApply {
   Status perform(const PutReceipts&);
   Status perform(const PutBirth&);
   Status perform(const PutNotes&);
+  Status perform(const PutTimes&);
+  Status perform(const CopyAsLetters&);
 
   Status put_state(int kind, StreamId stream, std::int64_t id, Bytes row);
   Status delete_state(int kind, StreamId stream, std::int64_t first, std::int64_t last);

@@ -17,6 +17,7 @@
 #include "edge-agent/adapters/log/log_rows.h"
 #include "edge-agent/adapters/log/log_sql.h"
 #include "edge-agent/adapters/log/log_store.h"
+#include "edge-agent/adapters/log/log_times.h"
 #include "edge-agent/adapters/log/run_blob.h"
 #include "edge-agent/agent/run.h"
 
@@ -339,6 +340,7 @@ Result<Salvaged> LogStore::salvage(const std::string& from) {
   std::erase_if(rows.gaps, [&](const GapRow& gap) { return !gaps.contains(gap.index); });
   Copy copy(*this);
   TRY(of_new(copy.small_rows(rows)));
+  if (read_times(*damaged, rows.times) && !rows.times.spans.empty()) TRY(of_new(write_times(database_, rows.times)));
   auto status = of_new(copy.batches(pieces, heads, data));
   if (status) status = of_new(copy.runs(pieces, runs));
   Salvaged out;

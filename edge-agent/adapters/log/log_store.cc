@@ -16,6 +16,7 @@
 #include "edge-agent/adapters/log/log_input_tables.h"
 #include "edge-agent/adapters/log/log_rows.h"
 #include "edge-agent/adapters/log/log_sql.h"
+#include "edge-agent/adapters/log/log_times.h"
 #include "edge-agent/adapters/log/run_blob.h"
 #include "edge-agent/adapters/log/sector_vfs.h"
 #include "edge-agent/agent/run.h"
@@ -66,6 +67,10 @@ void keep_private(const std::string& path) {
   for (const char* suffix : {"", "-wal"}) chmod((path + suffix).c_str(), S_IRUSR | S_IWUSR);
 }
 
+std::int64_t wal_file_limit(const LogOptions& options) {
+  return std::clamp<std::int64_t>(2 * options.wal_bytes_max, 2 * small_rounds_wal_bytes, wal_file_bytes_max);
+}
+
 std::int64_t file_bytes(const std::string& path) {
   std::error_code error;
   const auto bytes = std::filesystem::file_size(path, error);
@@ -98,7 +103,7 @@ Status LogStore::initialise() {
                              "PRAGMA synchronous = FULL", "PRAGMA cache_size = -192", "PRAGMA secure_delete = OFF",
                              "PRAGMA temp_store = MEMORY", "PRAGMA cell_size_check = ON"})
     TRY(database_.execute(pragma));
-  TRY(database_.execute(fmt::format("PRAGMA journal_size_limit = {}", wal_file_bytes_max).c_str()));
+  TRY(database_.execute(fmt::format("PRAGMA journal_size_limit = {}", wal_file_limit(options_)).c_str()));
   auto version = database_.pragma("PRAGMA user_version");
   if (!version) return std::move(version).error();
   if (*version > log_schema_version_max)
@@ -276,6 +281,7 @@ Result<Persisted> LogStore::read_all() {
   TRY(read_batches(out));
   TRY(read_sources(out));
   TRY(read_input_tables(database_, out));
+  TRY(read_times(database_, out.times));
   add_gap_events(out);
   return out;
 }
@@ -313,11 +319,25 @@ std::int64_t LogStore::free_inside() {
   return pages ? *pages * page_bytes_ : 0;
 }
 
-// The database file never shrinks: what was deleted of it is written to again, and does not count.
+bool LogStore::can_shrink() {
+  constexpr std::int64_t copied_bytes_max = 8 << 20;  // The inputs' receipts and notes stay without a backlog too.
+  const auto pages = database_.pragma("PRAGMA page_count");
+  return pages && *pages * page_bytes_ - free_inside() <= copied_bytes_max;
+}
+
+// SQLite's auto_vacuum would add a page to most commits.
+Status LogStore::shrink() {
+  Status status = can_shrink() ? database_.execute("VACUUM") : Status(Ok{});
+  if (status || status.error().code == Code::full) status = database_.execute("PRAGMA wal_checkpoint(TRUNCATE)");
+  tended_wal_pages_ = 0;
+  return status || status.error().code == Code::full ? Status(Ok{}) : status;
+}
+
+// Free pages are written to again, and do not count.
 std::int64_t LogStore::bytes() {
   const auto pages = database_.pragma("PRAGMA page_count");
   const std::int64_t in_use = pages ? *pages * page_bytes_ - free_inside() : file_bytes(options_.path);
-  return in_use + std::min(file_bytes(options_.path + "-wal"), wal_file_bytes_max);
+  return in_use + std::min(file_bytes(options_.path + "-wal"), wal_file_limit(options_));
 }
 
 }  // namespace edgelog::agent

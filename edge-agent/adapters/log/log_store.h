@@ -77,6 +77,10 @@ class LogStore {
 
   // Checkpoints if the WAL is larger than it should be. A full disk is no failure: it is tried again.
   Status tend();
+  // Gives the free pages and the WAL back to the disk, and with them what remains of deleted events. With a backlog, or
+  // on a full disk, it only empties the WAL. No statement may be under way.
+  Status shrink();
+  bool can_shrink();
   Status checkpoint() { return database_.checkpoint(); }
   std::int64_t bytes();        // on disk: the database without its free pages, and the WAL
   std::int64_t free_inside();  // free pages: what the next events can be written to

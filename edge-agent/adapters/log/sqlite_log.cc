@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <filesystem>
@@ -15,6 +16,7 @@
 
 #include "common/base/log.h"
 #include "edge-agent/adapters/log/damage_mark.h"
+#include "edge-agent/adapters/log/disk_budget.h"
 #include "edge-agent/adapters/log/disk_reserve.h"
 #include "edge-agent/adapters/log/log_apply.h"
 #include "edge-agent/adapters/log/log_check.h"
@@ -55,13 +57,15 @@ struct SqliteLog::State {
   bool stopping = false;
   std::optional<DiskReserve> reserve;
   std::optional<DamageMark> unnamed;  // the former log was damaged, and no gap says so yet
-  std::atomic<std::int64_t> bytes{0}, disk_free{-1};
-  std::atomic<bool> short_of_space{false}, tending{false};
+  std::atomic<std::int64_t> bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
+  std::atomic<bool> short_of_space{false}, takes_alarms{false}, tending{false};
+  ShrinkSchedule shrinking;
   std::thread thread;
 
   void run();
   void push(std::function<void()> job);
   void measure();
+  void shrink_if_due();
   Status read(const LogOptions& options, Persisted& out);
   Status begin_again(const LogOptions& options, const std::string& why, Persisted& out);
   Result<Salvaged> salvage(const LogOptions& options);
@@ -103,6 +107,16 @@ void SqliteLog::State::measure() {
   const std::int64_t room = reserve->held() ? 2 * wanted : free + store->free_inside();
   if (room >= 2 * wanted) short_of_space.store(false, std::memory_order_relaxed);
   if (room < wanted) short_of_space.store(true, std::memory_order_relaxed);
+  takes_alarms.store(room >= wanted / 2, std::memory_order_relaxed);
+  if (free < 0) return;
+  const std::int64_t usable = bytes.load() + store->free_inside() + free - (reserve->held() ? 0 : wanted);
+  disk_bytes_max.store(log_bytes_within(usable), std::memory_order_relaxed);
+}
+
+void SqliteLog::State::shrink_if_due() {
+  const Instant now{std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
+  if (!shrinking.is_due(now, store->can_shrink() ? store->free_inside() : 0)) return;
+  if (auto shrunk = store->shrink(); !shrunk) fail(shrunk.error());
 }
 
 // A full disk gets the reserve once: without it nothing could be deleted either, since SQLite writes deletions too.
@@ -158,6 +172,7 @@ void SqliteLog::State::commit(CommitWork& job, std::function<void(CommitDone)>& 
       [done = std::move(done), result = std::make_shared<CommitDone>(std::move(result))] { done(std::move(*result)); });
   // A checkpoint takes two more syncs, and nobody who waits for this commit needs them.
   if (!durable) return;
+  shrinking.written();
   if (auto tended = store->tend(); !tended) fail(tended.error());
 }
 
@@ -278,12 +293,14 @@ void SqliteLog::read_batch(StreamId stream, EventIndex first, std::function<void
 
 LogUsage SqliteLog::usage() const {
   return {state_->bytes.load(std::memory_order_relaxed), state_->disk_free.load(std::memory_order_relaxed),
-          state_->short_of_space.load(std::memory_order_relaxed)};
+          state_->short_of_space.load(std::memory_order_relaxed), state_->takes_alarms.load(std::memory_order_relaxed),
+          state_->disk_bytes_max.load(std::memory_order_relaxed)};
 }
 
 void SqliteLog::tend() {
   if (state_->tending.exchange(true)) return;
   state_->push([s = state_.get()] {
+    s->shrink_if_due();
     s->measure();
     s->tending.store(false);
   });

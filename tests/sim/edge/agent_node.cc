@@ -38,6 +38,8 @@ Config make_config(const Plan& plan, int index) {
   gaps.bytes_max = 1 << 20;
   gaps.age_max = seconds(1'000'000);
   config.streams[std::string(uplink::gaps_topic)] = gaps;
+  gaps.when_full = WhenFull::block;
+  config.streams[std::string(uplink::dead_letter_topic)] = gaps;
   return config;
 }
 

@@ -49,10 +49,11 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
     events_[durable.key] = {durable.fact, durable.topic, agent, branch, ++takings_, {}, {}, false, 0, base_.now};
     WallMillis& newest = newest_[{branch, durable.topic}];
     const bool refused = base_.faults[static_cast<std::size_t>(Fault::refused_timestamp)] > 0;
-    // From a time that was far ahead it goes back; to the right one, where gateways' clocks are right.
-    const bool was_ahead = newest - durable.timestamp > seconds(500) &&
-                           (plan_.gateway_clock.value() > 0 || (durable.timestamp - base_.wall() < seconds(120) &&
-                                                                base_.wall() - durable.timestamp < seconds(120)));
+    // From a time that was ahead it goes back; to the right one, where gateways' clocks are right.
+    const bool was_ahead =
+        newest - durable.timestamp > seconds(1) && (plan_.gateway_clock.value() > 0 || plan_.clock_jump.value() > 0) &&
+        (plan_.gateway_clock.value() > 0 ||
+         (durable.timestamp - base_.wall() < seconds(120) && base_.wall() - durable.timestamp < seconds(120)));
     base_.check(Check::time_not_back, refused || was_ahead || durable.timestamp >= newest, [&] {
       return fmt::format("{} {}: stamped {}, behind {}", durable.topic, text(durable.key), durable.timestamp.value(),
                          newest.value());
@@ -120,6 +121,10 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
     });
     const bool first = before.origin != gone.key.origin || before.index + 1 != gone.key.index;
     before = gone.key;
+    if (named && gap->reason == agent::gap_reason::unresolved)
+      base_.check(Check::leaves_log_only_if_durable_or_named, result.copied.contains(gone.key), [&] {
+        return fmt::format("{} {} may not have arrived, and is no dead letter", gone.topic, text(gone.key));
+      });
     if (named) judge_drop(gone, event->second, *gap, first);
   }
   judge_order_of_drops(store, result);

@@ -30,6 +30,7 @@ struct Record {
   WallMillis timestamp;
   bool late = false;
   FactPtr fact;
+  bool uncertain = false;
 };
 
 struct Content {

@@ -38,7 +38,8 @@ void Checker::judge_gap(int agent, const Gap& gap) {
       return fmt::format("gap log_went_back names {} up to {}, which never was there", gap.stream, gap.last.value());
     });
   if (gap.reason == agent::gap_reason::full)
-    base_.check(Check::gaps_not_false, plan_.small_bound && plan_.when_full == agent::WhenFull::drop_newest,
+    base_.check(Check::gaps_not_false,
+                (plan_.small_bound || plan_.small_log) && plan_.when_full == agent::WhenFull::drop_newest,
                 [] { return std::string("gap full, and nothing drops the newest"); });
   const std::int64_t span = of_stream ? gap.last - gap.first + 1 : gap.source_last - gap.source_first + 1;
   if (!of_stream && (gap.source_first < 0 || span <= 0)) return;  // not known, or its numbers wrapped
@@ -71,7 +72,7 @@ void Checker::judge_drop(const Store::Applied::Gone& gone, const Event& event, c
   base_.check(Check::gaps_not_false, age ? plan_.small_age : plan_.small_bound || plan_.small_log,
               what("without need"));
   base_.check(Check::gaps_not_false, !event.fact->gap, what("a gap, before what it describes"));
-  if (!age && !plan_.small_log)
+  if (!age)
     base_.check(Check::gaps_not_false, gone.topic != "doors" || plan_.when_full == agent::WhenFull::drop_oldest,
                 what("whose stream does not drop the oldest"));
   // Not younger than the bound of 60 s, but for what a disk takes, whatever clocks do.

@@ -28,7 +28,8 @@ class World {
     log_.on_put_back = [this](const std::string& t, std::int32_t p, Offset from) { checker_.put_back(t, p, from); };
     log_.on_leader = [this](const std::string& t) { checker_.another_leader(t); };
     log_.on_retention = [this](const std::string& t, std::int32_t p, Offset start) { checker_.retention(t, p, start); };
-    for (const char* topic : {"climate", "doors", "edgelog.gaps"}) log_.create(topic, plan_.partitions);
+    for (const char* topic : {"climate", "doors", "edgelog.gaps", "edgelog.dead-letters"})
+      log_.create(topic, plan_.partitions);
     for (std::size_t i = 0; i < 2; ++i)
       gateways_.push_back(std::make_unique<GatewayNode>(base_, plan_, cloud_, log_, i));
     for (auto& gateway : gateways_) gateway->attendance_changed = [this] { share_out(); };

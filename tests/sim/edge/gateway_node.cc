@@ -34,7 +34,8 @@ void GatewayNode::start() {
   if (plan_.released_gateway.at(index_))
     base_.injected(Fault::released_gateway);
   else
-    sites_.emplace([](const std::string& topic) { return topic == uplink::gaps_topic; });
+    sites_.emplace(
+        [](const std::string& topic) { return topic == uplink::gaps_topic || topic == uplink::dead_letter_topic; });
   begin_session();
   tell_topics(hidden);
 }

@@ -34,7 +34,7 @@ void AgentNode::judge_room(const SiteMessage& message, Outcome outcome,
                        [&] { return name_ + " takes a message, and is short of space"; });
   bool full = false;
   for (const auto& [topic, bytes] : before.empty() ? before : accounts()) {
-    if (topic == uplink::gaps_topic) continue;
+    if (topic == uplink::gaps_topic || topic == uplink::dead_letter_topic) continue;
     std::int64_t came = 0;
     for (std::size_t i = 0; i < taken.events.size(); ++i)
       if (message.topics[i] == topic) came += taken.events[i].bytes + config_.event_overhead;
@@ -51,9 +51,9 @@ void AgentNode::judge_room(const SiteMessage& message, Outcome outcome,
     base_.check(Check::bound_is_kept, bytes <= most + 5 * config_.batch_bytes,
                 [&, at = topic, now = bytes] { return fmt::format("{}: {} holds {} bytes", name_, at, now); });
   }
-  // An input waits before the log's own bound would drop something.
+  // A stream that may not drop its oldest events is full before the log is.
   const bool log_nearly_full = store_.bytes() > config_.log_bytes_max / 8 * 7;
-  base_.check(Check::bound_is_kept, !turned_away || full || (outcome != Outcome::dropped && log_nearly_full),
+  base_.check(Check::bound_is_kept, !turned_away || full || log_nearly_full,
               [&] { return name_ + " turns a message away, and its streams have room"; });
   base_.check(Check::bound_is_kept, outcome != Outcome::blocked || taken.kind != SourceKind::ring,
               [&] { return name_ + " lets a ring hold up what is behind it"; });

@@ -63,6 +63,7 @@ struct Applying {
   }
   void operator()(const PutReceipts&) {}  // no simulated device speaks HTTP or Sparkplug
   void operator()(const PutBirth&) {}
+  void operator()(const PutTimes& op) { store.times_ = op.row; }
   void operator()(const PutNotes&) {}
   void operator()(const PutRecent& op) { store.recents_[{op.row.source, op.row.slot}] = op.row; }
 
@@ -149,6 +150,8 @@ struct Applying {
       std::vector<Record> records;
       for (Record record : before.content->records) {
         if (record.index < part.first || record.index > part.last) continue;
+        record.timestamp = op.dating.correction.of(record.timestamp);
+        record.uncertain = record.uncertain || op.dating.uncertain;
         if (op.stamp.value() >= 0) record.timestamp = op.stamp;
         record.late = record.late || record.index < op.late_before;
         kept.insert(record.index);
@@ -159,6 +162,21 @@ struct Applying {
     }
     for (const Record& record : before.content->records)
       if (!kept.contains(record.index)) gone(op.stream, record.origin, record.index, before.row.published);
+  }
+  // For the checker, a dead letter is like a gap that names nothing: it is no device's message, and must arrive once.
+  void operator()(const CopyAsLetters& op) {
+    const Store::StoredBatch* const from = store.batch(op.from.stream, op.from.first);
+    if (from == nullptr || from->row.damaged || op.first + (op.row.count() - 1) > from->row.last)
+      return broken("no such events to copy");
+    std::vector<Record> records;
+    for (EventIndex at = op.row.first; at <= op.row.last; at = at + 1) {
+      auto fact = std::make_shared<Fact>();
+      fact->gap = Gap{"dead letter", "none"};
+      records.push_back({op.row.origin, at, op.row.newest, false, fact});
+      result.copied.insert({op.from.origin, op.first + (at - op.row.first)});
+      became_durable(op.row.stream, at, fact, op.row.newest);
+    }
+    put_batch(op.row, std::move(records));
   }
   void operator()(const PutBatch& op) {
     const auto old = store.batches_.find({op.row.stream, op.row.first});
@@ -195,6 +213,7 @@ Store::Applied Store::apply(const Transaction& transaction, const Payloads& take
 Persisted Store::read() const {
   Persisted all;
   all.meta = meta_;
+  all.times = times_;
   for (const auto& [id, row] : streams_) all.streams.push_back(row);
   for (const auto& [key, row] : origins_) all.origins.push_back(row);
   for (const auto& [key, stranger] : producers_) all.producers.push_back({key.first, key.second, stranger});
@@ -278,7 +297,7 @@ std::vector<EventKey> Store::droppable(const std::string& topic, bool youngest) 
 }
 
 bool Store::all_placed(std::size_t streams) const {
-  return streams_.size() == streams &&
+  return streams_.size() == streams + (stream(std::string(uplink::dead_letter_topic)) != nullptr ? 1 : 0) &&
          std::all_of(streams_.begin(), streams_.end(), [](const auto& s) { return s.second.partition.value() >= 0; });
 }
 

@@ -34,6 +34,7 @@ class Store {
       FactPtr fact;
       WallMillis timestamp;
     };
+    std::set<EventKey> copied;     // to the dead letters
     std::vector<Gone> gone;        // left the log
     std::vector<agent::Gap> gaps;  // named in this transaction
     std::vector<Durable> durable;  // new in the log
@@ -89,6 +90,7 @@ class Store {
   friend struct Applying;
 
   agent::MetaRow meta_;
+  agent::TimesRow times_;
   std::map<agent::StreamId, agent::StreamRow> streams_;
   std::map<std::pair<agent::StreamId, ProducerId>, agent::OriginRow> origins_;
   std::map<std::pair<agent::StreamId, ProducerId>, bool> producers_;

@@ -116,10 +116,12 @@ class Bench {
   void fail_commit() { step(agent::CommitFailed{std::exchange(under_way_, std::nullopt)->id}); }
   bool is_held() const { return under_way_.has_value(); }
   WallMillis wall_offset{0};
-  WallMillis cloud_time() const { return WallMillis{1'760'000'000'000} + (now_ - Instant{}); }
+  Duration lost_time{0};      // that the monotonic clock has not counted
+  bool synchronised = false;  // by NTP
+  WallMillis cloud_time() const { return WallMillis{1'760'000'000'000} + (now_ - Instant{}) + lost_time; }
+  agent::Moment moment() const { return {now_, WallMillis{cloud_time().value() + wall_offset.value()}, synchronised}; }
 
  private:
-  agent::Moment moment() const { return {now_, WallMillis{cloud_time().value() + wall_offset.value()}}; }
   void answer_named(uplink::BatchName name, std::int16_t error, Offset offset, LeaderEpoch epoch) {
     uplink::Answers answers;
     answers.gateway_time = cloud_time();

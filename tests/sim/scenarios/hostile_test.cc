@@ -119,8 +119,9 @@ TEST(Time, ABatchOfMixedStampsIsNotPublishedWithThem) {
   b.wall_offset = WallMillis{0};
   b.open(8);
   go_live(b);
-  EXPECT_FALSE(b.fences.empty()) << "how old it is nobody knows: it is looked for";
-  for (const auto& batch : b.batches) EXPECT_LT(batch.batch.newest, b.cloud_time() + milliseconds(year_ms));
+  ASSERT_EQ(b.batches.size(), 1U);
+  EXPECT_EQ(b.batches[0].batch.count(), 2);
+  EXPECT_EQ(b.batches[0].batch.newest, b.batches[0].batch.oldest) << "the monotonic clock has dated both";
 }
 
 // A gap gives the batch's newest timestamp as the time of its last event.
@@ -128,6 +129,7 @@ TEST(Time, ANewStampDoesNotPrecedeAFreshEvent) {  // seed 230
   Bench b;
   b.config.defaults.linger = seconds(100'000);
   b.wall_offset = WallMillis{5'000};
+  b.synchronised = true;  // or the gateway's time would count
   b.open();
   b.connect();
   b.take("climate");
@@ -165,7 +167,7 @@ TEST(Time, AGatewayThatWasAheadIsNotBelievedForEver) {
   ASSERT_EQ(b.batches.size(), 1U);
   tell_time(b, b.cloud_time() + milliseconds(10 * year_ms));
   b.take("doors");
-  EXPECT_GT(b.store.stream("doors")->floor, b.cloud_time());
+  EXPECT_EQ(b.store.stream("doors")->floor, b.cloud_time()) << "the site's own clock was confirmed";
   for (int i = 0; i < 10; ++i) {
     b.pass(seconds(10));
     tell_time(b, b.cloud_time());

@@ -158,14 +158,29 @@ TEST_P(FlashTest, DoorsThatComeDuringACommitShareOneBatch) {
 
 TEST_P(FlashTest, ASlowCardStillAcknowledgesWithinASecond) {
   sync_ms = 300;
-  send("doors", R"({"open":true})");
-  pass(milliseconds(300));
   for (int n = 0; n < 650; ++n) {
-    send("climate", fmt::format(R"({{"n":{}}})", n));
+    send("climate", fmt::format(R"({{"n":{}}})", n), fmt::format("sensor-{}", n));
     pass(milliseconds(10));
-    ASSERT_LT(tickets - bench.inlet.durable_through, 100u);
+    ASSERT_LT(tickets - bench.inlet.durable_through, 65u);
   }
-  EXPECT_LE(commits(), 12u);
+}
+
+// lwIP refuses a fifth message while four are unacknowledged.
+TEST_P(FlashTest, ADeviceWithRoomForFourMessagesNeverRunsOut) {
+  for (int n = 0; n < 120; ++n) {
+    ASSERT_LT(tickets - bench.inlet.durable_through, 4u);
+    send("climate", fmt::format(R"({{"n":{}}})", n), "meter");
+    pass(milliseconds(n % 8 == 7 ? 300 : 80));
+  }
+}
+
+TEST_P(FlashTest, DevicesThatAwaitAcknowledgementsShareFiveCommitsASecond) {
+  for (int n = 0; n < 400; ++n) {
+    send("climate", fmt::format(R"({{"n":{}}})", n), fmt::format("sensor-{}", n));
+    pass(milliseconds(10));
+    ASSERT_LE(tickets - bench.inlet.durable_through, 23u) << "200 ms and the sync";
+  }
+  EXPECT_LE(commits(), 21u);
 }
 
 TEST_P(FlashTest, AnAlarmFieldGoesAtOnceOnlyWhenItChanges) {

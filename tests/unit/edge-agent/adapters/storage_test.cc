@@ -85,6 +85,17 @@ TEST_F(StorageTest, AnOverlayLiesWhereItWrites) {
   EXPECT_EQ(medium(), Medium::memory_overlay);
 }
 
+TEST_F(StorageTest, MemoryIsFoundAlsoUnderAnOverlayThatHidesIt) {
+  mount("0:21", "/", "none", "tmpfs");
+  EXPECT_EQ(medium(), Medium::memory);
+  mount("0:20", "/", "overlay", "overlay", "rw,upperdir=" + (root / "hidden").string());
+  const std::uintmax_t size_kib = fs::space(root).capacity / 1024;
+  std::ofstream(root / "proc/meminfo") << "MemTotal: " << 2 * size_kib << " kB\n";
+  EXPECT_EQ(medium(), Medium::memory_overlay);
+  std::ofstream(root / "proc/meminfo") << "MemTotal: " << size_kib << " kB\n";
+  EXPECT_EQ(medium(), Medium::disk) << "a container";
+}
+
 TEST_F(StorageTest, WhereAMountNamesNoDeviceTheDisksOfTheMachineDecide) {
   add_device("7:0", "loop0");
   add_disk("mmcblk0", 60'000'000);

@@ -93,6 +93,17 @@ TEST(LakeColumns, KeepEveryTimeAndHeader) {
   EXPECT_EQ(cells(INT64_MAX, {}), R"(| misfits={"kafka_timestamp":9223372036854775807})");
 }
 
+TEST(LakeColumns, SayWhichTimesAreUncertain) {
+  const auto is_marked = [](const std::vector<EventHeader>& headers) {
+    Sheet sheet({});
+    sheet.maker.add({0, 0, 9, {}, "{}", headers}, sheet.schema, sheet.rows);
+    return shown(sheet.schema.columns(), sheet.rows, 0)[0].find("time_uncertain=1") != std::string::npos;
+  };
+  EXPECT_FALSE(is_marked({}));
+  EXPECT_TRUE(is_marked({{"edgelog.uncertain", "clock"}}));
+  EXPECT_FALSE(is_marked({{"edgelog.uncertain", "clock"}, {"edgelog.clock", "ok"}, {"edgelog.time", "5"}}));
+}
+
 TEST(LakeColumns, AnOlderTableKeepsItsFieldsNames) {
   Columns columns = fixed_columns();
   columns.push_back({"device_time", Type::text, "device_time"});

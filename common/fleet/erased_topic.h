@@ -1,0 +1,10 @@
+#pragma once
+// The record in edgelog.sites that says when a topic was deleted for good. Gateways pass it on, so that no site sends
+// that topic's events again (docs/internals/decisions/doubt.md). The value is the time in decimal milliseconds.
+#include <string_view>
+
+namespace edgelog::fleet {
+
+inline constexpr std::string_view erased_topic_prefix = "erased/";  // The topic's name follows.
+
+}  // namespace edgelog::fleet

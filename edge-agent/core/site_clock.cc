@@ -1,0 +1,95 @@
+#include "edge-agent/core/site_clock.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::int64_t one_hour_ms = 3'600'000, message_delay_max_ms = 60'000;
+constexpr std::int64_t drift_one_in = 5000;  // 200 ppm, several times what a cheap crystal does
+constexpr Duration lone_source_wins_after = seconds(600), server_wins_after = seconds(86'400);
+constexpr WallMillis latest_told_time{9'000'000'000'000};  // Nanoseconds cannot hold a later one.
+
+std::int64_t monotonic_ms(Moment moment) { return to_millis(moment.now - Instant{}); }
+std::int64_t wall_base_of(Moment moment) { return moment.wall.value() - monotonic_ms(moment); }
+bool bases_agree(std::int64_t a, std::int64_t b) { return std::abs(a - b) <= SiteClock::tolerance_ms; }
+
+}  // namespace
+
+void SiteClock::open(Moment moment, const ClockRow& stored, std::int64_t boot, WallMillis floor) {
+  const std::int64_t now_ms = monotonic_ms(moment);
+  row_ = stored;
+  if (stored.boot != boot)
+    row_ = {boot, false, false, std::max(moment.wall, floor).value() - now_ms, wall_base_of(moment), now_ms};
+  changed_ = true;
+}
+
+// The two clocks are read one after the other, so a base is exact only to a few milliseconds.
+WallMillis SiteClock::time(Moment moment) const {
+  constexpr std::int64_t jitter_ms = 50;
+  if (std::abs(wall_base_of(moment) - row_.base) <= jitter_ms) return moment.wall;
+  return WallMillis{row_.base + monotonic_ms(moment)};
+}
+
+void SiteClock::observe(Moment moment) {
+  const std::int64_t wall = wall_base_of(moment);
+  if (moment.synchronised) return set(moment, wall, true);
+  stepped_ = !bases_agree(wall, row_.wall_base) && !bases_agree(wall, row_.base);
+}
+
+void SiteClock::told(Moment moment, WallMillis gateway_time, Duration delay_max) {
+  observe(moment);
+  if (moment.synchronised || gateway_time < WallMillis{0} || gateway_time > latest_told_time) return;
+  const std::int64_t gateway = gateway_time.value() - monotonic_ms(moment), wall = wall_base_of(moment);
+  const std::int64_t delay_ms = std::min(to_millis(delay_max), message_delay_max_ms);
+  const auto fits = [&](std::int64_t base) {
+    return base >= gateway - tolerance_ms && base <= gateway + delay_ms + tolerance_ms;
+  };
+  const bool holds = row_.known && fits(row_.base);
+  if (bases_agree(wall, gateway) || (fits(wall) && !holds)) {
+    leads_since_ = never;
+    return set(moment, wall, true);
+  }
+  if (holds) return set(moment, row_.base - lasting_lead_ms(moment.now, row_.base - gateway), row_.confirmed);
+  // A time that only a gateway has told is as late as that message was.
+  const std::int64_t explained_ms = drift_max_ms(moment) + (row_.confirmed ? 0 : message_delay_max_ms);
+  if (!row_.known || std::abs(gateway - row_.base) <= explained_ms) return set(moment, gateway, row_.confirmed);
+  dispute(moment, gateway);
+}
+
+std::int64_t SiteClock::drift_max_ms(Moment moment) const {
+  return 2 * tolerance_ms + (monotonic_ms(moment) - row_.checked_ms) / drift_one_in;
+}
+
+void SiteClock::set(Moment moment, std::int64_t base, bool confirmed) {
+  const std::int64_t now_ms = monotonic_ms(moment), wall = wall_base_of(moment), shift_ms = base - row_.base;
+  const bool moved = !bases_agree(base, row_.base);
+  if (moved && row_.known && now_ms - row_.checked_ms > one_hour_ms && std::abs(shift_ms) <= drift_max_ms(moment))
+    drift_ = {shift_ms, WallMillis{row_.base + row_.checked_ms}, WallMillis{row_.base + now_ms}};
+  if (moved) leads_since_ = never;
+  changed_ = changed_ || moved || !row_.known || confirmed != row_.confirmed || !bases_agree(wall, row_.wall_base) ||
+             now_ms / one_hour_ms != row_.checked_ms / one_hour_ms;
+  row_ = {row_.boot, true, confirmed, base, wall, now_ms};
+  stepped_ = false;
+  disputed_since_ = never;
+}
+
+// One message cannot tell a fast clock from a slow link. The quickest message of an hour can.
+std::int64_t SiteClock::lasting_lead_ms(Instant now, std::int64_t lead_ms) {
+  if (lead_ms <= tolerance_ms * 3 / 2) {
+    leads_since_ = never;
+    return 0;
+  }
+  least_lead_ms_ = leads_since_ == never ? lead_ms : std::min(least_lead_ms_, lead_ms);
+  leads_since_ = std::min(leads_since_, now);
+  return to_millis(now - leads_since_) >= one_hour_ms ? least_lead_ms_ : 0;
+}
+
+void SiteClock::dispute(Moment moment, std::int64_t gateway_base) {
+  disputed_since_ = std::min(disputed_since_, moment.now);
+  if (moment.now - disputed_since_ >= (row_.confirmed && !stepped_ ? server_wins_after : lone_source_wins_after))
+    set(moment, gateway_base, false);
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,229 @@
+"""Wrong clocks, long outages, small disks and kills, with the real programs. tests/sim/scenarios has the rules."""
+import contextlib
+import json
+import os
+import subprocess
+import time
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+import pytest
+from procs import DIRECT, Process, metrics, port_answers
+
+from tests.agent.link_site import PATIENCE, LinkCase
+from tests.agent.mqtt_wire import CONNACK, PUBCOMP, PUBREC, Client, Message, packet
+from tests.support import harness
+
+DAY = 86_400
+# The link $CLOCK points to the seconds by which the clock is ahead.
+# Paho gives deadlines to the kernel, so it keeps the true time.
+MACHINE = r'''
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t id, struct timespec *at) {
+  char seconds[24] = "";
+  Dl_info caller;
+  if (syscall(SYS_clock_gettime, id, at) != 0) return -1;
+  if (id != CLOCK_REALTIME || !dladdr(__builtin_return_address(0), &caller) || strstr(caller.dli_fname, "paho")) return 0;
+  if (readlink(getenv("CLOCK"), seconds, sizeof seconds - 1) > 0) at->tv_sec += atol(seconds);
+  return 0;
+}
+FILE *fopen64(const char *path, const char *mode) {
+  FILE *(*next)(const char *, const char *) = dlsym(RTLD_NEXT, "fopen64");
+  return next(strstr(path, "random/boot_id") ? getenv("BOOT") : path, mode);
+}
+'''
+
+
+class Outage(LinkCase):
+    def edgelog(self, *words):
+        return self.call('edgelog', *words, '--brokers', f'127.0.0.1:{self.kafka}').stdout
+
+    def events(self, topic, count):
+        def read():
+            lines = self.edgelog('consume', topic, '--from', 'start', '--json').splitlines()
+            return len(lines) >= count and [json.loads(line) for line in lines]
+        return harness.until(read, f'{topic} has {count} records', PATIENCE)
+
+    def send(self, stream, **fields):
+        request = urllib.request.Request(f'http://127.0.0.1:{self.input}/events/{stream}/one', json.dumps(fields).encode())
+        try:
+            return DIRECT.open(request, timeout=PATIENCE).close() is None
+        except urllib.error.HTTPError as refusal:
+            self.assertEqual(refusal.code, 503)
+            return False
+
+
+class Clocks(Outage):
+    def setUp(self):
+        self.programs = {}
+        super().setUp()
+        self.start_mosquitto()
+        self.start_gateway()
+
+    def start(self, name, *command):
+        library = self.folder / 'machine.so'
+        if not library.exists():
+            subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-', '-ldl'],
+                           input=MACHINE, text=True, check=True)
+            self.set_clock('server', 0)
+        machine = {'LD_PRELOAD': str(library), 'CLOCK': str(self.folder / ('site' if name == 'agent' else 'server')),
+                   'BOOT': str(self.folder / 'boot'), 'ASAN_OPTIONS': harness.ASAN_WITH_PRELOAD}
+        process = self.programs[name] = Process(name, command, self.folder / f'{name}.log',
+                                                {} if name == 'mosquitto' else machine)
+        self.addCleanup(process.stop)
+        return process.start()
+
+    def set_clock(self, machine, ahead_s):
+        (self.folder / 'next').symlink_to(str(ahead_s))
+        (self.folder / 'next').replace(self.folder / machine)
+
+    def cut_power(self):
+        files = [link.resolve() for link in Path(f'/proc/{self.agent.pid}/fd').iterdir()]
+        self.agent.kill()
+        self.agent = None
+        for file in files:
+            if file.match('/dev/shm/edgelog-agent-*'):
+                file.unlink()
+
+    def boot(self, ahead_s=0, online=True):
+        (self.folder / 'boot').write_text(os.urandom(8).hex())
+        self.set_clock('site', ahead_s)
+        self.start_agent('--uplink-port', self.mqtt if online else harness.free_port())
+
+    def hours_off(self, event):
+        return round((int(event['headers'].get('edgelog.taken', event['time_ms'])) / 1000 - time.time()) / 3600)
+
+    def test_times_after_power_cuts_are_true_or_marked(self):
+        self.boot(-3 * 3600, online=False)
+        self.send('doors', n=0)
+        self.cut_power()
+        self.boot(-5 * 3600, online=False)
+        self.send('doors', n=1)
+        self.agent.kill()
+        self.start_agent('--uplink-port', self.mqtt)
+        self.assertEqual([(self.hours_off(event), 'edgelog.uncertain' in event['headers']) for event in self.events('doors', 2)],
+                         [(-3, True), (0, False)])
+
+    def deliver_one(self):
+        self.boot()
+        self.send('doors', n=0)
+        self.await_acknowledged(1)
+
+    @pytest.mark.full
+    def test_a_servers_jump_dates_no_event_and_is_named(self):
+        self.deliver_one()
+        self.set_clock('server', 365 * DAY)
+        self.wait(lambda: 'differs from the confirmed time of 1 site' in self.edgelog('status'), 'status names the server')
+        self.assertNotIn('NTP at the site', self.edgelog('status'))
+        self.send('doors', n=1)
+        self.assertEqual([self.hours_off(event) for event in self.events('doors', 2)], [0, 0])
+
+    def return_after(self, days):
+        """The site has lost its last acknowledgement, and retention has removed that event."""
+        self.deliver_one()
+        self.cut_power()
+        self.edgelog('topic', 'set', 'doors', 'retention.ms=1000', '--yes')
+        harness.until(lambda: not self.edgelog('consume', 'doors', '--from', 'start'), 'retention removes the event', pause=2)
+        self.edgelog('topic', 'set', 'doors', '--retention', '7d', '--yes')
+        for name in 'gateway', 'broker':
+            self.programs[name].stop()
+        self.set_clock('server', days * DAY)
+        (self.folder / 'log/clock').unlink(missing_ok=True)  # With it, the broker would not count those days.
+        for name in 'broker', 'gateway':
+            self.programs[name].start()
+        self.boot(days * DAY)
+        self.send('doors', n=1)
+        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'n': 1}])
+
+    @pytest.mark.full
+    def test_after_seven_weeks_the_log_still_knows_what_it_had(self):
+        self.return_after(49)
+        self.await_acknowledged(2)
+        self.assertNotIn('unresolved', self.edgelog('consume', 'edgelog.gaps', '--from', 'start'))
+
+    @pytest.mark.full
+    def test_later_the_event_is_a_dead_letter(self):
+        self.return_after(100)
+        letter, = self.events('edgelog.dead-letters', 1)
+        self.assertEqual([letter['value'][name] for name in ('reason', 'stream', 'payload')], ['unresolved', 'doors', '{"n":0}'])
+        self.assertEqual(self.hours_off(letter), 0)
+
+    @pytest.mark.full
+    def test_an_erased_event_does_not_return_after_a_power_cut(self):
+        self.deliver_one()
+        self.events('edgelog.sites', 1)
+        self.send('doors', n=1)
+        self.await_acknowledged(2)
+        self.cut_power()
+        self.assertIn('Deleted', self.edgelog('topic', 'delete', 'doors', '--yes'))
+        self.boot()
+        self.send('doors', n=2)
+        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'n': 2}])
+        self.wait(lambda: 'erased' in self.edgelog('consume', 'edgelog.gaps', '--from', 'start'), 'a gap says so')
+
+
+class SmallDisk(Outage):
+    @pytest.mark.full
+    def test_an_alarm_has_room_and_the_space_returns(self):
+        data = self.folder / 'a1'
+        data.mkdir()
+        if subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'none', data], check=False).returncode:
+            harness.skip('no right to mount a tmpfs')
+        self.addCleanup(subprocess.run, ['umount', '-l', data])
+        self.start_agent('--uplink-port', self.mqtt)
+        stored = 0
+        for size in 200_000, 8000:
+            while self.send('cams', noise=os.urandom(size).hex()):
+                stored += 1
+        self.assertTrue(self.send('cams', smoke=True, noise=os.urandom(8000).hex()))
+        self.assertGreater((data / 'agent.db').stat().st_size, 16 << 20)
+        self.start_mosquitto()
+        self.start_gateway()
+        self.wait(lambda: metrics(self.admin)['edgelog_agent_events_acknowledged_total'] > stored, 'all events arrive')
+        self.wait(lambda: sum(file.stat().st_size for file in data.glob('agent.db*')) < 6 << 20, 'the space returns')
+        self.wait(lambda: 'Events wait in memory' in self.edgelog('status'), 'the server says where the data lies')
+
+
+class QosTwo(Outage):
+    def connect(self):
+        self.wait(lambda: port_answers(self.proxy), 'the proxy listens')
+        device = self.enterContext(contextlib.closing(Client(self.proxy)))
+        self.assertEqual(device.ask(device.hello('meter', 'meter', clean=False))[0], CONNACK)
+        return device
+
+    def publish(self, device):
+        """Always the same packet id and content, and never DUP."""
+        self.assertEqual(device.ask(device.publish(Message('events/cams/meter', '{"pulse":1}', 2))), (PUBREC, b'\0\1'))
+
+    def check(self, server):
+        self.proxy = harness.free_port()
+        self.start_mosquitto()
+        self.start_gateway()
+        self.start_agent('--uplink-port', self.mqtt, settings='flash = true\n[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
+                         f'listen = "127.0.0.1:{self.proxy}"\n{server}\n')
+        for _ in range(2):
+            self.publish(self.connect())
+            self.publish(self.connect())
+            self.agent.kill()
+            self.agent.start()
+            self.publish(device := self.connect())
+            self.assertEqual(device.ask(packet(0x62, b'\0\1')), (PUBCOMP, b'\0\1'))
+            self.agent.kill()
+            self.agent.start()
+        self.connect().complete(Message('events/cams/meter', '{"pulse":0}', 2))
+        self.assertEqual([event['value']['pulse'] for event in self.events('cams', 3)], [1, 1, 0])
+
+    def test_is_stored_once_until_its_release_in_front_of_a_server(self):
+        self.check(f'server = "127.0.0.1:{self.mqtt}"')
+
+    def test_is_stored_once_until_its_release_without_a_server(self):
+        subprocess.run(['mosquitto_passwd', '-b', '-c', self.folder / 'users', 'meter', 'secret'], check=True)
+        self.check(f'server = "none"\nusers_file = "{self.folder}/users"')
