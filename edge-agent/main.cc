@@ -134,7 +134,7 @@ class AgentProcess {
     const Medium medium = medium_of(config_.data);
     core.flash = config_.flash == "auto" ? medium == Medium::flash : config_.flash == "true";
     if (core.flash)
-      LOG(info, "{} is on flash: committing about once a second, and doors and alarms at once", config_.data);
+      LOG(info, "{} is on flash: committing 1 to 5 times a second, and doors and alarms at once", config_.data);
     acknowledgements_ = std::make_unique<AcknowledgementFile>(config_.data);
     opened->persisted.acknowledgements = acknowledgements_->read();
     const DriverPorts ports{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); },
