@@ -105,6 +105,8 @@ def test_raw_fields_stay_unfolded_while_the_page_refreshes(page):
     page.shows(r'school\s+Gym\s[^]*Coach was let in')
     page.tap('Raw fields of the latest events')
     school.unifi('doorbell.incoming')
+    until(lambda: school.logbook(text='bell')['rows'], 'the bell is in the log')
+    page.tap('Refresh')
     page.shows(r'rang the bell[^]*extra\.event_object_id')
 
 
