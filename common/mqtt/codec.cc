@@ -66,6 +66,16 @@ std::uint32_t only_subscription_id(const Properties& properties) {
   return ids.count == 1 ? ids.last : 0;
 }
 
+bool has_authentication_method(const Properties& properties) {
+  constexpr std::uint32_t authentication_method = 0x15;
+  for (Reader reader(properties.others, Version::v5); !reader.rest_.empty();) {
+    const std::uint32_t property = reader.varint();
+    if (property == authentication_method) return true;
+    if (!reader.skip_value(property)) break;
+  }
+  return false;
+}
+
 void finish_packet(Buffer& packet, std::size_t start, Type type, std::uint8_t flags, std::size_t more) {
   insert_varint(packet, start, packet.size() - start + more);
   packet.insert(packet.begin() + static_cast<std::ptrdiff_t>(start),

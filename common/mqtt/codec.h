@@ -39,6 +39,7 @@ class Reader {
   void blob(Bytes& value) { value = blob(); }
   void rest(Bytes& value) { value = take(rest_.size()); }
   void properties(Properties& value);  // none before MQTT 5
+  friend bool has_authentication_method(const Properties&);
   friend SubscriptionIds subscription_ids(const Properties&);
   friend std::vector<std::pair<std::string_view, std::string_view>> user_properties(const Properties&, std::size_t);
 

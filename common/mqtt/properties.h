@@ -49,6 +49,7 @@ struct SubscriptionIds {
 SubscriptionIds subscription_ids(const Properties& properties);
 void add_subscription_id(Properties& properties, std::uint32_t id);
 std::uint32_t only_subscription_id(const Properties& properties);  // 0: there are none, or several
+bool has_authentication_method(const Properties& properties);
 
 // Adds a user property to `properties.others`. Both texts have 65,535 bytes at most.
 void add_user_property(Properties& properties, std::string_view name, std::string_view value);

@@ -27,10 +27,11 @@ is_in_memory() {
     { source[NR] = $1; place[NR] = $2 == "/" ? "/" : $2 "/"; type[NR] = $3; options[NR] = $4 }
     END {
       at = mount_of(folder)
-      if (type[at] == "overlay" && match(options[at], /upperdir=[^,]*/))
+      overlay = type[at] == "overlay"
+      if (overlay && match(options[at], /upperdir=[^,]*/))
         at = mount_of(substr(options[at], RSTART + 9, RLENGTH - 9))
       # Raspberry Pi OS hides the tmpfs under its overlay. That has half of the memory, and hardly any disk is so small.
-      if (type[at] == "overlay") exit !(size + 0 > 0 && size / 51 <= memory / 100)
+      if (overlay && place[at] == "/" && size + 0 > 0 && size / 51 <= memory / 100) exit 0
       exit !(type[at] ~ /^(tmpfs|ramfs|devtmpfs|rootfs)$/ || source[at] ~ /^\/dev\/z?ram/)
     }' /proc/mounts
 }

@@ -114,6 +114,7 @@ bool ProxySession::device_publishes(const mqtt::Frame& frame, std::size_t missin
   mqtt::Publish packet;
   if (!decode(frame, hello_.version(), packet)) return fail("sent a malformed PUBLISH"), true;
   if (has_wildcard(packet.topic)) return fail("published to a wildcard"), true;
+  if (packet.topic.find('\0') != packet.topic.npos) return fail("published to a topic with a NUL"), true;
   if (frame.whole.size() + missing + 3 > mqtt::packet_bytes_limit) return fail("sent a packet that is too large"), true;
   if (window_.blocks(packet.id)) return false;
   Alias* const alias = alias_of(packet);

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t client_id_bytes_max = 1024;
 constexpr std::uint16_t stand_in_aliases_max = 16, stand_in_deliveries_max = 64;
 constexpr std::size_t delivery_overhead = 10;  // fixed header, topic length, packet id and empty properties
-constexpr std::uint8_t no_such_subscription = 0x11;
+constexpr std::uint8_t no_such_subscription = 0x11, bad_authentication_method = 0x8c;
 
 std::uint32_t session_expiry_of(const mqtt::Connect& hello) {
   if (hello.version() == mqtt::Version::v5) return hello.properties.session_expiry_s.value_or(0);
@@ -32,6 +32,8 @@ std::optional<StandIn::Objection> StandIn::objection_to(const mqtt::Connect& hel
     return Objection{mqtt::reason::bad_client_id, "has a client id of more than 1,024 bytes"};
   if (hello.client_id.empty() && hello.version() != mqtt::Version::v5 && !hello.clean_start)
     return Objection{mqtt::reason::bad_client_id, "asks for a lasting session without a client id"};
+  if (mqtt::has_authentication_method(hello.properties))
+    return Objection{bad_authentication_method, "asks for an authentication method; use a user name and a password"};
   if (hello.will && (hello.will->topic.empty() || hello.will->topic.find_first_of("+#") != std::string_view::npos))
     return Objection{mqtt::reason::bad_topic, "has a will whose topic is empty or has a wildcard"};
   return std::nullopt;

@@ -103,10 +103,10 @@ class Clocks(Outage):
 
     def test_times_after_power_cuts_are_true_or_marked(self):
         self.boot(-3 * 3600, online=False)
-        self.send('doors', n=0)
+        self.send('doors', turn=0)
         self.cut_power()
         self.boot(-5 * 3600, online=False)
-        self.send('doors', n=1)
+        self.send('doors', turn=1)
         self.agent.kill()
         self.start_agent('--uplink-port', self.mqtt)
         self.assertEqual([(self.hours_off(event), 'edgelog.uncertain' in event['headers']) for event in self.events('doors', 2)],
@@ -114,7 +114,7 @@ class Clocks(Outage):
 
     def deliver_one(self):
         self.boot()
-        self.send('doors', n=0)
+        self.send('doors', turn=0)
         self.await_acknowledged(1)
 
     @pytest.mark.full
@@ -123,7 +123,7 @@ class Clocks(Outage):
         self.set_clock('server', 365 * DAY)
         self.wait(lambda: 'differs from the confirmed time of 1 site' in self.edgelog('status'), 'status names the server')
         self.assertNotIn('NTP at the site', self.edgelog('status'))
-        self.send('doors', n=1)
+        self.send('doors', turn=1)
         self.assertEqual([self.hours_off(event) for event in self.events('doors', 2)], [0, 0])
 
     def return_after(self, days):
@@ -140,8 +140,8 @@ class Clocks(Outage):
         for name in 'broker', 'gateway':
             self.programs[name].start()
         self.boot(days * DAY)
-        self.send('doors', n=1)
-        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'n': 1}])
+        self.send('doors', turn=1)
+        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'turn': 1}])
 
     @pytest.mark.full
     def test_after_seven_weeks_the_log_still_knows_what_it_had(self):
@@ -153,20 +153,21 @@ class Clocks(Outage):
     def test_later_the_event_is_a_dead_letter(self):
         self.return_after(100)
         letter, = self.events('edgelog.dead-letters', 1)
-        self.assertEqual([letter['value'][name] for name in ('reason', 'stream', 'payload')], ['unresolved', 'doors', '{"n":0}'])
+        self.assertEqual([letter['value'][name] for name in ('reason', 'stream', 'payload')],
+                         ['unresolved', 'doors', '{"turn":0}'])
         self.assertEqual(self.hours_off(letter), 0)
 
     @pytest.mark.full
     def test_an_erased_event_does_not_return_after_a_power_cut(self):
         self.deliver_one()
         self.events('edgelog.sites', 1)
-        self.send('doors', n=1)
+        self.send('doors', turn=1)
         self.await_acknowledged(2)
         self.cut_power()
         self.assertIn('Deleted', self.edgelog('topic', 'delete', 'doors', '--yes'))
         self.boot()
-        self.send('doors', n=2)
-        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'n': 2}])
+        self.send('doors', turn=2)
+        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'turn': 2}])
         self.wait(lambda: 'erased' in self.edgelog('consume', 'edgelog.gaps', '--from', 'start'), 'a gap says so')
 
 
@@ -227,3 +228,5 @@ class QosTwo(Outage):
     def test_is_stored_once_until_its_release_without_a_server(self):
         subprocess.run(['mosquitto_passwd', '-b', '-c', self.folder / 'users', 'meter', 'secret'], check=True)
         self.check(f'server = "none"\nusers_file = "{self.folder}/users"')
+        device = self.connect()
+        self.assertEqual(device.ask(device.publish(Message('events/cams/a\0b', '{}', 2))), (0, b''), 'a NUL ends the connection')

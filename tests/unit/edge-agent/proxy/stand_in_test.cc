@@ -47,6 +47,14 @@ TEST_F(StandInTest, SomeConnectsAreRefusedBeforeTheLogin) {
   EXPECT_TRUE(StandIn::objection_to(hello));
 }
 
+TEST_F(StandInTest, AnAuthenticationMethodIsRefused) {
+  hello.level = 5;
+  mqtt::add_user_property(hello.properties, "name", "\x15");
+  EXPECT_FALSE(StandIn::objection_to(hello));
+  append(hello.properties.others, as_bytes(std::string_view("\x15\0\1x", 4)));
+  EXPECT_EQ(StandIn::objection_to(hello).value().reason, 0x8c);
+}
+
 TEST_F(StandInTest, AnswersEachQosAndAPubrelThatItDoesNotKnow) {
   connect(4);
   EXPECT_EQ(ask("3003 000174  3205 000174 0001  3405 000174 0002  6202 0002  6202 0009  c000"),
