@@ -361,10 +361,10 @@ class Caretaker(unittest.TestCase):
         estate.await_entry(user='of-north', action='acknowledge', site='north', detail='took Smoke')
 
     def test_an_alarm_names_its_device_without_the_right_to_its_topic(self):
-        found = until(lambda: estate.api('alerts', 'of-south', values=1, text='vault-smoke')['alerts'], 'the search finds it')
-        self.assertEqual([(one['device_key'], 'event' in one) for one in found], [('south/vault-smoke', False)])
-        self.assertEqual(estate.api('alerts', 'of-north', values=1, text='vault-smoke')['alerts'], [])
-        self.assertEqual(estate.api('alerts', 'of-south', text='vault-smoke')['alerts'], [])
+        found = until(lambda: estate.api('alerts', 'of-south', values=1, text='vault-door')['alerts'], 'the search finds it')
+        self.assertEqual([(one['device_key'], 'event' in one) for one in found], [('south/vault-door', False)])
+        self.assertEqual(estate.api('alerts', 'of-north', values=1, text='vault-door')['alerts'], [])
+        self.assertEqual(estate.api('alerts', 'of-south', text='vault-door')['alerts'], [])
 
     def test_the_trail_says_which_rule_was_set_for_which_sites(self):
         rule = 'device', 'set', '*/vault*', '--field', 'gas'

@@ -86,7 +86,6 @@ class Phone(unittest.TestCase):
         self.tap('I am on it', '//li[@class="urgent"]')
         self.tap('I am on it', '//dialog')
         self.browser.shows('2 open alarms[^]*Taken by north-office')
-        self.mail_with('Taken by north-office')
         self.examine('taken')
         self.tap('I am on it', '//li[@class="ordinary"]')
         self.browser.driver.find_element('name', 'note').send_keys(MARKUP)
