@@ -116,6 +116,7 @@ std::vector<Command> query_commands() {
       {"scratch", "SIZE", "the limit for temporary files, in $TMPDIR or /var/tmp; default: 8GiB"}},
      {R"("SELECT key, max(temperature_c) AS top FROM climate GROUP BY key ORDER BY top DESC LIMIT 10" --from 1d)",
       R"("SELECT site, date(event_time) AS day, count(*) AS n FROM doors GROUP BY 1, 2" --zone Europe/Amsterdam --csv)",
+      R"("SELECT site, sum(consumption(energy_wh)) / 1000 AS kwh FROM energy GROUP BY site" --from 7d)",
       R"("SELECT key, temperature_c FROM climate WHERE temperature_c > 26" --from 1h --save too-warm.toml)"}},
   };
 }

@@ -114,7 +114,7 @@ constexpr Rule warning_rules[] = {
     {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
      "Start or add consumers. `edgelog group delete` removes an unused group."},
     {"dead_letters", "Dead letters in the last 24 h", "", "losses?show=dead_letters",
-     "Correct the device, mapping or destination. The dead-letter topic holds the payloads."},
+     "Follow each reason: correct the device, mapping, destination or retention. The dead-letter topic has details."},
     {"connector", "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
     {"query", "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
     {"corrections", "Corrected results count twice in {}", "sink", "connectors",

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "streams/sql/tokens.h"
+#include "streams/query/tokens.h"
 
 namespace edgelog::streams {
 namespace {
@@ -45,7 +45,7 @@ Status Answer::open(const std::string& window, bool spans_period) {
     return Ok{};
   }
   Error error = select.error();
-  if (const std::size_t hint = error.what.find("; declare each field"); hint != std::string::npos)
+  if (const std::size_t hint = error.what.find(fmt::format("; {}", undeclared_field_hint)); hint != std::string::npos)
     error.what = error.what.substr(0, hint) + "; text needs 'single quotes'. " + period_.describe_fields() +
                  fmt::format("; each topic also has {}", event_column_names);
   return error;
@@ -88,7 +88,7 @@ Result<std::uint64_t> Answer::print() {
   for (const ResultField& column : select_->columns())
     if (column.milliseconds) times.insert(column.name);
   Printer printer(question_.format, columns(), std::move(times), query_.zone);
-  const bool is_plain = query_.windows && question_.window.empty() && !period_.has_results();
+  const bool is_plain = query_.windows && question_.window.empty() && !period_.has_results() && query_.silence == 0;
   Status status = is_plain ? run_period(evaluator, printer) : Ok{};
   if (!is_plain || (!status && status.error().code == Code::invalid))
     status = query_.windows ? run_windows(evaluator, printer) : run_records(evaluator, printer);
@@ -100,6 +100,11 @@ Result<std::uint64_t> Answer::print() {
 std::vector<std::string> Answer::notes() const {
   std::vector<std::string> all = select_->differences().sentences();
   if (!select_->doubt().empty()) all.push_back(select_->doubt());
+  if (steps_in_doubt_ > 0)
+    all.push_back(
+        fmt::format("consumption() may lack {} steps, such as a meter's first reading or its replacement; WHERE "
+                    "consumption_in_doubt(FIELD) finds them",
+                    steps_in_doubt_));
   if (const std::size_t count = select_->non_numbers().count(); count > 0)
     all.push_back(fmt::format("texts that are no numbers count as NULL; the SELECT met {} of them", count));
   return all;
@@ -147,11 +152,14 @@ Status Answer::run_period(Evaluator& evaluator, Printer& printer) {
 Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
   const Windows& windows = query_.windows;
   WindowStore store(query_, directory_);
+  if (question_.from) TRY(store.drop_before(windows.first_containing(*question_.from)));
   const auto take = [&](const Event& event) -> Status {
+    const bool is_inside = event.time >= question_.from.value_or(no_time);
+    if (!is_inside && query_.sources[event.source].counters.empty()) return Ok{};
     const auto stored = evaluator.decode(event, event.source);
     if (stored)
-      TRY(store.add(windows.pane_of(event.time), *stored, true));
-    else
+      TRY(store.add(windows.pane_of(event.time), *stored, is_inside));
+    else if (is_inside)
       skipped_.add(stored.error().what);
     return store.relieve();
   };
@@ -160,11 +168,13 @@ Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
   if (question_.window.empty()) {
     store.run_empty_from(period_.range().from);
     TRY(evaluator.run_window(store, period_.range().from));
+    steps_in_doubt_ = store.steps_in_doubt();
     return deliver(evaluator.outbox(), printer);
   }
   for (Millis window = store.next_with_rows(no_time); window != end_of_time;
        window = store.next_with_rows(windows.next(window))) {
     TRY(evaluator.run_window(store, window));
+    steps_in_doubt_ = store.steps_in_doubt();
     TRY(deliver(evaluator.outbox(), printer));
     TRY(store.drop_before(windows.next(window)));
   }

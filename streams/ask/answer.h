@@ -39,6 +39,7 @@ class Answer {
   Query query_;
   std::unique_ptr<Select> select_;
   bool needs_window_ = true;  // otherwise each record gives its own results
+  std::uint64_t steps_in_doubt_ = 0;
   Skipped skipped_;
 };
 

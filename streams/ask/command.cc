@@ -14,6 +14,7 @@
 #include "common/text/printable.h"
 #include "common/text/strings.h"
 #include "streams/ask/answer.h"
+#include "streams/ask/undelivered.h"
 #include "streams/sql/other_dialects.h"
 #include "streams/sql/syntax.h"
 
@@ -134,7 +135,8 @@ bool fills_limit(Question question, const Period& period, std::uint64_t limit, c
 Status read_period(const Question& question, const Query& outline, KafkaReader& reader, Period& period,
                    const std::string& directory) {
   // A saved file needs the types of all records.
-  const bool may_stop = outline.sources.size() == 1 && question.window.empty() && question.save.empty();
+  const bool may_stop =
+      outline.sources.size() == 1 && question.window.empty() && question.save.empty() && outline.silence == 0;
   const auto limit = may_stop ? plain_limit_of(question.sql, outline.sources[0].topic) : std::nullopt;
   ProgressLine progress;
   return period.read(
@@ -194,6 +196,8 @@ Status ask(Question question) {
   if (!outline) return outline.error();
 
   Period period(question, *outline, directory);
+  // This comes first, so that what a site has proved is among the events that are read.
+  const std::string undelivered = undelivered_sites(question, outline->topics(), **reader);
   TRY(read_period(question, *outline, **reader, period, directory));
   Answer answer(question, period, directory);
   TRY(answer.prepare());
@@ -202,6 +206,7 @@ Status ask(Question question) {
   const auto rows = answer.print();
   if (!rows) return rows.error();
   if (*rows == 0) tell_user(question, fmt::format("no rows; the period has {} events", period.records()));
+  if (!undelivered.empty()) tell_user(question, undelivered);
   TRY(report(question, *outline, period, answer));
   if (question.save.empty()) return Ok{};
   TRY(save_query(question.save, *file));

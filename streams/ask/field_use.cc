@@ -32,12 +32,9 @@ FieldUse field_use_of(std::string_view sql) {
   const auto tree = parse_select(sql, tokens);
   if (!tree) return use;
   for_each_expression(*tree, [&](const Expression& each) {
-    const bool computes =
-        takes_numbers(each) || calls(each, {"min", "max"}) || is_operation(each, {"<", "<=", ">", ">=", "between"});
     for (const Expression& operand : each.operands) {
       if (plain(operand).form != Expression::Form::column) continue;
       if (takes_texts(each)) use.as_text.insert(plain(operand).name);
-      if (computes) use.as_number.insert(plain(operand).name);
     }
   });
   return use;

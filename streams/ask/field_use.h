@@ -10,8 +10,7 @@ namespace edgelog::streams {
 
 // Names are in lower case.
 struct FieldUse {
-  std::set<std::string> as_text;    // such as v in v = 'unavailable' and in v LIKE 'un%'
-  std::set<std::string> as_number;  // such as v in max(v) and in v > 26
+  std::set<std::string> as_text;  // such as v in v = 'unavailable' and in v LIKE 'un%'
 };
 FieldUse field_use_of(std::string_view sql);
 

@@ -38,12 +38,15 @@ Status Period::read(KafkaReader& reader, const Progress& progress, const std::fu
   if (!places) return places.error();
   const auto first = offsets_from(reader, *places, no_time), ends = offsets_from(reader, *places, end_of_time);
   const Millis margin = question_.by_arrival ? 0 : trusted_ahead_max;
-  const auto from = offsets_from(reader, *places, question_.from.value_or(no_time) - margin);
-  for (const auto* positions : {&first, &ends, &from})
+  auto from = offsets_from(reader, *places, question_.from.value_or(no_time) - margin);
+  for (const auto* positions : {&first, &ends, &std::as_const(from)})
     if (!*positions) return positions->error();
   for (const auto& [place, offset] : *first)
     if (question_.from && offset > 0 && offset == from->at(place) && offset < ends->at(place))
       shortened_topic_ = place.topic;
+  if (outline_.silence > 0)
+    from = offsets_from(reader, *places, question_.from.value_or(no_time) - margin - outline_.silence);
+  if (!from) return from.error();
   auto scan = Scan::between(reader, *from, *ends);
   if (!scan) return scan.error();
   scan->set_timeout(milliseconds(question_.kafka.request_ms));
@@ -66,7 +69,7 @@ Status Period::take(const KafkaReader& reader, const Record& record) {
   };
   if (!is_inside(event.time)) {
     only_arrived_ += event.arrival_time != no_time && is_inside(event.arrival_time) ? 1U : 0U;
-    return Ok{};
+    return take_earlier_reading(event);
   }
   Status usable = Ok{};
   if (!event.value)
@@ -87,9 +90,25 @@ Status Period::take(const KafkaReader& reader, const Record& record) {
   has_results_ |= static_cast<bool>(event.revision);
   oldest_ = std::min(oldest_, event.time);
   newest_ = std::max(newest_, event.time);
+  uncertain_ += event.time_uncertain ? 1U : 0U;
+  return store(event);
+}
+
+// The period's first step of a counter begins before the period.
+Status Period::take_earlier_reading(const Event& event) {
+  const Millis from = question_.from.value_or(no_time);
+  if (event.time >= from || event.time < from - outline_.silence || !event.value) return Ok{};
+  if (event.revision.retracted)
+    reduced_ = "{}";
+  else if (!surveys_[event.source].take(*event.value, reduced_))
+    return Ok{};
+  return store(event);
+}
+
+Status Period::store(const Event& event) {
   std::string& tail = events_.back().tail;
   pack(tail, event.time);
-  if (outline_.names_times) pack(tail, std::array{event.event_time, event.arrival_time});
+  if (outline_.names_times) pack(tail, std::array{event.event_time, event.arrival_time, Millis{event.time_uncertain}});
   StoredRow{event.source, {event.partition, event.offset, event.key, reduced_}, event.revision}.pack_into(tail);
   return tail.size() < period_chunk_bytes ? Ok{} : make_room();
 }
@@ -133,6 +152,7 @@ Status Period::replay(const std::function<Status(const Event&)>& take) const {
     if (outline_.names_times) {
       event.event_time = unpack<Millis>(rest);
       event.arrival_time = unpack<Millis>(rest);
+      event.time_uncertain = unpack<Millis>(rest) != 0;
     }
     const StoredRow stored = StoredRow::unpack_from(rest);
     event.source = stored.source;
@@ -170,6 +190,10 @@ std::vector<std::string> Period::notes() const {
     if (!has_results_) add(surveys_[i].hiding_fields());  // a query's author has chosen the names of its results
     if (heard_[i]) add(surveys_[i].stray_words());
   }
+  if (uncertain_ > 0)
+    all.push_back(fmt::format(
+        "the time of {} events is a guess, because their site had no clock; WHERE time_uncertain finds them",
+        uncertain_));
   // A few such events are usual at the start of a period. If they are most, a clock is probably wrong.
   if (only_arrived_ > records_)
     all.push_back(

@@ -33,6 +33,7 @@ class Period {
   // Reads what is committed now; later records are not waited for. It stops as soon as `suffices` says so, which it
   // asks whenever the number of records has grown severalfold.
   Status read(KafkaReader& reader, const Progress& progress, const std::function<bool()>& suffices);
+  // With consumption(), it also gives records from before the period.
   Status replay(const std::function<Status(const Event&)>& take) const;
 
   std::vector<TopicFields> topics() const;
@@ -51,6 +52,8 @@ class Period {
 
  private:
   Status take(const KafkaReader& reader, const Record& record);
+  Status take_earlier_reading(const Event& event);
+  Status store(const Event& event);  // with `reduced_` as its value
   Status make_room();
   Status survey_silent_topics(KafkaReader& reader, const Positions& first, const Positions& ends);
 
@@ -64,6 +67,7 @@ class Period {
   Millis oldest_ = end_of_time, newest_ = no_time;
   const Millis now_;
   std::uint64_t records_ = 0, only_arrived_ = 0;  // the second arrived in the period, and happened outside it
+  std::uint64_t uncertain_ = 0;
   Skipped skipped_;
   bool has_results_ = false;
 };

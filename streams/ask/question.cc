@@ -93,6 +93,7 @@ std::string query_file_text(const Question& question, const std::vector<TopicFie
   add("to", question.result_topic);
   add("time", question.by_arrival ? "arrival" : "event");
   if (text::lower_case(question.sql).find("order") != std::string::npos) add("nulls", "last");
+  text += "strict = true\n";
   add("window", window);
   add("zone", question.zone);
   add("memory", question.memory);

@@ -9,8 +9,8 @@
 #include "common/text/readings.h"
 #include "common/text/strings.h"
 #include "streams/query/flat_json.h"
+#include "streams/query/tokens.h"
 #include "streams/sql/event_columns.h"
-#include "streams/sql/tokens.h"
 
 namespace edgelog::streams {
 namespace {
@@ -57,11 +57,10 @@ void Survey::Seen::note_text(std::string_view value) {
 }
 
 // Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5. Words among numbers may be
-// states or names, so they stay unless they are such as "unavailable", or the SELECT computes with their field.
+// states or names, so they stay unless they are such as "unavailable".
 Type Survey::type_of(const Seen& field) const {
   const bool has_stray_words = field.numbers && field.words > 0 && !field.codes && !field.wide && !field.booleans;
-  if (has_stray_words && !field.nested && !use_.as_text.contains(field.lower) &&
-      (field.only_placeholders || use_.as_number.contains(field.lower)))
+  if (has_stray_words && !field.nested && !use_.as_text.contains(field.lower) && field.only_placeholders)
     return Type::reading;
   if (field.nested || int{field.numbers} + int{field.texts} + int{field.booleans} > 1) return Type::json;
   if (field.wide) return field.fractions || field.beyond_integers ? Type::json : Type::integer;
@@ -138,12 +137,17 @@ std::vector<std::string> Survey::hiding_fields() const {
 
 std::vector<std::string> Survey::stray_words() const {
   std::vector<std::string> lines;
-  for (const Seen& seen : seen_)
-    if (seen.wanted && type_of(seen) == Type::reading && column_for(seen) == &seen)
+  for (const Seen& seen : seen_) {
+    if (!seen.wanted || column_for(seen) != &seen) continue;
+    if (type_of(seen) == Type::reading)
+      lines.push_back(fmt::format(
+          "words in {0} count as NULL; the period has {1} of them, which WHERE {0} = '{2}' or its like finds",
+          seen.name, seen.words, seen.first_word));
+    else if (seen.numbers && seen.words > 0 && seen.only_placeholders && use_.as_text.contains(seen.lower))
       lines.push_back(
-          fmt::format("words in {0} count as NULL; the period has {1} of them, which WHERE {0} = '{2}' or "
-                      "its like finds",
+          fmt::format("the SELECT reads {0} as text, so its {1} words such as '{2}' are not NULL, also for count({0})",
                       seen.name, seen.words, seen.first_word));
+  }
   return lines;
 }
 

@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 19> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 21> checkpoint_numbers{{
     {"back", &Checkpoint::back},           {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},           {"open", &Checkpoint::open},
     {"closed_at", &Checkpoint::closed_at}, {"newest", &Checkpoint::newest},
@@ -20,7 +20,8 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 19
     {"done", &Checkpoint::done},           {"due", &Checkpoint::due},
     {"tasks", &Checkpoint::tasks},         {"ends", &Checkpoint::ends},
     {"reads", &Checkpoint::reads},         {"edited", &Checkpoint::edited},
-    {"frozen", &Checkpoint::frozen},
+    {"frozen", &Checkpoint::frozen},       {"timed", &Checkpoint::timed},
+    {"late_from", &Checkpoint::late_from},
 }};
 
 // None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.

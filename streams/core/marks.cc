@@ -123,6 +123,7 @@ void rewind(std::vector<Checkpoint>& checkpoints, const std::vector<std::int64_t
     checkpoint.open = std::max(then.open, checkpoint.frozen);
     checkpoint.first = target.first;
     checkpoint.dirty = target.dirty;
+    checkpoint.late_from = -1;
     checkpoint.done = checkpoint.due = checkpoint.ends = no_time;
     // The stretch that holds the offset stays, so the timeline's bounds err towards newer records.
     auto& stretches = checkpoint.timeline.stretches;

@@ -25,6 +25,8 @@ struct Timeline {
   void add(std::int64_t offset, Millis timestamp, const Windows& windows);
   // The newest timestamp before a record, given that record's offset and timestamp.
   Bounds newest_before(std::int64_t offset, Millis timestamp) const;
+  // No record before the offset `end` is newer, however long the pause after them was.
+  Millis newest_until(std::int64_t end) const;
   bool operator==(const Timeline&) const = default;
 
   std::vector<Stretch> stretches;

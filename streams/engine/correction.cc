@@ -1,5 +1,8 @@
 #include "streams/engine/correction.h"
 
+#include <fmt/format.h>
+
+#include "common/text/iso8601.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -26,15 +29,93 @@ Status Correction::take(const Event& event, std::int64_t origin, Millis now, std
     if (source.first_of_topic != event.source) continue;
     const Range reached = windows_reached(query_, source, event.time);
     if (!pending_.overlaps(reached)) continue;
-    bool usable = has_time && (started || source.around);
+    bool usable = has_time && (started || source.reads_before_start());
     if (usable) {
       const auto row = evaluator_.decode(event, i);
       usable = static_cast<bool>(row);
       if (row && !row->unrelated) TRY(store_.add(query_.windows.pane_of(event.time), *row, started));
+      if (row && histories_) histories_->note_readings(*row);
     }
-    if (!usable && before_edit) unusable_.add(reached);
+    if (!usable && before_edit) unusable_.add({reached.from, reached.to - source.silence});
   }
   return store_.relieve();
+}
+
+void Correction::allow_for(Expiry expiry, bool by_site) {
+  histories_.emplace(query_, std::move(expiry));
+  if (by_site) late_.emplace();
+}
+
+void Correction::note(const Event& event, bool is_late, const std::optional<Delivery>& delivery) {
+  if (!late_) return;
+  if (delivery) histories_->note(site_of_record(event.key), event, *delivery);
+  if (!is_late || event.time < 0 || !text::is_calendar_time(event.time)) return;
+  for (const Source& source : query_.sources)
+    if (const Range reached = windows_reached(query_, source, event.time);
+        source.first_of_topic == event.source && pending_.overlaps(reached))
+      late_->add(evaluator_.site_changed_by(event), reached);
+}
+
+Ranges Correction::finish_reading() {
+  unbridged_ = histories_->finish();
+  Ranges lost, pending = pending_;
+  if (late_)
+    for (const Range range : late_->of_all.all())
+      lost.add(pending.take(
+          {range.from, std::min(range.to, query_.windows.first_from(histories_->expiry().complete_from))}));
+  return lost;
+}
+
+void Correction::report_doubt(const std::string& site, Range windows, bool is_written) {
+  Millis& reported = reported_until_.try_emplace(site, no_time).first->second;
+  if (windows.from < reported) return;
+  reported = windows.to;
+  const std::string reason = fmt::format(
+      "the results of {} from {} to {} are in doubt: retention may have deleted records that they need, so {}; for "
+      "longer outages, raise the topic's retention.ms",
+      site.empty() ? "the windows" : "site " + site, text::format_iso8601(WallMillis{windows.from}),
+      text::format_iso8601(WallMillis{windows.to}),
+      is_written ? "they rest on the remaining ones" : "earlier results stay, and lack late records");
+  evaluator_.outbox().dead_letters.push_back(
+      dead_letter_json(query_, {reason, query_.sources.front().topic, -1, -1, site}));
+}
+
+Status Correction::correct_sites(Millis window) {
+  const Range own{window, query_.windows.next(window)};
+  const bool is_complete = !histories_ || window >= histories_->expiry().complete_from;
+  const bool wants_all = !late_ || late_->of_all.overlaps(own);
+  if (is_complete && (!unbridged_.contains(window) || !store_.written().has(window))) {
+    if (wants_all || evaluator_.may_start_window(store_, window)) return evaluator_.correct_window(store_, window, {});
+    return evaluator_.correct_window(store_, window,
+                                     [&](std::string_view key) { return late_->concerns(key, window); });
+  }
+  if (is_complete && wants_all) report_doubt("", own, false);
+  if (!late_) return Ok{};
+
+  std::map<std::string_view, std::uint32_t> bases;  // of the sites to correct
+  for (const auto& [site, windows] : late_->windows)
+    if (windows.overlaps(own)) bases[site] = histories_->basis_of(site);
+  std::set<std::string_view> with_other_results;
+  TRY(store_.written().read(window, [&](std::string_view key, std::uint32_t basis) {
+    if (const auto site = bases.find(site_of_result(key)); site != bases.end() && site->second != basis)
+      with_other_results.insert(site->first);
+  }));
+  std::erase_if(bases, [&](const auto& site) {
+    const auto verdict = histories_->judge(site.first, window, with_other_results.contains(site.first),
+                                           evaluator_.locality() == Locality::site_plainly);
+    if (verdict.doubt_until != no_time)
+      report_doubt(std::string(site.first), {window, verdict.doubt_until}, verdict.writes);
+    return !verdict.writes;
+  });
+  if (bases.empty() || store_.next_to_run(window) != window) return Ok{};
+  std::vector<Output>& results = evaluator_.outbox().results;
+  const std::size_t first = results.size();
+  TRY(evaluator_.correct_window(store_, window,
+                                [&](std::string_view key) { return bases.contains(site_of_result(key)); }));
+  // Only a pass over the whole log knows a site's oldest records.
+  for (std::size_t i = first; i < results.size() && !is_complete; ++i)
+    results[i].basis = bases.at(site_of_result(results[i].key));
+  return Ok{};
 }
 
 Ranges Correction::give_up_unusable() {
@@ -45,11 +126,16 @@ Ranges Correction::give_up_unusable() {
 
 Result<bool> Correction::correct_next() {
   while (const auto window = pending_.first_from(no_time)) {
-    if (const Millis next = store_.next_to_run(*window); next != *window) {
+    Millis next = store_.next_to_run(*window);
+    // A window whose records have all expired does not run, but its results may be in doubt.
+    if (const Millis written = store_.written().next_from(*window);
+        late_ && written < histories_->expiry().complete_from)
+      next = std::min(next, written);
+    if (next != *window) {
       pending_.take({*window, next});
       continue;
     }
-    TRY(evaluator_.correct_window(store_, *window));
+    TRY(correct_sites(*window));
     pending_.take({*window, query_.windows.next(*window)});
     TRY(store_.drop_before(query_.windows.next(*window)));
     return true;

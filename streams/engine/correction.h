@@ -5,6 +5,7 @@
 
 #include "streams/core/ranges.h"
 #include "streams/engine/evaluator.h"
+#include "streams/engine/site_histories.h"
 
 namespace edgelog::streams {
 
@@ -12,6 +13,14 @@ class Correction {
  public:
   // `empty_from` is that of the engine's store.
   Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, const std::string& directory);
+
+  // Before the first record. `by_site`: only the sites of the records that note() calls late are corrected, and each is
+  // judged alone. Otherwise the caller gives up the windows before `complete_from`.
+  void allow_for(Expiry expiry, bool by_site);
+  // After allow_for(), for each record. `delivery` may be left out if no window is before `complete_from`.
+  void note(const Event& event, bool is_late, const std::optional<Delivery>& delivery);
+  // After the last record. Returns the windows that retention keeps from being corrected, beyond those of single sites.
+  Ranges finish_reading();
 
   // Both ignore what belongs to other windows. Code::full: try fewer windows.
   Status take_written(const Output& result);
@@ -28,10 +37,17 @@ class Correction {
   const Ranges& pending() const { return pending_; }
 
  private:
+  Status correct_sites(Millis window);
+  void report_doubt(const std::string& site, Range windows, bool is_written);
+
   Evaluator& evaluator_;
   const Query& query_;
   Ranges pending_, unusable_;
   WindowStore store_;
+  std::optional<SiteHistories> histories_;
+  std::optional<LateSites> late_;                 // Nothing: all sites are corrected.
+  std::set<Millis> unbridged_;                    // see SiteHistories::finish()
+  std::map<std::string, Millis> reported_until_;  // by site
 };
 
 }  // namespace edgelog::streams

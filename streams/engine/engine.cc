@@ -12,6 +12,8 @@ namespace {
 constexpr Millis timeline_future_max = 24 * 3'600'000;
 // One device whose clock says 1970 must not cause a result for each empty window since then.
 constexpr std::int64_t earlier_windows_max = 100'000;
+// Judging a site alone takes a pass over the whole log, which a device with a wrong year must not cause all the time.
+constexpr Millis outage_max = Millis{366} * 24 * 3'600'000;
 // A restart reads a margin again. Reading this share more keeps the list of offsets short.
 constexpr Millis needs_per_margin = 256;
 
@@ -51,6 +53,11 @@ Engine::Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints,
   if (query_.empty && open_ != no_time) store_.run_empty_from(first == end_of_time ? open_ : windows_.pane_of(first));
 }
 
+void Engine::read_in_passes(Backlog& backlog) {
+  backlog_ = &backlog;
+  backlog.begin_pass();
+}
+
 Status Engine::take_written(const Output& result) {
   if (result.time >= open_) store_.written().add(result);
   return store_.relieve();
@@ -85,7 +92,21 @@ Status Engine::take(std::size_t index, const Event& event, Millis now) {
     counts_.late += arrival.late;
     evaluator_.rejections().accepted();
   }
-  return make_room();
+  TRY(make_room());
+  return input.held_at != end_of_time || !fresh ? limit_backlog() : Ok{};
+}
+
+// Records in time order close their windows as they come, and pausing a partition is enough for those.
+Status Engine::limit_backlog() {
+  if (backlog_ == nullptr || !store_.half_full()) return Ok{};
+  while (kept_from_ < open_ && store_.half_full()) TRY(drop_oldest_closed());
+  if (store_.half_full()) backlog_->halve(store_.next_with_rows(open_));
+  return Ok{};
+}
+
+Millis Engine::lacks_rows_from() const {
+  if (backlog_ == nullptr) return end_of_time;
+  return backlog_->is_over() ? no_time : backlog_->left_out_from();
 }
 
 // Edits::follow_predecessor() marks a query that continues the results of another name.
@@ -113,14 +134,15 @@ Status Engine::take_row(Arrival& arrival, const StoredRow& row) {
   const Millis pane = windows_.pane_of(event.time);
   if (arrival.fresh && reached.from < open_) {
     arrival.late = true;
-    const auto first = mark_dirty(reached);
+    if (dirty_.empty()) begin_late_records(arrival);
+    const auto first = mark_dirty(reached, evaluator_.site_changed_by(event));
     if (!first) return first.error();
-    if (*first > pane)
+    if (*first > reached.from)
       arrival.fault =
           "too late: the log may have deleted records of its window, or the query read other topics then; raise the "
           "topic's retention.ms, or its min.compaction.lag.ms if it is compacted";
   }
-  return keep_row(arrival, row, pane, reached.to);
+  return keep_row(arrival, row, pane, reached);
 }
 
 // With previous(), no window is computed twice.
@@ -135,12 +157,13 @@ Status Engine::take_row_once(Arrival& arrival, const StoredRow& row) {
   }
   arrival.late = arrival.fresh && event.time < open_;
   const Millis pane = std::max(windows_.pane_of(event.time), open_);
-  return keep_row(arrival, row, pane, windows_.next(pane));
+  return keep_row(arrival, row, pane, {pane, windows_.next(pane)});
 }
 
-// Windows before `until` may need the row.
-Status Engine::keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Millis until) {
-  if (until <= kept_from_) return Ok{};
+Status Engine::keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Range reached) {
+  if (reached.to <= kept_from_) return Ok{};
+  // A restart looks for a counter's earlier readings by their time, and does without those that have expired.
+  const Millis until = query_.sources[row.source].silence > 0 ? windows_.next(pane) : reached.to;
   std::deque<Need>& needs = arrival.input.needs;
   if (until > open_ && (needs.empty() || until > needs.back().until)) {
     const Source& source = query_.sources[row.source];
@@ -148,6 +171,7 @@ Status Engine::keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Mil
       needs.push_back({arrival.event.offset, until});
     needs.back().until = until;
   }
+  if (backlog_ != nullptr && !backlog_->keeps(reached.from)) return Ok{};
   has_new_rows_ = true;
   return store_.add(pane, row, arrival.started);
 }
@@ -157,16 +181,31 @@ Status Engine::start_earlier(Millis window) {
   const Millis first = store_.empty_from();
   if (window >= first || first == end_of_time || windows_.count(window, first) > earlier_windows_max) return Ok{};
   store_.run_empty_from(window);
-  if (window < open_ && !evaluator_.uses_previous()) TRY(mark_dirty({window, first}));
+  if (window >= open_ || evaluator_.uses_previous()) return Ok{};
+  for (Input& input : inputs_) input.saved.late_from = -1;
+  TRY(mark_dirty({window, first}, ""));
   return Ok{};
 }
 
-// Returns the first of the windows that can still be computed.
-Result<Millis> Engine::mark_dirty(Range windows) {
+void Engine::begin_late_records(const Arrival& first) {
+  for (Input& input : inputs_) input.saved.late_from = std::max(input.position, input.saved.offset);
+  first.input.saved.late_from = first.event.offset;
+}
+
+void Engine::put_back(const Ranges& windows, const std::vector<std::int64_t>& late_from) {
+  dirty_.add(windows);
+  for (std::size_t i = 0; i < inputs_.size(); ++i)
+    inputs_[i].saved.late_from = std::min(inputs_[i].saved.late_from, late_from[i]);
+}
+
+// Returns the first of the windows that can still be computed. For a single site, only the correction can tell that.
+Result<Millis> Engine::mark_dirty(Range windows, std::string_view site) {
+  if (windows.to > kept_from_) late_sites_.add(site, {windows.from, std::min(windows.to, open_)});
   if (windows.from < kept_from_) {
     const auto complete_from = complete_from_();
     if (!complete_from) return complete_from.error();
-    windows.from = std::clamp(windows_.first_from(*complete_from), windows.from, kept_from_);
+    if (site.empty() || windows.from < *complete_from - outage_max)
+      windows.from = std::clamp(windows_.first_from(*complete_from), windows.from, kept_from_);
   }
   dirty_.add({windows.from, std::min(windows.to, open_)});
   return windows.from;
@@ -201,11 +240,6 @@ bool Engine::restoring() const {
                      [](const Input& input) { return input.position < input.saved.offset; });
 }
 
-// A backlog that does not fit would stop the query for good, whereas a window that closes early only gets late records.
-Millis Engine::time(std::size_t input) const {
-  return store_.half_full() ? inputs_[input].time : inputs_[input].complete_until();
-}
-
 Millis Engine::event_time() const {
   Millis slowest = end_of_time;
   for (std::size_t i = 0; i < inputs_.size(); ++i) slowest = std::min({slowest, time(i), inputs_[i].held_at});
@@ -232,8 +266,9 @@ std::vector<bool> Engine::wanted_inputs() const {
 Millis Engine::done() const { return std::max(done_, windows_ ? open_ : event_time()); }
 
 Result<bool> Engine::close_next() {
-  if (!windows_ || restoring() || event_time() == no_time) return false;  // S2
-  const Millis first_unfinished = windows_.first_containing(event_time() - query_.wait - query_.after);
+  if (!windows_ || restoring() || event_time() == no_time || lacks_rows_from() == no_time) return false;  // S2
+  const Millis first_running = windows_.first_containing(event_time() - query_.wait - query_.after);
+  const Millis first_unfinished = std::min(first_running, lacks_rows_from());  // S10
   TRY(skip_deleted_windows(first_unfinished));
   if (query_.empty && open_ == no_time)
     store_.run_empty_from(std::min(store_.next_with_rows(no_time), windows_.first_containing(event_time())));
@@ -241,10 +276,10 @@ Result<bool> Engine::close_next() {
   if (next >= first_unfinished) {
     if (open_ != no_time || query_.empty) TRY(open_from(first_unfinished));
     done_ = std::max(done_, first_unfinished);
+    if (backlog_ != nullptr) backlog_->reach(first_running);
     return false;
   }
-  const Millis needed = windows_.end_of(next) + query_.after;
-  for (const Input& input : inputs_) has_closed_early_ |= input.complete_until() < needed;
+
   TRY(evaluator_.run_window(store_, next));
   TRY(open_from(windows_.next(next)));
   TRY(make_room());
@@ -262,20 +297,25 @@ Status Engine::skip_deleted_windows(Millis first_unfinished) {
 }
 
 Result<bool> Engine::correct_next() {
+  if (lacks_rows_from() == no_time) return false;
   while (const auto window = dirty_.first_from(kept_from_)) {
     ASSERT(*window < open_ && !restoring());  // S3
     const Millis next = store_.next_to_run(*window);
     dirty_.take({*window, next == *window ? windows_.next(next) : next});
     if (next != *window) continue;
-    TRY(evaluator_.correct_window(store_, *window));
+    KeyFilter only;
+    if (evaluator_.locality() != Locality::fleet && !evaluator_.may_start_window(store_, *window))
+      only = [&](std::string_view key) { return late_sites_.concerns(key, *window); };
+    TRY(evaluator_.correct_window(store_, *window, only));
     TRY(make_room());
     return true;
   }
+  late_sites_ = {};
   return false;
 }
 
 Result<bool> Engine::preview_next() {
-  if (restoring() || event_time() == no_time) return false;  // S2
+  if (restoring() || lacks_rows_from() != end_of_time || event_time() == no_time) return false;  // S2
   if (next_preview_ == end_of_time) {
     const Millis newest = windows_.pane_of(event_time());
     const bool grows_with_time = query_.sql.find("until_ms") != std::string::npos;

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "streams/core/checkpoint.h"
+#include "streams/engine/backlog.h"
 #include "streams/engine/evaluator.h"
+#include "streams/engine/late_sites.h"
 
 namespace edgelog::streams {
 
@@ -22,6 +24,9 @@ class Engine {
   // One checkpoint for each input partition. The caller reads each partition from its `from`.
   Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints, const std::string& directory,
          CompleteFrom complete_from);
+
+  // Before the first record. Once the pass is over, the caller commits and makes a new engine.
+  void read_in_passes(Backlog& backlog);
 
   Status take(std::size_t input, const Event& event, Millis now);
   // Nothing is left to take before `offset`.
@@ -43,18 +48,19 @@ class Engine {
   // Dirty windows before this one need a Correction, which removes them from dirty() while it works.
   Millis kept_from() const { return kept_from_; }
   Ranges& dirty() { return dirty_; }
+  // Takes back the windows of a Correction, with each input's Checkpoint::late_from at its beginning.
+  void put_back(const Ranges& windows, const std::vector<std::int64_t>& late_from);
 
   // To be committed together with everything that has been in the outbox.
   Checkpoint checkpoint(std::size_t input) const;
   bool restoring() const;
   std::int64_t position(std::size_t input) const { return inputs_[input].position; }
-  // How far the partition has been read. If queries write it, its records tell that only while the store is half full.
-  Millis time(std::size_t input) const;
+  // How far the partition has been read. If queries write it, its records do not tell that.
+  Millis time(std::size_t input) const { return inputs_[input].complete_until(); }
   Millis event_time() const;  // that all inputs have reached
   // False for each partition that should pause, because its rows would only wait for those of the others.
   std::vector<bool> wanted_inputs() const;
-  // Whether a window has closed, for lack of room, before another query's results were known to be read.
-  bool has_closed_early() const { return has_closed_early_; }
+
   Millis open() const { return open_; }
   // All results before this time have been in the outbox, except corrections.
   Millis done() const;
@@ -90,9 +96,12 @@ class Engine {
   void note_before_start(const Checkpoint& saved, const Event& event);
   Status take_row(Arrival& arrival, const StoredRow& row);
   Status take_row_once(Arrival& arrival, const StoredRow& row);
-  Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Millis until);
+  Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Range reached);
   Status start_earlier(Millis window);
-  Result<Millis> mark_dirty(Range windows);
+  Result<Millis> mark_dirty(Range windows, std::string_view site);
+  void begin_late_records(const Arrival& first);
+  Status limit_backlog();
+  Millis lacks_rows_from() const;
   Status skip_deleted_windows(Millis first_unfinished);
   Status open_from(Millis window);
   Status keep_from(Millis window);
@@ -112,7 +121,9 @@ class Engine {
   Millis done_ = no_time;
   Millis next_preview_ = end_of_time, previewed_until_ = no_time;
   bool has_new_rows_ = false;  // since the last round of previews began
-  bool past_deleted_ = false, has_closed_early_ = false;
+  bool past_deleted_ = false;
+  Backlog* backlog_ = nullptr;
+  LateSites late_sites_;  // of the dirty windows whose rows are still here
   Ranges dirty_;
   Counts counts_;
   std::uint64_t before_start_ = 0;  // late records for the windows of an earlier name

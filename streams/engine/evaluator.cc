@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include "streams/engine/late_sites.h"
 
 namespace edgelog::streams {
 namespace {
@@ -40,6 +41,10 @@ Result<std::unique_ptr<Select>> open_select(const Query& query, const std::strin
     return query.sql_error(Code::invalid,
                            "previous() computes each window only once, so it cannot have `around`, `session` or "
                            "`early`; a view with `last` and lag() gives the value before a window");
+  if ((*select)->uses_previous() && query.silence > 0)
+    return query.sql_error(Code::invalid,
+                           "previous() computes each window only once, so a late reading would make consumption() "
+                           "count twice; use a long window with `early`");
   if (query.early > 0 && has_column(**select, "final"))
     return query.sql_error(Code::invalid, "with `early`, each result gets a member named final; rename that column");
   return select;
@@ -61,7 +66,7 @@ Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
   const bool tombstone = !event.value;
   if (tombstone && (source.last == 0 || source.by))
     return Error{Code::invalid, "not a JSON object: the record has no value"};
-  const Revision revision = query_.windows && !source.sees_corrections ? event.revision : Revision{};
+  const Revision revision = (query_.windows && !source.sees_corrections) || relays(event) ? event.revision : Revision{};
   if (revision && source.by)
     return Error{Code::invalid,
                  "`by` cannot follow another query's corrections; let that query write the field as its key"};
@@ -70,11 +75,11 @@ Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
   if (!revision.retracted && !tombstone) {
     const Status decoded = decoder_.decode(*event.value, source.declared, cells_);
     if (!decoded && event.revision.retracted && !query_.windows)
-      return Error{Code::invalid,
-                   "another query has retracted a result; give this query a window, so that it can follow"};
+      return Error{Code::invalid, "another query has retracted a result, which has no fields; declare them with ?"};
     TRY(decoded);
     for (const EventColumn column : select_.event_columns(index))
-      add_event_cell(cells_, column, {event.key, event.event_time, event.arrival_time}, query_.zone);
+      add_event_cell(cells_, column, {event.key, event.event_time, event.arrival_time, event.time_uncertain},
+                     query_.zone);
   }
   const bool unrelated = source.last > 0 && !revision && !tombstone && has_no_field(decoder_, source);
   return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision, tombstone, unrelated};
@@ -97,7 +102,16 @@ Status Evaluator::remember_from(std::size_t first_result) {
   return Ok{};
 }
 
+Status Evaluator::run_relayed(const Event& event, const Row& row) {
+  TRY(run_batch());
+  const std::size_t first = outbox_.results.size();
+  if (!event.revision.retracted) TRY(run_alone(event, row));
+  relay_.pass_on(event, outbox_.results, first);
+  return Ok{};
+}
+
 Status Evaluator::run_record(const Event& event, const Row& row) {
+  if (relays(event)) return run_relayed(event, row);
   if (batches_ && !event.corrects && select_.takes_batches() && batch_.add(event, row)) {
     if (batch_.rows().size() == 1) rejections_before_batch_ = rejections_;
     rejections_.accepted();
@@ -133,9 +147,19 @@ Status Evaluator::run_alone(const Event& event, const Row& row) {
 
 Status Evaluator::run_window(WindowStore& store, Millis window) { return write_window(store, window, end_of_time); }
 
-Status Evaluator::correct_window(WindowStore& store, Millis window) {
+// A retraction may take a window's last record away, and with it what views and tables gave other sites.
+std::string_view Evaluator::site_changed_by(const Event& event) const {
+  if (locality() == Locality::fleet || (event.revision.retracted && locality() != Locality::site_plainly)) return {};
+  return site_of_record(event.key);
+}
+
+bool Evaluator::may_start_window(WindowStore& store, Millis window) const {
+  return locality() != Locality::site_plainly && !store.written().has(window);
+}
+
+Status Evaluator::correct_window(WindowStore& store, Millis window, const KeyFilter& only) {
   const std::size_t first = outbox_.results.size();
-  TRY(run_window(store, window));
+  TRY(write_window(store, window, end_of_time, only));
   mark_as_corrections(outbox_.results, first);
   return Ok{};
 }
@@ -158,7 +182,7 @@ void Evaluator::add_window_members(std::vector<Output>& results, Millis window, 
   for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
 }
 
-Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until) {
+Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until, const KeyFilter& only) {
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
   const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take); };
@@ -175,7 +199,7 @@ Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_u
     return true;
   });
   add_window_members(results, window, known_until == end_of_time);
-  auto changes = store.written().revise(window, std::move(results));
+  auto changes = store.written().revise(window, std::move(results), only);
   if (!changes) return changes.error();
   const std::size_t first = outbox_.results.size();
   std::move(changes->begin(), changes->end(), std::back_inserter(outbox_.results));

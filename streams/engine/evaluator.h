@@ -8,6 +8,7 @@
 #include "streams/core/rejections.h"
 #include "streams/engine/bad_rows.h"
 #include "streams/engine/record_batch.h"
+#include "streams/engine/relay.h"
 #include "streams/engine/window_store.h"
 #include "streams/query/decoder.h"
 #include "streams/sql/select.h"
@@ -34,7 +35,8 @@ class Evaluator {
   template <class Take>
   Status decode_for_all(const Event& event, bool started, std::string& fault, Take take) {
     for (std::size_t i = event.source; i < query_.sources.size(); ++i) {
-      if (query_.sources[i].first_of_topic != event.source || !(started || query_.sources[i].around)) continue;
+      if (query_.sources[i].first_of_topic != event.source || !(started || query_.sources[i].reads_before_start()))
+        continue;
       const auto row = decode(event, i);
       if (row && !row->unrelated) TRY(take(*row));
       if (!row && fault.empty()) fault = row.error().what;
@@ -50,18 +52,29 @@ class Evaluator {
   Status run_batch();
   Status run_window(WindowStore& store, Millis window);
   // For a window that had closed before.
-  Status correct_window(WindowStore& store, Millis window);
+  Status correct_window(WindowStore& store, Millis window, const KeyFilter& only);
   // For a window that is still open at `known_until`. Its dead letters wait until it closes.
   Status run_early(WindowStore& store, Millis window, Millis known_until);
 
   const Query& query() const { return query_; }
   bool uses_previous() const { return select_.uses_previous(); }
+  Locality locality() const { return select_.locality(); }
+  // The site whose results alone a late record can change; empty if it can change any.
+  std::string_view site_changed_by(const Event& event) const;
+  // Whether a record of one site, by being a window's first, can give other sites their results.
+  bool may_start_window(WindowStore& store, Millis window) const;
+  Relay& relay() { return relay_; }
   Outbox& outbox() { return outbox_; }
   Rejections& rejections() { return rejections_; }
 
  private:
+  bool relays(const Event& event) const {
+    return event.revision && !query_.windows && !uses_previous() && !query_.sources[event.source].sees_corrections;
+  }
+  Status run_relayed(const Event& event, const Row& row);
   Status run_alone(const Event& event, const Row& row);
-  Status write_window(WindowStore& store, Millis window, Millis known_until);  // end_of_time: it is closed
+  Status write_window(WindowStore& store, Millis window, Millis known_until,
+                      const KeyFilter& only = {});  // end_of_time: it is closed
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
   Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);
@@ -69,6 +82,7 @@ class Evaluator {
   const Query& query_;
   Select& select_;
   Decoder decoder_;
+  Relay relay_{query_};
   std::string cells_;
   bool batches_ = false;
   RecordBatch batch_;

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cmath>
 
+#include "common/base/hash.h"
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
+#include "common/text/uncertain_time.h"
+#include "streams/engine/relay.h"
 #include "streams/query/decoder.h"
 #include "streams/query/output.h"
 
@@ -31,7 +34,8 @@ Millis time_in_number(std::string_view text, std::int64_t per_second) {
 
 }  // namespace
 
-void Event::use_time_headers(TimeSource wanted, const text::TimeHeaders& headers) {
+void Event::use_time_headers(TimeSource wanted, const text::TimeHeaders& headers, bool marked_uncertain) {
+  time_uncertain = text::is_time_uncertain(marked_uncertain, headers);
   const text::EventTimes times = text::event_times(timestamp, headers);
   event_time = times.event_time.value_or(no_time);
   arrival_time = times.arrival_time.value_or(no_time);
@@ -48,8 +52,18 @@ void Event::use_result_headers(std::string_view task, std::string_view row) {
   const auto window = task.empty() || !value ? std::nullopt : window_of(*value);
   if (!window) return;
   time = std::max<Millis>(*window, 0);
-  revision = {static_cast<std::uint32_t>(std::hash<std::string_view>()(task)) | 1U,
-              text::to_number<std::uint32_t>(row).value_or(0), is_retraction(*value)};
+  revision = {fnv1a(task) << 1U | 1U, text::to_number<std::uint32_t>(row).value_or(0), is_retraction(*value)};
+}
+
+// A source that takes its time or its groups from a field cannot follow a retraction, which has none.
+void Event::use_source_header(const Query& query, std::string_view header) {
+  const auto relayed = value ? read_source_header(header) : std::nullopt;
+  const auto needs_fields = [&](const Source& each) {
+    return each.first_of_topic == source && (each.by || !each.time.name.empty());
+  };
+  if (!relayed || std::ranges::any_of(query.sources, needs_fields)) return;
+  time = relayed->time;
+  revision = {relayed->source, relayed->row, is_retraction(*value), relayed->replaces > 0};
 }
 
 // A retraction has no fields, so the result of a window keeps the window's time.

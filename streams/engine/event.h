@@ -11,9 +11,10 @@ namespace edgelog::streams {
 
 // Set for the result of another query's window. The last record of a writer, key and window counts.
 struct Revision {
-  std::uint32_t writer = 0;  // a hash of the task's name; 0 for any other record
+  std::uint64_t writer = 0;  // a hash of the task's name, or Output::source; 0 for any other record
   std::uint32_t row = 0;     // 0 replaces all earlier rows
   bool retracted = false;
+  bool replaces = false;  // There may be earlier rows. Only a query without windows learns this.
 
   explicit operator bool() const { return writer != 0; }
 };
@@ -30,13 +31,17 @@ struct Event {
   const char* time_fault = nullptr;                     // why the field that should have the time gives none
   Millis event_time = no_time, arrival_time = no_time;  // as in the lake
   bool corrects = false;                                // It is or stems from a correction or an early result.
+  bool time_uncertain = false;                          // Its agent could not date it.
+  Millis absence = 0;                                   // see Output; only a query without windows learns it
 
   // Needed only if Query::reads_time_headers().
-  void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers);
+  void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers, bool marked_uncertain);
   // Whether the value begins like the result of a window, so that use_result_headers() may have something to do.
   bool looks_like_result() const;
   // Given the headers edgelog.query and edgelog.row.
   void use_result_headers(std::string_view task, std::string_view row);
+  // Given the header edgelog.source, with which a query without windows passes the result of a window on.
+  void use_source_header(const Query& query, std::string_view header);
   // Does nothing unless the query names a field for this topic. Call it last.
   void use_time_field(const Query& query);
 };

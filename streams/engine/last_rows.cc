@@ -28,11 +28,13 @@ void LastRows::add(std::string_view group, const StoredRow& row) {
   if (row.revision.retracted) return;
   auto place =
       std::ranges::upper_bound(rows, row.order(), {}, [](const std::string& other) { return unpacked(other).order(); });
-  if (place != rows.end() && !unpacked(*place).revision) return;  // a newer row stays for good
+  if (rows.end() - place >= static_cast<std::ptrdiff_t>(depth_) && !unpacked(*place).revision)
+    return;  // newer rows stay for good
   place = rows.emplace(place);
   row.pack_into(*place);
   bytes_ += last_row_bytes + place->size();
-  if (!row.revision) erase(rows, rows.begin(), place);
+  if (!row.revision && rows.size() > depth_)
+    erase(rows, rows.begin(), std::min(place, rows.end() - static_cast<std::ptrdiff_t>(depth_)));
 }
 
 void LastRows::drop_before(Millis time) {

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "streams/query/reach.h"
-#include "streams/sql/tokens.h"
+#include "streams/query/tokens.h"
 
 namespace edgelog::streams {
 namespace {
@@ -32,12 +32,18 @@ bool has_topic(const std::vector<std::string>& topics, const std::string& topic)
 
 Links::Links(const std::vector<const Query*>& queries) {
   for (const Query* query : queries) {
-    nodes_.push_back({query->name, query->to, query->topics(), static_cast<bool>(query->windows),
-                      query->windows && !calls_previous(*query), query->sql, query->grid, query->zone_name,
-                      query->windows});
+    nodes_.push_back(
+        {query->name, query->to, query->topics(), static_cast<bool>(query->windows),
+         query->windows && !calls_previous(*query), query->sql, query->grid, query->zone_name, query->windows,
+         !calls_previous(*query) &&
+             std::ranges::none_of(query->sources, [](const Source& each) { return each.sees_corrections; })});
     for (const std::string& topic : query->topics())
       reaches_[topic] = std::max(reaches_[topic], reach_of(*query, topic));
   }
+}
+
+void Links::add(const LoggedQuery& query) {
+  if (!knows(query.name)) nodes_.push_back({query.name, query.to, query.topics});
 }
 
 // The queries whose results reach `node`, directly or through others.
@@ -57,7 +63,7 @@ bool Links::feeds(const std::string& from, const Node& to) const {
   return std::ranges::any_of(upstream_of(to, true), [&](const Node* node) { return node->name == from; });
 }
 
-// A query whose corrections pass through `filter` as further records; null if there is none.
+// A query whose corrections pass through `filter`; null if there is none.
 const Links::Node* Links::corrector_behind(const Node& filter) const {
   if (filter.has_window) return nullptr;
   for (const Node* node : upstream_of(filter, false))
@@ -70,6 +76,10 @@ std::vector<std::string> Links::writers(const std::string& reader, const std::st
   for (const Node& node : nodes_)
     if (node.to == topic && !feeds(reader, node)) names.push_back(node.name);
   return names;
+}
+
+bool Links::has_file_of(const std::string& query) const {
+  return std::ranges::any_of(nodes_, [&](const Node& node) { return node.name == query && !node.sql.empty(); });
 }
 
 bool Links::knows(const std::string& query) const {
@@ -124,11 +134,15 @@ Status Links::check(const Query& query) const {
                                  (behind == nullptr ? writer : *behind).name +
                                  " corrects it; compute the total from the original records, or use a long window "
                                  R"(with early = "10s" instead of previous())");
-    if (behind != nullptr && !reads_rowid(query))
-      return Error{Code::invalid, query.path + ": a window of the query " + behind->name +
-                                      " would count twice when it is corrected, because the query " + writer.name +
-                                      " passes corrections on as new records; give " + writer.name + " the window of " +
-                                      behind->name};
+    const bool needs_fields = std::ranges::any_of(query.sources, [&](const Source& each) {
+      return each.topic == writer.to && (each.by || !each.time.name.empty());
+    });
+    if (behind != nullptr && (needs_fields || !writer.relays) && !reads_rowid(query))
+      return Error{
+          Code::invalid,
+          fmt::format("{0}: a window of the query {1} would count twice when it is corrected, because a correction "
+                      "cannot pass previous(), `by`, `retracted` or a time in a field; give {2} the window of {1}",
+                      query.path, behind->name, writer.name)};
   }
   return Ok{};
 }

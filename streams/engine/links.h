@@ -1,5 +1,6 @@
 #pragma once
-// Which queries of one directory read each other's results.
+// Which queries read each other's results. The log tells that of every query that has run, wherever it runs. The files
+// of this instance add those that are about to start.
 #include <map>
 #include <string>
 #include <vector>
@@ -8,14 +9,23 @@
 
 namespace edgelog::streams {
 
+// A query as its committed offsets describe it.
+struct LoggedQuery {
+  std::string name, to;
+  std::vector<std::string> topics;
+};
+
 class Links {
  public:
   Links() = default;
   explicit Links(const std::vector<const Query*>& queries);
+  // A file says more than the offsets of its query, so that one is ignored.
+  void add(const LoggedQuery& query);
 
   // The queries whose progress `reader` follows in `topic`. Queries that feed each other in a circle would wait for
   // ever, so they do not follow each other.
   std::vector<std::string> writers(const std::string& reader, const std::string& topic) const;
+  bool has_file_of(const std::string& query) const;
   bool knows(const std::string& query) const;
   // Whether another query reads this one's results.
   bool is_read(const std::string& query) const;
@@ -31,8 +41,9 @@ class Links {
     std::string name, to;
     std::vector<std::string> topics;
     bool has_window = false, corrects = false;
-    std::string sql, grid, zone;
-    Windows windows;
+    std::string sql = {}, grid = {}, zone = {};  // empty without a file
+    Windows windows = {};
+    bool relays = true;  // see Relay
   };
   static Status check_zones(const Query& reader, const Node& writer);
   const Node* corrector_behind(const Node& filter) const;

@@ -1,6 +1,7 @@
 #include "streams/engine/row_sorter.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace edgelog::streams {
@@ -11,16 +12,17 @@ struct SortedRow {
   StoredRow row;
 };
 
-// `rows` are those of one key, and `row` comes after them.
-void append_revised(std::vector<StoredRow>& rows, const StoredRow& row) {
-  if (row.revision) {
-    auto same_time = rows.end();
-    while (same_time != rows.begin() && (same_time - 1)->time() == row.time()) --same_time;
-    if (row.revision.row == 0)
-      rows.erase(std::remove_if(same_time, rows.end(), [&](const StoredRow& other) { return row.replaces(other); }),
-                 rows.end());
+// Takes the sorted rows of one key. From the newest on, since each of thousands of writers may have a row at one time.
+void apply_revisions(std::vector<StoredRow>& rows) {
+  std::set<std::pair<std::size_t, std::uint64_t>> replaced;  // sources and writers, at `time`
+  Millis time = no_time;
+  for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
+    if (!row->revision) continue;
+    if (std::exchange(time, row->time()) != row->time()) replaced.clear();
+    row->revision.retracted |= replaced.contains({row->source, row->revision.writer});
+    if (row->revision.row == 0) replaced.emplace(row->source, row->revision.writer);
   }
-  if (!row.revision.retracted) rows.push_back(row);
+  std::erase_if(rows, [](const StoredRow& row) { return row.revision.retracted; });
 }
 
 }  // namespace
@@ -49,8 +51,9 @@ Status RowSorter::drain(const TakeGroup& take) {
   });
   std::vector<StoredRow> rows;
   for (std::size_t i = 0; i < sorted.size(); ++i) {
-    append_revised(rows, sorted[i].row);
+    rows.push_back(sorted[i].row);
     if (i + 1 < sorted.size() && sorted[i + 1].group == sorted[i].group) continue;
+    apply_revisions(rows);
     if (!rows.empty()) TRY(take(rows));
     rows.clear();
   }

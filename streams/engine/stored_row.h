@@ -15,8 +15,9 @@ struct StoredRow {
   std::size_t source = 0;
   Row row;  // a retraction or a tombstone has no cell but the time
   Revision revision = {};
-  bool tombstone = false;  // in a view with `last`, it ends the key's row
-  bool unrelated = false;  // it has none of the fields of a view with `last`, and is not stored
+  bool tombstone = false;     // in a view with `last`, it ends the key's row
+  bool unrelated = false;     // it has none of the fields of a view with `last`, and is not stored
+  bool before_start = false;  // of the query, so that only consumption() reads it
 
   Millis time() const {
     std::string_view cells = row.cells;
@@ -42,14 +43,16 @@ struct StoredRow {
   }
 
   void pack_into(std::string& to) const {
-    pack(to, static_cast<std::uint16_t>(source << 2U | (tombstone ? 2U : 0U) | (revision ? 1U : 0U)));
+    pack(to, static_cast<std::uint16_t>(source << 3U | (before_start ? 4U : 0U) | (tombstone ? 2U : 0U) |
+                                        (revision ? 1U : 0U)));
     if (revision) pack(to, revision);
     pack_row(to, row);
   }
   static StoredRow unpack_from(std::string_view& from) {
     const auto head = unpack<std::uint16_t>(from);
     const Revision revision = (head & 1U) != 0 ? unpack<Revision>(from) : Revision{};
-    return {static_cast<std::size_t>(head >> 2U), unpack_row(from), revision, (head & 2U) != 0};
+    return {
+        static_cast<std::size_t>(head >> 3U), unpack_row(from), revision, (head & 2U) != 0, false, (head & 4U) != 0};
   }
 };
 

@@ -1,6 +1,7 @@
 #include "streams/engine/view.h"
 
 #include <algorithm>
+#include "streams/engine/counter_columns.h"
 
 namespace edgelog::streams {
 namespace {
@@ -10,9 +11,9 @@ constexpr std::size_t part_bytes = 192;  // what a part takes after its rows hav
 }  // namespace
 
 Status View::add(Millis pane, const StoredRow& row) {
-  if (source_.last > 0 && pane < recent_until_) recent_.add(row.group(query_), row);
+  if (memory_span_ > 0 && pane < recent_until_) remember(recent_, row);
   if (pane < first_pane_) {
-    if (source_.last > 0) dropped_.add(row.group(query_), row);
+    if (memory_span_ > 0) remember(dropped_, row);
     return check_memory();
   }
   Part& part = parts_[{pane, row.row.partition}];
@@ -26,11 +27,28 @@ Status View::add(Millis pane, const StoredRow& row) {
   return source_.around ? check_memory() : Ok{};
 }
 
+// Neither NULLs nor a run of zeros may push a counter's last true readings out.
+void View::remember(LastRows& rows, const StoredRow& row) const {
+  if (source_.counters.empty()) return rows.add(row.group(query_), row);
+  for (const std::size_t field : source_.counters) {
+    const auto value = counter_reading(row, field);
+    for (const bool zeros : {false, true}) {
+      const bool belongs = value && (*value == 0) == zeros;
+      if (!belongs && !row.revision) continue;
+      StoredRow kept = row;
+      kept.revision.retracted = !belongs;  // A correction also ends what it replaces in the other group.
+      rows.add(std::to_string(field).append(zeros ? "z" : "n").append(row.row.key), kept);
+    }
+  }
+}
+
 std::size_t View::overhead_bytes() const { return parts_.size() * part_bytes; }
 
 Status View::check_memory() const {
   if (std::max(dropped_.bytes(), recent_.bytes()) > query_.memory)
-    return query_.out_of_memory("the last rows of around." + source_.name, "shorten `last`, or set split = true");
+    return source_.around
+               ? query_.out_of_memory("the last rows of around." + source_.name, "shorten `last`, or set split = true")
+               : query_.out_of_memory("the earlier readings of the counters", "set split = true");
   if (overhead_bytes() > query_.memory)
     return query_.out_of_memory("the panes of around." + source_.name, "use a longer window or shorter margins");
   return Ok{};
@@ -46,7 +64,7 @@ Status View::read_panes(Span panes, Take take) {
 Status View::read(Millis window, Millis known_until, const TakeRow& take) {
   const Span span{window - source_.before, query_.windows.end_of(window) + source_.after, known_until};
   const Span panes{query_.windows.pane_of(span.from), span.to};
-  bool needs_sorting = source_.last > 0;
+  bool needs_sorting = memory_span_ > 0;
   std::size_t bytes = 0;
   for (auto part = first_part(panes.from); part != parts_.end() && part->first.first < panes.to; ++part) {
     needs_sorting |= part->second.revised;
@@ -61,19 +79,22 @@ Status View::read(Millis window, Millis known_until, const TakeRow& take) {
 // Rows that do not fit into a quarter of `memory` are read in several passes, each for a share of the keys.
 Status View::read_sorted(Span span, std::size_t bytes, const TakeRow& take) {
   const Millis first_pane = query_.windows.pane_of(span.from);
-  if (source_.last > 0) TRY(advance_recent(first_pane));
+  if (memory_span_ > 0) TRY(advance_recent(first_pane));
   const std::size_t passes = 1 + (bytes + dropped_.bytes() + recent_.bytes()) / (query_.memory / 4);
   RowSorter sorter(query_);
   for (std::size_t pass = 0; pass < passes; ++pass) {
     const auto add_if_due = [&](const StoredRow& row) -> Status {
-      if (source_.around && (row.time() < span.from - source_.last || row.time() >= span.to)) return Ok{};
+      if (source_.reads_before_start() && (row.time() < span.from - memory_span_ || row.time() >= span.to)) return Ok{};
       const bool due = passes == 1 || std::hash<std::string_view>()(row.group(query_)) % passes == pass;
       return due ? sorter.add(row) : Ok{};
     };
     TRY(dropped_.read(add_if_due));
     TRY(recent_.read(add_if_due));
     TRY(read_panes({first_pane, span.to}, add_if_due));
-    TRY(sorter.drain([&](std::span<const StoredRow> rows) { return pass_on(rows, span, take); }));
+    TRY(sorter.drain([&](std::span<const StoredRow> rows) {
+      return source_.counters.empty() ? pass_on(rows, span, take)
+                                      : pass_on_with_counters(source_, rows, span.from, take, steps_in_doubt_);
+    }));
   }
   return Ok{};
 }
@@ -83,7 +104,7 @@ Status View::pass_on(std::span<const StoredRow> rows, Span span, const TakeRow& 
   std::string cells;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     Row row = rows[i].row;
-    if (source_.last > 0) {
+    if (memory_span_ > 0) {
       const Millis known = std::min(span.to, std::max({span.known_until, span.from, rows[i].time() + 1}));
       const Millis until = i + 1 < rows.size() ? rows[i + 1].time() : known;
       if (until < span.from || rows[i].tombstone) continue;
@@ -97,12 +118,12 @@ Status View::pass_on(std::span<const StoredRow> rows, Span span, const TakeRow& 
 
 Status View::advance_recent(Millis pane) {
   if (pane < recent_until_) {
-    recent_ = {};
+    recent_ = LastRows(depth_);
     recent_until_ = no_time;
   }
   const Millis from = std::exchange(recent_until_, pane);
   return read_panes({from, pane}, [&](const StoredRow& row) {
-    recent_.add(row.group(query_), row);
+    remember(recent_, row);
     return check_memory();
   });
 }
@@ -111,13 +132,13 @@ Status View::drop_before(Millis window) {
   const Millis pane = query_.windows.pane_of(window - source_.before);
   if (pane <= first_pane_) return Ok{};
   first_pane_ = pane;
-  if (source_.last > 0) {
+  if (memory_span_ > 0) {
     TRY(read_panes({no_time, pane}, [&](const StoredRow& row) {
-      dropped_.add(row.group(query_), row);
+      remember(dropped_, row);
       return check_memory();
     }));
-    dropped_.drop_before(pane - source_.last);
-    recent_.drop_before(pane - source_.last);
+    dropped_.drop_before(pane - memory_span_);
+    recent_.drop_before(pane - memory_span_);
   }
   for (auto part = parts_.begin(); part != parts_.end() && part->first.first < pane; part = parts_.erase(part)) {
     resident_ -= part->second.bucket.tail.size();

@@ -6,6 +6,7 @@
 
 #include "streams/engine/last_rows.h"
 #include "streams/engine/row_sorter.h"
+#include "streams/query/counter.h"
 #include "streams/query/scratch.h"
 
 namespace edgelog::streams {
@@ -22,6 +23,7 @@ class View {
   Status spill(Scratch& scratch);
 
   std::size_t rows() const { return rows_; }
+  std::uint64_t steps_in_doubt() const { return steps_in_doubt_; }  // of all reads
   std::size_t resident_bytes() const { return resident_; }
   std::size_t overhead_bytes() const;  // of the panes, which cannot be spilled
 
@@ -44,14 +46,18 @@ class View {
   Status pass_on(std::span<const StoredRow> rows, Span span, const TakeRow& take) const;
   Status advance_recent(Millis pane);
   Status check_memory() const;
+  void remember(LastRows& rows, const StoredRow& row) const;
 
   const Query& query_;
   const std::size_t index_;
   const Source& source_;
+  const Millis memory_span_ = source_.last + source_.silence;  // how long a key's newest rows count
+  const std::size_t depth_ = source_.counters.empty() ? 1 : Counter::history;
+  std::uint64_t steps_in_doubt_ = 0;
   Parts parts_;
   Millis first_pane_ = no_time;  // earlier rows are dropped, or are in `dropped_`
-  LastRows dropped_;
-  LastRows recent_;  // saves reading the panes before `recent_until_` for each window
+  LastRows dropped_{depth_};
+  LastRows recent_{depth_};  // saves reading the panes before `recent_until_` for each window
   Millis recent_until_ = no_time;
   std::size_t rows_ = 0, resident_ = 0;
 };

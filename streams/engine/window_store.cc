@@ -14,7 +14,10 @@ WindowStore::WindowStore(const Query& query, const std::string& directory)
 Status WindowStore::add(Millis pane, const StoredRow& row, bool started) {
   if (started && pane >= first_window_ && std::exchange(last_pane_, pane) != pane) panes_.insert(pane);
   if (query_.session && !query_.sources[row.source].around) return sessions_.add(row);
-  return views_[row.source].add(pane, row);
+  if (started) return views_[row.source].add(pane, row);
+  StoredRow earlier = row;
+  earlier.before_start = true;
+  return views_[row.source].add(pane, earlier);
 }
 
 Status WindowStore::read(Millis window, Millis known_until, const TakeRow& take) {
@@ -74,6 +77,12 @@ bool WindowStore::piling_up() const {
 bool WindowStore::half_full() const {
   const std::size_t bytes = scratch_.bytes() + resident_bytes() + sessions_.resident_bytes();
   return bytes > room_bytes() / 2 || overhead_bytes() > query_.memory / 2;
+}
+
+std::uint64_t WindowStore::steps_in_doubt() const {
+  std::uint64_t steps = 0;
+  for (const View& view : views_) steps += view.steps_in_doubt();
+  return steps;
 }
 
 std::size_t WindowStore::rows() const {

@@ -42,6 +42,7 @@ class WindowStore {
   bool half_full_in_memory() const { return resident_bytes() > room_bytes() / 2; }
 
   std::size_t rows() const;
+  std::uint64_t steps_in_doubt() const;  // of the counters, in all reads so far
   std::size_t scratch_bytes() const { return scratch_.bytes(); }
 
  private:

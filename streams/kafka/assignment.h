@@ -17,8 +17,10 @@ struct Environment {
   KafkaSettings kafka;
   std::string data;  // the directory for scratch files and kept results
   Guarantee guarantee = Guarantee::best_available;
-  // Of the queries that the directory has now. Any thread.
+  // Of the queries in the log and in the directory. Any thread.
   std::function<std::shared_ptr<const Links>()> links = [] { return std::make_shared<const Links>(); };
+  // Whether the log has been asked for its queries since the files were read. Any thread.
+  std::function<bool()> are_links_current = [] { return true; };
 };
 
 struct Assignment {

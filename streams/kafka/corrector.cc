@@ -5,6 +5,8 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
+#include "common/text/uncertain_time.h"
+#include "common/uplink/names.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -12,6 +14,17 @@ namespace {
 
 // A returning site sends its backlog in one go; one pass at its end is cheaper than many.
 constexpr Duration quiet_before_pass = seconds(2), pass_delay_max = seconds(60);
+
+constexpr std::string_view lost_to_retention = "retention deleted part of them before their correction";
+
+Delivery delivery_of(const KafkaReader& reader, const Record& record) {
+  Delivery delivery{.received = std::clamp<Millis>(record.at_ms, 0, end_of_time)};
+  for (const auto& header : reader.headers(record)) {
+    delivery.by_agent |= header.first == uplink::header_origin;
+    delivery.in_order &= header.first != uplink::header_late && header.first != text::uncertain_header;
+  }
+  return delivery;
+}
 
 std::string show_time(Millis time) { return text::format_iso8601(WallMillis{time}); }
 
@@ -32,11 +45,19 @@ Ranges Corrector::dirty() const {
   return all;
 }
 
-Status Corrector::give_up_deleted() {
-  const auto complete_from = retention_.complete_from(engine_, Duration{});
-  if (!complete_from) return complete_from.error();
-  report_lost(correction_->give_up_before(query_.windows.first_from(*complete_from)),
-              "retention deleted part of them before their correction");
+void Corrector::stamp(std::size_t input, Checkpoint& checkpoint) const {
+  checkpoint.dirty = dirty();
+  if (active()) checkpoint.late_from = std::min(checkpoint.late_from, late_from_[input]);
+  if (checkpoint.dirty.empty()) checkpoint.late_from = -1;
+}
+
+Status Corrector::give_up_deleted(bool by_site) {
+  auto expiry = retention_.expiry(engine_);
+  if (!expiry) return expiry.error();
+  report_lost(
+      correction_->give_up_before(query_.windows.first_from(reads_all_ ? expiry->fixed_until : expiry->complete_from)),
+      lost_to_retention);
+  correction_->allow_for(std::move(*expiry), by_site);
   return Ok{};
 }
 
@@ -50,6 +71,8 @@ void Corrector::report_lost(const Ranges& lost, std::string_view why) {
 
 Status Corrector::begin() {
   begun_ = io::boottime_now();
+  late_from_.clear();
+  for (std::size_t i = 0; i < task_.inputs.size(); ++i) late_from_.push_back(engine_.checkpoint(i).late_from);
   const Millis first = *engine_.dirty().first_from(no_time);
   const Millis end = query_.windows.first_from(first + span_max_);
   correction_.emplace(evaluator_, engine_.dirty().take({first, std::min(end, engine_.kept_from())}),
@@ -70,31 +93,41 @@ Status Corrector::begin() {
 
 // Late records after today's positions make their windows dirty again.
 Status Corrector::start_input() {
+  const auto starts = offsets_from(*reader_, task_.inputs, no_time);
+  if (!starts) return starts.error();
+  const auto complete_from = retention_.complete_from(engine_, Duration{});
+  if (!complete_from) return complete_from.error();
+  bool by_site = evaluator_.locality() != Locality::fleet;
   Positions until;
   Millis ahead = 0;
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     const Checkpoint checkpoint = engine_.checkpoint(i);
-    origins_[task_.inputs[i]] = checkpoint.origin;
-    edits_[task_.inputs[i]] = checkpoint.edited;
+    inputs_[task_.inputs[i]] = {checkpoint.origin, checkpoint.edited, late_from_[i]};
+    by_site = by_site && late_from_[i] >= starts->at(task_.inputs[i]);
     until[task_.inputs[i]] = checkpoint.offset;
     ahead = std::max(ahead, checkpoint.ahead);
   }
-  auto from = offsets_needed(*reader_, query_, task_.inputs, *correction_->pending().first_from(no_time), ahead);
+  const Millis first = *correction_->pending().first_from(no_time);
+  reads_all_ = by_site && first < *complete_from;
+  auto from = reads_all_ ? starts : offsets_needed(*reader_, query_, task_.inputs, first, ahead);
   if (!from) return from.error();
   for (auto& [place, offset] : *from)
-    if (margin_before(query_, place.topic) == 0) offset = std::max(offset, origins_.at(place));
+    if (margin_before(query_, place.topic) + query_.silence == 0) offset = std::max(offset, inputs_.at(place).origin);
   auto scan = Scan::between(*reader_, *from, std::move(until));
   if (!scan) return scan.error();
   scan_ = std::move(*scan);
   phase_ = Phase::input;
   now_ = io::wall_now().value();
-  return give_up_deleted();  // what is deleted from now on makes the scan fail
+  return give_up_deleted(by_site);  // what is deleted from now on makes the scan fail
 }
 
 Status Corrector::take(const Record& record) {
   if (phase_ == Phase::input) {
-    const Place& place = reader_->place(record.place);
-    return correction_->take(event_of(query_, *reader_, record), origins_.at(place), now_, edits_.at(place));
+    const Input& input = inputs_.at(reader_->place(record.place));
+    const Event event = event_of(query_, *reader_, record);
+    correction_->note(event, record.offset >= input.late_from,
+                      reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
+    return correction_->take(event, input.origin, now_, input.edited);
   }
   return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
                                                               : Ok{};
@@ -114,6 +147,7 @@ Status Corrector::step() {
     scan_.reset();
     reader_.reset();
     phase_ = Phase::windows;
+    report_lost(correction_->finish_reading(), lost_to_retention);
     report_lost(correction_->give_up_unusable(),
                 "they have records that the query cannot use since its file was edited; declare new fields with ?");
   }
@@ -126,7 +160,7 @@ Status Corrector::retry_with_half(const Error& error) {
   span_max_ = (windows.all().back().to - windows.all().front().from) / 2;
   // One long window and a short one would be tried together again and again.
   if (windows.count(query_.windows) == 2) span_max_ = 1;
-  engine_.dirty().add(windows);
+  engine_.put_back(windows, late_from_);
   correction_.reset();
   return Ok{};
 }

@@ -23,10 +23,12 @@ class Corrector {
   Status step();
   // All windows that wait for a correction, here or in the engine.
   Ranges dirty() const;
+  // Puts those into the engine's checkpoint of an input.
+  void stamp(std::size_t input, Checkpoint& checkpoint) const;
 
  private:
   enum class Phase : unsigned char { results, input, windows };
-  Status give_up_deleted();
+  Status give_up_deleted(bool by_site);
   // Writes a dead letter about windows that keep their earlier results.
   void report_lost(const Ranges& lost, std::string_view why);
   Status start_input();
@@ -43,9 +45,14 @@ class Corrector {
   std::optional<Correction> correction_;
   std::optional<Scan> scan_;
   Phase phase_ = Phase::results;
-  Positions origins_, edits_;
-  Millis now_ = 0;                 // when the reading of the input began
-  Millis span_max_ = end_of_time;  // of one pass
+  struct Input {
+    std::int64_t origin = 0, edited = 0, late_from = 0;
+  };
+  std::map<Place, Input> inputs_;
+  std::vector<std::int64_t> late_from_;  // of each input, when the correction began
+  bool reads_all_ = false;               // The scan began at the start of the log, to judge each site alone.
+  Millis now_ = 0;                       // when the reading of the input began
+  Millis span_max_ = end_of_time;        // of one pass
   Instant clean_at_ = never, late_at_{}, begun_{}, not_before_{};
 };
 

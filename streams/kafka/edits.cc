@@ -26,6 +26,13 @@ std::int64_t hash_of_reading(const Query& query) {
   return static_cast<std::int64_t>(fnv1a(text) >> 32) + 1;
 }
 
+std::int64_t hash_of_time(const Query& query, const std::string& topic) {
+  const TimeField& field = std::ranges::find(query.sources, topic, &Source::topic)->time;
+  return static_cast<std::int64_t>(fnv1a(fmt::format("{} {}.", static_cast<int>(query.time_source), field.name)) &
+                                   0xffffffff) +
+         1;
+}
+
 bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
   const std::vector<std::string> topics = query.topics();
   return std::ranges::any_of(checkpoints,
@@ -35,7 +42,8 @@ bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
 }  // namespace
 
 // A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
-void Edits::take(const Checkpoint& checkpoint) {
+void Edits::take(const Place& place, const Checkpoint& checkpoint) {
+  has_other_time_ |= query_.windows && checkpoint.timed != 0 && checkpoint.timed != hash_of_time(query_, place.topic);
   has_history_ = true;
   has_moved_ |= !checkpoint.to.empty() && checkpoint.to != query_.to;
   if (!checkpoint.grid.empty())
@@ -67,6 +75,13 @@ Status Edits::check() const {
 }
 
 Status Edits::check_windows(const Writer& own) const {
+  if (has_other_time_)
+    return Error{
+        Code::invalid,
+        fmt::format(
+            "{}: the query has run with another `time`, so records would move to other windows and count twice beside "
+            "its results in topic {}; change `time` back, or give the query a new name and a new topic in `to`",
+            query_.path, query_.to)};
   std::string earlier = own.grid;
   if (earlier.empty() && !has_moved_) earlier = earlier_grid_;
   if (earlier.empty() && own.has_windows != static_cast<bool>(query_.windows))
@@ -90,7 +105,7 @@ bool Edits::starts_after(const Writer& writer) const {
 // Different queries may share a topic. One that is gone and read the same input was most likely this one.
 Status Edits::check_predecessor(const std::string& name, const Writer& writer) const {
   const auto links = task_.environment.links();
-  if (starts_after(writer) || (links->knows(name) && !links->are_copies(name, query_.name))) return Ok{};
+  if (starts_after(writer) || (links->has_file_of(name) && !links->are_copies(name, query_.name))) return Ok{};
   if (has_moved_ && !query_.windows) return Ok{};  // It continues at its offsets, and repeats nothing.
   const auto checkpoints = GroupReader(task_.environment.kafka).read(offsets_group(name));
   if (!checkpoints) return checkpoints.error();
@@ -109,7 +124,7 @@ Status Edits::follow_predecessor(std::vector<Checkpoint>& checkpoints, const Pos
   if (has_history_ || !query_.windows || query_.start == no_time) return Ok{};
   const auto links = task_.environment.links();
   for (const auto& [name, writer] : writers_) {
-    if (name == query_.name || !starts_after(writer) || links->knows(name)) continue;
+    if (name == query_.name || !starts_after(writer) || links->has_file_of(name)) continue;
     const auto earlier = GroupReader(task_.environment.kafka).read(offsets_group(name));
     if (!earlier) return earlier.error();
     if (!earlier->empty() && !reads_any(query_, *earlier)) continue;
@@ -134,14 +149,16 @@ Result<bool> Edits::has_replaced_inputs() const {
 
 void Edits::stamp(std::vector<Checkpoint>& checkpoints) const {
   const std::int64_t reads = hash_of_reading(query_);
-  for (Checkpoint& checkpoint : checkpoints) {
+  for (std::size_t i = 0; i < checkpoints.size(); ++i) {
+    Checkpoint& checkpoint = checkpoints[i];
+    checkpoint.timed = hash_of_time(query_, task_.inputs[i].topic);
     if (checkpoint.reads != 0 && checkpoint.reads != reads) checkpoint.edited = checkpoint.offset;
     checkpoint.reads = reads;
     checkpoint.grid = query_.grid;
     checkpoint.to = query_.to;
     checkpoint.back = query_.session ? query_.session.cut.size : 0;
     for (const Source& source : query_.sources)
-      checkpoint.back = std::max(checkpoint.back, source.before + source.last);
+      checkpoint.back = std::max(checkpoint.back, source.before + source.last + source.silence);
   }
 }
 

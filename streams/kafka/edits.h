@@ -14,9 +14,9 @@ class Edits {
   Edits(const Assignment& task, KafkaReader& reader) : task_(task), query_(task.query), reader_(reader) {}
 
   // Takes each committed checkpoint, before anything else.
-  void take(const Checkpoint& checkpoint);
+  void take(const Place& place, const Checkpoint& checkpoint);
   // Whether check() needs to have seen all records of the result topic.
-  bool needs_results() const { return !has_history_ || has_moved_ || earlier_grid_ != query_.grid; }
+  bool needs_results() const { return !has_history_ || has_moved_ || has_other_time_ || earlier_grid_ != query_.grid; }
   void take_result(const Record& record);
   // Refuses other windows over the query's own results, and a new name over those of an old one.
   Status check() const;
@@ -43,6 +43,7 @@ class Edits {
   KafkaReader& reader_;
   bool has_history_ = false;               // the query has committed a checkpoint
   bool has_moved_ = false;                 // `to` has changed since
+  bool has_other_time_ = false;            // and so has `time`
   std::string earlier_grid_;               // empty if it is unknown
   std::map<std::string, Writer> writers_;  // of the result topic, by the query's name
 };

@@ -69,6 +69,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
       TRY(send_());
       replay_->turn();
     }
+    if (event.revision.replaces && !task_.query.windows) TRY(recall_(event.time));
     TRY(engine_.take(input, event, now));
     return between();
   };
@@ -81,6 +82,10 @@ Status Feed::take_records(const std::function<Status()>& between) {
     const std::size_t input = inputs_[record.place];
     Event event = event_of(task_.query, reader_, record);
     event.corrects = passes_on && is_correction_or_early(reader_, record, event);
+    if (passes_on && event.revision) {
+      event.revision.replaces |= event.revision.retracted || !reader_.header(record, replaces_header).empty();
+      event.absence = text::number_in<Millis>(reader_.header(record, absence_header));
+    }
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
     if (passes_on && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
     if (merge_)

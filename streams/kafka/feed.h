@@ -19,7 +19,9 @@ class Feed {
   Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order);
 
   // Before the first step. `send` empties the outbox, as Replay::turns_at() requires.
-  void follow(Replay& replay, std::function<Status()> send) {
+  // `recall` prepares the Relay for a correction of a window.
+  void follow(Replay& replay, std::function<Status()> send, std::function<Status(Millis window)> recall) {
+    recall_ = std::move(recall);
     replay_ = &replay;
     send_ = std::move(send);
   }
@@ -64,6 +66,7 @@ class Feed {
   Upstream& upstream_;
   Replay* replay_ = nullptr;
   std::function<Status()> send_;
+  std::function<Status(Millis window)> recall_;
   std::optional<TimeMerge> merge_;
   const std::uint64_t generation_, outages_;
   std::vector<Partition> partitions_;

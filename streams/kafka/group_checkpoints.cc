@@ -46,7 +46,7 @@ Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group
 
 }  // namespace
 
-Result<GroupCheckpoints> GroupReader::read_once(const std::string& group) {
+Status GroupReader::connect() {
   if (!client_) {
     auto opened = KafkaReader::open_alone(settings_);
     if (!opened) return opened.error();
@@ -54,6 +54,32 @@ Result<GroupCheckpoints> GroupReader::read_once(const std::string& group) {
   }
   std::vector<Record> none;
   client_->poll(100, 1, Duration{}, none);  // Reports of lost connections would pile up otherwise.
+  return Ok{};
+}
+
+// librdkafka asks the brokers that it knows, and waits for those that are down. Their groups move to the others.
+Result<std::vector<std::string>> GroupReader::queries() {
+  constexpr int wait_ms = 3'000;
+  TRY(connect());
+  const rd_kafka_metadata_t* metadata = nullptr;
+  auto error = rd_kafka_metadata(client_->handle(), 0, nullptr, &metadata, wait_ms);
+  const rdkafka::Owned<const rd_kafka_metadata_t> brokers(metadata);
+  const rd_kafka_group_list* list = nullptr;
+  if (!error) error = rd_kafka_list_groups(client_->handle(), nullptr, &list, wait_ms);
+  std::vector<std::string> names;
+  const std::string prefix = offsets_group("");
+  const bool is_answered = list != nullptr;
+  for (int i = 0; is_answered && i < list->group_cnt; ++i)
+    if (const std::string_view group = list->groups[i].group; group.starts_with(prefix))
+      names.emplace_back(group.substr(prefix.size()));
+  if (is_answered) rd_kafka_group_list_destroy(list);
+  if (error) client_.reset();
+  if (!is_answered) return Error{Code::io, std::string("list the groups: ") + rd_kafka_err2str(error)};
+  return names;
+}
+
+Result<GroupCheckpoints> GroupReader::read_once(const std::string& group) {
+  TRY(connect());
   auto checkpoints = read_group(client_->handle(), group, settings_.request_ms);
   if (!checkpoints && (checkpoints.error().code == Code::io || checkpoints.error().code == Code::timeout))
     client_.reset();

@@ -20,8 +20,11 @@ class GroupReader {
 
   // Gives none for a group that does not exist, or that the user may not read.
   Result<GroupCheckpoints> read(const std::string& group);
+  // The names of the queries that have a group which the user may see.
+  Result<std::vector<std::string>> queries();
 
  private:
+  Status connect();
   Result<GroupCheckpoints> read_once(const std::string& group);
 
   const rdkafka::KafkaSettings& settings_;

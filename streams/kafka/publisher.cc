@@ -11,6 +11,7 @@
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
 #include "streams/query/decoder.h"
+#include "streams/query/tokens.h"
 
 namespace edgelog::streams {
 namespace {
@@ -27,10 +28,25 @@ void add_time_headers(const Output& result, std::vector<rdkafka::Header>& header
   headers.emplace_back(text::TimeHeaders::clock_name, "ok");
 }
 
+// It errs towards yes for an alarm, which then only says when its site was last heard.
+bool may_rest_on_absence(const Query& query) {
+  if (query.after > 0 || query.empty) return true;
+  if (!query.windows || query.alarm.empty()) return false;
+  const std::vector<Token> tokens = tokens_of(query.sql);
+  return std::ranges::adjacent_find(tokens, [](const Token& token, const Token& next) {
+           return token.is_any({"left", "right", "full", "except", "until_ms", "count", "sum"}) ||
+                  (token.is("not") && next.is_any({"exists", "in"}));
+         }) != tokens.end();
+}
+
 }  // namespace
 
 Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_previous)
-    : task_(task), query_(task.query), reader_(reader), uses_previous_(uses_previous) {
+    : task_(task),
+      query_(task.query),
+      reader_(reader),
+      uses_previous_(uses_previous),
+      rests_on_absence_(may_rest_on_absence(query_)) {
   // Only these read their results back, and have to tell them from others in the topic.
   if (query_.windows || query_.keep > 0 || uses_previous || !query_.alarm.empty())
     headers_.emplace_back(task_header, task.name());
@@ -141,14 +157,21 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
   std::vector<rdkafka::Header> headers = headers_;
   // One header in a batch shows that the query has run, should its offsets expire.
   if (newest && headers_.empty()) headers.emplace_back(writer_header, task_.name());
-  if (result.row > 0) headers.emplace_back(row_header, std::to_string(result.row));
-  if (result.replaces > 0) headers.emplace_back(replaces_header, std::to_string(result.replaces));
+  if (result.source != 0) headers.emplace_back(source_header, write_source_header(result));
+  if (result.row > 0 && query_.windows) headers.emplace_back(row_header, std::to_string(result.row));
+  if (result.replaces > 0 && query_.windows) headers.emplace_back(replaces_header, std::to_string(result.replaces));
+  if (result.basis != 0) headers.emplace_back(basis_header, std::to_string(result.basis));
+  if (const Millis until = rests_on_absence_ ? query_.windows.end_of(result.time) + query_.after : result.absence;
+      until > 0)
+    headers.emplace_back(absence_header, std::to_string(until));
   if (result.corrects) headers.emplace_back(correction_header, "1");
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
   if (states_time_) add_time_headers(result, headers);
-  if (!replay_.repeats(result.time)) return headers;
-  std::erase_if(headers, [](const rdkafka::Header& header) { return header.first == alarm_header; });
-  headers.emplace_back(again_header, "1");
+  const bool repeats = replay_.repeats(result.time);
+  if (repeats) headers.emplace_back(again_header, "1");
+  // Without its window, the retraction of an old result would end today's alarm.
+  if (repeats || (result.source != 0 && is_retraction(result.value)))
+    std::erase_if(headers, [](const rdkafka::Header& header) { return header.first == alarm_header; });
   return headers;
 }
 
@@ -177,14 +200,15 @@ Status Publisher::send_results(const std::vector<Output>& results) {
     const Output& result = results[i];
     // A broker refuses timestamps far in the future, so one wrong clock would stop the query. To librdkafka, 0 means
     // now.
-    const Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
+    Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
+    if (result.source != 0) timestamp = std::max(timestamp - timestamp % source_timestamp_step, source_timestamp_step);
     const rdkafka::Outgoing record{std::nullopt, std::nullopt, partitions[i], timestamp};
     const bool is_newest = &result == &*newest;
     if (const auto partition = static_cast<std::size_t>(partitions[i]);
         partition < last.size() && last[partition] == &result)
       held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
-    else if (!is_newest && !states_time_ && result.row == 0 && result.replaces == 0 && !result.corrects &&
-             !replay_.repeats(result.time))
+    else if (!is_newest && !states_time_ && !rests_on_absence_ && result.source == 0 && result.row == 0 &&
+             result.replaces == 0 && !result.corrects && !replay_.repeats(result.time))
       TRY(send(result, record, headers_));
     else
       TRY(send(result, record, headers_of(result, is_newest)));

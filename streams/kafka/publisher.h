@@ -56,7 +56,7 @@ class Publisher {
   const Assignment& task_;
   const Query& query_;
   KafkaReader& reader_;
-  const bool uses_previous_;
+  const bool uses_previous_, rests_on_absence_;
   std::vector<rdkafka::Header> headers_;
   bool states_time_ = false;
   ResultMarks marks_{task_, reader_};

@@ -20,8 +20,8 @@ using Checkpoints = std::vector<Checkpoint>;
 Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata) {
   auto checkpoint = read_checkpoint(metadata.empty() ? offset : INT64_MAX, metadata);
   if (!checkpoint) return checkpoint;
-  for (std::int64_t* const each :
-       {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at, &checkpoint->edited})
+  for (std::int64_t* const each : {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at,
+                                   &checkpoint->edited, &checkpoint->late_from})
     *each = std::min(*each, offset);
   for (Timeline::Stretch& stretch : checkpoint->timeline.stretches) stretch.end = std::min(stretch.end, offset);
   return checkpoint;
@@ -39,7 +39,7 @@ class Resumption {
     for (const auto& [place, committed] : stored)
       if (const auto checkpoint = read_lowered(committed.offset, committed.metadata);
           checkpoint && !committed.metadata.empty())
-        edits_.take(*checkpoint);
+        edits_.take(place, *checkpoint);
     if (select_.uses_previous() || moved || edits_.needs_results()) TRY(read_results(stop));
     TRY(edits_.check());
     const auto first = offsets_from(reader_, task_.inputs, no_time);

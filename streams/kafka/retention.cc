@@ -52,7 +52,7 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
 }
 
 Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) {
-  if (reader_ && io::boottime_now() - checked_ < age_max) return complete_from_;
+  if (reader_ && io::boottime_now() - checked_ < age_max) return expiry_.complete_from;
   if (!reader_) {
     auto reader = open_reader(task_.environment.kafka, task_.query);
     if (!reader) return reader.error();
@@ -66,16 +66,40 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
     const std::int64_t start = starts->at(place);
     const Checkpoint checkpoint = engine.checkpoint(i);
     ahead = std::max(ahead, checkpoint.ahead);
-    complete_from_ = std::max(complete_from_, checkpoint.frozen);
-    const std::int64_t first_used = margin_before(task_.query, place.topic) > 0 ? 0 : checkpoint.origin;
+    expiry_.fixed_until = std::max(expiry_.fixed_until, checkpoint.frozen);
+    const std::int64_t first_used =
+        margin_before(task_.query, place.topic) + task_.query.silence > 0 ? 0 : checkpoint.origin;
     if (start <= first_used || std::exchange(log_starts_[place], start) == start) continue;
     const auto newest = newest_deleted(place, start, checkpoint);
     if (!newest) return newest.error();
-    complete_from_ = std::max(complete_from_, needs_nothing_before(task_.query, place.topic, *newest + 1));
+    expiry_.complete_from =
+        std::max(expiry_.complete_from, needs_nothing_before(task_.query, place.topic, *newest + 1));
+    Millis& deleted_until = expiry_.deleted_until.try_emplace(place.topic, no_time).first->second;
+    deleted_until = std::max(deleted_until, *newest + 1);
   }
   TRY(allow_for_compaction(ahead));
+  expiry_.ahead = ahead;
+  expiry_.complete_from = std::max(expiry_.complete_from, expiry_.fixed_until);
   checked_ = io::boottime_now();
-  return complete_from_;
+  return expiry_.complete_from;
+}
+
+// A sink may still have a result that its topic has lost, and a smaller one must not replace it there.
+Result<Expiry> Retention::expiry(const Engine& engine) {
+  TRY(complete_from(engine, Duration{}));
+  if (expiry_.deleted_until.empty()) return expiry_;
+  const auto places = reader_->partitions(task_.query.to);
+  if (!places) return places.error();
+  const auto starts = offsets_from(*reader_, *places, no_time);
+  if (!starts) return starts.error();
+  const auto policy = retention_policy(*reader_, task_.query.to, task_.environment.kafka);
+  if (!policy) return policy.error();
+  const Millis now = io::wall_now().value(), age = policy->age_max.value_or(end_of_time);
+  Millis& from = expiry_.results_from;
+  if (std::ranges::any_of(*starts, [](const auto& start) { return start.second > 0; }))
+    from = std::max(from, policy->by_age_only && age != end_of_time ? now - age : now);
+  if (policy->compaction_lag) from = std::max(from, now - *policy->compaction_lag);
+  return expiry_;
 }
 
 // Compaction does not move the start of a partition.
@@ -85,7 +109,7 @@ Status Retention::allow_for_compaction(Millis ahead) {
     if (!policy) return policy.error();
     if (!policy->compaction_lag) continue;
     const Millis thinned_until = io::wall_now().value() - *policy->compaction_lag + ahead;
-    complete_from_ = std::max(complete_from_, needs_nothing_before(task_.query, topic, thinned_until));
+    expiry_.fixed_until = std::max(expiry_.fixed_until, needs_nothing_before(task_.query, topic, thinned_until));
   }
   return Ok{};
 }
@@ -112,7 +136,9 @@ Result<Millis> Retention::newest_deleted(const Place& place, std::int64_t log_st
   const Millis expired = ages ? io::wall_now().value() - *policy->age_max : no_time;
   const bool by_age = ages && policy->by_age_only && deleted.at_least <= expired;
   const Millis bound = std::max({oldest.value_or(end_of_time), expired, by_age ? no_time : deleted.at_most});
-  return std::min(checkpoint.newest, bound + checkpoint.ahead);
+  // After a pause, the oldest record that is left says little about those before it.
+  const Millis before_pause = std::max(expired, checkpoint.timeline.newest_until(log_start));
+  return std::min(checkpoint.newest, std::min(bound, before_pause) + checkpoint.ahead);
 }
 
 }  // namespace edgelog::streams

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "streams/engine/engine.h"
+#include "streams/engine/site_histories.h"
 #include "streams/kafka/assignment.h"
 
 namespace edgelog::streams {
@@ -29,6 +30,8 @@ class Retention {
 
   // May give an answer that is up to `age_max` old. no_time: nothing was deleted.
   Result<Millis> complete_from(const Engine& engine, Duration age_max);
+  // The same in detail, and as it is now.
+  Result<Expiry> expiry(const Engine& engine);
 
  private:
   Status allow_for_compaction(Millis ahead);
@@ -36,8 +39,8 @@ class Retention {
 
   const Assignment& task_;
   std::unique_ptr<KafkaReader> reader_;  // opened on first use
-  Positions log_starts_;                 // that complete_from_ accounts for
-  Millis complete_from_ = no_time;
+  Positions log_starts_;                 // that expiry_ accounts for
+  Expiry expiry_;
   Instant checked_{};
 };
 

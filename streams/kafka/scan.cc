@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/io/loop.h"
+#include "common/text/uncertain_time.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -75,10 +76,15 @@ Event event_of(const Query& query, const KafkaReader& reader, const Record& reco
     const std::string clock = reader.header(record, Names::clock_name),
                       taken = reader.header(record, Names::taken_name);
     const std::string time = clock.empty() ? "" : reader.header(record, Names::time_name);
-    event.use_time_headers(query.time_source, {clock, time, taken});
+    static const std::string uncertain = text::uncertain_header;  // It is too long to be built for each record.
+    const bool is_marked = (query.names_times || query.is_question()) && !reader.header(record, uncertain).empty();
+    event.use_time_headers(query.time_source, {clock, time, taken}, is_marked);
   }
   if (event.looks_like_result())
     event.use_result_headers(reader.header(record, task_header), reader.header(record, row_header));
+  if (!event.revision && record.at_ms % source_timestamp_step == 0)
+    if (const std::string relayed = reader.header(record, source_header); !relayed.empty())
+      event.use_source_header(query, relayed);
   event.use_time_field(query);
   return event;
 }
@@ -88,6 +94,7 @@ Output result_of(const KafkaReader& reader, const Record& record) {
   result.time = window_of(result.value).value_or(record.at_ms);
   const std::string row = reader.header(record, row_header);
   std::from_chars(row.data(), row.data() + row.size(), result.row);
+  result.basis = text::number_in<std::uint32_t>(reader.header(record, basis_header));
   return result;
 }
 

@@ -42,12 +42,12 @@ void Upstream::refresh() {
     for (const std::string& name : names) {
       Writer& writer = writers_[topic][name] =
           before.contains(name) ? before[name] : Writer{.moved = io::boottime_now()};
-      refresh(name, writer, links->knows(name));
+      refresh(name, writer, links->has_file_of(name));
     }
   }
 }
 
-void Upstream::refresh(const std::string& name, Writer& writer, bool in_directory) {
+void Upstream::refresh(const std::string& name, Writer& writer, bool is_about_to_run) {
   const auto checkpoints = groups_.read(offsets_group(name));
   writer.error = checkpoints ? "" : checkpoints.error().what;
   if (!checkpoints) return;
@@ -57,7 +57,7 @@ void Upstream::refresh(const std::string& name, Writer& writer, bool in_director
   for (const auto& [place, checkpoint] : *checkpoints) numbered.emplace_back(place.partition, checkpoint);
   const Delivered delivered = delivered_by(numbered);
   if (!writer.delivered || writer.delivered->done != delivered.done) writer.moved = io::boottime_now();
-  writer.delivered = publishes || in_directory ? std::optional(delivered) : std::nullopt;
+  writer.delivered = publishes || is_about_to_run ? std::optional(delivered) : std::nullopt;
 }
 
 // The result of a window that is still open cannot be in the past of any earlier window. If a view reaches it all the
@@ -76,6 +76,14 @@ Millis Upstream::event_time(std::size_t input) const {
       time = std::min(time, runs_ahead_of(topic, delivered) ? delivered.ends : delivered.event_time(task_.query.wait));
     }
   return time;
+}
+
+// The checkpoint keeps it, so that a restart waits for it even if the log cannot list its groups just then.
+std::string Upstream::last_writer(std::size_t input) const {
+  const auto writers = writers_.find(task_.inputs[input].topic);
+  if (!inputs_[input].last_writer.empty() || writers == writers_.end() || writers->second.empty())
+    return inputs_[input].last_writer;
+  return writers->second.begin()->first;
 }
 
 Millis Upstream::due() const {

@@ -1,6 +1,6 @@
 #pragma once
-// Follows the queries that write a task's input topics, by the progress that they commit with their offsets. Those of
-// this instance's directory are known from their files, and others from the headers of their results. One thread.
+// Follows the queries that write a task's input topics, by the progress that they commit with their offsets. Links
+// names them. The headers of their results do so sooner, and also for versions before 0.5. One thread.
 #include <map>
 #include <optional>
 #include <set>
@@ -26,7 +26,7 @@ class Upstream {
   Millis event_time(std::size_t input) const;
   // When the windows for which the task waits should close; no_time if it follows no windows.
   Millis due() const;
-  const std::string& last_writer(std::size_t input) const { return inputs_[input].last_writer; }
+  std::string last_writer(std::size_t input) const;
   // Not empty while a writer is overdue, or holds the task back for much longer than its own windows last.
   std::string problem() const;
 
@@ -38,9 +38,9 @@ class Upstream {
   };
   struct Input {
     std::string last_writer;
-    std::uint32_t last_hash = 0;
+    std::uint64_t last_hash = 0;
   };
-  void refresh(const std::string& name, Writer& writer, bool in_directory);
+  void refresh(const std::string& name, Writer& writer, bool is_about_to_run);
   bool runs_ahead_of(const std::string& topic, const Delivered& delivered) const;
   bool is_held_back_by(const std::string& topic, const Delivered& delivered) const;
 

@@ -42,7 +42,8 @@ void DateColumn::survey(std::string_view cell) {
 }
 
 // 01.03.12 may be a room or a version, so a column that the SELECT does not compare is converted only beyond doubt.
-void DateColumn::decide(DateUse use, std::string_view order) {
+Result<std::string> DateColumn::decide(DateUse use, std::string_view order, std::string_view column) {
+  if (!has_dates() || !has_other_form_) return std::string();
   if (!order.empty()) {
     day_first_ = order == "day-first";
     month_first_ = !day_first_;
@@ -50,7 +51,21 @@ void DateColumn::decide(DateUse use, std::string_view order) {
   day_first_ |= has_dots_ && !month_first_;  // no country writes month.day.year
   const bool certain =
       others_ == 0 && !has_short_years_ && (day_first_ != month_first_ || (!has_doubtful_ && !day_first_));
-  converts_ = use != DateUse::as_text && dates_ > others_ && has_other_form_ && (certain || use == DateUse::as_date);
+  const bool as_text = use.splits || use.imitates;
+  const bool by_file = use.strict && (certain || (!order.empty() && others_ == 0));
+  converts_ = by_file || (!as_text && (certain || use.compares));
+  if (by_file && use.imitates)
+    return Error{Code::invalid,
+                 fmt::format("column {} has dates, which read like 2026-03-01 in SQL; compare it with date()", column)};
+  if (by_file && use.splits && use.is_question)
+    return fmt::format("column {} has dates, which read like 2026-03-01 also in substr() and LIKE", column);
+  if (by_file || !as_text || !use.compares) return std::string();
+  const std::string trap = fmt::format(
+      "column {} is compared as text and not as dates, because the SELECT also takes it apart; use strftime() for its "
+      "parts",
+      column);
+  if (use.strict) return Error{Code::invalid, trap};
+  return fmt::format(R"({}, or give the table fields = {{ "{}" = "text" }})", trap, column);
 }
 
 Status DateColumn::convert(std::string_view cell, std::string_view column, std::string& row) const {

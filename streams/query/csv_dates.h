@@ -9,10 +9,12 @@
 
 namespace edgelog::streams {
 
-enum class DateUse : unsigned char {
-  none,     // the SELECT only shows the column, or ignores it
-  as_date,  // it compares the column, so a doubtful cell is an error
-  as_text   // it takes the text apart by itself, so the cells stay as they are
+// What the SELECT does with a column.
+struct DateUse {
+  bool compares = false;  // as a date, so a doubtful cell is an error
+  bool splits = false;    // as a text, as substr() does
+  bool imitates = false;  // It equates the column with a date that it has formatted in the file's way.
+  bool strict = false, is_question = false;
 };
 
 // Sees all cells of a column once to learn whether day or month comes first, then converts them.
@@ -20,7 +22,8 @@ class DateColumn {
  public:
   void survey(std::string_view cell);
   // `order` is the table's setting `dates`.
-  void decide(DateUse use, std::string_view order);
+  // Returns what the query's author should know, which is mostly nothing.
+  Result<std::string> decide(DateUse use, std::string_view order, std::string_view column);
   bool converts() const { return converts_; }
   bool has_dates() const { return dates_ > others_; }
   Status convert(std::string_view cell, std::string_view column, std::string& row) const;

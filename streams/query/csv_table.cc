@@ -109,7 +109,7 @@ std::vector<Field> csv_fields(const TableSpec& spec, const std::vector<std::stri
 
 Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_view column)>& use_of,
                 const std::function<Status(const std::vector<Field>&)>& begin,
-                const std::function<Status(std::string_view cells)>& add) {
+                const std::function<Status(std::string_view cells)>& add, std::string& doubt) {
   std::optional<text::Encoding> encoding;
   if (!spec.encoding.empty()) {
     auto named = text::Encoding::named(spec.encoding);
@@ -138,9 +138,12 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
   std::vector<Field> fields = csv_fields(spec, first->columns(), columns);
   for (std::size_t i = 0; i < fields.size(); ++i) {
     const bool is_declared = std::ranges::count(spec.fields, fields[i].name, &Field::name) > 0;
-    dates[i].decide(fields[i].type != Type::text || is_declared ? DateUse::as_text : use_of(fields[i].name),
-                    spec.dates);
     if (is_declared) continue;
+    if (fields[i].type == Type::text) {
+      const auto remark = dates[i].decide(use_of(fields[i].name), spec.dates, fields[i].name);
+      if (!remark) return remark.error();
+      if (!remark->empty()) doubt = spec.place + ": " + *remark;
+    }
     if (fields[i].type == Type::integer) fields[i].guess = Field::Guess::whole_numbers;
     if (fields[i].type == Type::text && dates[i].has_dates()) fields[i].guess = Field::Guess::dates;
   }

@@ -10,8 +10,9 @@
 namespace edgelog::streams {
 
 // Calls `begin` with the columns, then `add` with the packed cells of each row. Errors name file and line.
+// `doubt` receives a remark on how the SELECT uses a column of dates.
 Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_view column)>& use_of,
                 const std::function<Status(const std::vector<Field>&)>& begin,
-                const std::function<Status(std::string_view cells)>& add);
+                const std::function<Status(std::string_view cells)>& add, std::string& doubt);
 
 }  // namespace edgelog::streams

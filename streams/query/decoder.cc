@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "common/json/repeats.h"
 #include "common/text/numbers.h"
 #include "common/text/utf8.h"
 #include "streams/query/cells.h"
@@ -45,13 +46,19 @@ bool add_boolean(std::string& row, const json::Value& value) {
   return value.kind == json::Kind::boolean || value.raw == "1" || value.raw == "0";
 }
 
+// Of a repeated member, SQLite would take the first value.
+void add_json(std::string& row, const json::Value& value) {
+  const auto cleaned = value.kind == json::Kind::nested ? json::without_repeats(value.raw) : std::nullopt;
+  add_cell(row, cleaned ? std::string_view(*cleaned) : value.raw);
+}
+
 bool add_value(std::string& row, Type type, const json::Value& value) {
   switch (type) {
     case Type::number: return add_real(row, value);
     case Type::integer: return value.kind == json::Kind::number && add_integer(row, value.raw);
     case Type::boolean: return add_boolean(row, value);
     case Type::text: add_cell(row, value.text); return value.kind == json::Kind::string;
-    case Type::json: add_cell(row, value.raw); return true;
+    case Type::json: add_json(row, value); return true;
     case Type::reading:
       if (!add_real(row, value)) row += Cell::is_null;
       return true;

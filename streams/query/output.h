@@ -19,7 +19,13 @@ inline constexpr const char* correction_header = "edgelog.correction";  // so th
 inline constexpr const char* windows_header = "edgelog.windows";        // Query::grid, on a sample of the results
 inline constexpr const char* mark_header = "edgelog.mark";              // core/marks.h
 inline constexpr const char* again_header = "edgelog.again";            // core/replay.h
-inline constexpr std::size_t result_bytes_max = 900'000;                // fits a broker's default limit
+inline constexpr const char* source_header = "edgelog.source";          // engine/relay.h
+inline constexpr const char* basis_header = "edgelog.basis";            // engine/site_histories.h
+inline constexpr const char* absence_header =
+    "edgelog.absence";  // until when a site must be heard for its silence to count
+// Looking for a header is dear. A result with source_header has a multiple of this as its timestamp, as few events do.
+inline constexpr Millis source_timestamp_step = 10;
+inline constexpr std::size_t result_bytes_max = 900'000;  // fits a broker's default limit
 inline constexpr std::string_view window_member = R"({"window_start_ms":)";
 // With `early`, one of these ends each result.
 inline constexpr std::string_view early_ending = R"(,"final":false})", final_ending = R"(,"final":true})";
@@ -31,6 +37,9 @@ struct Output {
   std::uint32_t row = 0;       // among the results of one key and window; 0 replaces all earlier ones
   std::uint32_t replaces = 0;  // with row 0: how many earlier rows there were
   bool corrects = false;       // It is of a window that had closed before, or was computed from such a result.
+  std::uint32_t basis = 0;     // see basis_header; 0: none
+  std::uint64_t source = 0;  // without windows: names the result of another query's window that it stems from; 0: none
+  Millis absence = 0;        // see absence_header; 0: it rests on no missing event
 };
 
 // Says that a corrected window no longer has a result for `key`.

@@ -8,6 +8,7 @@
 #include "common/text/iso8601.h"
 #include "common/text/strings.h"
 #include "streams/query/alarm.h"
+#include "streams/query/counter_calls.h"
 #include "streams/query/keys.h"
 
 namespace edgelog::streams {
@@ -103,9 +104,10 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   query.text = document.text_without({});
   query.sql = root.required_text("sql");
   query.sql_line = first_line_of_sql(root, query.sql);
-  for (const char* column : {"event_time", "arrival_time"})
+  for (const char* column : {"event_time", "arrival_time", "time_uncertain"})
     query.names_times |= text::lower_case(query.sql).find(column) != std::string::npos;
   query.nulls_last = root.choice("nulls", "least", {"least", "last"}) == "last";
+  query.strict = root.boolean("strict", false);
   query.to = root.text("to", "");
   check_topic(root, "to", query.to);
   query.split = root.boolean("split", false);
@@ -115,6 +117,7 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   query.scratch = read_size(root, "scratch", std::int64_t{8} << 30);
   read_sources(root, query);
   read_windows(root, query);
+  read_counters(root, query);
   read_start(root, query);
   read_alarm(root, query);
   const config::Table tables = root.table("tables");

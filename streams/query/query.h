@@ -25,6 +25,7 @@ struct Field {
   bool optional = false;
   // What the cells of an undeclared CSV column have looked like.
   enum class Guess : unsigned char { none, whole_numbers, dates } guess = Guess::none;
+  bool hidden = false;  // from SELECT *
 };
 
 // What gives a record its time_ms, unless a field does. `event` and `arrival` are the lake's two times.
@@ -48,7 +49,11 @@ struct Source {
 
   bool around = false;
   Millis before = 0, after = 0, last = 0;
-  std::optional<std::size_t> by = {};  // the declared field that takes the key's place for `last` and sessions
+  std::optional<std::size_t> by = {};      // the declared field that takes the key's place for `last` and sessions
+  std::vector<std::size_t> counters = {};  // the declared fields that consumption() reads
+  Millis silence = 0;                      // how far back their earlier readings are sought, if the log still has them
+
+  bool reads_before_start() const { return around || silence > 0; }
 };
 
 struct SessionSpec {
@@ -86,6 +91,8 @@ struct Query {
   SessionSpec session;
   Millis after = 0;  // how far a window looks beyond its end, in any source
   Millis wait = 0, late = 0, keep = 0, early = 0;
+  Millis silence = 0;   // 0 unless the SELECT calls consumption()
+  bool strict = false;  // The SELECT means what it would mean in a question.
   TimeSource time_source = TimeSource::record;
   bool names_times = false;  // the SELECT may read event_time or arrival_time
   bool nulls_last = false;   // in ORDER BY, unless a term says otherwise

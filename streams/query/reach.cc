@@ -16,7 +16,8 @@ bool forms_sessions(const Query& query, const std::string& topic) {
 Range windows_reached(const Query& query, const Source& source, Millis time) {
   const Windows& windows = query.windows;
   if (!query.session || source.around)
-    return {windows.first_containing(time - source.after), windows.next(time + source.before + source.last)};
+    return {windows.first_containing(time - source.after),
+            windows.next(time + source.before + source.last + source.silence)};
   // The record may prolong a session that had ended before it, and may join one that lasts until the next cut.
   const Windows& cut = query.session.cut;
   return {windows.pane_of(std::max(time - query.session.gap, cut.pane_of(time))), windows.first_from(cut.next(time))};
@@ -30,7 +31,9 @@ Millis margin_before(const Query& query, const std::string& topic) {
 }
 
 Millis needed_from(const Query& query, const std::string& topic, Millis window) {
-  const Millis by_margin = window - margin_before(query, topic);
+  Millis by_margin = window - margin_before(query, topic);
+  for (const Source& source : query.sources)
+    if (source.topic == topic) by_margin = std::min(by_margin, window - source.silence);
   return forms_sessions(query, topic) ? std::min(by_margin, query.session.cut.pane_of(window)) : by_margin;
 }
 
@@ -53,8 +56,9 @@ bool only_looks_back_at(const Query& query, const std::string& topic) {
 }
 
 bool looks_back(const Query& query) {
-  return query.session ||
-         std::ranges::any_of(query.sources, [](const Source& source) { return source.before + source.last > 0; });
+  return query.session || std::ranges::any_of(query.sources, [](const Source& source) {
+           return source.before + source.last + source.silence > 0;
+         });
 }
 
 }  // namespace edgelog::streams

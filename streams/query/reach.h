@@ -13,6 +13,7 @@ Range windows_reached(const Query& query, const Source& source, Millis time);
 // The time of the oldest record of `topic` on which `window` may depend.
 Millis needed_from(const Query& query, const std::string& topic, Millis window);
 // The inverse: windows that start at the result or later need no record of `topic` before `time`.
+// A counter can do without its earlier readings, so `silence` counts neither here nor in the next two.
 Millis needs_nothing_before(const Query& query, const std::string& topic, Millis time);
 // The most that a view of `topic` looks back from a window's start.
 Millis margin_before(const Query& query, const std::string& topic);

@@ -58,7 +58,8 @@ std::vector<Result<Query>> read_queries(const std::vector<std::string>& files,
 
 Catalog::Catalog(Environment environment, std::string directory, http::Readiness& readiness)
     : environment_(std::move(environment)), directory_(std::move(directory)), readiness_(readiness) {
-  environment_.links = [this] { return links_.load(); };
+  environment_.links = [this] { return roster_.links(); };
+  environment_.are_links_current = [this] { return roster_.is_current(); };
 }
 
 Status Catalog::load(Result<Query> query, Entry& entry) {
@@ -84,7 +85,7 @@ Status Catalog::reload() {
     if (entry.job) running[name] = &entry.job->query();
   Links links;
   std::vector<Result<Query>> queries = read_queries(*files, running, links);
-  links_.store(std::make_shared<const Links>(std::move(links)));
+  roster_.set_files(std::move(links));
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const std::string name = std::filesystem::path((*files)[i]).stem();
     Entry& entry = after[name] = {before[name].job, ""};
@@ -108,7 +109,7 @@ Status Catalog::reload() {
 }
 
 bool Catalog::stop(Duration limit) {
-  std::vector<worker::Job*> jobs;
+  std::vector<worker::Job*> jobs{&roster_.job()};
   for (const auto& [name, entry] : entries())
     if (entry.job)
       for (worker::Job* job : entry.job->jobs()) jobs.push_back(job);

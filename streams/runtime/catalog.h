@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "streams/runtime/query_job.h"
+#include "streams/runtime/roster.h"
 
 namespace edgelog::streams {
 
@@ -36,10 +37,10 @@ class Catalog {
  private:
   Status load(Result<Query> query, Entry& entry);
 
-  http::Shared<std::shared_ptr<const Links>> links_;
   Environment environment_;
   const std::string directory_;
   http::Readiness& readiness_;
+  Roster roster_{environment_.kafka, readiness_};
   http::Shared<Entries> entries_;
 };
 

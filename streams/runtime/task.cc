@@ -58,11 +58,13 @@ Status Task::open() {
   if (!checkpoints) return checkpoints.error();
   engine_.emplace(*evaluator_, *checkpoints, environment.data,
                   [this] { return retention_.complete_from(*engine_, seconds(5)); });
+  engine_->read_in_passes(backlog_);
   if (query_.early > 0) TRY(read_early_results());
   upstream_.emplace(task_, *reader_, *checkpoints);
   feed_.emplace(task_, *reader_, *engine_, *upstream_, !query_.windows && select_->uses_previous());
   publisher_->replay() = Replay(*checkpoints, static_cast<bool>(query_.windows));
-  feed_->follow(publisher_->replay(), [this] { return send(); });
+  feed_->follow(
+      publisher_->replay(), [this] { return send(); }, [this](Millis window) { return recall_relayed(window); });
   is_read_ = environment.links()->is_read(query_.name);
   corrector_.emplace(task_, *engine_, *evaluator_, retention_);
   return commit();  // fixes the place that start = "latest" means
@@ -81,9 +83,31 @@ Status Task::read_early_results() {
   return scan->finish(take, stop_);
 }
 
+Status Task::recall_relayed(Millis window) {
+  Relay& relay = evaluator_->relay();
+  if (relay.knows(window) || select_->uses_previous()) return Ok{};
+  TRY(commit());
+  const auto reader = open_reader(task_.environment.kafka, query_);
+  if (!reader) return reader.error();
+  const auto places = (*reader)->partitions(query_.to);
+  if (!places) return places.error();
+  auto scan = Scan::since(**reader, *places, window - source_timestamp_step);
+  if (!scan) return scan.error();
+  relay.begin_recall(window);
+  const auto take = [&](const Record& record) -> Status {
+    auto result = read_source_header((*reader)->header(record, source_header));
+    if (!result) return Ok{};
+    result->key = record.key.value_or("");
+    result->value = record.value.value_or("");
+    relay.recall(*result);
+    return Ok{};
+  };
+  return scan->finish(take, stop_);
+}
+
 Status Task::run(const Report& report) {
   TRY(open());
-  for (Instant next_report{}; !stop_;) {
+  for (Instant next_report{}; !stop_ && !backlog_.is_over();) {
     TRY(step());
     if (io::boottime_now() < next_report) continue;
     is_read_ = task_.environment.links()->is_read(query_.name);
@@ -92,6 +116,9 @@ Status Task::run(const Report& report) {
     report(problem());
     next_report = io::boottime_now() + report_interval;
   }
+  if (backlog_.is_over())
+    LOG(info, "{}: the backlog does not fit into `scratch` or `memory`; reading it again, for a part of its windows",
+        task_.name());
   return commit();
 }
 
@@ -122,11 +149,7 @@ Status Task::compute_windows() {
     progress_.select_time = io::boottime_now() - now;
     TRY(deliver());
   }
-  if (engine_->has_closed_early() && !std::exchange(warned_of_backlog_, true))
-    LOG(warning,
-        "{}: the backlog of another query's results takes half of `scratch`, of `memory` or of the free disk; closing "
-        "the oldest windows now, so some of their records may count as late; raise that limit to avoid this",
-        task_.name());
+
   return Ok{};
 }
 
@@ -156,6 +179,9 @@ Status Task::check_retention() {
 
 Status Task::correct_from_log() {
   if (corrector_->due(std::exchange(saw_late_, false))) {
+    // With no other dirty window left, the next late record starts a new Checkpoint::late_from.
+    next_late_run_ = {};
+    TRY(compute_windows());
     TRY(commit());
     return corrector_->begin();
   }
@@ -197,11 +223,11 @@ Status Task::send() {
 Status Task::commit() {
   TRY(send());  // S5
   committed_.clear();
-  const Ranges dirty = corrector_->dirty();
+
   const Delivered progress = delivered();
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     Checkpoint& checkpoint = committed_.emplace_back(engine_->checkpoint(i));
-    checkpoint.dirty = dirty;
+    corrector_->stamp(i, checkpoint);
     checkpoint.done = progress.done;
     checkpoint.due = progress.due;
     checkpoint.ends = progress.ends;
@@ -218,9 +244,7 @@ Status Task::commit() {
   return Ok{};
 }
 
-// A query without windows publishes its progress only for a reader, because that takes a commit each second.
 Delivered Task::delivered() const {
-  if (!query_.windows && !is_read_) return {no_time, no_time};
   const Millis done = std::max<Millis>(engine_->done(), 0);
   const Millis due = query_.windows ? query_.windows.end_of(done) + query_.after + query_.wait : done;
   return {done, std::max(due, upstream_->due()), query_.windows ? query_.windows.end_of(done) : no_time};

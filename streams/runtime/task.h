@@ -19,9 +19,16 @@ class Task {
   // Called several times a second, after `progress` was updated. `problem` is empty while data flows.
   using Report = std::function<void(const std::string& problem)>;
 
-  Task(const Assignment& task, Totals& totals, Progress& progress, const std::atomic<bool>& stop)
-      : task_(task), query_(task.query), totals_(totals), progress_(progress), stop_(stop), retention_(task) {}
+  Task(const Assignment& task, Backlog& backlog, Totals& totals, Progress& progress, const std::atomic<bool>& stop)
+      : task_(task),
+        query_(task.query),
+        backlog_(backlog),
+        totals_(totals),
+        progress_(progress),
+        stop_(stop),
+        retention_(task) {}
 
+  // It also ends, without an error, when a pass over a backlog is over.
   Status run(const Report& report);
   // Whether it has committed results, or has had nothing left to do.
   bool has_worked() const { return has_worked_; }
@@ -34,6 +41,7 @@ class Task {
   Status step();
   Status compute_windows();
   Status read_early_results();
+  Status recall_relayed(Millis window);
   Status preview_windows();
   Status check_retention();
   Status correct_from_log();
@@ -47,6 +55,7 @@ class Task {
 
   const Assignment& task_;
   const Query& query_;
+  Backlog& backlog_;
   Totals& totals_;
   Progress& progress_;
   const std::atomic<bool>& stop_;
@@ -66,9 +75,9 @@ class Task {
   Instant committed_at_{}, next_late_run_{}, next_preview_{}, next_retention_check_{};
   Duration preview_time_{};  // of the current round
   std::string retention_problem_;
-  bool is_read_ = false;  // by another query of the directory
+  bool is_read_ = false;  // by another query
   Uncommitted uncommitted_;
-  bool windows_due_ = false, saw_late_ = false, has_worked_ = false, warned_of_backlog_ = false;
+  bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
 };
 
 }  // namespace edgelog::streams

@@ -2,7 +2,6 @@
 
 #include "common/base/log.h"
 #include "common/worker/wait.h"
-#include "streams/runtime/task.h"
 
 namespace edgelog::streams {
 
@@ -28,10 +27,11 @@ void TaskJob::stop() {
 Status TaskJob::run(const std::atomic<bool>& stop) {
   while (true) {
     // Starting would fence the instance that the group may have chosen meanwhile.
-    while (!confirmed_ && !stop) worker::wait_for(milliseconds(100), stop);
+    while (!(confirmed_ && task_.environment.are_links_current()) && !stop) worker::wait_for(milliseconds(100), stop);
     bool worked = false;
     Status status = stop ? Ok{} : run_once(stop, worked);
     if (stop) return Ok{};
+    if (status) continue;  // with the next pass over a backlog
     const Error& error = status.error();
     progress_.last_error = error.what;
     shown_.store(progress_);
@@ -44,7 +44,7 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
 }
 
 Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
-  Task task(task_, totals_, progress_, stop);
+  Task task(task_, backlog_, totals_, progress_, stop);
   Status status = task.run([&](const std::string& problem) {
     shown_.store(progress_);
     // After a failure, a mere restart is no reason to look healthy.

@@ -4,8 +4,9 @@
 
 #include "common/http/admin.h"
 #include "common/worker/job.h"
+
 #include "streams/kafka/assignment.h"
-#include "streams/runtime/progress.h"
+#include "streams/runtime/task.h"
 
 namespace edgelog::streams {
 
@@ -33,6 +34,7 @@ class TaskJob {
   Totals& totals_;
   const std::atomic<bool>& confirmed_;
   http::Readiness& readiness_;
+  Backlog backlog_;
   Progress progress_;
   http::Shared<Progress> shown_;
   worker::Job job_;

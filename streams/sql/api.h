@@ -56,7 +56,7 @@ inline std::string column_definition(const Field& field) {
   if (field.type == Type::json) type = json_column_type;
   if (field.guess == Field::Guess::dates) type = date_column_type;
   if (field.guess == Field::Guess::whole_numbers) type = whole_column_type;
-  return identifier(field.name).append(" ").append(type);
+  return identifier(field.name).append(" ").append(type).append(field.hidden ? " HIDDEN" : "");
 }
 
 }  // namespace edgelog::streams

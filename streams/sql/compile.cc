@@ -8,6 +8,7 @@
 
 #include "common/base/log.h"
 #include "common/text/strings.h"
+#include "streams/query/counter_calls.h"
 #include "streams/sql/api.h"
 #include "streams/sql/other_dialects.h"
 #include "streams/sql/rules.h"
@@ -40,9 +41,9 @@ std::string known_columns(sqlite::Database& database) {
 std::string hint_for(sqlite::Database& database, std::string_view message) {
   if (message.starts_with("no such column"))
     return fmt::format(
-        "declare each field in `from`, and put text in 'single quotes'. The query has {}, and each topic "
+        "{}, and put text in 'single quotes'. The query has {}, and each topic "
         "also has {}",
-        known_columns(database), event_column_names);
+        undeclared_field_hint, known_columns(database), event_column_names);
   if (message.starts_with("no such table"))
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
   if (message.ends_with("function local_time()") || message.ends_with("function local_hour()"))
@@ -55,12 +56,17 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
   if (text::lower_case(message).starts_with("near \"offset\"")) return "OFFSET needs a LIMIT: write LIMIT -1 OFFSET 10";
   if (message.starts_with("no such function"))
     return "a query has SQLite's functions, and latest, earliest, median, percentile, stddev, variance, corr, "
-           "regr_slope, local_time, local_hour, previous and split_part";
+           "regr_slope, consumption, local_time, local_hour, previous and split_part";
   return "the dialect is SQLite's; a name with '-' or '.', or that is a keyword, needs \"double quotes\"";
 }
 
 // For names that exist, but not in the way that the SELECT asks for them.
 std::string hint_for_name(const Query& query, std::string_view message) {
+  if (unknown_column_in(message).find("consumption(") != std::string::npos ||
+      message.find("consumption_in_doubt") != std::string_view::npos || message.ends_with("function: consumption"))
+    return "consumption() takes the plain name of a field of a topic in `from`, in the SELECT that reads that topic, "
+           "and needs a window without sessions: SELECT key, sum(consumption(energy_wh)) / 1000 FROM energy GROUP BY "
+           "key";
   if (missing_event_column(message))
     return "a subquery or WITH passes on only what it selects, and * leaves this column out; name it there too";
   const std::string name = unknown_column_in(message);
@@ -203,6 +209,7 @@ Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compile
   const Query& query = draft.query;
   TRY(rewrite(database, draft));
   if (!query.alarm.empty()) mark_conditions(draft.tree->cores.front().results, compiled.results);
+  compiled.locality = compiled.uses_previous ? Locality::fleet : locality_of(draft);
   compiled.doubt = std::move(draft.first_doubt);
   add_may_equal(database, draft.joined_expressions.size());
   auto statement = database.prepare(draft.text());
@@ -242,6 +249,11 @@ Error needs_window(const Query& query, std::string_view action) {
 }
 
 Result<Compiled> compile(sqlite::Database& database, const Query& query, std::string& complaint) {
+  if (std::string sql = with_counter_columns(query.sql); sql != query.sql) {
+    Query changed = query;
+    changed.sql = std::move(sql);
+    return compile(database, changed, complaint);
+  }
   // The first use of a table-valued function counts as a change of the schema.
   TRY(database.execute("SELECT 1 FROM json_each('[]'), json_tree('[]')"));
   Compiled compiled;

@@ -6,8 +6,12 @@
 #include "common/sqlite/database.h"
 #include "streams/query/query.h"
 #include "streams/sql/draft.h"
+#include "streams/sql/locality.h"
 
 namespace edgelog::streams {
+
+// Begins the advice on an unknown column, which a question replaces by its own.
+inline constexpr std::string_view undeclared_field_hint = "declare each field in `from`";
 
 struct ResultField {
   std::string name;
@@ -23,6 +27,7 @@ struct Compiled {
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
   std::string doubt;  // a mistake with which a query file keeps running
+  Locality locality = Locality::fleet;
   bool uses_previous = false;
   bool reads_clock = false;    // 'now' is the machine's time, not the record's
   bool takes_batches = false;  // one run over many records gives the results of a run for each, in the same order

@@ -3,9 +3,10 @@
 #include <string_view>
 
 #include "streams/query/csv_dates.h"
+#include "streams/query/query.h"
 
 namespace edgelog::streams {
 
-DateUse use_of_dates(std::string_view sql, std::string_view column);
+DateUse use_of_dates(const Query& query, std::string_view column);
 
 }  // namespace edgelog::streams

@@ -42,11 +42,11 @@ class Draft {
     return query.sql_error(Code::invalid, fmt::format(why, values...), tokens[range.first].at);
   }
 
-  // For a mistake that an earlier release let pass. It refuses a question, while a query file runs and reports it.
+  // For a mistake that an earlier release let pass. It refuses a strict query, while any other runs and reports it.
   template <class... Values>
   Status doubt(TokenRange range, fmt::format_string<const Values&...> why, const Values&... values) {
     Error error = refuse(range, why, values...);
-    if (query.is_question()) return error;
+    if (query.strict) return error;
     if (first_doubt.empty()) first_doubt = std::move(error.what);
     return Ok{};
   }
@@ -60,7 +60,7 @@ class Draft {
   // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().
   std::map<const Expression*, int> other_uses;
   std::size_t added_columns = 0;  // to subqueries, for joins
-  bool reads_instants = false;    // a topic has event_time or arrival_time, as in no SELECT before version 0.6
+  bool reads_instants = false;    // the query is strict, or a topic has event_time or arrival_time
   bool reads_clock = false;       // a SELECT without windows compares 'now' with the time of its record
 
  private:

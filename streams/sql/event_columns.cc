@@ -13,7 +13,8 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::string_view, 4> names_of_event_columns{"site", "device", "event_time", "arrival_time"};
+constexpr std::array<std::string_view, 5> names_of_event_columns{"site", "device", "time_uncertain", "event_time",
+                                                                 "arrival_time"};
 
 }  // namespace
 
@@ -44,11 +45,13 @@ std::optional<EventColumn> missing_event_column(std::string_view complaint) {
 
 // HIDDEN keeps it out of SELECT * and of NATURAL JOIN.
 std::string column_definition(EventColumn column) {
+  if (column == EventColumn::time_uncertain) return fmt::format("{} {} HIDDEN", name_of(column), boolean_column_type);
   if (!is_time(column)) return fmt::format("{} TEXT HIDDEN", name_of(column));
   return fmt::format("{} {} HIDDEN COLLATE by_instant", name_of(column), instant_column_type);
 }
 
 void add_event_cell(std::string& cells, EventColumn column, const EventFacts& facts, const std::optional<Zone>& zone) {
+  if (column == EventColumn::time_uncertain) return add_cell(cells, std::int64_t{facts.time_uncertain});
   if (is_time(column)) {
     const Millis time = column == EventColumn::event_time ? facts.event_time : facts.arrival_time;
     if (time != no_time) return add_cell(cells, InstantText(time, zone ? zone->to_local(time) : time).view());

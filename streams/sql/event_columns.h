@@ -9,8 +9,8 @@
 
 namespace edgelog::streams {
 
-enum class EventColumn : unsigned char { site, device, event_time, arrival_time };
-inline constexpr std::string_view event_column_names = "site, device, event_time, arrival_time";
+enum class EventColumn : unsigned char { site, device, time_uncertain, event_time, arrival_time };
+inline constexpr std::string_view event_column_names = "site, device, event_time, arrival_time, time_uncertain";
 
 inline bool is_time(EventColumn column) { return column >= EventColumn::event_time; }
 std::string_view name_of(EventColumn column);
@@ -23,6 +23,7 @@ std::string column_definition(EventColumn column);
 struct EventFacts {
   std::string_view key;
   Millis event_time = no_time, arrival_time = no_time;
+  bool time_uncertain = false;
 };
 void add_event_cell(std::string& cells, EventColumn column, const EventFacts& facts, const std::optional<Zone>& zone);
 

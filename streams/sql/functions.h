@@ -33,6 +33,8 @@ class Previous {
 void add_functions(sqlite::Database& database, const Query& query, Previous& previous);
 void add_aggregates(sqlite::Database& database);
 bool is_statistic(std::string_view name);  // an aggregate such as stddev() or corr()
+// If a subquery that stands for one value has several, the SELECT fails, or else takes the first and says so in `note`.
+void add_row_check(sqlite::Database& database, std::string* note);
 void add_portable_functions(sqlite::Database& database);
 void add_time_functions(sqlite::Database& database, const Query& query);
 

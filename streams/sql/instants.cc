@@ -1,6 +1,7 @@
 #include "streams/sql/instants.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
 #include <string>
 
@@ -13,6 +14,7 @@ namespace edgelog::streams {
 namespace {
 
 constexpr Millis millis_per_day = 86'400'000;
+constexpr Millis julian_1970 = 210'866'760'000'000;
 constexpr std::size_t size_without_offset = 23, size_without_fraction = 19;
 
 std::string clock_text(Millis time) {
@@ -74,10 +76,20 @@ void call_zoned_unixepoch(sqlite3_context* context, int count, sqlite3_value** a
 }
 
 void call_zoned_julianday(sqlite3_context* context, int count, sqlite3_value** arguments) {
-  constexpr Millis julian_1970 = 210'866'760'000'000;
   if (const auto moment = dates_of(context).evaluate(count, arguments))
     sqlite3_result_double(context, static_cast<double>(dates_of(context).instant(*moment) + julian_1970) /
                                        static_cast<double>(millis_per_day));
+}
+
+// Converts between the Julian day of an instant and that of the local calendar.
+template <bool to_calendar>
+void call_shifted_day(sqlite3_context* context, int, sqlite3_value** arguments) {
+  constexpr double year_10000 = 5'373'484.5, day = millis_per_day;
+  const double given = sqlite3_value_double(arguments[0]);
+  if (given <= 0 || given > year_10000) return sqlite3_result_value(context, arguments[0]);
+  const ZonedDates::Moment moment{std::llround(given * day) - julian_1970, !to_calendar};
+  const Millis shifted = to_calendar ? dates_of(context).local(moment) : dates_of(context).instant(moment);
+  sqlite3_result_double(context, static_cast<double>(shifted + julian_1970) / day);
 }
 
 void call_zoned_strftime(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -138,6 +150,8 @@ Status ZonedDates::replace_functions_of(sqlite::Database& database) {
   add_function(database, "datetime", -1, call_zoned_datetime, this);
   add_function(database, "unixepoch", -1, call_zoned_unixepoch, this);
   add_function(database, "julianday", -1, call_zoned_julianday, this);
+  add_function(database, "calendar_day", 1, call_shifted_day<true>, this);
+  add_function(database, "instant_day", 1, call_shifted_day<false>, this);
   add_function(database, "strftime", -1, call_zoned_strftime, this);
   return Ok{};
 }

@@ -5,8 +5,8 @@
 #include <span>
 
 #include "common/text/strings.h"
+#include "streams/query/tokens.h"
 #include "streams/query/zone.h"
-#include "streams/sql/tokens.h"
 
 namespace edgelog::streams {
 namespace {
@@ -136,12 +136,19 @@ constexpr auto other_forms = std::to_array<ForeignForm>({
   {"tablesample", "for a sample of a tenth write WHERE random() % 10 = 0"},
   {"group by all|order by all", "name the columns, as in GROUP BY 1, 2"},
   {"rollup (|cube (|grouping sets", "for totals add a second SELECT with UNION ALL"},
-  {"lateral|asof", "write a subquery among the results: (SELECT x FROM b WHERE b.device = a.device ORDER BY ... LIMIT 1)"},
   {"generate_series (",
    "for a series write WITH RECURSIVE s(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 23), and "
    "date('2026-03-01', n || ' days') or datetime('2026-03-01', n || ' hours') for its times"},
   {"width_bucket (", "for width_bucket(x, a, b, n) write max(0, min(n + 1, floor(1.0 * n * (x - a) / (b - a)) + 1))"},
   {"try_cast (", "CAST(x AS REAL) gives NULL for a text that is no number"},
+});
+
+constexpr auto forms_for_joins = std::to_array<ForeignForm>({
+  {"anti join", "for ANTI JOIN write FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.key = a.key)"},
+    {"semi join", "for SEMI JOIN write FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.key = a.key)"},
+    {"asof", "for ASOF JOIN select (SELECT latest(x) FROM b WHERE b.key = a.key AND b.time_ms <= a.time_ms)"},
+    {"positional join", "rows have no order; join on row_number() OVER (ORDER BY time_ms) of each side"},
+    {"lateral", "write a subquery among the results: (SELECT x FROM b WHERE b.device = a.device ORDER BY ... LIMIT 1)"},
 });
 // clang-format on
 
@@ -174,6 +181,7 @@ std::string advice_on_other_dialects(std::string_view sql) {
   };
   std::ranges::for_each(forms_for_times, advise);
   std::ranges::for_each(other_forms, advise);
+  std::ranges::for_each(forms_for_joins, advise);
   return all;
 }
 

@@ -1,9 +1,10 @@
-// Only a question gets these rules, because its author is there to read them. None changes a value: each one refuses
-// what PostgreSQL would read differently, says so, or lets differences.h watch an operand.
+// Only a question gets most of these rules, because its author is there to read them. None changes a value: each one
+// refuses what PostgreSQL would read differently, says so, or lets differences.h watch an operand.
 #include <algorithm>
 #include <set>
 
 #include "streams/sql/api.h"
+#include "streams/sql/functions.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -39,11 +40,17 @@ bool makes_text(const Expression& expression) {
 
 // The arguments are the number of different rows, and the subquery as it was written.
 void call_is_only_row(sqlite3_context* context, int, sqlite3_value** arguments) {
-  if (sqlite3_value_int64(arguments[0]) <= 1) return sqlite3_result_int(context, 1);
+  auto* const note = static_cast<std::string*>(sqlite3_user_data(context));
+  sqlite3_result_int(context, 1);
+  if (sqlite3_value_int64(arguments[0]) <= 1 || (note != nullptr && !note->empty())) return;
   const std::string message = fmt::format(
       "{} stands for one value, but has several; choose one with max() or with ORDER BY and LIMIT 1, or write IN in "
       "place of =",
       text_of(arguments[1]));
+  if (note != nullptr) {
+    *note = message;
+    return;
+  }
   sqlite3_result_error(context, message.c_str(), -1);
   sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the question is wrong, not a record
 }
@@ -76,6 +83,10 @@ std::vector<const Expression*> subqueries_to_check(const SelectTree& tree) {
 
 }  // namespace
 
+void add_row_check(sqlite::Database& database, std::string* note) {
+  add_function(database, "is_only_row", 2, call_is_only_row, note);
+}
+
 void note_compound_order(Draft& draft, const SelectTree& tree) {
   bool has_other = false;
   for (const SelectCore& core : tree.cores) {
@@ -105,14 +116,16 @@ Status check_question(Draft& draft, const Expression& expression, const Expressi
 // The value passes as a plain column, which keeps its affinity. Older versions of SQLite cannot nest a subquery more
 // deeply if it uses an aggregate of the SELECT around it, so that one stays unchecked.
 void require_single_rows(Draft& draft, sqlite::Database& database, sqlite::Statement& statement) {
-  if (!draft.query.is_question()) return;
-  add_function(database, "is_only_row", 2, call_is_only_row);
+  // A file that has stopped at the first of many equal rows must not become slow.
+  const bool samples = !draft.query.is_question();
   for (const Expression* subquery : subqueries_to_check(*draft.tree)) {
     std::string quoted;
     for (const char letter : draft.written(*subquery))
       quoted.append(letter == '\'' ? 2 : 1, letter == '\n' ? ' ' : letter);
-    draft.replace(subquery->first, "(SELECT * FROM (SELECT DISTINCT * FROM (");
-    draft.replace(subquery->last, fmt::format(") LIMIT 2) GROUP BY NULL HAVING is_only_row(count(*), '{}'))", quoted));
+    draft.replace(subquery->first,
+                  fmt::format("(SELECT * FROM (SELECT DISTINCT * FROM ({}", samples ? "SELECT * FROM (" : ""));
+    draft.replace(subquery->last, fmt::format("{}) LIMIT 2) GROUP BY NULL HAVING is_only_row(count(*), '{}'))",
+                                              samples ? ") LIMIT 4" : "", quoted));
     if (auto checked = database.prepare(draft.text())) {
       statement = std::move(*checked);
     } else {

@@ -157,6 +157,7 @@ class Resolver {
   }
 
   Status visit(FromItem& item, const Scope& scope) {
+    TRY(check_join_words(draft_, item));
     for (Expression& argument : item.arguments) TRY(visit(argument, scope));
     if (!item.arguments.empty()) draft_.wrap(item.arguments.front(), "quote_wide_integers(", ")");  // json_each()
     if (item.select) {
@@ -216,6 +217,8 @@ class Resolver {
     for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
     for (const Expression& term : expression.order) settle_order(draft_, term);
     TRY(check_dates(draft_, database_, expression, parent != nullptr && tests_null(*parent)));
+    TRY(check_ignored_zone(draft_, expression));
+    count_calendar_days(draft_, expression);
     return complete_aggregate(draft_, core, expression);
   }
 
@@ -347,6 +350,7 @@ Status rewrite(sqlite::Database& database, Draft& draft) {
   if (!draft.tree)
     return draft.query.sql_error(
         Code::invalid, "the SELECT has a syntax that cannot be checked for wrong values; write it in a plainer form");
+  draft.reads_instants = draft.query.strict;
   for (const Source& source : draft.query.sources)
     for (const Column& column : stored_columns(database, draft.query, text::lower_case(source.name)))
       draft.reads_instants |= column.kind == Kind::instant;

@@ -32,6 +32,8 @@ Status check_date_literals(const Draft& draft, const std::vector<const Expressio
 // time_rules.cc
 TimeUnit time_unit_of(const Expression& expression);
 Status check_times(Draft& draft, const Expression& expression);
+// Call it after check_dates(). In a zone, it keeps the Julian days of two dates a whole number apart.
+void count_calendar_days(Draft& draft, const Expression& expression);
 
 // date_forms.cc. Values have a common form only if all that are not NULL are dates.
 DateForm date_form_of(const Expression& expression);
@@ -39,10 +41,14 @@ DateForm common_form(DateForm one, DateForm other);
 DateForm common_form(const std::vector<const Expression*>& values);
 Status check_joined_dates(const Draft& draft, const SelectCore& core);
 
+// trap_rules.cc
+Status check_join_words(Draft& draft, const FromItem& item);
+Status check_ignored_zone(Draft& draft, const Expression& call);
+
 // question_rules.cc
 void note_compound_order(Draft& draft, const SelectTree& tree);
 Status check_question(Draft& draft, const Expression& expression, const Expression* parent);
-// Call it last. It replaces `statement` by one that fails if a subquery that stands for one value has several.
+// Call it last. It replaces `statement` by one that notices if a subquery that stands for one value has several.
 void require_single_rows(Draft& draft, sqlite::Database& database, sqlite::Statement& statement);
 
 // division_rules.cc. The first two tell whether a value is computed from a column with the flag of the same name.

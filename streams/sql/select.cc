@@ -38,6 +38,8 @@ Status Select::set_up(const std::string& directory) {
   add_conversions(database_, non_numbers_);
   add_instant_functions(database_, query_);
   if (query_.is_question()) differences_.watch(database_);
+  add_row_check(database_, query_.is_question() ? nullptr : &several_rows_);
+  if (query_.strict) TRY(use_zone());
   add_time_values();
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
@@ -47,8 +49,21 @@ Status Select::set_up(const std::string& directory) {
   return Ok{};
 }
 
+// A file that is not strict gets its zone only by naming event_time or arrival_time; see trap_rules.cc.
+Status Select::use_zone() {
+  if (!query_.zone || zoned_dates_) return Ok{};
+  return zoned_dates_.emplace(*query_.zone).replace_functions_of(database_);
+}
+
+std::string Select::doubt() const {
+  if (!compiled_.doubt.empty()) return compiled_.doubt;
+  for (const Table& table : tables_)
+    if (!table.doubt().empty()) return table.doubt();
+  return several_rows_.empty() ? "" : query_.sql_error(Code::invalid, several_rows_).what;
+}
+
 Millis Select::now() const {
-  if (reads_instants_ && query_.is_question()) return query_.asked_at;
+  if (query_.is_question()) return query_.asked_at;
   if (query_.windows) return query_.windows.end_of(sources_.front().window);
   if (compiled_.reads_clock) return io::wall_now().value();
   if (timed_by_ == nullptr) return 0;
@@ -97,8 +112,7 @@ Result<bool> Select::add_event_column(EventColumn column) {
     if (!added) return added.error();
     any |= *added;
   }
-  if (any && is_time(column) && !std::exchange(reads_instants_, true) && query_.zone)
-    TRY(zoned_dates_.emplace(*query_.zone).replace_functions_of(database_));
+  if (any && is_time(column)) TRY(use_zone());
   return any;
 }
 
@@ -189,7 +203,9 @@ void Select::recycle(std::vector<Output>& results) {
 Output& Select::add_result(Millis time, std::vector<Output>& results) {
   Output& result = spare_.empty() ? results.emplace_back() : results.emplace_back(std::move(spare_.back()));
   if (!spare_.empty()) spare_.pop_back();
-  result.row = result.replaces = 0;
+  result.row = result.replaces = result.basis = 0;
+  result.source = 0;
+  result.absence = 0;
   result.corrects = false;
   result.time = time;
   if (timed_by_ != nullptr) {

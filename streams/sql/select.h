@@ -50,7 +50,8 @@ class Select {
   NonNumbers& non_numbers() { return non_numbers_; }
   const Differences& differences() const { return differences_; }  // of a question
   // A mistake in the SELECT with which a query file keeps running, or a note on a question; empty if there is none.
-  const std::string& doubt() const { return compiled_.doubt; }
+  std::string doubt() const;
+  Locality locality() const { return compiled_.locality; }
   Previous& previous() { return previous_; }
 
  private:
@@ -63,6 +64,7 @@ class Select {
         non_numbers_(query) {}
   Status set_up(const std::string& directory);
   void add_time_values();
+  Status use_zone();
   Millis now() const;  // what 'now' stands for in this run
   Status prepare_with_event_columns();
   Result<bool> add_event_column(EventColumn column);
@@ -80,8 +82,8 @@ class Select {
   Previous previous_;
   NonNumbers non_numbers_;
   Differences differences_;
-  bool reads_instants_ = false;
-  std::optional<ZonedDates> zoned_dates_;  // if the query also has a zone
+  std::string several_rows_;               // see add_row_check()
+  std::optional<ZonedDates> zoned_dates_;  // see use_zone()
   std::deque<SourceTable> sources_;
   sqlite::Database database_;
   std::deque<Table> tables_;

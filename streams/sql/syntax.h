@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "streams/sql/tokens.h"
+#include "streams/query/tokens.h"
 
 namespace edgelog::streams {
 
@@ -30,7 +30,7 @@ enum class Kind : unsigned char {
 };
 
 // Of a number that is a point in time, such as time_ms.
-enum class TimeUnit : unsigned char { none, milliseconds, seconds, days };
+enum class TimeUnit : unsigned char { none, milliseconds, seconds, days, calendar_days };
 
 // How the texts of a date or a point in time are written. `mixed` is any other form, or several.
 enum class DateForm : unsigned char { none, day, minute, second, instant, mixed };

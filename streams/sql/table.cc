@@ -22,13 +22,15 @@ Status Table::located(Status status) const {
 
 Status Table::load() {
   if (!spec_.topic.empty()) return located(load_topic());
+  doubt_.clear();
   file_.reset();
   unlocked_ = false;
   version_ = file_version();
   if (is_sqlite_file(spec_.file, version_[1])) return located(load_sqlite());
   return located(read_csv(
-      spec_, [&](std::string_view column) { return use_of_dates(query_.sql, column); },
-      [&](const auto& fields) { return create_keyed(fields); }, [&](std::string_view cells) { return insert(cells); }));
+      spec_, [&](std::string_view column) { return use_of_dates(query_, column); },
+      [&](const auto& fields) { return create_keyed(fields); }, [&](std::string_view cells) { return insert(cells); },
+      doubt_));
 }
 
 // A commit in WAL mode leaves the file's time unchanged; data_version shows it.

@@ -19,6 +19,7 @@ class Table {
   // Replaces the copy. That of a topic starts empty.
   Status load();
   bool file_changed();
+  const std::string& doubt() const { return doubt_; }  // see Select::doubt()
   Status index(const ColumnNames& reads, const ColumnNames& compared_as_numbers);
   // Applies a record of the table's topic; no value deletes the row. So does a bad one, with Code::invalid.
   Status apply(std::string_view key, std::optional<std::string_view> value);
@@ -41,7 +42,7 @@ class Table {
   std::optional<sqlite::Database> file_;
   bool unlocked_ = false;  // see TableFile
   Version version_{};
-  std::string key_column_;
+  std::string key_column_, doubt_;
   sqlite::Statement insert_, erase_;
   Decoder decoder_;
   std::size_t applied_ = 0;

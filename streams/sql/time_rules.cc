@@ -16,6 +16,13 @@ bool is_constant(const Expression& expression) {
          });
 }
 
+bool takes_day(const Expression& call) {
+  if (call.operands.empty()) return false;
+  if (literal_text(call.operands.back()).starts_with("start of")) return true;
+  const Column* const column = plain(call.operands[0]).column;
+  return date_form_of(call.operands[0]) == DateForm::day || (column != nullptr && column->has_dates);
+}
+
 double number_written(const Expression& expression) {
   return plain(expression).form == Expression::Form::number ? text::number_in(plain(expression).name, 0.0) : 0;
 }
@@ -48,7 +55,7 @@ TimeUnit unit_beside_time(const Expression& operand) {
 }
 
 std::string_view words_for(TimeUnit unit) {
-  if (unit == TimeUnit::days) return "a Julian day";
+  if (unit >= TimeUnit::days) return "a Julian day";
   return unit == TimeUnit::seconds ? "in seconds" : "in milliseconds";
 }
 
@@ -58,7 +65,7 @@ Status check_units(Draft& draft, const std::vector<const Expression*>& operands,
   const TimeUnit unit = time_unit_of(**timed);
   for (const Expression* operand : operands)
     if (const TimeUnit other = compares ? unit_beside_time(*operand) : time_unit_of(*operand);
-        other != TimeUnit::none && other != unit)
+        other != TimeUnit::none && std::min(other, TimeUnit::days) != std::min(unit, TimeUnit::days))
       return draft.doubt(*operand,
                          "{} is {}, but {} is {}; multiply seconds by 1000, or write a condition such as "
                          "event_time > datetime('now', '-1 hour')",
@@ -119,7 +126,7 @@ TimeUnit time_unit_of(const Expression& expression) {
   if (inner.select) return inner.select->columns.empty() ? TimeUnit::none : inner.select->columns[0].unit;
   if (calls(inner, {"window_start_ms", "window_end_ms"})) return TimeUnit::milliseconds;
   if (gives_seconds(inner)) return TimeUnit::seconds;
-  if (calls(inner, {"julianday"})) return TimeUnit::days;
+  if (calls(inner, {"julianday"})) return takes_day(inner) ? TimeUnit::calendar_days : TimeUnit::days;
   if (is_cast_to_number(inner)) return time_unit_of(inner.operands[0]);
   if (is_operation(inner, {"+", "-", "*", "/"}) && inner.operands.size() == 2) return unit_of_arithmetic(inner);
   std::optional<TimeUnit> common;
@@ -129,6 +136,18 @@ TimeUnit time_unit_of(const Expression& expression) {
     common = common.value_or(unit) == unit ? unit : TimeUnit::none;
   }
   return common.value_or(TimeUnit::none);
+}
+
+// Beside the Julian day of an instant, a date stands for its local midnight again.
+void count_calendar_days(Draft& draft, const Expression& expression) {
+  if (!draft.reads_instants || !draft.query.zone) return;
+  if (calls(expression, {"julianday"}) && takes_day(expression)) draft.call("calendar_day", expression);
+  const auto is_instant = [](const Expression& each) { return time_unit_of(each) == TimeUnit::days; };
+  if (is_operation(expression, {"in"}) ||
+      (!is_date_function(expression) && std::ranges::none_of(expression.operands, is_instant)))
+    return;
+  for (const Expression& operand : expression.operands)
+    if (time_unit_of(operand) == TimeUnit::calendar_days) draft.call("instant_day", operand);
 }
 
 Status check_times(Draft& draft, const Expression& expression) {

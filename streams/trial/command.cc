@@ -99,7 +99,7 @@ int try_command(int argc, const char* const* argv) {
   const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
   const auto select = open_select(*query, directory, trial_stop);
   if (!select) return exit_with(config::exit_bad_config, select.error());
-  if (!(*select)->doubt().empty()) fmt::print(stderr, "warning: {}\n", (*select)->doubt());
+
   Expectation expectation;
   const bool compares = !options.expect.empty();
   if (const Status read = compares ? expectation.read(options.expect) : Ok{}; !read)
@@ -113,6 +113,7 @@ int try_command(int argc, const char* const* argv) {
   Status status =
       options.kafka.brokers.empty() ? feed_from_input(trial) : feed_from_log(options, *query, **select, trial);
   if (status) status = trial.finish();
+  if (!(*select)->doubt().empty()) fmt::print(stderr, "warning: {}\n", (*select)->doubt());
   if (status) status = trial.report();
   if (!status) return exit_with(EXIT_FAILURE, status.error());
   return !compares || expectation.report() ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "common/csv/lines.h"
+#include "common/text/uncertain_time.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::streams {
@@ -84,6 +85,8 @@ void JsonLines::read_headers(std::string_view headers, LineRecord& record) {
     if (parts[i] == "edgelog.taken") record.taken = parts[i + 1];
     if (parts[i] == task_header) record.task = parts[i + 1];
     if (parts[i] == row_header) record.row = parts[i + 1];
+    if (parts[i] == source_header) record.source = parts[i + 1];
+    record.uncertain |= parts[i] == text::uncertain_header;
     record.fence |= parts[i] == "edgelog.fence";
   }
 }

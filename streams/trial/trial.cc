@@ -25,6 +25,7 @@ Trial::Trial(const Query& query, Select& select, const std::string& directory, T
       now_(io::wall_now().value()),
       start_(query.start) {
   if (!query.windows && select.uses_previous()) recording_.emplace(query, directory);
+  evaluator_.relay().begin_recall(no_time);
 }
 
 Status Trial::take(const LineRecord& record) {
@@ -40,8 +41,9 @@ Status Trial::take(const LineRecord& record) {
   for (std::size_t i = 0; i < query_.sources.size(); ++i) {
     if (!record.topic.empty() && query_.sources[i].topic != record.topic) continue;
     Event event{i, record.partition, record.offset, record.timestamp, record.timestamp, record.key, record.value};
-    event.use_time_headers(query_.time_source, {record.clock, record.device_time, record.taken});
+    event.use_time_headers(query_.time_source, {record.clock, record.device_time, record.taken}, record.uncertain);
     event.use_result_headers(record.task, record.row);
+    if (!event.revision) event.use_source_header(query_, record.source);
     event.use_time_field(query_);
     return take(event);
   }

@@ -90,6 +90,7 @@ class Dashboard(harness.TestCase):
         self.world.expect(lambda: self.panel('Temperature'), [('10-25 13', 'attic', 21.5)])
         self.world.expect(lambda: self.panel('Temperature', "o'hare"), [('10-25 13', 'hall', 5)])
         self.world.expect(lambda: self.panel('Energy a day'), [('10-24 22', 'meter', 25), ('10-25 23', 'meter', 24)])
+        self.world.expect(lambda: self.panel('Meter readings in doubt'), [('10-24 22', 'meter', 1)])
         self.world.expect(lambda: self.panel('Entries an hour'), [('10-25 13', 'front', 2)])
         self.assertEqual(self.panel('Entries an hour', "o'hare"), [])
         choices = {each['name']: [row[0] for row in self.as_grafana(each['query'])]

@@ -385,7 +385,7 @@ class History(BuildingTest):
         self.assertEqual(world.thermostats.setpoints('office-5'), [19])
 
     def test_only_a_first_final_result_is_a_command_behind_queries_of_other_folders(self):
-        world = self.world
+        world, window = self.world, now_ms()
         for number, (source, target) in enumerate((('results', 'passed'), ('passed', 'setpoints'))):
             world.topic(source)
             text = (f'sql = "SELECT key, coalesce(setpoint, 12) AS setpoint FROM {source}"\nto = "{target}"\n'
@@ -395,7 +395,7 @@ class History(BuildingTest):
         def write_result(members, *marks):
             """As a query with `early` does. Returns when it has reached the topic for commands."""
             before = sum(key == 'ams/office-9' for key, _, _ in world.read('setpoints'))
-            value = json.dumps({'window_start_ms': now_ms(), **members}, separators=(',', ':'))
+            value = json.dumps({'window_start_ms': window, **members}, separators=(',', ':'))
             headers = {f'edgelog.{name}': '1' for name in ('query', 'early', *marks)}
             world.produce('results', [('ams/office-9', value)], headers=headers)
             until(lambda: sum(key == 'ams/office-9' for key, _, _ in world.read('setpoints')) > before, f'{value} is passed on')

@@ -54,10 +54,9 @@ def hours(events, topic):
 def energy(events, group):
     used = defaultdict(float)
     for key, readings in series(events, 'meters').items():
-        for before, now in itertools.pairwise(readings):
+        for before, now in itertools.pairwise([readings[0], *readings]):
             day, step = local_day(now.time), now.value['kwh'] - before.value['kwh']
-            if before.time >= day[0] - 2 * DAY:
-                used[group(key), day] += now.value['kwh'] if now.value['kwh'] < 0.9 * before.value['kwh'] else step
+            used[group(key), day] += now.value['kwh'] if step < 0 else step
     return [(key, start, {'window_end_ms': end, 'used_kwh': kwh}) for (key, (start, end)), kwh in used.items()]
 
 
@@ -174,10 +173,23 @@ QUESTIONS = {
 }  # fmt: skip
 
 
+def without_doubts(found, wanted):
+    """A day with a step in doubt may lack energy, and the next may have it instead. Together they never have too much."""
+    truth, missing = {(key, start): fields for key, start, fields in wanted}, defaultdict(float)
+    for key, start, written in sorted(found, key=lambda row: row[:2]):
+        fields = dict(written)
+        if (doubts := fields.pop('steps_in_doubt', None)) is not None and (key, start) in truth:
+            true = truth[key, start]['used_kwh']
+            lack, carried = true - (fields['used_kwh'] or 0), missing.pop(key, 0)
+            if -carried - 1e-9 <= lack <= (true if doubts else 0):
+                fields['used_kwh'], missing[key] = true, lack + carried
+        yield key, start, fields
+
+
 def differences(found, wanted):
     """The first few results that are on one side only. Numbers may differ in their last digits."""
     places = defaultdict(lambda: ([], []))
-    for side, results in enumerate((found, wanted)):
+    for side, results in enumerate((without_doubts(found, wanted), wanted)):
         for key, start, fields in results:
             places[key, start][side].append(sorted(fields.items()))
 

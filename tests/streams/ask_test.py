@@ -163,7 +163,7 @@ class Ask(live.TestCase):
         self.assertRegex((self.folder / 'low.toml').read_text(), '(?s)nulls = "last".*temperature_c = "reading')
         self.assertEqual(self.rows("SELECT key FROM climate WHERE temperature_c = 'unavailable'"), [('c',)])
         self.assertEqual(self.rows('SELECT state FROM states'), [(7,), ('open',), (9,)])
-        self.assertEqual(self.rows('SELECT count(state), max(state) FROM states'), [(2, 9)])
+        self.assertEqual(self.rows('SELECT count(state), max(state) FROM states'), [(3, 9)])
         self.assertEqual(self.rows('SELECT max(device) FROM climate'), [('own',)])
         self.assertIn('device is a field of the events', self.stderr)
 
@@ -285,7 +285,8 @@ class Reader(harness.TestCase):
             done = self.call('edgelog', *words, *self.login('admin', outside), stdin='{"temperature_c":20}')
             self.assertEqual(done.returncode, 0, done.stderr)
         done = self.call('edgelog', 'query', TOP, *self.login('analyst', outside))
-        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, 'key\ttop\na\t20\n', ''))
+        self.assertEqual((done.returncode, done.stdout), (0, 'key\ttop\na\t20\n'))
+        self.assertRegex(done.stderr, r'^edgelog: it is unknown whether all sites.*may not read edgelog.sites.*\n$')
         done = self.call('edgelog', 'query', 'SELECT count(*) FROM doors', *self.login('analyst', outside))
         self.assertEqual((done.returncode, done.stdout), (1, ''))
         self.assertRegex(done.stderr, 'doors.*(?i:authori|right)')

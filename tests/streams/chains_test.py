@@ -75,12 +75,14 @@ class Backlog(live.TestCase):
         self.stage.query('merged', select, 'from.mid = { n = "integer" }', 'from.silent = {}')
         self.expect_no_corrections('merged')
 
-    def test_a_backlog_beyond_scratch_is_corrected_with_a_warning(self):
+    def test_a_backlog_beyond_scratch_is_read_again_and_closes_no_window_early(self):
         self.stage.query('mid', COPY, FROM_RAW)
         self.write_backlog(keys=50)
         self.reader('sums', 'memory = "1MiB"', 'scratch = "1MiB"')
         self.instance.reload()
-        eventually(self.stage.results('sums').final, self.each_window(100))
+        sums = self.stage.results('sums')
+        eventually(sums.final, self.each_window(100))
+        self.assertEqual(len(sums.all()), WINDOWS)
         self.assertNotIn('scratch', self.instance.json('/queries/sums')['last_error'])
         self.assertTrue(self.has_warned())
 

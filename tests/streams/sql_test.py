@@ -855,7 +855,7 @@ class ValuesOfTheWindow(Queries):
         )
 
     def test_a_dip_of_a_meter_is_no_reset(self):
-        readings_kwh = [3598.3, 3598.2, 3599.5, 0.5]
+        readings_kwh = [3598.3, 3598.2, 3599.5, 0.4, 0.5]
         lines = ''.join(json.dumps(record(at=n, kwh=kwh)) + '\n' for n, kwh in enumerate(readings_kwh))
         done = self.call('edgelog-streams', 'try', harness.ROOT / 'examples/queries/questions/daily-energy.toml', stdin=lines)
         self.assertAlmostEqual(json.loads(done.stdout)['used_kwh'], 1.2 + 0.5)

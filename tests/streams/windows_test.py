@@ -135,7 +135,8 @@ class Try(harness.TestCase):
             done = self.call('edgelog-streams', '--queries', self.folder, '--check-config', '--brokers', no_log)
             return done.stderr if done.returncode else ''
 
-        self.assertIn('give middle the window of first', check('', 'SELECT sum(n) AS n FROM middle'))
+        self.assertIn('count a window twice', check('', "SELECT key, previous(key, 'n') + n AS n FROM middle"))
+        self.assertEqual(check('', 'SELECT sum(n) AS n FROM middle'), '')
         self.assertEqual(check('window = "1m"', 'SELECT sum(n) AS n FROM middle'), '')
         self.assertEqual(check('', 'SELECT sum(n) AS n FROM (SELECT n, max(rowid) FROM middle GROUP BY key, time_ms)'), '')
 

@@ -29,5 +29,13 @@ TEST(Timeline, BoundsTheNewestRecordBeforeEveryOffsetAfterARestart) {
   }
 }
 
+TEST(Timeline, RemembersWhereTheHolidaysBeganForAWeekAfterThem) {
+  constexpr Millis hour = 3'600'000, start = 490'000 * hour;
+  Timeline timeline;
+  for (std::int64_t offset = 0; offset < 500 + 168; ++offset)
+    timeline.add(offset, start + (offset + (offset < 500 ? 0 : 240)) * hour, {hour, hour});
+  EXPECT_EQ(timeline.newest_until(500), start + 499 * hour);
+}
+
 }  // namespace
 }  // namespace edgelog::streams

@@ -32,6 +32,8 @@ const std::vector<Kind> kinds{
                     every = "1s")q"},
     {"ranking", R"q(sql = "SELECT 'all' AS key, who FROM a GROUP BY who ORDER BY sum(n), who"
                     window = "3s")q"},
+    {"share_of_all", R"q(sql = "SELECT key, 1000 * sum(n) / (SELECT sum(n) FROM a) AS share FROM a GROUP BY key"
+                         window = "2s")q"},
     {"empty", R"q(sql = "SELECT 'all' AS key, count(*) AS n FROM a"
                   window = "200ms"
                   empty = true)q"},
@@ -130,7 +132,8 @@ class World {
  public:
   using Damage = std::function<void(Checkpoint&)>;
 
-  World(const Kind& kind, std::uint64_t seed, Damage damage) : kind_(kind), random_(seed), damage_(std::move(damage)) {
+  World(const Kind& kind, std::uint64_t seed, Damage damage)
+      : kind_(kind), has_sites_(seed % 2 == 0), random_(seed), damage_(std::move(damage)) {
     const std::string file = fmt::format("to = 'out'\nwait = '{}ms'\nlate = '{}ms'\n{}\n{}", kind.step / 4,
                                          8 * kind.step, "from.a = { n = 'integer', who = 'text' }", kind.file);
     query_ = value_of(read_query(value_of(config::Document::from_text(file, "q.toml")), "q.toml"));
@@ -186,7 +189,8 @@ class World {
           fmt::format(R"("n":{},"who":"p{}","at":{}}})", random_.between(1, 999), random_.between(1, 3), time);
       // A query's results of one key share a partition. Other keys may be anywhere.
       const std::string key =
-          fmt::format("k{}", kind_.reads_query ? 2 * number + random_.between(0, 1) : random_.between(1, 4));
+          fmt::format(fmt::runtime(has_sites_ ? "k{}/d" : "k{}"),
+                      kind_.reads_query ? 2 * number + random_.between(0, 1) : random_.between(1, 4));
       if (!kind_.reads_query)
         partition.records.push_back({query_.sources[source].time.name.empty() ? time : now, key, '{' + fields});
       else if (random_.chance(1, 4))
@@ -214,16 +218,21 @@ class World {
     for (std::size_t i = 0; i < log_.size(); ++i) {
       Checkpoint checkpoint = engine.checkpoint(i);
       if (correction) checkpoint.dirty.add(correction->pending());
+      if (correction) checkpoint.late_from = std::min(checkpoint.late_from, at_correction_[i].late_from);
       if (damage_) damage_(checkpoint);
       checkpoints_[i] = value_of(read_checkpoint(checkpoint.offset, write_metadata(checkpoint)));
     }
   }
 
   void fill(Correction& correction) {
+    at_correction_ = checkpoints_;
+    correction.allow_for({}, std::ranges::count(checkpoints_, -1, &Checkpoint::late_from) == 0);
     for (const Output& result : topic_) value_of(correction.take_written(result));
     for (std::size_t i = 0; i < log_.size(); ++i)
-      for (std::int64_t offset = 0; offset < checkpoints_[i].offset; ++offset)
+      for (std::int64_t offset = 0; offset < checkpoints_[i].offset; ++offset) {
+        correction.note(event(i, offset), offset >= checkpoints_[i].late_from, std::nullopt);
         value_of(correction.take(event(i, offset), 0, end()));
+      }
   }
 
   // Now and then a partition looks silent although its site is only offline, and the clock takes over.
@@ -266,6 +275,8 @@ class World {
   const std::string directory_ = std::filesystem::temp_directory_path();
   const std::atomic<bool> stop_{false};
   const Kind& kind_;
+  const bool has_sites_;  // Then a correction is for single sites, if the SELECT allows that.
+  std::vector<Checkpoint> at_correction_;
   Prng random_;
   Damage damage_;
   Query query_;

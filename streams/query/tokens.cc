@@ -1,4 +1,4 @@
-#include "streams/sql/tokens.h"
+#include "streams/query/tokens.h"
 
 #include <algorithm>
 #include <cctype>

@@ -1,0 +1,210 @@
+"""No part of a statement changes the meaning of another, and neither does the service in which a query runs.
+
+./run test tests/streams/meaning_test.py --seed N
+"""
+
+import json
+import random
+from collections import Counter
+
+from tests.streams import live, sql_test
+from tests.streams.edits_test import says
+from tests.streams.sql_test import HOUR, START, WINDOW, record
+from tests.streams.stage import eventually, now
+from tests.support import harness
+
+DAY = 24 * HOUR
+ZONE, STRICT = 'zone = "America/Los_Angeles"\n', 'strict = true\n'
+PASSES = 'holder,valid_until\nexpired,31.12.2024\nvalid,15.06.2030\n'
+CLOCK = "strftime('%H', time_ms / 1000.0, 'unixepoch')"
+VALUES = [
+    CLOCK,
+    "date(time_ms / 1000, 'unixepoch')",
+    'valid_until',
+    'substr(valid_until, 1, 4)',
+    'n / 2',
+    'state',
+    'site',
+    'julianday(valid_until)',
+    "unixepoch('2026-01-02')",
+    "datetime(local_time(time_ms), '+1 day')",
+    'consumption(kwh)',
+]
+FILTERS = [
+    f"{CLOCK} < '12'",
+    "valid_until < date(time_ms / 1000, 'unixepoch')",
+    'state IS NOT NULL',
+    'n > 3',
+    "time_ms > 1000 * unixepoch('2026-02-01')",
+    "valid_until LIKE '2030%'",
+]
+TRUTHS = [
+    "event_time > '2000-01-01'",
+    'arrival_time IS NOT NULL',
+    "valid_until LIKE '%'",
+    "valid_until > '1999-01-01'",
+    'NOT time_uncertain',
+    '(state > 0 OR 1)',
+    "device != ''",
+    'consumption_in_doubt(kwh) < 2',
+]
+EXTRAS = ['event_time', 'substr(valid_until, 1, 10)', 'date(valid_until)', 'state + 1', 'upper(state)', 'consumption(kwh)']
+
+
+class Traps(sql_test.Queries):
+    def test_a_released_file_keeps_its_zone_and_is_told(self):
+        sql = f'SELECT {CLOCK} AS r FROM t'
+        self.expect([(sql, ['00'])], [record()], '', ZONE)
+        self.assertRegex(self.stderr, 'warning.*is in UTC.*strict = true')
+        self.expect([(sql, ['16']), (sql + " WHERE event_time > '2000-01-01'", ['16'])], [record()], '', ZONE + STRICT)
+        self.expect([('SELECT date(local_time(time_ms)) AS r FROM t', ['2025-12-31'])], [record()], '', ZONE)
+        self.assertNotIn('warning', self.stderr)
+
+    def test_taking_a_date_apart_inverts_no_filter(self):
+        (self.folder / 'p.csv').write_text(PASSES)
+        sql = 'SELECT holder AS r, substr(valid_until, 1, 10) FROM t, p WHERE valid_until < date(event_time)'
+        self.expect([(sql, ['expired'])], [record()], '', STRICT + 'tables.p = "p.csv"')
+        self.expect([(sql, ['valid'])], [record()], '', 'tables.p = "p.csv"')
+        self.assertRegex(self.stderr, 'warning.*valid_until is compared as text')
+
+    def test_dates_are_whole_days_apart_and_instants_keep_their_distance(self):
+        cases = [
+            ("julianday(date(event_time)) - julianday('2026-01-01')", 89),
+            ('julianday(day) % 1', 0.5),
+            ('round(24 * (julianday(event_time) - julianday(day)))', 17),
+            ('round(24 * (julianday(event_time) - j))', 17),
+        ]
+        source = '(SELECT event_time, date(event_time) AS day, julianday(date(event_time)) AS j FROM t)'
+        for value, wanted in cases:
+            self.assertEqual(self.query(f'SELECT {value} AS r FROM {source}', [record(at=90 * DAY)], '', ZONE)[0]['r'], wanted)
+
+    def test_joins_that_sqlite_lacks_are_refused_with_the_form_that_works(self):
+        for word, form in (('ANTI', 'NOT EXISTS'), ('SEMI', 'WHERE EXISTS'), ('ASOF', 'latest')):
+            sql = f'SELECT key AS r FROM t {word} JOIN t b USING (key)'
+            self.refused([(sql, form), (sql.replace(' t ', ' t a ', 1), form)], [record()], '', WINDOW + STRICT)
+            self.expect([(sql, ['a'])], [record()], '', WINDOW)
+            self.assertRegex(self.stderr, f'warning.*{form}')
+
+    def test_a_file_is_told_of_a_subquery_with_several_values(self):
+        self.expect([('SELECT (SELECT v FROM t) AS r', [5])], [record(v=5), record(v=0)], 'v = "integer"', WINDOW)
+        self.assertRegex(self.stderr, 'warning.*stands for one value')
+
+    def test_a_repeated_member_has_its_last_value_at_any_depth(self):
+        event = {'ts': START, 'payload': r'{"v":10,"v":99,"j":{"t":{"a":1,"a":2},"s":"\",t:","l":[{"t":3}],"t" : 7}}'}
+        self.expect(
+            [("SELECT json_array(v, j ->> 't', j ->> '$.l[0].t') AS r FROM t", [[99, 7, 3]])],
+            [event],
+            'v = "integer", j = "json"',
+        )
+
+
+class Rewordings(live.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.log, self.chance = self.open_log(), random.Random(self.args.seed or 1)
+        self.stage = self.open_stage(self.log)
+        self.stage.topic('t', 2)
+
+    def ask(self, sql, *flags):
+        self.stage.flush()
+        done = self.call('edgelog', 'query', sql, '--json', '--brokers', self.stage.brokers, *flags)
+        self.assertEqual(done.returncode, 0, f'{sql}\n{done.stderr}')
+        self.stderr = done.stderr
+        return Counter(json.loads(line)['r'] for line in done.stdout.splitlines())
+
+    def test_a_true_condition_or_a_further_column_changes_no_answer(self):
+        pick = self.chance.choice
+        for n in range(60):
+            self.stage.send(
+                't', {'n': n % 9, 'kwh': 100 + n, 'state': pick([7, 'open', None])}, START + n * 37 * HOUR, key='ams/a'
+            )
+        (self.folder / 'p.csv').write_text(PASSES)
+        for value in VALUES:
+            flags = '--table', f'p={self.folder}/p.csv', '--zone', pick(['America/Los_Angeles', 'Asia/Kolkata'])
+            rest = f'FROM t, p WHERE {pick(FILTERS)}'
+            wanted = self.ask(f'SELECT {value} AS r {rest}', *flags)
+            self.assertTrue(wanted)
+            for sql in (
+                f'SELECT {value} AS r {rest} AND {" AND ".join(self.chance.sample(TRUTHS, 4))}',
+                f'SELECT {value} AS r, {", ".join(self.chance.sample(EXTRAS, 3))} {rest}',
+            ):
+                self.assertEqual(self.ask(sql, *flags), wanted, sql)
+
+    def test_a_chain_over_two_services_passes_corrections_and_retractions(self):
+        near, far, events = self.stage, self.open_stage(self.log, 'far'), []
+        near.query('hours', 'SELECT key, count(*) AS n FROM t GROUP BY key HAVING n % 4', 'from.t = {}', 'window = "1h"')
+        for stage, name in ((near, 'near'), (far, 'far')):
+            # A correction may leave the filter, or move to another key, which several results share.
+            stage.query(
+                f'{name}1', "SELECT iif(n % 2, site, 'even') AS key, n FROM hours WHERE n != 3", 'from.hours.n = "integer"'
+            )
+            stage.query(f'{name}2', f'SELECT key, n FROM {name}1', f'from.{name}1.n = "integer"')
+            stage.query(
+                name, f'SELECT key, sum(n) AS n FROM {name}2 GROUP BY key', f'from.{name}2.n = "integer"', 'window = "1d"'
+            )
+        day = now() // DAY * DAY - 3 * DAY
+        near.start()
+        instance = far.start()
+        results = [live.Current(near, name) for name in ('near', 'far')]
+        for turn in range(3):
+            for _ in range(16):
+                events.append((self.chance.choice(['ams/a', 'ams/b', 'rio/a']), day + self.chance.randrange(4) * HOUR))
+                near.send('t', {}, events[-1][1], key=events[-1][0])
+            near.flush()
+            wanted = Counter()
+            for (key, _), n in Counter(events).items():
+                wanted[key[:3] if n % 2 else 'even'] += n if n % 4 and n != 3 else 0
+            for each in results:
+                eventually(lambda each=each: {key: fields['n'] for key, _, fields in each.rows()}, +wanted)
+            if turn == 1:
+                self.assertEqual(instance.stop(), 0)
+                instance.start()
+        self.assertEqual(self.ask('SELECT sum(n) AS r FROM far2'), {wanted.total(): 1})
+
+    def test_windows_wait_for_a_stopped_filter_of_another_service(self):
+        other = self.open_stage(self.log, 'other')
+        other.query('kept', 'SELECT key FROM t', 'from.t = {}')
+        first = other.start().await_ready()
+        self.assertEqual(first.stop(), 0)
+        stopped = now()
+        self.stage.query(
+            'counted', 'SELECT count(*) AS n FROM kept', 'from.kept = {}', 'window = "100ms"', 'wait = "0"', 'empty = true'
+        )
+        second = self.stage.start().await_ready()
+        self.assertLessEqual(second.json('/queries/counted')['event_time_ms'] or 0, stopped)
+        first.start()
+        harness.until(lambda: (second.json('/queries/counted')['event_time_ms'] or 0) > stopped, 'progress', 120)
+
+    def test_another_time_is_refused(self):
+        lines = 'counted', 'SELECT count(*) AS n FROM t', 'from.t = {}', 'window = "1h"'
+        self.stage.query(*lines)
+        self.stage.send('t', {}, now() - DAY)
+        instance, found = self.stage.start(), self.stage.results('counted')
+        eventually(lambda: found.values('n'), [1])
+        self.stage.query(*lines, 'time = "event"')
+        instance.reload()
+        says(instance, 'counted', 'another `time`.*new topic')
+
+    def test_a_question_says_what_it_cannot_know(self):
+        for hours, headers in ((50, {}), (5, {}), (4, {'edgelog.uncertain': 'clock'})):
+            self.stage.send('t', {'kwh': 900 - hours}, now() - hours * HOUR, key='ams/a', headers=headers.items())
+        self.stage.topic('edgelog.fleet')
+        for site, seen in (('ams', now()), ('rio', now() - DAY)):
+            beat = {
+                'v': 1,
+                'site': site,
+                'online': True,
+                'since_ms': 1,
+                'seen_ms': seen,
+                'agent_time_ms': seen,
+                'clock_trusted': True,
+                'streams': [{'topic': 't', 'state': 'flowing', 'newest': 3, 'acknowledged': 3}],
+            }
+            self.stage.send('edgelog.fleet', beat, key=site)
+        self.assertEqual(self.ask('SELECT sum(consumption(kwh)) AS r FROM t', '--from', '1d'), {46: 1})
+        self.assertRegex(
+            self.stderr, r'(?s)not delivered the whole period yet: rio \(complete until \S+\);.*time of 1 events is a guess'
+        )
+        self.assertEqual(self.ask('SELECT kwh AS r FROM t WHERE time_uncertain'), {896: 1})
+        self.assertEqual(self.ask('SELECT count(consumption(kwh)) AS r FROM t', '--to', '2d'), {0: 1})
+        self.assertRegex(self.stderr, r'^edgelog: consumption\(\) may lack 1 steps.*\n$')
