@@ -62,7 +62,7 @@ Completeness::Beat Completeness::read(std::string_view record) {
   if (all["site"].kind == json::Kind::string) beat.site = all["site"].text;
   std::vector<json::Value> streams;
   if (all.count("seen_ms") <= 0 || !reader_.read_array(all["streams"].raw, streams))
-    beat.obstacle = "its next heartbeat";
+    beat.obstacle = waits_for_heartbeat;
   if (!beat.obstacle.empty()) return beat;
   for (const json::Value& stream : streams) read_stream(stream.raw, beat);
   if (all["report_due"].raw == "true") beat.obstacle = "its report";
@@ -109,7 +109,7 @@ void Completeness::take(std::string_view agent, std::optional<std::string_view> 
   const WallMillis earliest = inputs == inputs_work_since_.end() ? WallMillis{} : inputs->second;
   if (beat.until && *beat.until >= earliest) marks_.try_emplace(id, Mark{*beat.until, beat.taken});
   settle();
-  if (beat.online) claim.waits_for = marks_.contains(id) ? "its backlog" : "its next heartbeat";
+  if (beat.online) claim.waits_for = marks_.contains(id) ? "its backlog" : waits_for_heartbeat;
   if (beat.online && earliest == input_is_down) claim.waits_for = "an input that does not work";
 }
 

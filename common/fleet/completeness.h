@@ -17,6 +17,9 @@
 
 namespace edgelog::fleet {
 
+// What a site waits for when nothing is wrong with it.
+inline constexpr const char* waits_for_heartbeat = "its next heartbeat";
+
 struct AgentClaim {
   std::string site;    // Empty if the agent has not told it, as those up to 0.3 do not.
   WallMillis until{};  // 0: nothing is known to be complete.

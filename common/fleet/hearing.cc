@@ -73,6 +73,8 @@ std::optional<PageKey> parse_page_key(std::string_view key) {
 std::string encode(const PageRecord& record) {
   json::Builder out;
   out.integer("v", 1).integer("until_ms", record.until.value());
+  if (record.backlog > 0) out.integer("backlog", record.backlog);
+  if (record.drained) out.boolean("drained", true);
   if (record.page) out.raw("page", encode(*record.page));
   return out.json();
 }
@@ -81,14 +83,15 @@ std::optional<PageRecord> decode_page_record(std::string_view value) {
   const auto fields = json::Object::parse(value);
   if (!fields || fields->integer("v") != 1) return std::nullopt;
   const WallMillis until{fields->integer("until_ms")};
-  if (!is_plausible_time(until)) return std::nullopt;
-  return PageRecord{until, decode_hearing_page(fields->nested("page"))};
+  if (until.value() != 0 && !is_plausible_time(until)) return std::nullopt;
+  return PageRecord{until, decode_hearing_page(fields->nested("page")), fields->integer("backlog"),
+                    fields->is_true("drained")};
 }
 
 std::string encode(const ReplacedBox& gap) {
   json::Builder out;
   out.text("agent", gap.agent).text("reason", missed_reason::replaced).text("stream", "*");
-  if (gap.backlog > 0) out.integer("count", gap.backlog);
+  if (gap.backlog > 0) out.integer("backlog", gap.backlog);
   if (gap.complete_until.value() > 0) out.integer("first_ts", std::min(gap.complete_until, gap.replaced_at).value());
   return out.integer("last_ts", gap.replaced_at.value()).json();
 }

@@ -19,6 +19,7 @@ inline constexpr const char* stopped = "stopped";
 inline constexpr const char* power_cut = "power_cut";  // or a crash
 inline constexpr const char* stalled = "stalled";      // The process was frozen, or the machine asleep.
 inline constexpr const char* disconnected = "disconnected";
+inline constexpr const char* session_lost = "session_lost";
 inline constexpr const char* no_room = "no_room";
 inline constexpr const char* turned_away = "turned_away";
 inline constexpr const char* server_dropped = "server_dropped";
@@ -30,7 +31,6 @@ inline constexpr const char* not_recorded = "not_recorded";  // The agent ran wi
 // Reasons of gaps whose events no agent holds.
 namespace missed_reason {
 inline constexpr const char* queue_overflow = "queue_overflow";
-inline constexpr const char* session_lost = "session_lost";
 inline constexpr const char* unread = "unread";
 inline constexpr const char* replaced = "replaced";
 }  // namespace missed_reason
@@ -49,7 +49,7 @@ struct HearingPage {
   std::string box;  // a random id of the agent's database
   WallMillis since{};
   bool is_new_box = false;       // The database was created with its record, and not by an earlier version.
-  std::int64_t gaps_before = 0;  // how many gaps the database had made when the page began
+  std::int64_t gaps_before = 0;  // how many gaps the database had made when its record began
   std::vector<UnheardPeriod> periods = {};
 
   std::string id() const;
@@ -70,6 +70,9 @@ std::optional<PageKey> parse_page_key(std::string_view key);
 struct PageRecord {
   WallMillis until;
   std::optional<HearingPage> page = {};
+  std::int64_t backlog = 0;  // of an agent that has gone offline
+  bool drained = false;      // It has stopped in order, without a backlog.
+  bool operator==(const PageRecord&) const = default;
 };
 std::string encode(const PageRecord& record);
 std::optional<PageRecord> decode_page_record(std::string_view value);

@@ -61,6 +61,8 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
           config.group, ports_.client, ports_.timer, [this](const Shards& shards) { own(shards); },
           [this](const std::string& trouble) { events_.state("group", trouble); }, seed ^ 0x5eed),
       tokens_(seed) {
+  fleet_.set_hooks({std::bind_front(&Courier::awaits_report, &courier_),
+                    std::bind_front(&Courier::fleet_record_written, &courier_)});
   if (ports_.former != nullptr) follow_former_log(config);
 }
 

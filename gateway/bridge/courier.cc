@@ -39,6 +39,7 @@ OwnTopic::Events Courier::site_events() {
           },
           [this] {
             caught_up_ = false;
+            archive_ = std::make_unique<SiteArchive>();
             declarations_.clear();
             bookmarks_.clear();
             erasures_.clear();
@@ -81,6 +82,7 @@ void Courier::erasure_record(const OwnTopic::Record& record) {
 
 void Courier::site_record(const OwnTopic::Record& record) {
   if (record.key.starts_with(fleet::erased_topic_prefix)) return erasure_record(record);
+  archive_->logged(record.key, record.value);
   if (const auto topic = fleet::declared_topic(record.key)) return declaration_record(*topic, record);
   if (const auto topic = fleet::bookmarked_topic(record.key)) return bookmark_record(*topic, record);
   if (record.key == fleet::command_secret_key)
@@ -176,10 +178,46 @@ bool Courier::report_came(const std::string& agent, std::string_view report, con
   const Instant now = ports_.timer.now();
   heartbeat(agent, properties);
   if (!stamps_.takes_report(now, agent)) return true;
-  if (!fleet::decode_report(report)) return false;
-  sites_.write(fleet::key_of(fleet::Kind::report, agent),
-               fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent)));
+  const auto decoded = fleet::decode_report(report);
+  if (!decoded) return false;
+  const SiteArchive::Filing filing = archive_->file(agent, decoded->hearing, ports_.wall());
+  const std::pair record{fleet::key_of(fleet::Kind::report, agent),
+                         fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent))};
+  const auto store = [this, record, page = filing.page] {
+    if (page) return sites_.write_both({page->key, page->value}, record);
+    sites_.write(record.first, record.second);
+  };
+  // Without its gap the report is not stored, so the site is asked again.
+  if (filing.gap)
+    write_gap(agent, *filing.gap, [this, agent, store] {
+      archive_->gap_written(agent);
+      store();
+    });
+  else
+    store();
   return true;
+}
+
+void Courier::write_gap(const std::string& agent, const std::string& gap, std::function<void()> then) {
+  record::BatchBuilder builder;
+  record::Compressor compressor;
+  builder.append(ports_.wall().value(), as_bytes(agent), as_bytes(gap));
+  auto batch = std::make_shared<const Buffer>(builder.finish({.codec = record::Codec::gzip}, compressor));
+  ports_.client.produce({std::string(uplink::gaps_topic), PartitionIndex{0}}, 0, std::move(batch),
+                        ports_.timer.now() + seconds(10),
+                        [this, written = std::move(then)](const client::ProduceResult& result) {
+                          if (result.error == wire::ErrorCode::none) written();
+                          events_.changed();
+                        });
+}
+
+bool Courier::awaits_report(const std::string& agent) const {
+  return archive_->keeps_record(agent) && stamps_.lacks_report(ports_.timer.now(), agent);
+}
+
+void Courier::fleet_record_written(const std::string& agent, std::string_view value) {
+  if (!caught_up_) return;
+  if (auto claim = archive_->claim(agent, value)) sites_.write(std::move(claim->key), std::move(claim->value));
 }
 
 bool Courier::answer_came(const std::string& agent, std::string_view answer) {

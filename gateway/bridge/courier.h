@@ -5,10 +5,12 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "common/fleet/declaration.h"
 #include "gateway/bridge/own_topic.h"
+#include "gateway/bridge/site_archive.h"
 #include "gateway/bridge/uplink.h"
 #include "gateway/core/downloads.h"
 #include "gateway/core/stamps.h"
@@ -45,6 +47,9 @@ class Courier {
   // Of an agent of 0.4 or later.
   void heartbeat(const std::string& agent, const UserProperties& properties);
   void offline(const std::string& agent) { stamps_.offline(ports_.timer.now(), agent); }
+  // The log's hearing record of this agent is out of date, so its heartbeats prove nothing yet.
+  bool awaits_report(const std::string& agent) const;
+  void fleet_record_written(const std::string& agent, std::string_view value);
   // Removes the mark of `edgelog agent forget`.
   void unforget(const std::string& agent);
   // False: it is malformed, or of a kind that sites do not send.
@@ -79,6 +84,7 @@ class Courier {
   void upgrade_record(const std::string& agent, const OwnTopic::Record& record);
   void question_record(const OwnTopic::Record& record);
   bool report_came(const std::string& agent, std::string_view report, const UserProperties& properties);
+  void write_gap(const std::string& agent, const std::string& gap, std::function<void()> then);
   bool answer_came(const std::string& agent, std::string_view answer);
   bool can_fetch_orders() const;
   void fetch_orders();
@@ -90,6 +96,7 @@ class Courier {
   const Ports ports_;
   const Events events_;
   Stamps stamps_;
+  std::unique_ptr<SiteArchive> archive_ = std::make_unique<SiteArchive>();
   Downloads downloads_;
   OwnTopic sites_, questions_;
   OwnTopic releases_;     // It is never followed, only read where a site needs it.

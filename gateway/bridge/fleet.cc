@@ -53,6 +53,7 @@ std::string fleet_json(const std::string& agent, const AgentState& state, const 
   if (!name.site.empty()) out += fmt::format(R"(,"site":{})", json::quoted(name.site));
   if (name.twin) out += R"(,"twin":true)";
   if (state.pulse > Duration{0}) out += fmt::format(R"(,"pulse_ms":{})", to_millis(state.pulse));
+  if (state.report_due) out += R"(,"report_due":true)";
   if (state.throttled) out += R"(,"throttled":true)";
   if (state.link) out += fmt::format(R"(,"link_round_trip_ms":{})", to_millis(state.link->round_trip));
   if (state.link && state.link->bytes_per_second > 0)
@@ -210,10 +211,12 @@ void Fleet::write(std::vector<std::string> agents, WallMillis wall) {
     if (i == agents.size()) break;
     const std::string& agent = agents[i];
     Entry& entry = agents_.at(agent);
+    entry.state.report_due = entry.state.online && hooks_.awaits_report(agent);
     const auto name = names_.find(agent);
     const std::string value =
         fleet_json(agent, entry.state, gateway_, name == names_.end() ? SiteName{} : name->second);
     const bool listed = entry.state.online || !forgotten_.contains(agent);
+    if (listed) hooks_.written(agent, value);
     builder_.append(wall.value(), as_bytes(agent), listed ? std::optional(as_bytes(value)) : std::nullopt);
     unmark(agent, entry);
     entry.urgent = false;

@@ -54,6 +54,7 @@ struct AgentState {
   Duration pulse{0};       // the longest time between its heartbeats; 0: it has promised none
   bool throttled = false;  // it sends faster than its rate
   std::optional<uplink::LinkFigures> link = {};
+  bool report_due = false;  // the log lacks its newest report
 };
 // What of a heartbeat is told: streams of a topic's name, and so many.
 void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max);
@@ -77,6 +78,11 @@ class Fleet {
   void forgotten(const std::string& agent, bool forgotten);
   // Returns true once for a forgotten agent, which is listed again from now on.
   bool unforget(const std::string& agent) { return forgotten_.erase(agent) > 0; }
+  struct Hooks {
+    std::function<bool(const std::string& agent)> awaits_report = [](const std::string&) { return false; };
+    std::function<void(const std::string& agent, std::string_view value)> written = [](const auto&, auto) {};
+  };
+  void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
   void own(const Shards& shards);
   void tick(WallMillis wall);
   Instant deadline() const;
@@ -112,6 +118,7 @@ class Fleet {
   const std::string gateway_;
   client::Client& client_;
   Timer& timer_;
+  Hooks hooks_;
   FleetMetrics metrics_;
   Shards owned_;
   std::map<std::string, Entry> agents_;

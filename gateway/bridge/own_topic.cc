@@ -111,13 +111,21 @@ Offset OwnTopic::scan(Bytes batches, Offset from, const std::function<bool(const
 void OwnTopic::write(std::string key, std::string value) {
   if (waiting_bytes_ + value.size() > own_waiting_bytes_max) return dropped_.add();
   waiting_bytes_ += value.size();
-  waiting_.emplace_back(std::move(key), std::move(value));
+  waiting_.push_back({std::move(key), std::move(value)});
+}
+
+void OwnTopic::write_both(std::pair<std::string, std::string> first, std::pair<std::string, std::string> second) {
+  if (waiting_bytes_ + first.second.size() + second.second.size() > own_waiting_bytes_max) return dropped_.add(2);
+  write(std::move(first.first), std::move(first.second));
+  write(std::move(second.first), std::move(second.second));
+  waiting_.back().joins_previous = true;
 }
 
 void OwnTopic::flush(WallMillis wall) {
   record::BatchBuilder builder;
-  for (; !waiting_.empty() && builder.plain_bytes() < own_batch_bytes; waiting_.pop_front()) {
-    const auto& [key, value] = waiting_.front();
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    const auto& [key, value, joins_previous] = waiting_.front();
+    if (builder.plain_bytes() >= own_batch_bytes && !joins_previous) break;
     builder.append(wall.value(), as_bytes(key), as_bytes(value));
     waiting_bytes_ -= value.size();
   }

@@ -36,6 +36,8 @@ class OwnTopic {
 
   // Tries once. A record is dropped when the write fails, or when too many wait.
   void write(std::string key, std::string value);
+  // The same for two records, of which the log gets both or neither.
+  void write_both(std::pair<std::string, std::string> first, std::pair<std::string, std::string> second);
   // One fetch. `take` returns false when it wants no more. `done` gets the offset behind the last record that `take`
   // accepted or that the log no longer has; after an error that is `from`.
   void read(Offset from, std::function<bool(const Record&)> take, std::function<void(Offset)> done);
@@ -60,7 +62,11 @@ class OwnTopic {
   const Events events_;
   Offset next_{-1};    // to read; -1: not known yet
   Instant poll_at_{};  // `never` during a poll
-  std::deque<std::pair<std::string, std::string>> waiting_;
+  struct Waiting {
+    std::string key, value;
+    bool joins_previous = false;
+  };
+  std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
   Instant flush_at_{};  // `never` during a write
   bool read_denied_ = false, write_denied_ = false;

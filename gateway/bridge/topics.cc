@@ -10,6 +10,7 @@
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
 #include "common/wire/describe_configs.h"
+#include "common/wire/incremental_alter_configs.h"
 #include "gateway/bridge/obstacles.h"
 #include "gateway/core/errors.h"
 
@@ -169,7 +170,9 @@ void Topics::create_missing() {
     topic.name = name;
     topic.num_partitions = partitions;
     topic.replication_factor = broker_chooses ? std::int16_t{-1} : wanted.replication;
-    for (auto& [key, value] : settings_to_create(compacted, wanted)) topic.configs.push_back({key, value});
+    ExpectedSettings own = wanted;
+    if (name == uplink::gaps_topic) own.retention = unlimited_retention;
+    for (auto& [key, value] : settings_to_create(compacted, own)) topic.configs.push_back({key, value});
   };
   for (const auto& [name, partitions] : missing_topics()) {
     const std::int32_t used = used_partitions_.contains(name) ? used_partitions_.at(name) : 0;
@@ -286,8 +289,30 @@ void Topics::took_settings(std::map<std::string, Settings> topics, Settings brok
   topic_settings_ = std::move(topics);
   broker_settings_ = std::move(broker);
   described_at_ = timer_.now();
+  keep_gaps();
   judge();
   list_ends();
+}
+
+// Gateways up to 0.6 gave the gaps the retention of the events. Any other is the operator's choice.
+void Topics::keep_gaps() {
+  const auto gaps = topic_settings_.find(std::string(uplink::gaps_topic));
+  const std::int64_t events_ms = to_millis(expected().retention);
+  if (gaps == topic_settings_.end() || std::exchange(asked_to_keep_gaps_, true)) return;
+  if (events_ms < 0 || number_of(gaps->second, "retention.ms") != events_ms) return;
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({topic_resource, gaps->first, {{"retention.ms", 0, "-1"}}});
+  const auto tell = [this](ErrorCode error, wire::IncrementalAlterConfigsResponse& response) {
+    if (error != ErrorCode::none || response.topics.empty())
+      asked_to_keep_gaps_ = false;
+    else if (response.topics.front().error_code == ErrorCode::none)
+      LOG(info, "topic {} now keeps its records without limit", uplink::gaps_topic);
+    else
+      LOG(warning, "gaps expire with their events: run `edgelog topic set {} --retention unlimited`",
+          uplink::gaps_topic);
+  };
+  client_.ask<wire::IncrementalAlterConfigsResponse>(std::nullopt, client::Way::control, std::move(request),
+                                                     step_timeout, tell);
 }
 
 std::vector<std::string> Topics::blocking() const {

@@ -97,6 +97,7 @@ class Topics {
   void keep_missing(TopicsKnown& known);
   void end_cycle(bool good);
   std::int64_t producer_memory_ms() const;
+  void keep_gaps();
   void judge();
   std::vector<std::string> blocking() const;
 
@@ -108,6 +109,7 @@ class Topics {
   Instant next_{}, wanted_ = never;  // cycle
   bool failed_ = false;              // the last cycle
   Instant described_at_ = never;
+  bool asked_to_keep_gaps_ = false;
   bool started_ = false;
   bool again_ = false;  // an agent needs a topic that the running cycle did not know of
   TopicDemand demand_;

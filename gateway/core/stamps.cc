@@ -162,6 +162,11 @@ bool Stamps::takes_report(Instant now, const std::string& agent) {
   return site.lacks_report(now);
 }
 
+bool Stamps::lacks_report(Instant now, const std::string& agent) const {
+  const auto found = sites_.find(agent);
+  return found != sites_.end() && found->second.lacks_report(now);
+}
+
 bool Stamps::is_twin(Instant now, const std::string& agent) const {
   const auto found = sites_.find(agent);
   return found != sites_.end() && now < found->second.twin_until();

@@ -54,6 +54,7 @@ class Stamps {
 
   // Whether a report that has come is to be written. True once for each request.
   bool takes_report(Instant now, const std::string& agent);
+  bool lacks_report(Instant now, const std::string& agent) const;
   bool is_twin(Instant now, const std::string& agent) const;
 
  private:

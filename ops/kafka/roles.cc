@@ -135,6 +135,7 @@ void Granting::gateway() {
     topics.emplace_back(own);
   for (const auto own : {uplink::outcomes_topic, fleet::handovers_topic}) topics.emplace_back(own);
   allow({read, write, create, describe_configs}, Resource::topic, topics);
+  allow({alter_configs}, Resource::topic, {std::string(uplink::gaps_topic)});  // It lifts the retention that 0.6 set.
   allow({read}, Resource::topic, {std::string(fleet::releases_topic)});
   allow({read}, Resource::topic, {watch_topic});  // The register says who may take a site's commands.
   allow({read}, Resource::group, given("groups", {"edgelog-gateway"}));

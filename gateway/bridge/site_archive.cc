@@ -1,0 +1,102 @@
+#include "gateway/bridge/site_archive.h"
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "common/fleet/records.h"
+#include "common/json/object.h"
+
+namespace edgelog::gateway {
+namespace {
+
+constexpr std::size_t archived_agents_max = 200'000;
+constexpr Duration claim_stored_every = seconds(6 * 3600LL);
+constexpr std::int64_t page_allowed_every_ms = 7 * 86'400'000LL;
+// An agent that stops sends a heartbeat and its goodbye together.
+constexpr std::int64_t goodbye_within_ms = 500;
+
+bool has_hash(const std::vector<std::uint64_t>& hashes, std::string_view text) {
+  return std::ranges::count(hashes, fnv1a(text)) > 0;
+}
+
+bool add_hash(std::vector<std::uint64_t>& hashes, std::string_view text) {
+  if (has_hash(hashes, text)) return false;
+  hashes.push_back(fnv1a(text));
+  return true;
+}
+
+}  // namespace
+
+SiteArchive::Known* SiteArchive::find_or_add(const std::string& agent) {
+  return agents_.size() < archived_agents_max || agents_.contains(agent) ? &agents_[agent] : nullptr;
+}
+
+void SiteArchive::logged(std::string_view key, std::optional<std::string_view> value) {
+  completeness_.take_site_record(key, value);
+  if (const auto named = fleet::parse_key(key)) {
+    Known* const known = named->kind == fleet::Kind::report ? find_or_add(named->agent) : nullptr;
+    if (known == nullptr) return;
+    const auto told = value ? fleet::decode_report_record(*value) : std::nullopt;
+    const auto page = told ? fleet::decode_hearing_page(told->report.hearing) : std::nullopt;
+    known->page = page && has_hash(known->pages, page->id()) ? page->id() : "";
+    if (!value) known->has_box = false;  // `edgelog agent forget` has accounted for it.
+    return;
+  }
+  const auto named = fleet::parse_page_key(key);
+  const auto record = named && value ? fleet::decode_page_record(*value) : std::nullopt;
+  Known* const known = named && record ? find_or_add(named->agent) : nullptr;
+  if (!named || !record || known == nullptr) return;
+  known->has_box = true;
+  if (!record->page) {
+    known->delivered = *record;
+    return;
+  }
+  add_hash(known->pages, named->page);
+  known->first_page_at = std::min(known->first_page_at, record->until);
+  known->delivered.drained = false;  // It runs again.
+  if (add_hash(known->boxes, record->page->box)) known->box_since = record->page->since;
+}
+
+SiteArchive::Filing SiteArchive::file(const std::string& agent, std::string_view hearing, WallMillis now) const {
+  const auto page = fleet::decode_hearing_page(hearing);
+  if (!page) return {};
+  Filing filing{std::nullopt, Record{fleet::key_of({fleet::PageKey::Of::hearing, agent, page->id()}),
+                                     fleet::encode(fleet::PageRecord{now, page})}};
+  const auto found = agents_.find(agent);
+  if (found == agents_.end() || has_hash(found->second.pages, page->id())) return filing;
+  const Known& known = found->second;
+  const std::int64_t weeks = (now.value() - std::min(now, known.first_page_at).value()) / page_allowed_every_ms;
+  if (known.pages.size() >= pages_at_once + static_cast<std::size_t>(weeks)) return {};
+  if (page->is_new_box && known.has_box && !has_hash(known.boxes, page->box) && !known.delivered.drained)
+    filing.gap = fleet::encode(fleet::ReplacedBox{agent, std::max(known.delivered.until, known.box_since),
+                                                  std::min(now, page->since), known.delivered.backlog});
+  return filing;
+}
+
+std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, std::string_view fleet_record) {
+  completeness_.take(agent, fleet_record);
+  const auto known = agents_.find(agent);
+  const auto proved = completeness_.claims().find(agent);
+  if (known == agents_.end() || proved == completeness_.claims().end()) return std::nullopt;
+  fleet::PageRecord& stored = known->second.delivered;
+  fleet::PageRecord next{proved->second.until};
+  reader_.clear(fleet_record.size(), 1);
+  const json::Object told(reader_, fleet_record);
+  if (told.is_true("online") ? next.until < stored.until + claim_stored_every : told.integer("seen_ms") == 0)
+    return std::nullopt;
+  if (!told.is_true("online")) {
+    for (const json::Object& stream : told.objects("streams"))
+      next.backlog += std::clamp<std::int64_t>(stream.integer("backlog"), 0, INT32_MAX);
+    next.drained = next.backlog == 0 && told.integer("since_ms") - told.integer("seen_ms") <= goodbye_within_ms;
+  }
+  if (next == stored && known->second.has_box) return std::nullopt;
+  stored = next;
+  return Record{fleet::key_of({fleet::PageKey::Of::delivered, agent, known->second.page}), fleet::encode(next)};
+}
+
+bool SiteArchive::keeps_record(const std::string& agent) const {
+  const auto known = agents_.find(agent);
+  return known != agents_.end() && !known->second.pages.empty();
+}
+
+}  // namespace edgelog::gateway

@@ -1,0 +1,73 @@
+#include "gateway/bridge/site_archive.h"
+
+#include <fmt/core.h>
+#include <gmock/gmock.h>
+
+#include "common/fleet/records.h"
+
+namespace edgelog::gateway {
+namespace {
+
+class Archiving : public testing::Test {
+ protected:
+  // An empty box stands for an agent of 0.6.
+  SiteArchive::Filing report(const std::string& box, bool is_new = true) {
+    const std::string page =
+        box.empty() ? "" : fleet::encode(fleet::HearingPage{box, WallMillis{box == "a" ? 1000 : 900'000}, is_new});
+    auto filing = archive.file("ams", page, now);
+    if (filing.page) archive.logged(filing.page->key, filing.page->value);
+    archive.logged("report/ams",
+                   fleet::encode_report_record(fleet::encode(fleet::Report{.run = "r", .hearing = page}), 1000, false));
+    return filing;
+  }
+  bool beat(bool online, std::int64_t since_ms, int backlog = 0) {
+    const auto claim = archive.claim(
+        "ams",
+        fmt::format(
+            R"({{"v":1,"online":{0},"since_ms":{1},"seen_ms":500000,"agent_time_ms":500000,"clock_trusted":true,)"
+            R"("streams":[{{"topic":"doors","newest":{2},"acknowledged":0,"backlog":{2},"state":"flowing"}}]}})",
+            online, since_ms, backlog));
+    if (claim) archive.logged(claim->key, claim->value);
+    return claim.has_value();
+  }
+  SiteArchive archive;
+  WallMillis now{1'000'000};
+};
+
+TEST_F(Archiving, TheGapOfAReplacedBoxBeginsWhereItWasComplete) {
+  EXPECT_FALSE(report("a").gap);
+  beat(true, 1000);
+  EXPECT_TRUE(beat(false, 600'000, 30));
+  EXPECT_FALSE(beat(false, 600'000, 30));
+  EXPECT_THAT(report("b").gap.value(), testing::HasSubstr(R"("backlog":30,"first_ts":440000,"last_ts":900000)"));
+}
+
+TEST_F(Archiving, ABoxThatStoppedEmptyLeavesNoGap) {
+  report("a");
+  beat(false, 500'001);
+  EXPECT_FALSE(report("b").gap);
+}
+
+TEST_F(Archiving, NeitherAnUpgradeNorItsReversalIsAReplacement) {
+  report("");
+  beat(false, 600'000, 30);
+  for (const char* box : {"a", "", "a"}) EXPECT_FALSE(report(box, false).gap);
+}
+
+TEST_F(Archiving, TwinsMakeOneGap) {
+  report("a");
+  EXPECT_TRUE(report("b").gap);
+  for (const char* box : {"a", "b", "a"}) EXPECT_FALSE(report(box).gap);
+}
+
+TEST_F(Archiving, AnAgentCannotFillTheTopic) {
+  for (std::size_t i = 0; i < 100; ++i)
+    EXPECT_EQ(report(std::to_string(i)).page.has_value(), i < SiteArchive::pages_at_once);
+  now = now + seconds(7 * 86'400LL);
+  EXPECT_FALSE(report("../rot/a").page);
+  EXPECT_TRUE(report("x").page);
+  EXPECT_FALSE(report("y").page);
+}
+
+}  // namespace
+}  // namespace edgelog::gateway
