@@ -27,6 +27,7 @@ Driver::Driver(const Config& config, Persisted persisted, std::uint64_t seed, bo
     : config_(config),
       version_(std::move(version)),
       ports_(std::move(ports)),
+      last_run_(persisted, log_lost),
       core_(config, std::move(persisted), seed, ports_.clock(), log_lost) {}
 
 Driver::~Driver() { *alive_ = false; }
@@ -56,7 +57,7 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
   }
   classify(message, contents);
   const Taking taking = core_.step(ports_.clock(), message, effects_);
-  if (taking.outcome != Outcome::taken) return taking;
+  if (note_wait(taking.outcome) != Outcome::taken) return taking;
   ASSERT(taking.events.size() == contents.size());
   for (std::size_t i = 0; i < contents.size(); ++i) {
     const Assigned& given = taking.events[i];
@@ -92,7 +93,7 @@ Outcome Driver::begin_group(std::vector<TakenEvent> events, std::span<const Cont
   all.events = std::move(events);
   all.awaited = awaited;
   classify(all, contents);
-  return core_.begin_group(all);
+  return note_wait(core_.begin_group(all));
 }
 
 // A ring waits for its confirmations whichever input it uses, and the server of a subscription is one sender.
@@ -124,6 +125,11 @@ std::string_view Driver::objection_on_trial(std::span<const Content> contents, s
   for (const StreamStatus& stream : all) fresh.erase(stream.state.topic);
   return fresh.empty() || 4 * (all.size() + fresh.size()) <= std::size_t{3} * config_.streams_max ? ""
                                                                                                   : "too many streams";
+}
+
+Outcome Driver::note_wait(Outcome outcome) {
+  if (outcome == Outcome::blocked && !core_.is_busy()) ++held_up_;
+  return outcome;
 }
 
 void Driver::set_streams(std::map<std::string, StreamSettings> streams) {

@@ -15,6 +15,7 @@
 #include "common/uplink/download.h"
 #include "edge-agent/agent/alarm_changes.h"
 #include "edge-agent/agent/heartbeat.h"
+#include "edge-agent/agent/last_run.h"
 #include "edge-agent/agent/link_meter.h"
 #include "edge-agent/agent/link_shortfall.h"
 #include "edge-agent/agent/run.h"
@@ -69,6 +70,7 @@ class Driver {
   void set_streams(std::map<std::string, StreamSettings> streams);
   void keep_birth(BirthRow row) { core_.keep_birth(std::move(row)); }
   void keep_notes(NotesRow row) { core_.keep_notes(std::move(row)); }
+  void add_gap(Gap gap) { core_.add_gap(now(), std::move(gap)); }
   void device_says(const DeviceSays& says);
   // Inlet::durable(ticket) will be called once everything taken so far is durable; at once if it is.
   void when_durable(Inlet& input, std::uint64_t ticket);
@@ -120,6 +122,9 @@ class Driver {
   // The disk has no room for readings. Alarms are still taken, unless commits fail.
   bool disk_full() const { return disk_full_ || core_.is_disk_full(); }
   bool commit_fails() const { return disk_full_; }
+  // How often a message had to wait because the log had no room for it.
+  std::uint64_t held_up() const { return held_up_; }
+  const LastRun& last_run() const { return last_run_; }
   const LinkMeter& link() const { return link_; }
   // As in SendQueue.
   bool waits_for_link() const { return queue_.is_waiting(); }
@@ -159,6 +164,7 @@ class Driver {
   void note_sender(std::string_view input, std::string_view sender);
   void note_urgency(const Taken& message, std::span<const Content> contents);
   void hand_in(CommitWork work);
+  Outcome note_wait(Outcome outcome);
   void committed(CommitDone done);
   Run take_gathered(const InsertEvents& op);
   void publish_read(StreamId stream);
@@ -188,6 +194,7 @@ class Driver {
   Config config_;
   std::string version_;
   DriverPorts ports_;
+  const LastRun last_run_;
   Agent core_;
   Pulse pulse_{config_.pulse};
   LinkMeter link_;
@@ -222,7 +229,7 @@ class Driver {
   std::vector<PublishId> given_up_;                  // to be told to the core as handed over
   bool disk_full_ = false, short_of_space_ = false;
   std::uint64_t bytes_published_ = 0;
-  std::uint64_t drops_reported_ = 0;
+  std::uint64_t drops_reported_ = 0, held_up_ = 0;
   Instant next_drop_report_{};
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "common/fleet/hearing.h"
 #include "edge-agent/agent/json.h"
 
 namespace edgelog::agent {
@@ -43,12 +44,13 @@ std::string gap_value(std::string_view agent, const Gap& gap) {
     if (gap.origin != no_producer) member(out, "origin", fmt::format("{}", gap.origin.value()));
     if (gap.first.value() >= 0) member(out, "first", gap.first.value());
     if (gap.last.value() >= 0) member(out, "last", gap.last.value());
-    if (gap.count > 0) member(out, "count", gap.count);
-    if (gap.first_time.value() >= 0) member(out, "first_ts", gap.first_time.value());
-    if (gap.last_time.value() >= 0) member(out, "last_ts", gap.last_time.value());
+    if (gap.count > 0)
+      member(out, gap.reason == fleet::missed_reason::queue_overflow ? "count_max" : "count", gap.count);
   }
+  if (gap.first_time.value() >= 0) member(out, "first_ts", gap.first_time.value());
+  if (gap.last_time.value() >= 0) member(out, "last_ts", gap.last_time.value());
+  if (!gap.source.input.empty() || !gap.source.device.empty()) member(out, "input", gap.source.input);
   if (!gap.source.device.empty()) {
-    member(out, "input", gap.source.input);
     member(out, "source", gap.source.device);
     member(out, "incarnation", gap.incarnation);
     if (gap.source_first >= 0) member(out, "source_first", gap.source_first);

@@ -6,6 +6,7 @@
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/dating.h"
 #include "edge-agent/core/flow.h"
+#include "edge-agent/core/gaps.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/pace.h"
@@ -213,6 +214,12 @@ bool Agent::is_busy() const { return has_too_much_pending(parts_->state); }
 bool Agent::is_disk_full() const { return agent::is_disk_full(parts_->state); }
 
 std::int64_t Agent::log_limit() const { return agent::log_limit(parts_->state); }
+
+void Agent::add_gap(Moment moment, Gap gap) { agent::add_gap(parts_->state, moment, std::move(gap)); }
+
+std::optional<WallMillis> Agent::true_time(Moment moment) const {
+  return parts_->state.site_clock.is_certain() ? std::optional(best_time(moment)) : std::nullopt;
+}
 
 void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
 

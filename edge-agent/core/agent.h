@@ -89,6 +89,10 @@ class Agent {
   // These store it with the next transaction.
   void keep_birth(BirthRow row);
   void keep_notes(NotesRow row);
+  // Records a loss in front of the agent, in the next transaction. Its times are true.
+  void add_gap(Moment moment, Gap gap);
+  // Nothing until the time is confirmed.
+  std::optional<WallMillis> true_time(Moment moment) const;
   // Every message is blocked until a commit has finished.
   bool is_busy() const;
   // As in room.h.

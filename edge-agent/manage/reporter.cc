@@ -38,6 +38,10 @@ void Reporter::show_writes(std::int64_t bytes_per_day) {
   if (std::exchange(report_.written_bytes_per_day, bytes_per_day) != bytes_per_day) update();
 }
 
+void Reporter::show_hearing(const std::string& page) {
+  if (std::exchange(report_.hearing, page) != page) update();
+}
+
 void Reporter::show(const OrdersShown& orders) {
   report_.managed = true;
   report_.running = orders.running;

@@ -1,5 +1,5 @@
-# Of folders without a line here the tests stand elsewhere: edge-agent/core in tests/sim/scenarios, edge-agent/agent in
-# edge-agent/adapters, cloud-broker/server in its handlers.
+# Of folders without a line here the tests stand elsewhere: edge-agent/core in tests/sim/scenarios, and
+# cloud-broker/server in its handlers. Tests of edge-agent/agent that need adapters are in edge-agent/adapters.
 edgelog_test(common/base)
 edgelog_test(common/record DECODES)
 edgelog_test(common/wire DECODES)
@@ -35,6 +35,7 @@ edgelog_test(cloud-broker/server/handlers DEPENDS tests_support)
 edgelog_test(common/enrol DECODES)
 edgelog_test(common/release DECODES)
 edgelog_test(enrol/adapters)
+edgelog_test(edge-agent/agent)
 edgelog_test(edge-agent/proxy)
 edgelog_test(edge-agent/adapters)
 edgelog_test(edge-agent/commands)

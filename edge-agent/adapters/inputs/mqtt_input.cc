@@ -61,6 +61,9 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
     for (const std::string& filter : filters_) copies_.adding(filter);
   }
   copies_.subscribed_together(old_and_new);
+  if (const SessionNote* before = notes_.find(identity_);
+      before != nullptr && before->others_drop && before->dropped > 0U)
+    queue_.assume_others_drop(received_at_);
   driver_.add_input(identity_, *this);
 }
 
@@ -119,6 +122,12 @@ void MqttInput::stop() {
 }
 
 void MqttInput::tend() {
+  const SessionNote* const known = notes_.find(identity_);
+  if (known != nullptr && known->others_drop != queue_.others_drop(io::boottime_now())) {
+    SessionNote note = *known;
+    note.others_drop = !note.others_drop;
+    notes_.put(identity_, std::move(note));
+  }
   if (stopping_ && all_acknowledged()) link_.leave();
 }
 
@@ -156,6 +165,10 @@ void MqttInput::subscribe_to_discovery() {
 
 void MqttInput::received() {
   driver_.settle();
+  const Instant now = io::boottime_now(), before = std::exchange(received_at_, now);
+  if (session_.accepted() && !std::exchange(has_session_, true)) queue_.waited(away_since_, now);
+  if (session_.blocked()) queue_.waited(before, now);
+  queue_.received(now, std::exchange(arrived_, 0));
   if (session_.last_message() == asked_) return;
   asked_ = session_.last_message();
   if (window_.is_full(session_.unacknowledged())) driver_.hurry();
@@ -172,6 +185,7 @@ bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) 
       session_.is_snapshot(packet) && intake_.is_old_snapshot(packet.topic, packet.payload, subscriptions_digest());
   if ((is_old || !is_copy) && !take(packet, payload_bytes)) return false;
   if (is_copy || !is_old) copies_.passed(packet);
+  if (!session_.is_snapshot(packet)) ++arrived_;
   return true;
 }
 
@@ -232,6 +246,7 @@ void MqttInput::resume() {
 void MqttInput::subscribed(bool kept) {
   const SessionNote* before = notes_.find(identity_);
   const bool known = before != nullptr && before->server == address_;
+  if (outage_) outage_ = Outage{outage_->from, io::boottime_now(), outage_->lost_session || (known && !kept)};
   if (known && !kept && options_.session_expiry.value() > 0) {
     sessions_lost_.add();
     LOG(warning,
@@ -240,7 +255,8 @@ void MqttInput::subscribed(bool kept) {
         "keep sessions (Mosquitto: persistence true), and session_expiry be longer than the agent is away",
         name_, address_);
   }
-  notes_.put(identity_, {address_, filters_, known ? before->dropped : server_total_});
+  notes_.put(identity_,
+             {address_, filters_, known ? before->dropped : server_total_, "", queue_.others_drop(io::boottime_now())});
   LOG(info, "input {}: connected to {}{}", name_, address_,
       session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
   await_snapshots();
@@ -260,6 +276,7 @@ void MqttInput::server_dropped(std::string_view total) {
   const std::uint64_t more = !before ? 0 : now < *before ? now : now - *before;
   if (more == 0) return;
   dropped_.add(more);
+  queue_.dropped(io::boottime_now(), more);
   LOG(warning,
       "input {}: {} dropped {} messages since its queue for some client was full. If it was this agent's, they are "
       "lost: "
@@ -339,12 +356,20 @@ void MqttInput::ended(const std::string& why) {
       confirm_from_ = now + confirmation_pause_;
     }
   }
+  // A connection that dies in silence was last known to work when something came.
+  if (std::exchange(has_session_, false)) away_since_ = received_at_;
+  if (!outage_) outage_ = Outage{received_at_};
+  outage_->until = never;
   if (!tests_.empty() && test_ends_ != never) ++tests_cut_off_;
   tests_.clear();
   refused_.clear();
   if (now >= confirm_from_) refused_confirmation_.clear();
   test_again_.wake_at(never);
   say(why);
+}
+
+std::optional<MqttInput::Outage> MqttInput::take_outage() {
+  return outage_ && outage_->until == never ? outage_ : std::exchange(outage_, std::nullopt);
 }
 
 void MqttInput::say(const std::string& problem) {

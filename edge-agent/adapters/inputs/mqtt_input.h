@@ -15,6 +15,7 @@
 #include "edge-agent/adapters/inputs/session_notes.h"
 #include "edge-agent/adapters/inputs/window_guess.h"
 #include "edge-agent/agent/intake.h"
+#include "edge-agent/agent/server_queue.h"
 
 namespace edgelog::agent {
 
@@ -44,6 +45,14 @@ class MqttInput : public Inlet {
   // Messages that the server dropped since its queue for some client was full: it does not say for which.
   const Counter& dropped() const { return dropped_; }
   const Counter& sessions_lost() const { return sessions_lost_; }  // that the server did not keep
+
+  struct Outage {
+    Instant from, until = never;
+    bool lost_session = false;
+  };
+  // When it was not subscribed since the last call. An outage that goes on is returned again.
+  std::optional<Outage> take_outage();
+  ServerQueue& queue() { return queue_; }
 
  private:
   mqtt::SessionOptions session_options() const;
@@ -92,6 +101,12 @@ class MqttInput : public Inlet {
   int tests_cut_off_ = 0;                      // connections in a row that ended during a test
   std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
   std::string problem_ = "not connected yet", refused_, refused_confirmation_;
+  Instant received_at_ = io::boottime_now();
+  std::optional<Outage> outage_ = Outage{received_at_};
+  std::optional<Instant> away_since_;  // Nothing: since the last run.
+  bool has_session_ = false;           // The server has sent something on this connection.
+  std::uint64_t arrived_ = 0;          // messages that queue_ has not counted yet
+  ServerQueue queue_;
   Counter dropped_, sessions_lost_;
 };
 

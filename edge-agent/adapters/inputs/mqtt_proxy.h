@@ -69,6 +69,7 @@ class MqttProxy : public Inlet {
   std::vector<std::string> notes() const;  // what is off, but works
   const Counter* wrong_logins() const;     // null with a server
   const std::string& problem() const { return problem_; }
+  bool lacks_server() const { return unreachable_; }
   const MqttProxyCounts& counts() const { return counts_; }
 
  private:

@@ -25,6 +25,8 @@ SessionNote read_note(const json& from) {
   if (const auto at = from.find("filters"); at != from.end() && at->is_array())
     for (const json& filter : *at)
       if (filter.is_string()) note.filters.push_back(filter.get<std::string>());
+  if (const auto at = from.find("others_drop"); at != from.end() && at->is_boolean())
+    note.others_drop = at->get<bool>();
   return note;
 }
 
@@ -46,7 +48,9 @@ const SessionNote* SessionNotes::find(const std::string& input) const {
 
 void SessionNotes::put(const std::string& input, SessionNote note) {
   SessionNote& mine = notes_[input];
-  if (mine.server == note.server && mine.filters == note.filters && mine.dropped == note.dropped) return;
+  if (mine.server == note.server && mine.filters == note.filters && mine.dropped == note.dropped &&
+      mine.others_drop == note.others_drop)
+    return;
   note.renamed = mine.renamed;
   mine = std::move(note);
   write();
@@ -111,6 +115,7 @@ void SessionNotes::write() const {
   for (const auto& [input, note] : notes_) {
     json& one = all[input] = {{"server", note.server}, {"filters", note.filters}};
     if (!note.renamed.empty()) one["renamed"] = note.renamed;
+    if (!note.others_drop) one["others_drop"] = false;
     if (note.dropped) one["dropped"] = *note.dropped;
   }
   const Status written = io::replace_file(path_, all.dump(1, ' ', false, json::error_handler_t::replace) + '\n', 0644);

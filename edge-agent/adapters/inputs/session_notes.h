@@ -15,6 +15,7 @@ struct SessionNote {
   std::vector<std::string> filters;      // subscribed to there
   std::optional<std::uint64_t> dropped;  // messages that the server has dropped since its start, as it said last
   std::string renamed = {};              // the input's present name, if that is not its identity
+  bool others_drop = true;               // as in ServerQueue; it is assumed for a note of 0.6
 };
 
 class SessionNotes {

@@ -176,7 +176,7 @@ SocketInput::SocketInput(io::Loop& loop, std::string path, Intake& intake, Drive
 SocketInput::~SocketInput() {
   state_->driver.remove_input(state_->intake.options().identity);
   stop();
-  if (std::ranges::any_of(state_->connections, [](const auto& entry) { return !entry.second->feed.idle(); }))
+  if (waits_for_room())
     LOG(warning, "{}: stopping while a stream is full; the lines that wait for room are not stored", state_->path);
   while (!state_->connections.empty()) state_->close(State::Ref(state_->connections.begin()->second));
   state_->owner = nullptr;
@@ -218,6 +218,10 @@ void SocketInput::stop() {
     LOG(warning, "{}: cannot accept all waiting senders ({}); their lines are not stored", s.path, error.message());
   s.acceptor.close(error);
   for (const auto& [number, c] : s.connections) s.end_reading(c);
+}
+
+bool SocketInput::waits_for_room() const {
+  return std::ranges::any_of(state_->connections, [](const auto& entry) { return !entry.second->feed.idle(); });
 }
 
 bool SocketInput::idle() const {

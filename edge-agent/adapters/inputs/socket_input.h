@@ -18,6 +18,7 @@ class SocketInput : public Inlet {
   // Further writes of the senders fail. What they have written is still stored and answered.
   void stop();
   bool idle() const;  // after stop(): that is done, as far as the log has room and the senders read
+  bool waits_for_room() const;
 
   void durable(std::uint64_t ticket) override;
   void confirm(std::string_view, std::string_view, std::int64_t) override {}

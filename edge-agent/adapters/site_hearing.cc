@@ -1,0 +1,147 @@
+#include "edge-agent/adapters/site_hearing.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "common/io/process.h"
+
+namespace edgelog::agent {
+namespace {
+
+namespace unheard = fleet::unheard_reason;
+
+// The record is the only note of an input of this name.
+constexpr const char* hearing_notes = ".hearing";
+constexpr Duration stall_min = seconds(10), first_connection_within = seconds(3);
+// Devices discard messages until they have connected again, which esp-mqtt tries every ten seconds. The agent sees
+// them return to its own port, but not to another server.
+constexpr Duration devices_return_within = seconds(60), unseen_devices_return_in = seconds(12);
+// A gateway asks for a report until the log has it.
+constexpr Duration page_is_stored_after = seconds(600);
+
+Hearing::Start start_of_hearing(const Driver& driver, const InputRows& rows) {
+  InputNotes notes;
+  for (const NotesRow& row : rows.notes)
+    if (row.input == hearing_notes) notes.apply(row.entries);
+  const LastRun& last = driver.last_run();
+  return {.note = std::string(notes.find("record")),
+          .openings = last.openings,
+          .last_event = last.last_event,
+          .gaps = last.gaps,
+          .was_damaged = last.was_damaged,
+          .fresh_id = fmt::format("{:08x}", io::random_seed() >> 32),
+          .note_interval = seconds(driver.on_flash() ? 300 : 60)};
+}
+
+}  // namespace
+
+SiteHearing::SiteHearing(Driver& driver, const InputRows& rows)
+    : driver_(driver),
+      started_(now()),
+      hearing_(start_of_hearing(driver, rows), started_),
+      looked_at_(started_),
+      page_changed_at_(started_) {
+  store();
+}
+
+void SiteHearing::watch(const std::string& input, MqttInput& subscriber) {
+  Watched& watched = inputs_[input];
+  if (const auto drop = subscriber.queue().judge(now(), stopping_); drop && drop->is_certain)
+    hearing_.lost(input, fleet::missed_reason::queue_overflow, drop->from, drop->until, drop->count);
+  else if (drop)
+    hearing_.unheard(input, unheard::server_dropped, {drop->from.value_or(started_), drop->until});
+  if (const auto outage = subscriber.take_outage()) {
+    const Instant until = std::min(outage->until, now());
+    const bool is_start = !watched.has_connected && until - outage->from < first_connection_within;
+    if (is_start && outage->from < started_ + first_connection_within) hearing_.returned(until);
+    if (!is_start && !stopping_) hearing_.unheard(input, unheard::disconnected, {outage->from, until});
+    if (outage->lost_session) hearing_.unheard(input, unheard::session_lost, {outage->from, until});
+    if (outage->until == never) return;
+    watched.has_connected = true;
+    // After a power cut the server has started again too.
+    if (!is_start || outage->lost_session || hearing_.follows_power_cut()) watched.back_at = until;
+  }
+  if (!watched.back_at) return;
+  const Instant all_back = *watched.back_at + unseen_devices_return_in;
+  hearing_.unheard(input, unheard::disconnected, {*watched.back_at, std::min(all_back, now())});
+  if (now() >= all_back) watched.back_at.reset();
+}
+
+void SiteHearing::watch(const std::string& input, const MqttProxy& proxy) {
+  Watched& watched = inputs_[input];
+  const std::uint64_t refused = proxy.counts().refused.value();
+  if (std::exchange(watched.refused, refused) != refused)
+    hearing_.unheard(input, unheard::turned_away, since_last_look());
+  if (proxy.lacks_server()) {
+    // The proxy notices this only when a device tries to return.
+    hearing_.unheard(input, unheard::disconnected, {looked_at_ + Duration{-unseen_devices_return_in.value()}, now()});
+    watched.back_at = now();
+    watched.connections_max = 0;
+    return;
+  }
+  const std::int64_t connections = proxy.counts().connections.value();
+  if (connections <= watched.connections_max || now() > watched.back_at.value_or(started_) + devices_return_within)
+    return;
+  watched.connections_max = connections;
+  if (watched.back_at)
+    hearing_.unheard(input, unheard::disconnected, {*watched.back_at, now()});
+  else
+    hearing_.returned(now());
+}
+
+void SiteHearing::watch(const std::string& input, const HttpInput& http) {
+  const std::uint64_t refused = http.turned_away().value();
+  if (std::exchange(inputs_[input].refused, refused) != refused)
+    hearing_.unheard(input, unheard::turned_away, since_last_look());
+}
+
+void SiteHearing::watch(const std::string& input, const SocketInput& socket) {
+  Watched& watched = inputs_[input];
+  if (!socket.waits_for_room()) watched.had_room_at = now();
+  const bool gives_up = stopping_ && socket.waits_for_room() && !driver_.core().is_busy();
+  if (gives_up && !std::exchange(watched.has_lost, true))
+    hearing_.lost(input, fleet::missed_reason::unread, watched.had_room_at.value_or(started_), now(), 0);
+}
+
+void SiteHearing::tend() {
+  if (looked_at_ == started_) hearing_.returned(now());  // The ports are open now.
+  if (now() - looked_at_ >= stall_min) hearing_.unheard("", unheard::stalled, since_last_look());
+  if (std::exchange(held_up_, driver_.held_up()) != driver_.held_up() || driver_.commit_fails())
+    hearing_.unheard("", unheard::no_room, since_last_look());
+  looked_at_ = now();
+  date();
+  // Notes must not pile up behind a commit that fails.
+  if (driver_.commit_fails() || !hearing_.is_note_due(now(), driver_.core().counts().events_taken != events_noted_))
+    return;
+  store();
+  driver_.wake();
+}
+
+void SiteHearing::stop() {
+  stopping_ = true;
+  hearing_.stop(now());
+}
+
+void SiteHearing::date() {
+  const Moment moment = driver_.now();
+  if (const auto time = driver_.core().true_time(moment)) hearing_.date(moment.now, *time);
+}
+
+void SiteHearing::store() {
+  for (Gap& gap : hearing_.take_gaps()) driver_.add_gap(std::move(gap));
+  driver_.keep_notes({hearing_notes, InputNotes::entry("record", hearing_.note(now())), true});
+  events_noted_ = driver_.core().counts().events_taken;
+}
+
+const std::string& SiteHearing::page(bool connected) {
+  date();
+  if (connected && now() - page_changed_at_ >= page_is_stored_after) hearing_.turn_page(now());
+  const auto present = hearing_.page(now());
+  std::string text = present ? fleet::encode(*present) : "";
+  if (!connected || text != page_) page_changed_at_ = now();
+  page_ = std::move(text);
+  return page_;
+}
+
+}  // namespace edgelog::agent
