@@ -225,6 +225,7 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/agents",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::agents>>},
     {"/api/v1/agents/*",          Need::state,  own_sites, "view",     answer_json<write_named<write_agent>>},
     {"/api/v1/losses",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::losses>>},
+    {"/api/v1/losses/*",          Need::state,  own_sites, "view",     answer_json<write_named<write_coverage>>},
     {"/api/v1/alarms",            Need::state,  own_sites, "view",     answer_json<write_alerts<&Snapshot::alarms>>},
     {"/api/v1/alerts",            Need::state,  own_sites, "view",     answer_json<write_alerts<&Snapshot::notices>>},
     {"/api/v1/devices",           Need::events, own_sites, "view",     answer_json<write_devices>},

@@ -42,6 +42,7 @@ Status write_logbook(Document& out, Visit& visit);
 Status write_logbook_csv(Document& out, Visit& visit);
 
 Status write_site(Document& out, Visit& visit);
+Status write_coverage(Document& out, Visit& visit);
 Status write_devices(Document& out, Visit& visit);
 Status write_device_sheet(Document& out, Visit& visit);
 Status write_commands(Document& out, Visit& visit);

@@ -7,6 +7,7 @@
 #include "common/sasl/scram.h"
 #include "common/text/strings.h"
 #include "common/uplink/commands.h"
+#include "common/uplink/names.h"
 #include "ops/kafka/readings.h"
 
 namespace edgelog::ops::console {
@@ -70,6 +71,13 @@ Status Visit::with_commands_of(const std::string& key, const std::function<Statu
   ClusterOptions options = console.watcher.options().cluster;
   options.shows = shows;
   return connect(std::move(options), "", work);
+}
+
+Status Visit::with_fleet_topics(const std::function<Status(Cluster&)>& work) {
+  const auto shows = [](const std::string& of, ProducerId, std::optional<std::string_view>) {
+    return of == fleet::sites_topic || of == uplink::fleet_topic || of == uplink::gaps_topic;
+  };
+  return connect_showing(shows, "", work);
 }
 
 std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {

@@ -60,6 +60,8 @@ class Visit {
   Status fetch_events(std::span<Notice> alarms);
   // Connects to read the commands for this key and their outcomes. It does nothing if the visitor may see none.
   Status with_commands_of(const std::string& key, const std::function<Status(Cluster&)>& work);
+  // Connects to read the reports, heartbeats and gaps of all sites. `work` must tell only of the snapshot's agents.
+  Status with_fleet_topics(const std::function<Status(Cluster&)>& work);
   // The limits that caretakers have set for this device.
   std::vector<DeviceRule> limits_of(const DeviceRow& device) const;
   // Connects with the visitor's own login.

@@ -32,6 +32,14 @@ std::vector<Flag> site_list_flags() {
   return flags;
 }
 
+std::vector<Flag> loss_flags() {
+  std::vector<Flag> flags = list_flags("all|lost|dead_letters", "name|latest|events");
+  flags.push_back({"site", "SITE", "tell whether this site's events are all there"});
+  flags.push_back({"from", "TIME", "with --site: an age (7d) or a time; default: 30 days before --to"});
+  flags.push_back({"to", "TIME", "with --site: the period's end; default: now"});
+  return flags;
+}
+
 std::vector<Flag> agent_list_flags() {
   std::vector<Flag> flags = list_flags("all|attention|alarms|offline|backlog|lost|clock",
                                        "name|urgency|devices|seen|backlog|bytes|oldest|rate|eta|lost");
@@ -83,8 +91,8 @@ std::vector<Command> fleet_commands() {
     {"agent enrolled", "", "List invited, enrolled and revoked sites", nullptr,
      {register_flag, {"json", "", "print JSON, one object a line"}}, {""},
      {"edgelog-enrol", "list"}},
-    {"losses", "", "List lost events and dead letters by their reason", loss_list,
-     list_flags("all|lost|dead_letters", "name|latest|events"), {"--show lost --text ams-"}},
+    {"losses", "", "List lost events and dead letters, or what one site missed", loss_list,
+     loss_flags(), {"--show lost --text ams-", "--site ams --from 2026-11-01 --to 2026-12-01"}},
   };
 }
 

@@ -5,6 +5,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/device.h"
+#include "cli/commands/losses.h"
 #include "cli/commands/site_change.h"
 #include "cli/commands/site_flags.h"
 #include "common/uplink/names.h"
@@ -212,7 +213,11 @@ Status agent_forget(Call& call) {
   TRY(change);
   change->sites().release(*agent, snapshot->at_ms);
   change->tell_effects();
+  if (agent->report->backlog > 0)
+    tell(fmt::format("Its last heartbeat had a backlog of {}, which will count as lost.",
+                     plural(agent->report->backlog, "event")));
   TRY(call.confirmed(fmt::format("No list or alert will show {} until it connects again. Its events stay.", name)));
+  TRY(record_abandoned_backlog(call, *snapshot, *agent));
   TRY(change->store("forgot agent " + name));
   if (agent == &never_connected) return call.done("Forgot agent " + name);
   Writer writer(call.cluster(), std::string(uplink::fleet_topic));
@@ -232,6 +237,7 @@ Status agent_forget(Call& call) {
 }
 
 Status loss_list(Call& call) {
+  if (call.has("site") || call.has("from") || call.has("to")) return site_losses(call);
   const auto snapshot = call.survey({.fleet = true});
   if (!snapshot) return snapshot.error();
   return call.print_list(snapshot->losses, "-latest", loss_head(), loss_cells);

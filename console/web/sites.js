@@ -2,6 +2,7 @@
 import * as acts from './acts.js';
 import { alarmList, labelText, loadAlarms } from './alerts.js';
 import * as compare from './compare.js';
+import * as coverage from './coverage.js';
 import { alarming, deviceState } from './devices.js';
 import { list, loader } from './list.js';
 import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word } from './ui.js';
@@ -126,6 +127,7 @@ function building(s, context) {
     h('div', {}, problems.length > 0 && section('Problems', h('div', { class: 'room' }, h('ul', {}, problems.map((d) => device(d, s.now_ms, true)))))),
     section('Rooms', rooms(s.listed, s.name, s.now_ms)),
     section('Compare', compare.render(devices, context)),
+    section('Is it all there?', coverage.render(s.name, context)),
     section('Connection', agents(s)),
     commands(`edgelog site describe ${word(s.name)}`, `edgelog audit --site ${word(s.name)} --from 7d`));
 }

@@ -19,6 +19,9 @@ constexpr std::pair<std::string_view, std::string_view> gap_reasons[] = {
     {"source_hole", "Missing in the device's sequence: never reached the agent"},
     {"ring_lost", "Overwritten on the device before the agent read them"},
     {"confirmed_before", "Acknowledged to the device by a previous agent log"},
+    {"queue_overflow", "Dropped by the site's MQTT server: raise its max_queued_messages"},
+    {"unread", "Still waiting in a socket when the agent stopped with a full stream"},
+    {"replaced", "The box was replaced, and its backlog never came"},
 };
 
 std::int64_t gap_size(const Object& gap) {
@@ -32,8 +35,8 @@ std::int64_t gap_size(const Object& gap) {
 LossCause cause_in_value(const std::string& topic, const Object& told) {
   if (!told.text("query").empty())
     return {topic, "query", told.text("query"), told.text("topic"), "rejected by the query"};
-  return {topic, "agent", told.text("agent"), told.text(told.text("stream").empty() ? "input" : "stream"),
-          told.text("reason")};
+  const bool of_input = told.text("stream").empty() || (told.text("stream") == "*" && told.has("input"));
+  return {topic, "agent", told.text("agent"), told.text(of_input ? "input" : "stream"), told.text("reason")};
 }
 
 LossCause cause_in_headers(const std::string& topic, const EventView& record) {

@@ -26,8 +26,8 @@ std::string encode_assignment(const Assignment& assignment) {
     out.put("ended", assignment.ended);
     out.put("apart", assignment.apart);
     out.put("report_ms", assignment.report_ms);
+    if (assignment.labels || assignment.ended) out.put("labels_ms", assignment.labels_ms);
     if (!assignment.labels) return;
-    out.put("labels_ms", assignment.labels_ms);
     out.put_object("labels", [&] {
       for (const auto& [name, value] : *assignment.labels) out.put(name, value);
     });

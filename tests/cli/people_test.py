@@ -23,6 +23,7 @@ RULES = {
     '/api/v1/agents': (OWN, [], 'north'),
     '/api/v1/agents/*': (OWN, ['north', 'south'], 'climate'),
     '/api/v1/losses': (OWN, [], 'north'),
+    '/api/v1/losses/*': (OWN, ['north', 'south'], 'complete_until_ms'),
     '/api/v1/alarms': (OWN, [], 'Smoke'),
     '/api/v1/alerts': (OWN, [], 'north'),
     '/api/v1/devices': (OWN, [], 'north/lobby'),

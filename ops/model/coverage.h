@@ -1,0 +1,45 @@
+#pragma once
+// The answer to "is it all there?" for one site and period. Pure.
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ops/model/document.h"
+#include "ops/model/log.h"
+
+namespace edgelog::ops {
+
+// Where several apply, the later one counts. Pending: the site may still deliver it.
+enum class Covered : std::uint8_t { complete, pending, unrecorded, unheard, lost };
+std::string_view name_of(Covered state);
+
+struct TimeSpan {
+  std::int64_t from_ms = 0, to_ms = 0;  // The second is excluded.
+  auto operator<=>(const TimeSpan&) const = default;
+};
+// Returns the parts of `whole` that none of `parts` covers.
+std::vector<TimeSpan> uncovered(TimeSpan whole, std::vector<TimeSpan> parts);
+
+struct CoveredPeriod {
+  TimeSpan span;
+  Covered state = Covered::complete;
+  std::string agent = {}, reason = {}, explanation = {};
+  std::string subject = {};  // its topic or input; empty for all
+  std::int64_t events = unknown, events_max = unknown;
+};
+
+struct Coverage {
+  std::string site;
+  TimeSpan asked;
+  // Until then, each event that the site took is in the log or named by a gap.
+  std::int64_t complete_until_ms = unknown;
+  std::vector<CoveredPeriod> periods = {};  // all that are not complete, oldest first
+
+  Covered state() const;
+  // Divides the asked period, without overlap.
+  std::vector<CoveredPeriod> bar() const;
+};
+void describe(Document& out, const Coverage& coverage);
+
+}  // namespace edgelog::ops

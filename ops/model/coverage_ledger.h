@@ -1,0 +1,56 @@
+#pragma once
+// Gathers what the log says of one site's agents, and works out its coverage. Time counts as complete only where a page
+// of the hearing record covers it, the agent has delivered it, and the gaps of that time are still there. Pure.
+#include <map>
+
+#include "common/fleet/completeness.h"
+#include "common/fleet/hearing.h"
+#include "ops/model/building.h"
+#include "ops/model/coverage.h"
+
+namespace edgelog::ops {
+
+class CoverageLedger {
+ public:
+  static constexpr std::size_t gaps_max = 1000;  // of one agent; further ones widen the last
+
+  CoverageLedger(const Building& site, TimeSpan asked);
+
+  // Give it all of edgelog.sites, then edgelog.fleet, then what edgelog.sites has gained, and last edgelog.gaps. In
+  // that order it has each period and gap that a heartbeat relies on.
+  void add_site_record(const EventView& record);
+  void add_heartbeat(const EventView& record);
+  void add_gap(const EventView& record);
+  // Retention has removed records from edgelog.gaps.
+  void note_expired_gaps() { gaps_have_expired_ = true; }
+
+  Coverage coverage() const;
+
+ private:
+  struct Page {
+    std::optional<fleet::HearingPage> told;
+    std::int64_t reported_ms = 0, delivered_ms = 0;
+  };
+  struct Account {
+    Assignment assignment;
+    std::map<std::string, Page> pages = {};
+    std::string present_page = {};
+    std::vector<CoveredPeriod> gaps = {};
+    std::int64_t gaps_sent = unknown, gaps_found = 0, first_gap_ms = INT64_MAX;
+  };
+  Account* account_of(std::string_view agent);
+  static TimeSpan time_at_site(const Account& account);
+  static TimeSpan time_of_duty(const Account& account);
+  static TimeSpan recorded_by(const Account& account, const Page& page, const fleet::HearingPage& told);
+  std::vector<CoveredPeriod> judge_pages(const Account& account) const;
+  std::int64_t gaps_known_from(const Account& account) const;
+
+  const std::string site_;
+  const TimeSpan asked_;
+  std::map<std::string, Account, std::less<>> accounts_;
+  fleet::Completeness completeness_{std::vector<std::string>()};
+  bool gaps_have_expired_ = false;
+  json::Reader reader_;
+};
+
+}  // namespace edgelog::ops
