@@ -73,14 +73,20 @@ void SiteHearing::watch(const std::string& input, const MqttProxy& proxy) {
   const std::uint64_t refused = proxy.counts().refused.value();
   if (std::exchange(watched.refused, refused) != refused)
     hearing_.unheard(input, unheard::turned_away, since_last_look());
-  if (proxy.lacks_server()) {
-    // The proxy notices this only when a device tries to return.
-    hearing_.unheard(input, unheard::disconnected, {looked_at_ + Duration{-unseen_devices_return_in.value()}, now()});
+  const std::int64_t connections = proxy.counts().connections.value();
+  const std::int64_t before = std::exchange(watched.connections, connections);
+  const std::uint64_t cut_off = proxy.counts().cut_off.value() - watched.cut_off;
+  watched.cut_off += cut_off;
+  // A server that restarts ends all connections, and may be back before a device tries again.
+  if (proxy.lacks_server() || (cut_off > 0 && std::cmp_greater_equal(2 * cut_off, before))) {
+    const bool goes_on =
+        watched.back_at && watched.connections_max == 0 && now() <= *watched.back_at + devices_return_within;
+    hearing_.unheard(input, unheard::disconnected,
+                     {goes_on ? watched.back_at.value_or(looked_at_) : looked_at_, now()});
     watched.back_at = now();
     watched.connections_max = 0;
     return;
   }
-  const std::int64_t connections = proxy.counts().connections.value();
   if (connections <= watched.connections_max || now() > watched.back_at.value_or(started_) + devices_return_within)
     return;
   watched.connections_max = connections;

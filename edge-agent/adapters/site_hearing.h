@@ -29,7 +29,8 @@ class SiteHearing {
 
  private:
   struct Watched {
-    std::uint64_t refused = 0;
+    std::uint64_t refused = 0, cut_off = 0;
+    std::int64_t connections = 0;
     std::int64_t connections_max = 0;  // since `back_at`
     std::optional<Instant> back_at;    // when its server could be reached again
     std::optional<Instant> had_room_at;

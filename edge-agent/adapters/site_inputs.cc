@@ -33,6 +33,7 @@ SiteInputs::SiteInputs(const AgentConfig& config, Ports ports)
 
 void SiteInputs::open(std::vector<InputConfig> inputs, const InputRows& rows) {
   if (config_.manage.enabled) recent_bytes_ = std::min(recent_bytes_of_one, recent_bytes_of_all / (inputs.size() + 1));
+  if (inputs.size() != 1 || inputs.front().kind != "stdin") hearing_.emplace(ports_.driver, rows);
   std::vector<SessionNotes::Place> places;
   std::ranges::transform(inputs, std::back_inserter(places), place_of);
   const std::vector<std::string> identities = notes_.identify(places);
@@ -130,6 +131,7 @@ Status SiteInputs::start() {
 }
 
 void SiteInputs::stop() {
+  if (hearing_) hearing_->stop();
   for (Input& input : inputs_) {
     if (input.mqtt) input.mqtt->stop();
     if (input.socket) input.socket->stop();
@@ -139,7 +141,20 @@ void SiteInputs::stop() {
   }
 }
 
+void SiteInputs::watch_inputs(SiteHearing& hearing) {
+  for (Input& input : inputs_) {
+    if (input.fate == Fate::closing) continue;
+    const std::string& name = input.intake.options().input;
+    if (input.mqtt) hearing.watch(name, *input.mqtt);
+    if (input.proxy) hearing.watch(name, *input.proxy);
+    if (input.http) hearing.watch(name, *input.http);
+    if (input.socket) hearing.watch(name, *input.socket);
+  }
+  hearing.tend();
+}
+
 void SiteInputs::tend() {
+  if (hearing_) watch_inputs(*hearing_);
   for (Input& input : inputs_) {
     if (input.probe) input.probe->tend(io::boottime_now());
     if (input.mqtt) input.mqtt->tend();

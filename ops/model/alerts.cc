@@ -9,6 +9,7 @@
 #include "common/wire/operator_configs.h"
 #include "ops/model/format.h"
 #include "ops/model/reported_cause.h"
+#include "ops/model/unheard.h"
 #include "ops/model/upgrades.h"
 
 namespace edgelog::ops {
@@ -66,7 +67,7 @@ constexpr Rule critical_rules[] = {
     {"hub", "A hub is offline at {}", "site", "devices?show=silent",
      "Its detectors are not heard. Start it; if it is gone for good, run `edgelog device forget SITE/HUB`."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
-     "`edgelog consume edgelog.gaps` names each range."},
+     "`edgelog losses --site SITE` says when, and `edgelog consume edgelog.gaps` names each range."},
     {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
      "Start the consumers or raise the retention. `edgelog group delete` removes an unused group."},
 };
@@ -113,6 +114,8 @@ constexpr Rule warning_rules[] = {
      "`edgelog broker remove` shows the progress; `edgelog broker readmit` cancels it."},
     {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
      "Start or add consumers. `edgelog group delete` removes an unused group."},
+    {"unheard", "{} could not hear for 15 min or more in the last 24 h", "agent", "sites",
+     "What devices sent then may be missing. `edgelog losses --site SITE` names each period."},
     {"dead_letters", "Dead letters in the last 24 h", "", "losses?show=dead_letters",
      "Follow each reason: correct the device, mapping, destination or retention. The dead-letter topic has details."},
     {"connector", "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
@@ -234,6 +237,8 @@ void examine_fleet(const Snapshot& snapshot, Findings& findings) {
   for (const Agent& agent : snapshot.agents) {
     const std::size_t first = findings.size();
     examine_agent(agent, snapshot.at_ms, findings);
+    if (const auto period = long_unheard_period(snapshot, agent))
+      findings.push_back({"unheard", agent.name, explain_unheard(period->reason), period->until.value()});
     for (Finding& finding : std::span(findings).subspan(first)) finding.site = agent.site();
     // This is for the operators, so it belongs to no site.
     if (agent.misplaced()) findings.push_back({"misplaced", agent.name, claim_text(agent), agent.health->received_ms});

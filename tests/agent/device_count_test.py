@@ -50,9 +50,9 @@ class DeviceCount(harness.TestCase):
         subprocess.run(['cc', '-shared', '-fPIC', '-o', site.folder / 'clock.so', '-x', 'c', '-'], input=NO_BATTERY, text=True,
                        check=True)
         self.boot_id = write_text(site.folder / 'boot_id', f'{uuid.uuid4()}\n')
-        self.box = site.start('box', 'unshare', '-rm', 'sh', '-ec', 'mount -t tmpfs -o size=48m none "$0"; mount -t tmpfs none /dev/shm; '
-                              'mount --bind "$1" /proc/sys/kernel/random/boot_id; echo mounted; exec sleep 3600',
-                              site.data.parent, self.boot_id)
+        self.box = site.start('box', 'unshare', '-rm', 'sh', '-ec', 'mount -t tmpfs -o size=48m none "$0"; '
+                              'mount -t tmpfs none /dev/shm; mount --bind "$1" /proc/sys/kernel/random/boot_id; '
+                              'echo mounted; exec sleep 3600', site.data.parent, self.boot_id)
         until(lambda: self.box.must_run() or 'mounted' in self.box.tail(), 'the box has its disk')
         self.root, self.behind, self.faults = Path(f'/proc/{self.box.pid}/root'), 0, []
         self.start_agent()
@@ -78,7 +78,8 @@ class DeviceCount(harness.TestCase):
     def await_flow(self):
         """Returns how many messages each device had made, once a later one of each is in the log."""
         made = {(device.way, device.name): len(device.made) for device in self.devices}
-        until(lambda: all(max(numbers, default=-1) >= made[name] for name, numbers in self.stored().items()), 'all devices deliver', pause=1)
+        until(lambda: all(max(numbers, default=-1) >= made[name] for name, numbers in self.stored().items()),
+              'all devices deliver', pause=1)
         return made
 
     def restart(self, seconds):
@@ -132,7 +133,8 @@ class DeviceCount(harness.TestCase):
             named = [range(one['from_ms'], one['to_ms']) for one in periods if one['subject'] in ('', device.way)]
             absent = [device.made[n] for n in range(made[device.way, device.name]) if n not in stored[device.way, device.name]]
             missing += len(absent)
-            self.assertEqual([at for at in absent if not any(at in span for span in named)], [], (device.topic, periods, self.faults))
+            self.assertEqual([at for at in absent if not any(at in span for span in named)], [],
+                             (device.topic, periods, self.faults))
         for one in periods:
             self.assertTrue(any(began - MARGIN_MS <= one['from_ms'] and one['to_ms'] <= ended + MARGIN_MS
                                 for began, ended in self.faults), (one, self.faults))

@@ -50,6 +50,10 @@ def keys_of_alarms(alarms):
     return [alarm.get('event', {}).get('key') for alarm in alarms if alarm['kind'] == 'alarm']
 
 
+def lost_in(coverage):
+    return sum(period['events'] or 0 for period in coverage['periods'])
+
+
 def values_of_devices(devices):
     return sorted(len(device['values']) > 0 for device in devices)
 
@@ -64,6 +68,7 @@ COMMANDS = [
     ('query "SELECT count(*) AS n FROM doors" --json', lambda out: rows(out)[0]['n'], EVENTS + 1),
     ('query "SELECT key FROM doors" --from 2h --json', lambda out: len(rows(out)), EVENTS + 1),
     ('losses --json', lambda out: sum(row['events'] for row in rows(out)), 120),
+    ('losses --site ams --json', lambda out: lost_in(rows(out)[0]), 120),
     ('agent list --json', lambda out: [row['lost'] for row in rows(out)], [120]),
     ('agent describe ams --json', lambda out: rows(out)[0]['lost'], 120),
     ('alert list --show alarms --json', lambda out: keys_of_alarms(rows(out)), ['ams/hall']),
@@ -112,6 +117,7 @@ ROUTES = [
     ('devices/csv?site=ams', lambda steps: steps[0]['csv'].count(MARK), 2),
     ('logbook/ams?', lambda steps: steps[-1]['matching'], EVENTS),
     ('logbook-csv/ams?', lambda steps: steps[-1]['csv'].count('doorbell'), EVENTS),
+    ('losses/ams?', lambda steps: lost_in(steps[0]), 120),
     ('commands?key=ams/front', lambda steps: [row['outcome'] for row in steps[0]['commands']], ['expired'] * 3),
 ]
 # These answer from the console's snapshot.

@@ -294,6 +294,7 @@ void MqttProxy::server_closed(Connection& c) {
     if (c.reached) fault(c, fmt::format("got no answer to its CONNECT from {}", address_));
     probe_server();
   }
+  if (!own_ && c.session.phase() == ProxySession::Phase::connected) counts_.cut_off.add();
   c.session.server_closed();
 }
 

@@ -38,6 +38,7 @@ struct MqttProxyCounts {
   Gauge connections, waiting_bytes;
   Counter refused;  // connections above the limit
   Counter faults;   // connections that were ended for what the device sent, or for not sending it
+  Counter cut_off;  // connections that the server ended while the device used them
   Counter denied;   // events that the server refused
 };
 
