@@ -110,6 +110,10 @@ void SiteHearing::watch(const std::string& input, const SocketInput& socket) {
     hearing_.lost(input, fleet::missed_reason::unread, watched.had_room_at.value_or(started_), now(), 0);
 }
 
+void SiteHearing::hub_is_down(const std::string& input, Instant since) {
+  hearing_.unheard(input, unheard::hub_down, {since, now()});
+}
+
 void SiteHearing::tend() {
   if (looked_at_ == started_) hearing_.returned(now());  // The ports are open now.
   if (now() - looked_at_ >= stall_min) hearing_.unheard("", unheard::stalled, since_last_look());

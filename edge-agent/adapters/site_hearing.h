@@ -21,6 +21,7 @@ class SiteHearing {
   void watch(const std::string& input, const MqttProxy& proxy);
   void watch(const std::string& input, const HttpInput& http);
   void watch(const std::string& input, const SocketInput& socket);
+  void hub_is_down(const std::string& input, Instant since);
   void tend();
   void stop();
 

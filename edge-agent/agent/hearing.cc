@@ -14,7 +14,7 @@ using fleet::UnheardPeriod;
 
 // What a device sent this long before the agent's end may have been on its way, or in no commit yet.
 constexpr Duration before_the_end = seconds(-2);
-constexpr Duration undated_note_interval = seconds(5), clock_set_back = seconds(-60);
+constexpr Duration undated_note_interval = seconds(5), clock_set_back = seconds(-60), clock_jump_min = seconds(10);
 // A fault that comes this often in an hour counts as one period, so that it costs the link few reports.
 constexpr std::ptrdiff_t flapping_periods = 6;
 constexpr Duration steady_pause = seconds(2), flapping_pause = seconds(900);
@@ -167,6 +167,9 @@ void Hearing::date(Instant now, WallMillis true_time) {
     for (Entry& loss : losses_) loss.period = {{}, true_time, loss.period.reason, loss.period.input};
   } else if (!is_dated_) {
     shift_undated(step);
+  } else if (step >= clock_jump_min) {
+    // The monotonic clock stands still in a paused virtual machine.
+    add({base_, true_time, unheard_reason::not_recorded});
   }
   is_dated_ = true;
   base_ = true_time;

@@ -42,9 +42,11 @@ void ServerQueue::dropped(Instant now, std::uint64_t count) {
 std::optional<ServerQueue::Drop> ServerQueue::judge(Instant now, bool is_last_call) {
   if (dropped_ == 0 || (now < dropped_at_ + queue_arrives_within && !is_last_call)) return std::nullopt;
   const auto count = static_cast<std::int64_t>(std::exchange(dropped_, 0));
-  const bool has_waited = wait_ && dropped_at_ <= wait_->until + sum_arrives_within;
-  if (has_waited && wait_->messages >= (others_drop(now) ? usual_queue : small_queue))
-    return Drop{true, wait_->from, std::min(now, wait_->until + queue_arrives_within), count};
+  if (wait_ && dropped_at_ <= wait_->until + sum_arrives_within &&
+      wait_->messages >= (others_drop(now) ? usual_queue : small_queue)) {
+    const Instant until = std::max(wait_->until + queue_arrives_within, burst_ ? burst_->until : Instant{});
+    return Drop{true, wait_->from, std::min(now, until), count};
+  }
   if (burst_ && dropped_at_ <= burst_->until + sum_arrives_within)
     return Drop{!others_drop(now), burst_->from, burst_->until, count};
   others_dropped_at_ = now;

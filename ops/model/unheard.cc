@@ -17,7 +17,7 @@ constexpr std::pair<std::string_view, std::string_view> unheard_reasons[] = {
     {fleet::unheard_reason::hub_down, "The hub was down"},
     {fleet::unheard_reason::several, "Several faults, close together"},
     {fleet::unheard_reason::not_recorded,
-     "The agent kept no record: it ran an import or 0.6, or its database was damaged"},
+     "No record: the agent ran an import or 0.6, its clock jumped, or its database was damaged"},
 };
 
 }  // namespace
