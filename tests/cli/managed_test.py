@@ -216,7 +216,9 @@ class Transport(ManagedWorld):
         self.until(lambda: 'order/a1' in dict(self.records('edgelog.sites')), 'the order is in the log')
         self.restart_gateway()
         self.assertIn('1 applied', self.end_apply(rollout, 0))
-        self.assertEqual([key for key, _ in self.records('edgelog.sites')].count('report/a2'), 1)
+        # A report changes when its agent learns the time, which may be after the first one.
+        hashes = [value['hash'] for key, value in self.records('edgelog.sites') if key == 'report/a2']
+        self.assertEqual({hashes.count(each) for each in hashes}, {1})
         self.edgelog('topic', 'delete', 'edgelog.sites', '--yes')
         self.restart_gateway()
         self.until(lambda: 'running' in site.report() and unchanged.report(), 'the reports are back')
