@@ -69,7 +69,7 @@ class Site(harness.TestCase):
         device = Client(port)
         self.addCleanup(device.close)
         self.assertEqual(device.ask(device.hello('office-1', 'devices', password='sample-password'))[1][1], 0)
-        device.ask(device.subscribe('rooms/office-1/set'))
+        device.ask(device.subscribe('rooms/office-1/set', 1))
         stack.gateways[0].start()
         agent.await_ready()
         return device
@@ -94,7 +94,9 @@ class Site(harness.TestCase):
         until(lambda: len(self.rows('consume', 'doors')) >= 5, 'the backlog has arrived')
 
         # Commands keep their order, so the old one would come before this one.
-        self.edgelog('send', 'setpoints', 'north/office-1', '{"setpoint_c":18.5}')
+        sender = self.start('send', self.bin / 'edgelog', 'send', 'setpoints', 'north/office-1', '{"setpoint_c":18.5}',
+                            '--brokers', self.address)
+        until(lambda: device.settle() and not sender.running(), 'the device has a command')
         self.assertEqual([json.loads(message.payload) for message in device.settle()], [{'setpoint_c': 18.5}])
 
         self.addCleanup(start_watch(self.bin, self.folder, self.address).stop)
