@@ -14,6 +14,8 @@ using fleet::UnheardPeriod;
 
 // What a device sent this long before the agent's end may have been on its way, or in no commit yet.
 constexpr Duration before_the_end = seconds(-2);
+// A device with a full queue goes on dropping until its first acknowledgements come.
+constexpr Duration devices_catch_up_in = seconds(2);
 constexpr Duration undated_note_interval = seconds(5), clock_set_back = seconds(-60), clock_jump_min = seconds(10);
 // A fault that comes this often in an hour counts as one period, so that it costs the link few reports.
 constexpr std::ptrdiff_t flapping_periods = 6;
@@ -203,7 +205,11 @@ void Hearing::turn_page(Instant now) {
 }
 
 std::optional<fleet::HearingPage> Hearing::page(Instant now) const {
-  return is_dated_ ? std::optional(page_at(now)) : std::nullopt;
+  if (!is_dated_) return std::nullopt;
+  fleet::HearingPage told = page_at(now);
+  for (UnheardPeriod& period : told.periods)
+    if (period.until != fleet::still_open) period.until = period.until + devices_catch_up_in;
+  return told;
 }
 
 fleet::HearingPage Hearing::page_at(Instant now) const {

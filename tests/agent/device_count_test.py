@@ -4,8 +4,10 @@ One agent has the three MQTT set-ups and HTTP, each with three forgetful devices
 faults. The agent runs in a mount namespace, with a small disk and a boot id that a power cut changes. The faults' times
 are measured, so a slow machine makes them longer together with the named periods."""
 import contextlib
+import http.client
 import json
 import random
+import secrets
 import subprocess
 import time
 import uuid
@@ -23,7 +25,7 @@ pytestmark = pytest.mark.full
 
 WAYS = 'subscriber', 'proxy', 'alone', 'http'
 TOLERANCE_MS = 2000
-MARGIN_MS = 15_000  # A period allows twelve seconds for devices to return to Mosquitto.
+EARLY_MS, LATE_MS = 5000, 15_000  # A period allows twelve seconds for devices to return to Mosquitto.
 NO_BATTERY = '''
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -103,15 +105,24 @@ class DeviceCount(harness.TestCase):
         time.sleep(8)
         self.power_cut(2)
 
+    def refuses_ballast(self, filler):
+        with contextlib.suppress(OSError):
+            while True:
+                filler.write(bytes(1 << 16))
+        with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.site.ports['http'], timeout=60)) as link:
+            body = json.dumps({'noise': secrets.token_urlsafe(200_000)})
+            link.request('POST', '/events/ballast/camera', body, {'Content-Type': 'application/json'})
+            return link.getresponse().status == 503
+
     def full_disk(self, seconds):
-        filler = Path(f'{self.root}{self.site.data.parent}/filler')
-        with filler.open('wb', buffering=0) as file:
-            for _ in range(10 * (seconds + 5)):
-                with contextlib.suppress(OSError):
-                    while True:
-                        file.write(bytes(1 << 16))
-                time.sleep(0.1)
-        filler.unlink()
+        """Another program fills the disk, and a backlog uses up the room that the database has."""
+        path = Path(f'{self.root}{self.site.data.parent}/filler')
+        self.site.stack.gateways[0].stop()
+        with path.open('wb', buffering=0) as filler:
+            until(lambda: self.refuses_ballast(filler), 'the disk is full', pause=0.05)
+            time.sleep(seconds)
+        path.unlink()
+        self.site.stack.gateways[0].start()
 
     def play(self, seed):
         chance = random.Random(seed)
@@ -122,7 +133,7 @@ class DeviceCount(harness.TestCase):
             fault(seconds)
             self.await_flow()
             self.faults.append((began_ms, now_ms()))
-            time.sleep(2 * MARGIN_MS / 1000 + chance.uniform(2, 5))
+            time.sleep((EARLY_MS + LATE_MS) / 1000 + chance.uniform(2, 5))
         self.assertGreater(self.judge(), 0, 'no device has lost anything')
 
     def judge(self):
@@ -136,7 +147,7 @@ class DeviceCount(harness.TestCase):
             self.assertEqual([at for at in absent if not any(at in span for span in named)], [],
                              (device.topic, periods, self.faults))
         for one in periods:
-            self.assertTrue(any(began - MARGIN_MS <= one['from_ms'] and one['to_ms'] <= ended + MARGIN_MS
+            self.assertTrue(any(began - EARLY_MS <= one['from_ms'] and one['to_ms'] <= ended + LATE_MS
                                 for began, ended in self.faults), (one, self.faults))
         self.judge_times()
         print(f'{sum(made.values())} messages, {missing} missing; {len(periods)} periods for {len(self.faults)} faults')

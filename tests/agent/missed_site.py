@@ -38,7 +38,7 @@ class MissedSite(Installation):
         self.data = self.folder / 'disk/agent'
 
     def set_up(self):
-        self.add_gateways(['a1'], [f'{name}:1' for name in self.inputs]).start()
+        self.add_gateways(['a1'], [f'{name}:1' for name in (*self.inputs, 'ballast')]).start()
         self.data.parent.mkdir()
         config = write_text(self.folder / 'site.conf', f'user root\nlistener {self.ports["subscriber"]} 127.0.0.1\n'
                             'allow_anonymous true\nsys_interval 1\n')

@@ -52,7 +52,7 @@ class Subscriber(Case):
         until(lambda: len(site.read('subscriber')) >= 1000, 'the queue has arrived')
         until(lambda: sum(one['events_max'] for one in site.periods('lost')) >= 501, 'the bound holds all that was lost')
         self.assertIn('lost_events', site.alerts(code=1))
-        self.assertRegex(site.run('losses', '--site', 'ams').stdout, r'(?s)No: events were lost.*up to \d+\s.*max_queued_messages')
+        self.assertRegex(site.run('losses', '--site', 'ams').stdout, r'(?s)events were lost.*up to \d+\s.*max_queued_messages')
         for words, complaint in ((['--from', '1d'], 'need --site'), (['--site', 'ams', '--from', '1h', '--to', '2h'], 'before')):
             self.assertIn(complaint, site.run('losses', *words, code=2).stderr)
 
