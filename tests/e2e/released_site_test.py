@@ -8,9 +8,9 @@ import json
 import subprocess
 import urllib.request
 
+from console import Console
 from procs import DIRECT, Stack, ready, write_text
 
-from console import Console
 from tests.agent.mqtt_wire import Client, Message
 from tests.support import harness
 from tests.support.agent import Agent
