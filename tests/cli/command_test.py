@@ -315,3 +315,6 @@ class Fleet(unittest.TestCase):
         world.run('agent', 'forget', 'fine', '--yes', code=1)
         world.run('agent', 'forget', 'gone', '--yes')
         self.assertEqual(world.rows('agent', 'list', '--show', 'offline'), [])
+        world.produce('edgelog.fleet', [report('stolen', seen=now, online=False, received=30)])
+        self.assertIn('30 events', world.run('agent', 'forget', 'stolen', '--yes').stderr)
+        self.assertEqual([loss['name'] for loss in world.rows('losses') if loss['reason'] == 'replaced'], ['stolen'])
