@@ -68,7 +68,8 @@ AlarmOrder::Effect AlarmOrder::take(const ReadingTime& reading, bool alarming, b
   }
   const bool is_new = (past_ms >= 0 && reading.at_ms > past_ms) || (was_cleared && verdict == Verdict::set_back);
   if (is_new) past_ms = unknown;
-  return is_new ? Effect::anew : Effect::applies;
+  // The older all-clear may have been live, from a clock that has been corrected since.
+  return is_new ? Effect::anew : was_cleared ? Effect::again : Effect::applies;
 }
 
 }  // namespace edgelog::ops
