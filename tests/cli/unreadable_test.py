@@ -228,7 +228,7 @@ class Probes(harness.TestCase):
                 return False
             if status != 200:
                 self.assertEqual((status, answer.get('waiting')), (503, True), (path, answer))
-                self.assertRegex(answer['error'], r'doors|edgelog\.outcomes')
+                self.assertRegex(answer['error'], 'edgelog.gaps' if path.startswith('losses') else r'doors|edgelog\.outcomes')
                 return False
             steps.append(answer)
             cursor = answer['next'] if isinstance(answer.get('next'), str) else ''
