@@ -50,7 +50,7 @@ std::string undelivered_sites(const Question& question, const std::vector<std::s
   std::erase_if(sites, [&](const fleet::SiteRow& site) { return site.until.value() >= end; });
   // Those that merely trail the present would hide the one that is cut off.
   const auto trails = [&](const fleet::SiteRow& site) {
-    return site.until.value() >= question.asked_at - heartbeat_lag && site.waits_for == "its next heartbeat";
+    return site.until.value() >= question.asked_at - heartbeat_lag && site.waits_for == fleet::waits_for_heartbeat;
   };
   if (end == question.asked_at) std::erase_if(sites, trails);
   if (sites.empty()) return {};

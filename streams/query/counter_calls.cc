@@ -16,6 +16,7 @@ struct CounterCall {
 };
 
 std::vector<CounterCall> counter_calls_in(const std::string& sql) {
+  if (text::lower_case(sql).find("consumption") == std::string::npos) return {};
   const std::vector<Token> tokens = tokens_of(sql);
   const auto token = [&](std::size_t i) -> const Token& { return tokens[std::min(i, tokens.size() - 1)]; };
   std::vector<CounterCall> all;
