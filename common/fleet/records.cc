@@ -82,6 +82,8 @@ std::string upgrade_json(const UpgradeStatus& status) {
   if (!status.reason.empty()) out.raw("reason", short_sentence(status.reason));
   number("percent", status.percent);
   number("events", status.events);
+  if (status.falls_back) out.boolean("falls_back", true);
+  if (status.confirms) out.boolean("confirms", true);
   return out.json();
 }
 
@@ -100,7 +102,9 @@ UpgradeStatus upgrade_in(const json::Object& fields) {
                                              : static_cast<UpgradeState>(state - upgrade_state_names.begin()),
           fields.text("reason"),
           fields.integer("percent"),
-          fields.integer("events")};
+          fields.integer("events"),
+          fields.is_true("falls_back"),
+          fields.is_true("confirms")};
 }
 
 }  // namespace

@@ -73,6 +73,9 @@ struct UpgradeStatus {
   std::string reason = {};   // why it waits, or was refused or reverted
   std::int64_t percent = 0;  // of the download, in coarse steps, since each change costs a report
   std::int64_t events = 0;   // that the log acknowledged during the trial
+
+  bool falls_back = false;  // Its launcher returns to the former version if one keeps crashing after its trial.
+  bool confirms = false;    // The version on trial asks whether its order stands, just before it passes.
   bool operator==(const UpgradeStatus&) const = default;
 };
 

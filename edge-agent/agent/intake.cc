@@ -168,6 +168,7 @@ void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
   if (outcome == Outcome::blocked) return;  // counted when it comes again
   translator_.device_classes().forget_missed_alarm();
   counts_.messages.add(payloads.size());
+  if (tally_.stored + tally_.dropped > 0) counts_.mapped.add();
   for (const Payload& payload : payloads) counts_.bytes.add(payload.bytes.size());
   if (options_.recent_bytes == 0) return;
   if (tally_.stored > 0) recent_.note_stored(topic_);

@@ -27,6 +27,7 @@ namespace edgelog::agent {
 // Figures of one input, for /metrics.
 struct IntakeCounts {
   Counter messages, bytes, ignored, snapshots, unknown_topics, refused, clocks_off;
+  Counter mapped;  // deliveries that made an event other than a dead letter
 };
 
 struct IntakeOptions {
