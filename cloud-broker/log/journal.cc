@@ -9,6 +9,8 @@
 namespace edgelog::broker::disklog {
 
 namespace {
+constexpr Duration first_scrub_after = seconds(3600), scrub_period = seconds(6 * 3600);
+
 // A sync that grows a file also writes its inode, which takes two to three times as long. So a new file grows in steps.
 Bytes zeros_ahead(std::uint64_t end, std::uint64_t file_bytes) {
   static const Buffer zeros(256 << 10);
@@ -105,6 +107,35 @@ Status Journal::write(Bytes contents, std::span<const Bytes> payload) {
   ++round_;
   last_rounds_[generation_] = round_;
   return Ok{};
+}
+
+Result<bool> Journal::scrub(Instant now) {
+  if (scrub_at_ == never) scrub_at_ = now + first_scrub_after;
+  if (now < scrub_at_) return false;
+  if (!scrub_round_) {
+    scrub_round_ = round_;
+    position_ = place_.file_bytes;  // The next round opens the next file.
+  }
+  if (released_ < *scrub_round_) return true;
+  // The oldest goes first, so that the rounds that remain have no gap.
+  for (std::uint64_t next = generation_ + 1; next <= generation_ + place_.files; ++next) {
+    const auto held = next < place_.files ? last_rounds_.end() : last_rounds_.find(next - place_.files);
+    const bool is_written_to = slot(next) == slot(generation_) && position_ < place_.file_bytes;
+    if (is_written_to || (held != last_rounds_.end() && held->second > released_)) break;  // J2
+    TRY(empty_file(slot(next)));
+  }
+  scrub_round_.reset();
+  scrub_at_ = now + scrub_period;
+  return false;
+}
+
+// It needs no sync: what a power cut brings back is of the past, and goes with the next scrub.
+Status Journal::empty_file(std::uint32_t slot) {
+  const auto file = disk_.open(journal_path(slot), port::OpenMode::existing);
+  if (!file) return file.error().code == Code::not_found ? Status(Ok{}) : file.error();
+  Status emptied = disk_.truncate(*file, 0);
+  disk_.close(*file);
+  return emptied;
 }
 
 namespace {

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "cloud-broker/log/names.h"
+#include "common/base/time.h"
 #include "common/port/disk.h"
 #include "common/wire/codec.h"
 
@@ -132,8 +133,12 @@ class Journal {
 
   // Rounds up to this one are in segments, durable, and their checkpoint is.
   void release(std::uint64_t round);
+  // J4: a quiet broker may take months to write over a deleted event. So every six hours this leaves the open file, and
+  // empties the files that are released. Call it now and then. True: it waits for a checkpoint.
+  Result<bool> scrub(Instant now);
 
  private:
+  Status empty_file(std::uint32_t slot);
   Result<bool> open_next(std::uint64_t keep_free);
   std::uint32_t slot(std::uint64_t generation) const { return static_cast<std::uint32_t>(generation % place_.files); }
 
@@ -145,6 +150,8 @@ class Journal {
   port::FileId file_{};
   bool open_ = false, new_name_ = false;
   bool reserved_ = false;  // the whole of the open file
+  Instant scrub_at_ = never;
+  std::optional<std::uint64_t> scrub_round_;  // the last one that the present scrub is to erase
 };
 
 Buffer encode(const RoundContents& contents);

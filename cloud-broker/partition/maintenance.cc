@@ -41,6 +41,10 @@ void StoreState::look_around(Instant now) {
   context.watch_space();
   if (!checkpoint_ && anything_dirty() && context.metrics.rounds.value() == rounds_at_tick_) begin_checkpoint();
   rounds_at_tick_ = context.metrics.rounds.value();
+  if (const auto waits = journal_ ? journal_->scrub(now) : Result<bool>(false); !waits)
+    trouble(waits.error());
+  else if (*waits && !checkpoint_)
+    begin_checkpoint();
   // Time that did not count does so now, so records may have expired.
   const std::size_t spans = context.config.clock_jumps != nullptr ? context.config.clock_jumps->skipped.size() : 0;
   if (spans < std::exchange(skipped_spans_, spans)) next_maintenance_ = now;
