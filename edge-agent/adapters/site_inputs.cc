@@ -188,6 +188,13 @@ const Intake* SiteInputs::intake(std::string_view name) const {
   return nullptr;
 }
 
+std::vector<const Intake*> SiteInputs::intakes() const {
+  std::vector<const Intake*> all;
+  for (const Input& input : inputs_)
+    if (input.fate != Fate::closing && input.fate != Fate::comes) all.push_back(&input.intake);
+  return all;
+}
+
 MqttProxy* SiteInputs::proxy(std::string_view name) {
   for (Input& input : inputs_)
     if (input.intake.options().input == name) return input.proxy.get();

@@ -39,6 +39,7 @@ class SiteInputs {
   std::string hearing_page(bool connected) { return hearing_ ? hearing_->page(connected) : ""; }
   const StdinInput* stdin_input() const;
   const Intake* intake(std::string_view name) const;
+  std::vector<const Intake*> intakes() const;
   MqttProxy* proxy(std::string_view name);  // null: no input of this name is one
   // Hands out each topic of which an input of a managed site has stored its first event since the last call.
   void take_new_topics(const std::function<void(const std::string& input, const std::string& topic)>& take);

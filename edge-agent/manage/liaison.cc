@@ -55,7 +55,8 @@ void Liaison::start(const Ports& ports) {
   std::optional<enrol::Key> of_upgrades;
   if (!program_.launch.key.empty())
     if (auto authority = read_authority(own_)) of_upgrades = std::move(*authority);
-  upgrades_.emplace(own_, program_, std::move(of_upgrades), Upgrades::Ports{ports.loop, ports.driver, ports.stop});
+  upgrades_.emplace(own_, program_, std::move(of_upgrades),
+                    Upgrades::Ports{ports.loop, ports.driver, ports.inputs, ports.stop});
   reporter_->show(upgrades_->status());
   ports.driver.on_document([this](uplink::Carried document) { document_came(document); });
   if (!orders_ || !authority_) return;

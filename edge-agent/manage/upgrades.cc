@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/log.h"
 #include "edge-agent/upgrade/adapters/download_file.h"
 #include "edge-agent/upgrade/adapters/program.h"
 
@@ -11,6 +12,16 @@ namespace {
 
 // A busy site often has a batch waiting for a moment. That is no backlog.
 constexpr Duration backlog_after = seconds(2);
+constexpr Duration outage_after = seconds(15);  // from the end of a trial; half of the launcher's grace
+
+// Without dead letters, gaps and the agent's other own streams.
+std::int64_t acknowledged_events(const Agent& core) {
+  std::int64_t sum = 0;
+  for (const StreamStatus& stream : core.status())
+    if (!stream.state.topic.starts_with("edgelog."))
+      sum += static_cast<std::int64_t>(stream.state.acknowledged.value());
+  return sum;
+}
 
 std::optional<upgrade::Offer> undecided_offer(const std::string& data) {
   const upgrade::Folder folder(data);
@@ -34,15 +45,17 @@ Upgrades::Upgrades(const AgentConfig& own, const Program& program, std::optional
       delivery_(undecided_offer(own.data), program.launch.role == upgrade::Role::trial),
       fetcher_({own.id, own.data, program.version, upgrade::own_archive(), program.launch, authority},
                fetcher_ports(own.data)),
+      acknowledged_before_(acknowledged_events(ports_.driver.core())),
       next_request_(ports_.loop, [this] { ask(); }) {
-  if (const auto offer = program.launch.role == upgrade::Role::trial ? undecided_offer(own.data) : std::nullopt)
-    rehearsal_.emplace(
-        upgrade::Fetcher::Site{own.id, own.data, program.version, "", program.launch, std::move(authority)}, *offer,
-        fetcher_ports(own.data));
-  ports_.driver.on_download([this](const uplink::DownloadPart& part) {
-    working_fetcher().part_came(io::boottime_now(), part);
-    ask();
-  });
+  ports_.driver.on_download([this](const uplink::DownloadPart& part) { part_came(part); });
+  const auto offer = program.launch.role == upgrade::Role::trial ? undecided_offer(own.data) : std::nullopt;
+  if (!offer) return;
+  rehearsal_.emplace(
+      upgrade::Fetcher::Site{own.id, own.data, program.version, "", program.launch, std::move(authority)}, *offer,
+      fetcher_ports(own.data));
+  confirmation_.emplace(io::boottime_now() + offer->trial);
+  // A launcher of 0.6 would take an outage for a failure. It allows three starts, and a power cut may need one.
+  repeats_own_trial_ = !program.launch.falls_back && upgrade::Folder(own.data).state().starts == 1;
 }
 
 upgrade::Fetcher::Ports Upgrades::fetcher_ports(const std::string& data) {
@@ -51,6 +64,7 @@ upgrade::Fetcher::Ports Upgrades::fetcher_ports(const std::string& data) {
           [this](upgrade::Offer& offer) {
             for (const fleet::Remark& problem : seen_.problems) offer.problems.push_back(problem.subject);
             offer.expects_events = delivery_.is_steady(io::boottime_now(), offer.trial);
+            offer.inputs = delivery_.inputs_lately(io::boottime_now(), offer.trial);
           }};
 }
 
@@ -69,6 +83,52 @@ void Upgrades::observe(const std::vector<fleet::Remark>& problems) {
   seen_.streams.clear();
   for (const StreamStatus& stream : core.status())
     seen_.streams.push_back({stream.state.topic, stream.state.oldest_ms >= 0, stream.in_flight > 0});
+  seen_.inputs.clear();
+  for (const Intake* const intake : ports_.inputs.intakes())
+    seen_.inputs.push_back({intake->options().input, static_cast<std::int64_t>(intake->counts().mapped.value()),
+                            static_cast<std::int64_t>(intake->counts().refused.value())});
+}
+
+// A backlog from the former version says nothing about this one's inputs.
+std::int64_t Upgrades::delivered_events() const {
+  const bool has_mapped = std::ranges::any_of(seen_.inputs, [](const auto& input) { return input.mapped > 0; });
+  return has_mapped ? std::max<std::int64_t>(0, acknowledged_events(ports_.driver.core()) - acknowledged_before_) : 0;
+}
+
+std::string Upgrades::order_to_confirm() const {
+  if (rehearsal_->trouble().empty()) return rehearsal_->received();
+  return rehearsal_->received().empty() ? fetcher_.status().received : "";
+}
+
+// A download that the servers have lost is still an answer about the order.
+void Upgrades::part_came(const uplink::DownloadPart& part) {
+  const bool is_of_trial = rehearsal_ && (part.order == rehearsal_->received() || part.order == order_to_confirm());
+  if (is_of_trial && part.state == uplink::PartState::withdrawn) {
+    fetcher_.withdrawn();  // Without the offer, every launcher goes back.
+    return stop();
+  }
+  if (is_of_trial) confirmation_->answered();
+  working_fetcher().part_came(io::boottime_now(), part);
+  ask();
+}
+
+std::string Upgrades::trouble_on_trial(Instant now, std::string trouble) {
+  if (const std::string order = order_to_confirm(); !order.empty() && confirmation_->is_due(now))
+    if (ports_.driver.publish_poll(uplink::encode(uplink::DownloadRequest{order, 0, 1}))) confirmation_->asked(now);
+  const bool is_confirmed = confirmation_->take() && !stops_;
+  if (trouble.empty()) trouble = rehearsal_->trouble();
+  if (trouble.empty() && !is_confirmed) trouble = upgrade::Confirmation::missing;
+  if (repeats_own_trial_ && !stops_ && now >= confirmation_->trial_end() + outage_after &&
+      upgrade::Delivery::is_of_link(trouble)) {
+    LOG(warning, "{}; stopping, so that the launcher repeats the trial", trouble);
+    stop();
+  }
+  return trouble;
+}
+
+void Upgrades::stop() {
+  stops_ = true;
+  ports_.stop();
 }
 
 void Upgrades::tend(const std::vector<fleet::Remark>& problems) {
@@ -79,10 +139,10 @@ void Upgrades::tend(const std::vector<fleet::Remark>& problems) {
   if (!ports_.driver.waits_for_link()) link_was_free_at_ = now;
   working_fetcher().tend(now - link_was_free_at_ >= backlog_after);
   ask();
-  if (trouble.empty() && rehearsal_) trouble = rehearsal_->trouble();
+  if (rehearsal_) trouble = trouble_on_trial(now, std::move(trouble));
   if (trouble.empty() && fetcher_.probes()) trouble = "no gateway has sent a part of the download";
-  launcher_.tell({trouble, seen_.acknowledged, working_fetcher().offers()});
-  if (launcher_.is_asked_to_stop()) ports_.stop();
+  launcher_.tell({trouble, delivered_events(), working_fetcher().offers(), upgrade::Delivery::is_of_link(trouble)});
+  if (launcher_.is_asked_to_stop()) stop();
 }
 
 void Upgrades::ask() { next_request_.wake_at(working_fetcher().ask(io::boottime_now())); }

@@ -6,10 +6,12 @@
 
 #include "common/io/loop.h"
 #include "edge-agent/adapters/agent_config.h"
+#include "edge-agent/adapters/site_inputs.h"
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/upgrade/adapters/fetcher.h"
 #include "edge-agent/upgrade/adapters/launcher_link.h"
 #include "edge-agent/upgrade/adapters/rehearsal.h"
+#include "edge-agent/upgrade/confirmation.h"
 #include "edge-agent/upgrade/delivery.h"
 
 namespace edgelog::agent {
@@ -27,6 +29,7 @@ class Upgrades {
   struct Ports {
     io::Loop& loop;
     Driver& driver;
+    const SiteInputs& inputs;
     std::function<void()> stop;  // The launcher asks for it.
   };
   Upgrades(const AgentConfig& own, const Program& program, std::optional<enrol::Key> authority, Ports ports);
@@ -45,6 +48,12 @@ class Upgrades {
   upgrade::Fetcher& working_fetcher() { return rehearsal_ ? rehearsal_->fetcher() : fetcher_; }
   void observe(const std::vector<fleet::Remark>& problems);
   void ask();
+  // The hash of the order on trial. It is empty while the rehearsal fetches, since a gateway keeps one request a site.
+  std::string order_to_confirm() const;
+  void part_came(const uplink::DownloadPart& part);
+  std::string trouble_on_trial(Instant now, std::string trouble);
+  std::int64_t delivered_events() const;
+  void stop();
 
   const Ports ports_;
   const bool metered_;
@@ -53,6 +62,9 @@ class Upgrades {
   upgrade::Delivery::Seen seen_;
   upgrade::Fetcher fetcher_;
   std::optional<upgrade::Rehearsal> rehearsal_;
+  std::optional<upgrade::Confirmation> confirmation_;
+  bool repeats_own_trial_ = false, stops_ = false;
+  const std::int64_t acknowledged_before_;  // this run
   io::Alarm next_request_;
   Instant link_was_free_at_{};
 };

@@ -1,7 +1,8 @@
 #include "edge-agent/upgrade/delivery.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace edgelog::upgrade {
@@ -26,27 +27,37 @@ bool Delivery::is_due(const Stream& stream) const {
   return trial_ ? stream.has_backlog && is_new("stream " + stream.topic) : stream.awaits_answer;
 }
 
-void Delivery::note_events(Instant now) {
-  const std::int64_t length = taken_at_ ? to_millis(now - *taken_at_) / 1000 : std::numeric_limits<std::int64_t>::max();
-  pauses_.erase(pauses_.begin(), pauses_.upper_bound(length));
-  pauses_[length] = *(taken_at_ = now);
+// If a steady input is silent under the former version too, its devices are at fault.
+std::string Delivery::trouble_of_inputs(const Seen& seen) const {
+  const auto named = [](const std::vector<InputFigures>& all, const std::string& name) {
+    const auto found = std::ranges::find(all, name, &InputFigures::name);
+    return found == all.end() ? InputFigures{} : *found;
+  };
+  for (const InputFigures& input : seen.inputs)
+    if (is_new("mapping " + input.name) && refuses_more(input, named(before_, input.name)))
+      return fmt::format("input {}: it has refused {} of {} messages", input.name, input.refused,
+                         input.mapped + input.refused);
+  for (const InputFigures& before : before_)
+    if (const InputFigures now = named(seen.inputs, before.name);
+        before.steady && now.mapped == 0 && (trial_ || !now.name.empty()))
+      return fmt::format("input {}: it has made no event, although it did so steadily before", before.name);
+  return {};
 }
 
-// No pause of a quarter of the trial may have ended within twice its length.
-bool Delivery::is_steady(Instant now, Duration trial) const {
-  const Duration pause = std::max(linger_max(trial), seconds(2));
-  if (!taken_at_ || now - *taken_at_ >= pause) return false;
-  return now - pauses_.lower_bound(to_millis(pause) / 1000)->second >= Duration{2 * trial.value()};
+bool Delivery::is_of_link(std::string_view trouble) {
+  return trouble.starts_with("uplink: ") || trouble.starts_with("no gateway ") || trouble.starts_with("stream ");
 }
 
 std::string Delivery::trouble(Instant now, const Seen& seen) {
-  if (std::exchange(taken_, seen.taken) != seen.taken) note_events(now);
+  taken_.observe(now, seen.taken);
+  history_.observe(now, seen.inputs);
   const auto due = std::ranges::find_if(seen.streams, [this](const Stream& stream) { return is_due(stream); });
   if (std::exchange(acknowledged_, seen.acknowledged) != seen.acknowledged || due == seen.streams.end())
     progressed_at_ = now;
   for (const auto& [subject, text] : seen.problems)
     if (subject == "uplink" || (is_of_program(subject) && is_new(subject))) return subject + ": " + text;
   if (!seen.answered) return "no gateway has answered";
+  if (std::string why = trouble_of_inputs(seen); !why.empty()) return why;
   if (expects_events_ && seen.taken == 0) return "its inputs have taken no event, although they did so steadily before";
   const Duration stall = std::max(stall_min, Duration{trial_ ? trial_->trial.value() / 2 : 0});
   if (due != seen.streams.end() && (seen.acknowledged == 0 || now - progressed_at_ >= stall))

@@ -57,6 +57,9 @@ std::string encode(const Launch& launch) {
       .text("digest", launch.digest)
       .text("obstacle", launch.obstacle)
       .text("note", launch.note)
+      .boolean("falls_back", launch.falls_back)
+      .boolean("on_probation", launch.on_probation)
+      .text("came_from", name_of(launch.came_from))
       .json();
 }
 
@@ -70,27 +73,42 @@ std::optional<Launch> decode_launch(std::string_view json) {
                 version_in(*fields, "kept"),
                 fields->text("digest"),
                 fields->text("obstacle"),
-                fields->text("note")};
+                fields->text("note"),
+                fields->is_true("falls_back"),
+                fields->is_true("on_probation"),
+                version_in(*fields, "came_from")};
 }
 
 std::string encode(const Offer& offer) {
   std::string problems;
   for (const std::string& subject : offer.problems) problems.append(subject).append(1, '\n');
-  return first_version()
-      .integer("serial", offer.serial)
+  std::vector<std::string> inputs;
+  for (const InputFigures& input : offer.inputs)
+    inputs.push_back(json::Builder()
+                         .text("name", input.name)
+                         .integer("mapped", input.mapped)
+                         .integer("refused", input.refused)
+                         .boolean("steady", input.steady)
+                         .json());
+  json::Builder out = first_version();
+  out.integer("serial", offer.serial)
       .text("version", name_of(offer.version))
       .text("release", offer.release)
       .integer("trial_ms", to_millis(offer.trial))
       .text("problems", problems)
       .boolean("expects_events", offer.expects_events)
       .text("former_folder", offer.former_folder)
-      .text("former_digest", offer.former_digest)
-      .json();
+      .text("former_digest", offer.former_digest);
+  if (!inputs.empty()) out.array("inputs", inputs);
+  return out.json();
 }
 
 std::optional<Offer> decode_offer(std::string_view json) {
   const auto fields = fields_of(json);
   if (!fields || !version_named(fields->text("version"))) return std::nullopt;
+  std::vector<InputFigures> inputs;
+  for (const json::Object& input : fields->objects("inputs"))
+    inputs.push_back({input.text("name"), input.integer("mapped"), input.integer("refused"), input.is_true("steady")});
   return Offer{fields->integer("serial"),
                version_in(*fields, "version"),
                fields->text("release"),
@@ -98,7 +116,8 @@ std::optional<Offer> decode_offer(std::string_view json) {
                text::split(fields->text("problems"), '\n'),
                fields->is_true("expects_events"),
                fields->text("former_folder"),
-               fields->text("former_digest")};
+               fields->text("former_digest"),
+               std::move(inputs)};
 }
 
 std::string encode(const State& state) {
@@ -113,6 +132,10 @@ std::string encode(const State& state) {
       .integer("starts", state.starts)
       .integer("postponements", state.postponements)
       .integer("events", state.events)
+      .text("former", name_of(state.probation.former))
+      .text("former_release", state.probation.former_release)
+      .integer("hours_left", state.probation.hours_left)
+      .integer("crashes", state.probation.crashes)
       .json();
 }
 
@@ -120,24 +143,34 @@ std::optional<State> decode_state(std::string_view json) {
   const auto fields = fields_of(json);
   const auto phase = fields ? named<Phase>(phase_names, fields->text("phase")) : std::nullopt;
   if (!phase) return std::nullopt;
-  return State{version_in(*fields, "good"),    fields->text("good_release"), fields->integer("serial"),
-               version_in(*fields, "version"), fields->text("release"),      *phase,
-               fields->text("reason"),         fields->integer("starts"),    fields->integer("postponements"),
-               fields->integer("events")};
+  return State{version_in(*fields, "good"),
+               fields->text("good_release"),
+               fields->integer("serial"),
+               version_in(*fields, "version"),
+               fields->text("release"),
+               *phase,
+               fields->text("reason"),
+               fields->integer("starts"),
+               fields->integer("postponements"),
+               fields->integer("events"),
+               {version_in(*fields, "former"), fields->text("former_release"), fields->integer("hours_left"),
+                fields->integer("crashes")}};
 }
 
 std::string encode(const Vitals& vitals) {
-  return first_version()
-      .text("trouble", fleet::cut_to(vitals.trouble, trouble_bytes_max))
+  json::Builder out = first_version();
+  out.text("trouble", fleet::cut_to(vitals.trouble, trouble_bytes_max))
       .integer("events", vitals.events)
-      .boolean("offers", vitals.offers)
-      .json();
+      .boolean("offers", vitals.offers);
+  if (vitals.of_link) out.boolean("of_link", true);
+  return out.json();
 }
 
 std::optional<Vitals> decode_vitals(std::string_view json) {
   const auto fields = fields_of(json);
   if (!fields || !fields->has("trouble")) return std::nullopt;
-  return Vitals{fields->text("trouble"), fields->integer("events"), fields->is_true("offers")};
+  return Vitals{fields->text("trouble"), fields->integer("events"), fields->is_true("offers"),
+                fields->is_true("of_link")};
 }
 
 }  // namespace edgelog::upgrade

@@ -25,18 +25,21 @@ struct Start {
   Role role = Role::installed;
   fleet::Version version = {};
   Files files = {};  // of a downloaded version
+  bool on_probation = false;
+  fleet::Version came_from = {};  // as in Launch
 };
 
 struct Ending {
   bool interrupted = false;  // Somebody else has ended it, so the program may not be at fault.
   std::string how = {};      // such as "exited with code 1"
+  bool killed = false;       // That was SIGKILL, with which the kernel ends a program that takes too much memory.
 };
 
 enum class Verdict : std::uint8_t { run, stop, kill };
 
 class Supervisor {
  public:
-  static constexpr std::int64_t starts_max = 3, postponements_max = 10;
+  static constexpr std::int64_t starts_max = 3, postponements_max = 10, probation_hours = 24, crashes_max = 3;
 
   struct Ports {
     std::function<std::optional<Offer>()> offer;
@@ -45,6 +48,7 @@ class Supervisor {
     // Whether the version on trial has downloaded, unpacked and offered itself (U7).
     std::function<Status(const State&)> check_rehearsal;
     std::function<Status(const State&)> save;  // atomically and durably
+    std::function<bool()> is_disk_full;
   };
   // Without `consents` no trial begins or goes on.
   Supervisor(State state, fleet::Version installed, bool consents, Ports ports);
@@ -68,10 +72,10 @@ class Supervisor {
 
  private:
   struct Run {
-    bool on_trial = false, migrates = false;
+    bool on_trial = false, follows_trial = false, migrates = false, has_delivered = false;
     Instant ticked = never;
-    // These three are on a clock that begins with the run, and leaves out the time that the machine has slept.
-    Instant age{}, heard_at{}, troubled_at{};
+    // These four are on a clock that begins with the run, and leaves out the time that the machine has slept.
+    Instant age{}, heard_at{}, troubled_at{}, hour_began{};
     std::optional<Vitals> vitals = {};  // the last
     Verdict verdict = Verdict::run;
   };
@@ -79,10 +83,13 @@ class Supervisor {
   bool take_offer();
   bool keep_offer();
   std::optional<Start> begin_trial();
-  std::optional<Start> begin_migration();
+  std::optional<Start> begin_probation();
   Duration silence_max() const;
   void tick_on_trial();
   void tick_on_former();
+  bool can_fall_back() const;
+  void tick_on_probation();
+  void count_crash(const std::string& how);
   void pass(const Vitals& vitals);
   void apply();
   void postpone(const std::string& why);

@@ -19,6 +19,13 @@ Result<fleet::Version> read_floor(Database& database) {
   return fleet::Version{number, text::number_in<std::int64_t>(rest)};
 }
 
+Status write_floor(Database& database, const fleet::Version& program) {
+  auto put = database.prepare("INSERT OR REPLACE INTO about VALUES ('program', ?1)");
+  if (!put) return std::move(put).error();
+  const std::string value = fmt::format("{} {}", program.number, program.built);
+  return put->bind(1, std::string_view(value)).run();
+}
+
 }  // namespace
 
 Status check_floor(LogStore& store) {
@@ -34,17 +41,24 @@ Status check_floor(LogStore& store) {
                   options.path, floor->number, options.program.number)};
 }
 
+Status hold_floor(LogStore& store) {
+  const fleet::Version& former = store.options().came_from;
+  if (former.number.empty()) return Ok{};
+  const auto floor = read_floor(store.database());
+  TRY(floor);
+  if (fleet::compare(former, *floor) <= 0) return Ok{};
+  Status written = write_floor(store.database(), former);
+  return !written && written.error().code == Code::full ? Status(Ok{}) : written;
+}
+
 Status raise_floor(LogStore& store) {
   Database& database = store.database();
   const fleet::Version& program = store.options().program;
   const auto floor = read_floor(database);
   TRY(floor);
   if (*floor == program) return Ok{};
-  auto put = database.prepare("INSERT OR REPLACE INTO about VALUES ('program', ?1)");
-  if (!put) return std::move(put).error();
-  const std::string value = fmt::format("{} {}", program.number, program.built);
   TRY(database.execute("BEGIN IMMEDIATE"));
-  TRY(put->bind(1, std::string_view(value)).run());
+  TRY(write_floor(database, program));
   TRY(database.execute(fmt::format("PRAGMA user_version = {}", log_schema_version_max)));
   return database.execute("COMMIT");
 }

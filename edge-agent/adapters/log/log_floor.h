@@ -9,5 +9,7 @@ Status check_floor(LogStore& store);
 // Makes LogOptions::program the oldest that may open the log, in one transaction. A later format's migration belongs
 // into that transaction.
 Status raise_floor(LogStore& store);
+// Closes the log to programs older than LogOptions::came_from, unless the disk is full.
+Status hold_floor(LogStore& store);
 
 }  // namespace edgelog::agent

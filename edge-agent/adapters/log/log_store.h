@@ -31,6 +31,7 @@ struct LogOptions {
   fleet::Version program = {};                // that opens the log
   bool on_trial = false;                      // That program may neither rewrite the log nor set it aside.
   bool takes_over = false;                    // It has passed its trial, so no older one may open the log again.
+  fleet::Version came_from = {};              // No older one than this may, but nothing is migrated for that.
 };
 
 // The key of runs and batches: stream << 48 | index of the first event.

@@ -183,7 +183,7 @@ Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
   if (!rows) return std::move(rows).error();
   if (const char* what = contradiction(*rows)) return Error{Code::corrupt, what};
   const std::int64_t free = free_bytes(options.path);
-  if (options.takes_over) TRY(raise_floor(**opened));
+  TRY(options.takes_over ? raise_floor(**opened) : hold_floor(**opened));
   if (!options.on_trial && (free < 0 || free >= migration_room_bytes)) TRY((*opened)->use_small_pages());
   auto statements = LogApply::create(**opened);  // here too damage of the schema shows
   if (!statements) return std::move(statements).error();

@@ -20,7 +20,7 @@ constexpr int listen_ms = 250;
 
 Exit exit_by_signal(int number) {
   const bool sent = number == SIGKILL || number == SIGTERM || number == SIGINT || number == SIGHUP;
-  return {128 + number, {sent, fmt::format("crashed: {}", ::strsignal(number))}};
+  return {128 + number, {sent, fmt::format("crashed: {}", ::strsignal(number)), number == SIGKILL}};
 }
 
 // An agent that somebody has stopped exits with 0.

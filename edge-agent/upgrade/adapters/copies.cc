@@ -79,7 +79,9 @@ Status Copies::save(const State& state) const {
 
 // It has no serial, so that a rehearsal takes its order for a new one.
 Status Copies::save_spare(const State& state) const {
-  const State good{state.good, state.good_release};
+  const State good{.good = state.good, .good_release = state.good_release, .probation = state.probation};
+  // After a return to the installed version, the spare state would bring the failed one back.
+  if (state.phase == Phase::retreat && state.good.number.empty()) spare_.remove("state");
   if (spare_.state() == good || !names_signed_version(good)) return Ok{};
   return write_state(spare_, good);
 }

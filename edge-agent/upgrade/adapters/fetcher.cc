@@ -184,10 +184,7 @@ Instant Fetcher::ask(Instant now) {
 void Fetcher::part_came(Instant now, const uplink::DownloadPart& part) {
   const bool downloads = step() == Step::download && has_room_ && part.position == length_;
   if ((!downloads && !probes()) || part.order != fleet::short_hash(taken_->signed_text)) return;
-  if (part.state == uplink::PartState::withdrawn) {
-    take_offer_back();
-    return refuse("the order was withdrawn");
-  }
+  if (part.state == uplink::PartState::withdrawn) return withdrawn();
   if (part.state == uplink::PartState::missing) {
     waits_ = "the servers have lost its download; repeat the command";
     return pace_.rest_until(now + missing_pause);
@@ -200,6 +197,11 @@ void Fetcher::part_came(Instant now, const uplink::DownloadPart& part) {
   waits_.clear();
   pace_.answered(now);
   tend_download();
+}
+
+void Fetcher::withdrawn() {
+  take_offer_back();
+  if (taken_) refuse("the order was withdrawn");
 }
 
 void Fetcher::begin_unpacking() {
@@ -280,6 +282,8 @@ fleet::UpgradeStatus Fetcher::status() const {
   status.running = on_trial ? site_.launch.kept : site_.version;
   status.base = on_trial ? "" : base();
   status.received = received_;
+  status.falls_back = site_.launch.falls_back;
+  status.confirms = on_trial;
   if (taken_) {
     status.serial = taken_->order.serial;
     status.version = version_ordered_by(taken_->signed_text).number;

@@ -45,6 +45,8 @@ class Fetcher {
 
   void order_came(std::string_view signed_text);
   void part_came(Instant now, const uplink::DownloadPart& part);
+  // A gateway has said that the log no longer has the order.
+  void withdrawn();
   // About once a second. `events_wait`: for the link.
   void tend(bool events_wait);
   // Sends a request if one is due. Call it after each of the above, and at the time that it returns.

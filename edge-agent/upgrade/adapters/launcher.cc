@@ -97,10 +97,10 @@ class Launcher {
   Launched run() {
     if (!line_.runs_once)
       if (const Status locked = lock(); !locked) return failure(locked.error());
-    Supervisor supervisor(
-        copies_.state(), version_, consent_.on,
-        {[this] { return copies_.first().offer(); }, std::bind_front(&Copies::check, &copies_),
-         std::bind_front(&Copies::check_rehearsal, &copies_), std::bind_front(&Launcher::save, this)});
+    Supervisor supervisor(copies_.state(), version_, consent_.on,
+                          {[this] { return copies_.first().offer(); }, std::bind_front(&Copies::check, &copies_),
+                           std::bind_front(&Copies::check_rehearsal, &copies_), std::bind_front(&Launcher::save, this),
+                           [this] { return is_short_of_room(); }});
     while (true) {
       const auto start = line_.runs_once ? supervisor.settled_start() : supervisor.next_start();
       if (!start) return failure(start.error());
@@ -126,8 +126,14 @@ class Launcher {
     return Ok{};
   }
 
+  bool is_short_of_room() const { return room_for({free_bytes_at(line_.data)}) == Room::give_back; }
+
   Status save(const State& state) const {
-    log_change(state);
+    const State before = copies_.first().state();
+    if (state.phase != before.phase || state.serial != before.serial) log_change(state);
+    if (state.probation.crashes > before.probation.crashes)
+      LOG(warning, "version {} has failed on probation; the site goes back after {} such failures", state.good.number,
+          Supervisor::crashes_max);
     Status saved = copies_.save(state);
     if (!saved) LOG(warning, "{}", saved.error().what);
     return saved;
@@ -158,10 +164,13 @@ class Launcher {
   }
 
   Launch launch_of(const Start& start, const Supervisor& supervisor, int socket) const {
-    Launch launch{start.role, socket, "", supervisor.kept(), start.files.digest};
+    Launch launch{start.role, socket, "", supervisor.kept(), start.files.digest, consent_.obstacle};
+    launch.on_probation = start.on_probation;
+    launch.came_from = start.came_from;
     if (start.role == Role::good && start.files.folder != copies_.first().at(name_of(start.version)))
       launch.note = "its files were damaged, so it has started from their spare copy; check the site's disk";
     if (!consent_.on || line_.runs_once) return launch;
+    launch.falls_back = true;
     launch.key = consent_.keys.front().public_pem();
     if (forbids_programs(line_.data)) launch.obstacle = line_.data + " is mounted with noexec";
     if (start.role == Role::installed && !own_archive().empty())
@@ -205,15 +214,15 @@ class Launcher {
   }
 
   void judge(Supervisor& supervisor, Instant now, const std::optional<Vitals>& vitals) const {
-    const Phase before = supervisor.state().phase;
+    const State before = supervisor.state();
     supervisor.tick(now);
     if (vitals) supervisor.heard(*vitals);
-    if (supervisor.state().phase != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
+    if (supervisor.state() != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
   }
 
   // A site may run for years without a start, which is time enough for damage to both copies.
   void tend_copies(const Supervisor& supervisor, const Start& running, Instant now) {
-    const bool is_short = room_for({free_bytes_at(line_.data)}) == Room::give_back;
+    const bool is_short = is_short_of_room();
     if (!std::exchange(was_short_, is_short) && is_short) copies_.give_spare_back(running);
     if (now < next_repair_) return;
     const auto intact = supervisor.settled_start();
@@ -257,6 +266,11 @@ std::variant<Launch, int> launch(char** argv, const fleet::Version& version) {
   if (ready) return Launcher(argv, std::move(line), std::move(*consent), version).run();
   if (consent && !consent->on) return Launch{};
   LOG(warning, "this site cannot take upgrades: {}", ready.error().what);
+  if (!consent) {  // U11
+    Consent none{false, keys_of_root(consent_path(line.config_file)), ready.error().what};
+    if (!none.keys.empty() && become_agent(line.data) && is_newer(Copies(line.data, none.keys).state().good, version))
+      return Launcher(argv, std::move(line), std::move(none), version).run();
+  }
   return Launch{.obstacle = ready.error().what};
 }
 

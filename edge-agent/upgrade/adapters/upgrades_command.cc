@@ -136,6 +136,9 @@ Status show_versions(const SiteFiles& site, const fleet::Version& installed) {
     fmt::print("It keeps the downloaded version {}; version {} is installed.\n", state.good.number, installed.number);
   else
     fmt::print("It keeps the installed version {}.\n", installed.number);
+  if (is_newer(state.good, installed) && state.probation.hours_left > 0)
+    fmt::print("If that keeps crashing in the next {} h, it returns to version {}.\n", state.probation.hours_left,
+               state.probation.former.number);
   if (state.phase != Phase::none && state.phase != Phase::applied)
     fmt::print("Version {} {}{}{}.\n", state.version.number, phase_text(state.phase), state.reason.empty() ? "" : ": ",
                text::printable(state.reason));
