@@ -43,9 +43,11 @@ Result<std::vector<std::string>> chosen_agents(const Call& call, const Snapshot&
   return chosen;
 }
 
-Outcomes planned_outcomes(const UpgradePlan& plan) {
+Outcomes planned_outcomes(const UpgradePlan& plan, const SiteLog& log) {
   Outcomes outcomes;
-  for (const UpgradeSite& site : plan.sites) outcomes[site.agent] = {"planned"};
+  for (const UpgradeSite& site : plan.sites)
+    outcomes[site.agent] = {"planned",
+                            log.site(site.agent).record->report.upgrade.falls_back ? "" : "its launcher is of 0.6"};
   return outcomes;
 }
 
@@ -70,12 +72,12 @@ Status withdraw_upgrades(Call& call) {
   }
   RolloutTally tally(call.has("json"));
   if (outcomes.empty()) {
-    tally.say("No chosen site has an upgrade order that is open or has failed.");
+    tally.say("No chosen site has an upgrade order.");
     return Ok{};
   }
   if (!call.has("dry-run") && !ordered.empty()) {
     if (!call.has("yes"))
-      TRY(confirm(fmt::format("This withdraws {}. Downloads stop, and the alerts of failed upgrades end.",
+      TRY(confirm(fmt::format("This withdraws {}. Downloads and trials stop, and the alerts of failed upgrades end.",
                               plural(std::ssize(ordered), "upgrade order")),
                   "withdraw"));
     TRY(withdraw_orders(call.cluster(), fleet::Kind::upgrade, ordered));
@@ -141,10 +143,10 @@ Status fleet_upgrade(Call& call) {
     tally.say(plural(std::ssize(plan->turns.called_off), "open order") + " of earlier commands will be withdrawn.");
   TRY(flush_output());
   if (call.has("dry-run")) {
-    tally.add("dry run", planned_outcomes(*plan));
+    tally.add("dry run", planned_outcomes(*plan, log));
   } else {
     if (!plan->sites.empty() && !call.has("yes"))
-      TRY(confirm("A site that has passed its trial cannot return to an older version.", version));
+      TRY(confirm("A site that has passed its trial cannot be sent back to an older version.", version));
     TRY(roll_out_upgrade(*plan, {call.cluster(), log, signer, *trial, *timeout}, call.has("allow-idle"), tally));
   }
   call.exit_code = tally.finish();

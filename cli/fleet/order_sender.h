@@ -15,6 +15,7 @@ struct SiteOutcome {
   std::string state;  // applied, refused, reverted, ignored, silent...
   std::string reason = {};
   std::int64_t messages = 0;
+  bool stands_aside = false;  // It has reported that it cannot take part, so another site takes its place.
 };
 using Outcomes = std::map<std::string, SiteOutcome>;  // by agent
 

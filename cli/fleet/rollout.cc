@@ -85,6 +85,7 @@ class Rollout {
 
   void sort_out(const std::vector<PlannedSite>& sites) {
     std::map<std::string, Waves::Done> done;
+    EarlierGroups earlier;
     Outcomes settled;
     for (const PlannedSite& site : sites) {
       const std::string& agent = site.row.agent;
@@ -101,7 +102,9 @@ class Rollout {
         left_out_.insert(agent);
       } else if (sender_.is_current(site)) {
         settled[agent] = {"unchanged"};
+        if (!log_.is_online(agent)) continue;  // It may be the bundle's victim, so it proves nothing.
         of_bundle.add(log_.site(agent).record->report.running.messages);
+        earlier[site.row.bundle].agents.push_back(agent);
       } else {
         (log_.is_online(agent) ? online_ : offline_).push_back(&site);
       }
@@ -109,7 +112,8 @@ class Rollout {
     std::ranges::stable_partition(online_, [this](const PlannedSite* site) { return sender_.is_under_way(*site); });
     std::map<std::string, std::vector<std::string>> waiting;
     for (const PlannedSite* site : online_) waiting[site->row.bundle].push_back(site->row.agent);
-    for (const auto& [bundle, so_far] : done) waves_.add(bundle, {waiting[bundle], so_far, !options_.allow_idle});
+    for (const auto& [bundle, so_far] : done)
+      waves_.add(bundle, {waiting[bundle], so_far, !options_.allow_idle}, earlier[bundle]);
     tally_.add("before", settled);
   }
 
@@ -138,7 +142,13 @@ class Rollout {
   }
 
   Status run_waves() {
-    const auto stop = waves_.run(wave_ports(sender_, by_agent_), tally_);
+    const auto left = [this](const std::string& agent) -> std::optional<SiteOutcome> {
+      const fleet::OrderStatus& running = log_.site(agent).record->report.running;
+      if (running.digest == by_agent_.at(agent)->digest) return std::nullopt;
+      return running.serial == 0 ? SiteOutcome{"reverted", "it has lost its bundle"} : SiteOutcome{"replaced"};
+    };
+    WaveCheck check({sender_.trial, sender_.timeout}, check_ports(sender_.cluster, log_, left));
+    const auto stop = waves_.run(wave_ports(sender_, by_agent_, check), tally_);
     TRY(stop);
     return *stop ? hold_back(**stop) : serve_offline();
   }

@@ -73,10 +73,13 @@ void SiteLog::add(const EventView& record) {
       downloads_.emplace(*sha256, std::move(*entry));
     return;
   }
+  if (record.key().starts_with(silence_prefix))
+    sites_[std::string(record.key().substr(silence_prefix.size()))].silent_with = record.value();
   const auto key = fleet::parse_key(record.key());
   if (!key) return;
   KnownSite& site = sites_[key->agent];
   if (key->kind == fleet::Kind::report) site.record = fleet::decode_report_record(record.value());
+  if (key->kind == fleet::Kind::report) site.silent_with.clear();
   if (key->kind == fleet::Kind::labels) site.labels = fleet::decode_labels(record.value()).value_or(fleet::Labels{});
   if (key->kind == fleet::Kind::upgrade) site.upgrade = sent_upgrade(record.value());
   if (key->kind != fleet::Kind::order) return;

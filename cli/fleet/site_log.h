@@ -43,11 +43,15 @@ struct SentUpgrade {
   std::string base = {};        // of that download
 };
 
+// The key `silent/AGENT` has the digest of the files with whose order the site fell silent.
+inline constexpr std::string_view silence_prefix = "silent/";
+
 struct KnownSite {
   std::optional<fleet::ReportRecord> record;
   std::optional<SentOrder> order;
   fleet::Labels labels;
   std::optional<SentUpgrade> upgrade = {};
+  std::string silent_with = {};  // that digest, unless the site has reported since
 };
 
 class SiteLog {

@@ -22,12 +22,6 @@ std::string counts_text(const std::map<std::string, std::int64_t>& counts) {
   return joined(parts);
 }
 
-std::string some_names(std::vector<std::string> names) {
-  const std::size_t more = names.size() - std::min(names.size(), names_shown_max);
-  names.resize(names.size() - more);
-  return joined(names) + (more == 0 ? "" : fmt::format(" and {} more", more));
-}
-
 void print_outcome(const std::string& step, const std::string& agent, const SiteOutcome& outcome) {
   print_line(printable_json(document([&](Document& out) {
     out.put("name", agent);
@@ -40,6 +34,12 @@ void print_outcome(const std::string& step, const std::string& agent, const Site
 
 }  // namespace
 
+std::string some_names(std::vector<std::string> names) {
+  const std::size_t more = names.size() - std::min(names.size(), names_shown_max);
+  names.resize(names.size() - more);
+  return joined(names) + (more == 0 ? "" : fmt::format(" and {} more", more));
+}
+
 void RolloutTally::say(const std::string& sentence) const { (json_ ? tell : print_line)(printable(sentence)); }
 
 void RolloutTally::add(const std::string& step, const Outcomes& outcomes) {
@@ -48,7 +48,7 @@ void RolloutTally::add(const std::string& step, const Outcomes& outcomes) {
   std::map<std::string, std::vector<std::string>> by_reason;
   for (const auto& [agent, outcome] : outcomes) {
     ++counts[outcome.state];
-    ++counts_[outcome.state];
+    states_[agent] = outcome.state;
     if (!outcome.reason.empty()) by_reason[fmt::format("{}: {}", outcome.state, outcome.reason)].push_back(agent);
     if (json_) print_outcome(step, agent, outcome);
   }
@@ -61,12 +61,13 @@ void RolloutTally::add(const std::string& step, const Outcomes& outcomes) {
 }
 
 int RolloutTally::finish() const {
-  say("in all: " + counts_text(counts_));
-  if (counts_.contains("queued"))
-    say("Offline sites apply their orders when they return; repeat the command to check.");
-  if (counts_.contains("under way")) say("Sites that are under way go on by themselves; repeat the command to check.");
+  std::map<std::string, std::int64_t> counts;
+  for (const auto& [agent, state] : states_) ++counts[state];
+  say("in all: " + counts_text(counts));
+  if (counts.contains("queued")) say("Offline sites apply their orders when they return; repeat the command to check.");
+  if (counts.contains("under way")) say("Sites that are under way go on by themselves; repeat the command to check.");
   int code = 0;
-  for (const auto& [state, count] : counts_) {
+  for (const auto& [state, count] : counts) {
     if (state == "queued" || state == "offline" || state == "under way" || state == "planned")
       code = exit_sites_away;
     else if (state != "applied" && state != "unchanged" && state != "accepted" && state != "without a bundle" &&

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cli/fleet/tally.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
@@ -86,6 +87,7 @@ Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const U
     candidates.push_back({agent, &known, archive != nullptr ? &archive->release : nullptr, store.log.is_online(agent)});
   }
   UpgradePlan plan{upgrade_turns(candidates, skip_failed)};
+  plan.skips_failed = skip_failed;
   for (const std::string& agent : plan.turns.agents)
     plan.sites.push_back({agent, archive_for(store.log.site(agent), archives)});
   for (const Archive& archive : archives.newest) TRY(choose_downloads(plan, archive, archives, store));
@@ -110,6 +112,14 @@ std::vector<std::string> upgrade_costs(const UpgradePlan& plan, const SiteLog& l
   if (!unknown_bases.empty())
     lines.push_back(fmt::format("If you also give the archives of {}, they can get a difference.",
                                 joined({unknown_bases.begin(), unknown_bases.end()})));
+  std::vector<std::string> unguarded;
+  for (const UpgradeSite& site : plan.sites)
+    if (!upgrade_status(log, site.agent).falls_back) unguarded.push_back(site.agent);
+  if (!unguarded.empty())
+    lines.push_back(
+        fmt::format("The launcher of 0.6 cannot go back if a version crashes after its trial. It runs at {}: {}. "
+                    "Only an installation by hand replaces it.",
+                    plural(std::ssize(unguarded), "site"), some_names(unguarded)));
   if (!plan.turns.retries.empty())
     lines.push_back(
         fmt::format("This version has failed at {}, which must try it again first; --skip-failed goes on without.",

@@ -19,6 +19,7 @@ struct UpgradePlan {
   UpgradeTurns turns;
   std::vector<UpgradeSite> sites = {};           // for each of `turns.agents`
   std::vector<PreparedDownload> downloads = {};  // with each whole release, from which later differences are computed
+  bool skips_failed = false;
 };
 
 // The plan refers to `archives`.

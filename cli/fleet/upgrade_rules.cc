@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include "ops/model/upgrades.h"
+
 namespace edgelog::ops::cli {
 namespace {
 
@@ -33,8 +35,6 @@ std::string upgrade_obstacle(const KnownSite& site, const fleet::Release& releas
   if (status.key.empty()) return "it has not consented; run `sudo edgelog-agent upgrades on --key FILE` there";
   if (status.key != release.key)
     return fmt::format("it trusts the key {}, but the archive is signed with {}", status.key, release.key);
-  if (status.state == UpgradeState::trial && status.version != release.version.number)
-    return fmt::format("it is trying {}; repeat the command when that has ended", status.version);
   return "";
 }
 
@@ -54,11 +54,27 @@ bool has_open_upgrade(const KnownSite& site, const fleet::Release& release) {
 bool has_failed_with(const KnownSite& site, const fleet::Release& release, bool online) {
   if (!site.record) return false;
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  if (!online && !site.silent_with.empty()) return site.silent_with == release.sha256;
+  if (lacks_room(status)) return false;
   if (has_received_upgrade(site)) return site.upgrade->files == release.sha256 && is_failure(status.state);
   if (status.version != release.version.number) return false;
   // A site refuses an order that was withdrawn, which is no fault of the release.
   if (is_failure(status.state)) return status.state == UpgradeState::reverted;
   return !online && !site.upgrade && status.state != UpgradeState::applied;
+}
+
+bool has_taken(const KnownSite& site, const fleet::Release& release) {
+  if (!site.record) return false;
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  return status.processor == release.processor && runs_release(status, release) &&
+         status.version == release.version.number && !is_failure(status.state);
+}
+
+std::optional<SiteOutcome> left_release(const KnownSite& site, const fleet::Release& release) {
+  const fleet::UpgradeStatus& status = site.record->report.upgrade;
+  if (std::is_lt(fleet::compare(status.running, release.version))) return SiteOutcome{"reverted", status.reason};
+  if (status.running == release.version && status.state != UpgradeState::trial) return std::nullopt;
+  return has_taken(site, release) ? std::nullopt : std::optional(SiteOutcome{"called off"});
 }
 
 std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fleet::Release* release) {
@@ -83,11 +99,15 @@ std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fl
 
 std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site) {
   const fleet::UpgradeStatus status = site.record ? site.record->report.upgrade : fleet::UpgradeStatus{};
-  if (status.state == UpgradeState::trial || (status.state == UpgradeState::downloading && status.percent == 100))
+  if (status.state == UpgradeState::trial && !status.confirms)
     return SiteOutcome{"under way", fmt::format("its trial of {} has begun, and may still pass", status.version)};
-  if (status.state == UpgradeState::waiting && status.percent == 100)
-    return SiteOutcome{"under way", fmt::format("it may try {} once more, and then goes back", status.version)};
-  if (!site.upgrade || (has_received_upgrade(site) && status.state == UpgradeState::applied)) return std::nullopt;
+  if (!site.upgrade) return std::nullopt;
+  if (status.state == UpgradeState::trial)
+    return SiteOutcome{"withdrawn",
+                       fmt::format("it ends its trial of {}, unless that is passing just now", status.version)};
+  if (has_received_upgrade(site) && status.state == UpgradeState::applied)
+    return SiteOutcome{"withdrawn",
+                       fmt::format("it keeps {}, but a replacement box will not get that", status.version)};
   return SiteOutcome{"withdrawn"};
 }
 
@@ -99,6 +119,10 @@ std::optional<SiteOutcome> upgrade_outcome(const KnownSite& site, const fleet::R
     return SiteOutcome{"applied", "", status.version == release.version.number ? status.events : 0};
   if (!site.upgrade || site.upgrade->files != release.sha256)
     return SiteOutcome{"called off", "another command has changed its order"};
+  // Neither of these says anything about the release.
+  if (status.key.empty()) return SiteOutcome{"skipped", upgrade_obstacle(site, release), 0, true};
+  if (has_received_upgrade(site) && lacks_room(status))
+    return SiteOutcome{is_failure(status.state) ? "refused" : "under way", status.reason, 0, true};
   if (!has_received_upgrade(site) || !is_failure(status.state)) return std::nullopt;
   return SiteOutcome{std::string(fleet::name_of(status.state)), status.reason};
 }

@@ -17,12 +17,17 @@ bool has_open_upgrade(const KnownSite& site, const fleet::Release& release);
 // command has given up on it.
 bool has_failed_with(const KnownSite& site, const fleet::Release& release, bool online);
 
+// An upgrade has brought the site to this release.
+bool has_taken(const KnownSite& site, const fleet::Release& release);
+// For a site that had taken it: `reverted` or `called off`, if it runs or tries something else now.
+std::optional<SiteOutcome> left_release(const KnownSite& site, const fleet::Release& release);
+
 // `unchanged` or `skipped`, if the site is to get no order. `release` is the one for its processor; null: there is
 // none.
 std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fleet::Release* release);
 
 // What `--withdraw` means for the site: `withdrawn`, or `under way` if that may come too late. Nothing if the site has
-// no order, or has applied it.
+// no order. One that was applied goes too, or a replacement box would install it.
 std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site);
 
 // How the site's order for this release has ended; nothing while it is open.

@@ -6,6 +6,7 @@
 
 #include "cli/fleet/upgrade_rules.h"
 #include "ops/adapters/terminal.h"
+#include "ops/kafka/table_writer.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
@@ -18,9 +19,10 @@ struct AwaitedSite {
   const UpgradeSite* site;
   Instant give_up;
   std::int64_t progress = 0;
+  bool has_repeated = false;
 };
 
-// It never counts a repeated trial, so that no site can keep the command waiting.
+// A repeated trial is no progress. await() allows for one, so that no site can keep the command waiting.
 std::int64_t upgrade_progress(const KnownSite& site) {
   if (!site.record || !site.upgrade || site.record->report.upgrade.serial != site.upgrade->serial) return 0;
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
@@ -71,6 +73,8 @@ Result<Outcomes> UpgradeSender::await(Sites sites, const std::string& title) con
     for (AwaitedSite& one : open) {
       const std::int64_t progress = upgrade_progress(log.site(one.site->agent));
       if (progress > one.progress) one = {one.site, now + trial + timeout, progress};
+      if (one.progress > 101 && progress == 101 && !std::exchange(one.has_repeated, true))
+        one.give_up = now + trial + trial + timeout;  // The former version first runs for as long as a trial.
       if (one.progress > 101) ++on_trial;
     }
     if (std::ranges::all_of(open, [&](const AwaitedSite& one) { return now >= one.give_up; })) break;
@@ -84,11 +88,15 @@ Result<Outcomes> UpgradeSender::await(Sites sites, const std::string& title) con
   if (open.empty()) return outcomes;
   TRY(log.refresh_online());
   TRY(log.read_on());
+  TableWriter silences(cluster, std::string(fleet::sites_topic));
   for (const AwaitedSite& one : open) {
     const KnownSite& known = log.site(one.site->agent);
     const auto outcome = upgrade_outcome(known, one.site->archive->release);
     outcomes[one.site->agent] = outcome ? *outcome : overdue_upgrade(known, log.is_online(one.site->agent));
+    if (outcomes[one.site->agent].state == "silent")
+      silences.put(std::string(silence_prefix) + one.site->agent, one.site->archive->release.sha256);
   }
+  TRY(silences.flush());
   return outcomes;
 }
 

@@ -6,18 +6,30 @@
 
 #include "cli/fleet/upgrade_rules.h"
 #include "cli/fleet/waves.h"
+#include "ops/model/upgrades.h"
 
 namespace edgelog::ops::cli {
 namespace {
 
-enum class UpgradeTurn : std::uint8_t { failed, ordered, begun, unmetered, metered };
+enum class UpgradeTurn : std::uint8_t {
+  failed,
+  ordered,
+  begun,
+  unmetered,
+  metered,
+  unguarded,
+  unguarded_metered,
+  without_room
+};
 
 UpgradeTurn turn_of(const UpgradeCandidate& one) {
   const KnownSite& site = *one.site;
   const fleet::UpgradeStatus& status = site.record->report.upgrade;
   if (has_failed_with(site, *one.release, one.online)) return UpgradeTurn::failed;
+  if (lacks_room(status)) return UpgradeTurn::without_room;
   if (has_open_upgrade(site, *one.release)) return UpgradeTurn::ordered;
   if (status.version == one.release->version.number) return UpgradeTurn::begun;
+  if (!status.falls_back) return status.metered ? UpgradeTurn::unguarded_metered : UpgradeTurn::unguarded;
   return status.metered ? UpgradeTurn::metered : UpgradeTurn::unmetered;
 }
 

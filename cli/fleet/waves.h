@@ -29,6 +29,8 @@ class Waves {
 
   // Empty: there is none. Not after a stop.
   std::vector<std::string> next();
+  // Before finish(): these sites of the last wave do not count, so the next one fills their places.
+  void replace(std::size_t sites) { total_ -= sites; }
   // How the last wave ended. Returns why no further site may get the bundle; empty: they may.
   std::string finish(Done applied, std::size_t failed);
   // Whether it has earned the trust for sites that nobody watches, such as those that are offline.
@@ -38,7 +40,7 @@ class Waves {
 
  private:
   std::deque<std::string> waiting_;
-  const std::size_t total_;
+  std::size_t total_;
   const bool needs_messages_;
   Done done_;
   std::size_t retries_;

@@ -18,11 +18,21 @@ std::string withdrawn_upgrade(const fleet::UpgradeStatus& status) {
 
 }  // namespace
 
+bool lacks_room(const fleet::UpgradeStatus& status) {
+  if (status.state == fleet::UpgradeState::waiting) return status.reason.starts_with("it needs ");
+  return status.state == fleet::UpgradeState::refused && status.reason.starts_with("events needed its room");
+}
+
 std::string failed_upgrade(const Agent& agent) {
-  if (!agent.health || !agent.upgrade_order) return "";
+  if (!agent.health) return "";
   const fleet::UpgradeStatus& status = agent.health->report.upgrade;
+  if (status.key.empty() && !status.obstacle.empty())
+    return "its consent to upgrades does not count: " + status.obstacle;
+  if (!agent.upgrade_order) return "";
   const auto& [hash, version] = *agent.upgrade_order;
-  if (status.state != fleet::UpgradeState::refused && status.state != fleet::UpgradeState::reverted) return "";
+  if (status.state != fleet::UpgradeState::refused && status.state != fleet::UpgradeState::reverted &&
+      !lacks_room(status))
+    return "";
   if (status.received != hash || status.key.empty() || runs_at_least(status, version)) return "";
   return fmt::format("upgrade{}{} {}: {}", version.empty() ? "" : " to ", version, fleet::name_of(status.state),
                      status.reason);

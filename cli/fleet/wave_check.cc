@@ -1,0 +1,65 @@
+#include "cli/fleet/wave_check.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "cli/fleet/waves.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::cli {
+
+WaveCheck::Verdict WaveCheck::observe(Instant now, const std::string& group, const EarlierSites& sites,
+                                      GroupHealth& health) {
+  using State = SiteHealth::State;
+  const bool is_watched = rules_.watches && sites.goes_on && !watched_.contains(group);
+  health = {.is_idle = rules_.needs_events && sites.goes_on};
+  std::size_t failed = 0;
+  for (const std::string& agent : sites.agents) {
+    HealthHistory& history = histories_.try_emplace(agent, rules_.trial, is_watched).first->second;
+    SiteHealth one = history.observe(now, ports_.signs(agent));
+    if (one.state == State::excused) continue;
+    ++health.counted;
+    if (one.stores) health.is_idle = false;
+    if (one.state == State::failed) ++failed;
+    if (one.state != State::healthy) health.unhealthy[agent] = std::move(one.outcome);
+  }
+  if (are_too_many_failures(failed, health.counted)) return Verdict::bad;
+  return health.is_idle || are_too_many_failures(health.unhealthy.size(), health.counted) ? Verdict::open
+                                                                                          : Verdict::good;
+}
+
+Result<GroupHealths> WaveCheck::run(const EarlierGroups& groups) {
+  GroupHealths healths;
+  for (Instant give_up = never;;) {
+    const auto now = ports_.refresh();
+    TRY(now);
+    give_up = std::min(give_up, *now + rules_.trial + rules_.timeout);
+    Verdict worst = Verdict::good;
+    for (const auto& [group, sites] : groups) worst = std::max(worst, observe(*now, group, sites, healths[group]));
+    if (worst != Verdict::open || *now >= give_up) break;
+    show_progress(fmt::format("Watching {} of earlier waves, for at most {}", plural(std::ssize(histories_), "site"),
+                              duration_text(to_millis(give_up - *now))));
+  }
+  for (const auto& [group, sites] : groups) watched_.insert(group);
+  for (auto& [agent, history] : histories_) history.end_check();
+  return healths;
+}
+
+WaveCheck::Ports check_ports(Cluster& cluster, SiteLog& log, LeftRollout left) {
+  return {[&cluster, &log]() -> Result<Instant> {
+            cluster.pause(milliseconds(500));
+            // Old figures prove no health, so a broker that restarts is awaited.
+            TRY(cluster.retrying([&log] { return log.refresh_online(); }));
+            TRY(log.read_on());
+            return io::boottime_now();
+          },
+          [&log, left = std::move(left)](const std::string& agent) {
+            SiteSigns signs = signs_of(log.site(agent), find_named(log.snapshot().agents, agent));
+            signs.left = log.site(agent).record ? left(agent) : SiteOutcome{"forgotten"};
+            return signs;
+          }};
+}
+
+}  // namespace edgelog::ops::cli

@@ -1,0 +1,72 @@
+#include "cli/fleet/wave_health.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/uplink/names.h"
+
+namespace edgelog::ops::cli {
+namespace {
+
+constexpr std::int64_t lasting_run_ms = 3'600'000, restarts_allowed = 2, stray_dead_letters_max = 2;
+constexpr Duration link_gap_max = seconds(30);
+
+}  // namespace
+
+SiteSigns signs_of(const KnownSite& site, const Agent* agent) {
+  if (agent == nullptr || !site.record) return {};
+  const Report& report = *agent->report;
+  SiteSigns signs{agent->connected() && report.seen_ms >= report.since_ms, site.record->report.run};
+  for (const Stream& stream : report.streams) {
+    constexpr std::int64_t count_max = std::int64_t{1} << 48;  // A site's numbers must not overflow the sum.
+    if (stream.topic == uplink::dead_letter_topic)
+      signs.dead_letters = std::clamp<std::int64_t>(stream.received, 0, count_max);
+    if (!stream.topic.starts_with("edgelog."))
+      signs.events += std::clamp<std::int64_t>(stream.acknowledged, 0, count_max);
+  }
+  signs.has_lasted = report.seen_ms - lasting_run_ms >= site.record->received_ms;  // Each start brings a report.
+  return signs;
+}
+
+void HealthHistory::note(Instant now, const SiteSigns& signs) {
+  if (const std::string former = std::exchange(run_, signs.run); !former.empty() && former != run_) {
+    ++restarts_;
+    is_watched_ = true;
+    run_seen_at_ = healthy_at_ = never;
+  }
+  if (!signs.heard) return;
+  run_seen_at_ = std::min(run_seen_at_, now);
+  if (at_last_event_ && at_last_event_->events == signs.events) return;
+  stores_ = stores_ || (at_last_event_ && at_last_event_->events < signs.events);
+  at_last_event_ = signs;
+  event_at_ = now;
+}
+
+std::optional<SiteOutcome> HealthHistory::doubt(Instant now, const SiteSigns& signs) const {
+  if (!signs.heard) return SiteOutcome{"silent", "it has gone offline after its trial"};
+  if (now - event_at_ >= trial_ && signs.dead_letters - at_last_event_->dead_letters > stray_dead_letters_max)
+    return SiteOutcome{"unhealthy", "it makes dead letters, and stores no events"};
+  if (is_watched_ && now - run_seen_at_ < trial_)
+    return SiteOutcome{"unhealthy", "it has not stayed up for the length of a trial"};
+  return std::nullopt;
+}
+
+SiteHealth HealthHistory::observe(Instant now, const SiteSigns& signs) {
+  using State = SiteHealth::State;
+  if (signs.left) return {signs.left->state == "reverted" ? State::failed : State::excused, *signs.left};
+  note(now, signs);
+  if (restarts_ > restarts_allowed) return {State::failed, {"unhealthy", "it keeps restarting"}};
+  auto why = doubt(now, signs);
+  if (!why) healthy_at_ = now;
+  // Sites on bad links are never all online at one instant. One that is away proves nothing, though.
+  const bool was_just_healthy = healthy_at_ != never && now - healthy_at_ < link_gap_max;
+  if (!why || (!signs.heard && was_just_healthy)) return {State::healthy, {}, stores_ && !why};
+  return {!signs.heard && signs.has_lasted ? State::excused : State::doubtful, std::move(*why)};
+}
+
+void HealthHistory::end_check() {
+  stores_ = false;
+  healthy_at_ = never;
+}
+
+}  // namespace edgelog::ops::cli
