@@ -5,7 +5,7 @@ install(DIRECTORY deploy DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN __p
 install(DIRECTORY examples DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN CMakeLists.txt EXCLUDE PATTERN __pycache__ EXCLUDE)
 install(DIRECTORY firmware-sim/profiles DESTINATION ${share}/firmware-sim)
 install(DIRECTORY edge-agent/mappings DESTINATION ${share} FILES_MATCHING PATTERN *.toml)
-install(DIRECTORY deploy/systemd/ DESTINATION lib/systemd/system FILES_MATCHING PATTERN *.service)
+install(DIRECTORY deploy/systemd/ DESTINATION lib/systemd/system FILES_MATCHING PATTERN *.service PATTERN *.timer)
 install(DIRECTORY docs DESTINATION share/doc/edgelog)
 install(FILES deploy/systemd/edgelog-server.conf DESTINATION lib/sysusers.d)
 # Where `edgelog setup` looks for its script.

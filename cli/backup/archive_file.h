@@ -2,7 +2,9 @@
 // Backup files on this machine's disks. cloud-broker/restore/archive.h has their format.
 #include <string>
 
+#include "cli/backup/age.h"
 #include "cloud-broker/restore/archive.h"
+#include "cloud-broker/restore/outline.h"
 #include "common/io/descriptor.h"
 
 namespace edgelog::backup {
@@ -12,6 +14,7 @@ using restore::Heading;
 using restore::ServerFile;
 
 // Writes PATH.partial, which only its owner can read, and removes it again unless finish() succeeds.
+// No server can read an encrypted file, so each frame is checked before it is written, and the file by its checksum.
 class ArchiveWriter {
  public:
   explicit ArchiveWriter(std::string path) : path_(std::move(path)), partial_(path_ + ".partial") {}
@@ -19,10 +22,12 @@ class ArchiveWriter {
   ArchiveWriter(const ArchiveWriter&) = delete;
   ArchiveWriter& operator=(const ArchiveWriter&) = delete;
 
-  // Refuses a path that holds something other than an earlier backup.
-  Status begin();
+  // Refuses a path that holds something other than an earlier backup. With recipients, as for Age, it encrypts.
+  Status begin(const std::vector<std::string>& recipients = {});
+  // Makes the backup fail before its disk has less free space than this.
+  void leave_free(std::int64_t bytes) { free_bytes_min_ = bytes; }
   Status add(const Frame& frame);
-  // Makes the file durable under its name.
+  // Makes the file durable, reads it back from the disk, and only then gives it its name.
   Status finish();
   // Makes finish() use another name.
   void rename_to(std::string path) { path_ = std::move(path); }
@@ -30,12 +35,19 @@ class ArchiveWriter {
   std::int64_t bytes() const { return bytes_; }
 
  private:
+  Status write(std::string_view plain);
+  Status store(std::string_view bytes);
+  Status read_back() const;
+
   std::string path_, partial_;
+  std::unique_ptr<Age> age_;
+  restore::Outline outline_;
   io::OwnedDescriptor file_;
-  std::uint32_t checksum_ = 0;
-  std::int64_t bytes_ = 0;
+  std::uint32_t checksum_ = 0, stored_checksum_ = 0;
+  std::int64_t bytes_ = 0, stored_bytes_ = 0, free_bytes_min_ = 0;
 };
 
-Status read_archive_file(const std::string& path, const restore::VisitFrame& visit);
+// `identity` is the file with the private key, which only an encrypted backup needs.
+Status read_archive_file(const std::string& path, const std::string& identity, const restore::VisitFrame& visit);
 
 }  // namespace edgelog::backup

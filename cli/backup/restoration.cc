@@ -11,6 +11,7 @@
 #include "cloud-broker/restore/drivers/reader_notes.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "common/config/table.h"
+#include "common/fleet/records.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/io/posix_disk.h"
@@ -73,13 +74,20 @@ Status Restoration::check() {
   return options_.joins() ? Ok{} : check_room();
 }
 
-Result<std::int64_t> check_archive_file(const std::string& path, ServerFiles& files, restore::Outline& outline,
+Path data_directory(const Path& root) {
+  const auto settings = io::read_file(root / broker_settings);
+  const auto place = place_in(settings ? *settings : "");
+  return root / Path(place ? place->data : usual_data).relative_path();
+}
+
+Result<std::int64_t> check_archive_file(const RestoreOptions& options, ServerFiles& files, restore::Outline& outline,
                                         const Restoration::Progress& progress) {
+  const std::string& path = options.file;
   std::error_code failure;
   const auto bytes = static_cast<std::int64_t>(std::filesystem::file_size(path, failure));
   if (failure)  // a pipe could not be read twice
     return Error{Code::io, fmt::format("{}: expected a backup file: {}", path, failure.message())};
-  TRY(read_archive_file(path, [&](const Frame& frame, std::int64_t position) -> Status {
+  TRY(read_archive_file(path, options.identity, [&](const Frame& frame, std::int64_t position) -> Status {
     progress("Checking", position, bytes);
     const auto* const file = std::get_if<ServerFile>(&frame);
     const Status added = file ? files.add(*file) : outline.add(frame);
@@ -91,7 +99,7 @@ Result<std::int64_t> check_archive_file(const std::string& path, ServerFiles& fi
 }
 
 Status Restoration::read_file() {
-  const auto bytes = check_archive_file(options_.file, files_, outline_, progress_);
+  const auto bytes = check_archive_file(options_, files_, outline_, progress_);
   if (!bytes) return bytes.error();
   file_bytes_ = *bytes;
   return Ok{};
@@ -257,16 +265,21 @@ Status Restoration::build_log(const Path& staging) {
   if (findings_) access.emplace(restore::BucketAccess{*bucket_, Prng(io::random_seed())});
   const restore::Performance performance{
       sources(), access ? &*access : nullptr,
-      [this](const restore::VisitFrame& visit) { return read_archive_file(options_.file, visit); },
+      [this](const restore::VisitFrame& visit) { return read_archive_file(options_.file, options_.identity, visit); },
       [this, total = file_bytes_ + plan_.downloaded_bytes()](std::int64_t bytes) {
         progress_("Restoring", bytes, total);
       }};
   const auto rollbacks = restore::perform(plan_, performance, builder);
   if (!rollbacks) return rollbacks.error();
   const auto replaced = present_ ? std::optional(present_->inventory()) : std::nullopt;
+  // An order may have been withdrawn since the backup, and a site cannot undo an upgrade.
+  builder.remove_keys(std::string(fleet::sites_topic), fleet::key_of(fleet::Kind::upgrade, ""));
   const auto restored = builder.finish(replaced);
   if (!restored) return restored.error();
   std::vector<std::string> losses = rollback_lines(*rollbacks);
+  if (builder.removed_keys() > 0)
+    losses.push_back(fmt::format("Upgrades: {} suspended. To go on with a rollout, repeat `edgelog fleet upgrade`.",
+                                 ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
   for (const auto& lines : {losses, user_lines(*restored, replaced)})

@@ -23,6 +23,7 @@ struct RestoreOptions {
   RemoteFlags remote = {};       // Without a file, its "url" names the bucket to restore from.
   std::string generation = {};   // In that bucket.
   bool without_history = false;  // A file's tiered topics do without the bucket.
+  std::string identity = {};     // The file with the private key of an encrypted backup.
 
   bool from_bucket() const { return file.empty() && remote.contains("url"); }
   // It only sets the log aside, so that this broker copies a restored one.
@@ -85,8 +86,11 @@ class Restoration {
   std::vector<restore::Balance> balance_;
 };
 
+// The data directory of the broker whose settings are under `root`.
+Path data_directory(const Path& root);
+
 // Reads and checks a whole backup file, and returns its size.
-Result<std::int64_t> check_archive_file(const std::string& path, ServerFiles& files, restore::Outline& outline,
+Result<std::int64_t> check_archive_file(const RestoreOptions& options, ServerFiles& files, restore::Outline& outline,
                                         const Restoration::Progress& progress);
 
 }  // namespace edgelog::backup

@@ -11,7 +11,7 @@
 namespace edgelog::backup {
 
 Status SavedTopic::open(const std::string& name) {
-  const auto bytes = check_archive_file(options_.file, files_, outline_, progress_);
+  const auto bytes = check_archive_file(options_, files_, outline_, progress_);
   if (!bytes) return bytes.error();
   file_bytes_ = *bytes;
   TRY(find_topic(name));
@@ -123,7 +123,7 @@ Status SavedTopic::read_batches(std::string_view doing, const VisitBatch& visit)
     for (const restore::Loss& loss : *losses)
       lost_in_bucket_ += std::max<std::int64_t>(0, std::min(loss.end, part.in_file) - std::max(loss.base, part.start));
   }
-  return read_archive_file(options_.file, [&](const Frame& frame, std::int64_t position) -> Status {
+  return read_archive_file(options_.file, options_.identity, [&](const Frame& frame, std::int64_t position) -> Status {
     progress_(doing, downloaded + position, downloaded + file_bytes_);
     if (const auto* const heading = std::get_if<Heading>(&frame); heading && heading->at != summary_.at)
       return Error{Code::corrupt, "the file was replaced after it was checked"};

@@ -8,6 +8,7 @@
 #include "cli/commands/losses.h"
 #include "cli/commands/site_change.h"
 #include "cli/commands/site_flags.h"
+#include "cli/fleet/site_log.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/options.h"
 #include "ops/kafka/table_writer.h"
@@ -119,6 +120,7 @@ void print_totals(const Snapshot& snapshot) {
                          snapshot.nodes.size()));
   print_line(fmt::format("Log       {} in {}, {}, {}", plural(sum.events, "event"), plural(sum.topics, "topic"),
                          size_text(sum.bytes), rate_text(sum.events_per_s)));
+  print_line("Backup    " + snapshot.backups.text(snapshot.at_ms));
   print_line(fmt::format("Groups    {} of lag, at most {}", plural(sum.lag, "event"), duration_text(sum.lag_ms)));
   std::int64_t uncounted = 0;
   for (const Loss& loss : snapshot.losses) uncounted += loss.uncounted;
@@ -227,6 +229,7 @@ Status agent_forget(Call& call) {
   Writer sites(call.cluster(), std::string(fleet::sites_topic));
   for (const fleet::Kind kind : {fleet::Kind::report, fleet::Kind::order, fleet::Kind::upgrade, fleet::Kind::labels})
     TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(kind, name)), std::nullopt));
+  TRY(sites.add(PartitionIndex{0}, as_bytes(std::string(silence_prefix) + name), std::nullopt));
   TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::forgotten, name)),
                 as_bytes(fleet::forgotten_mark)));
   TRY(sites.flush());

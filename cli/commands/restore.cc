@@ -25,12 +25,13 @@ Status read_source(const Call& call, backup::RestoreOptions& options) {
   if (options.file.find("://") != std::string::npos || std::filesystem::is_directory(options.file, ignored))
     options.remote["url"] = std::exchange(options.file, {});
   options.generation = call.text("generation");
+  options.identity = call.text("identity");
   options.without_history = call.has("without-history");
   if (call.words.empty() && !options.remote.empty())
     return Error{Code::invalid, "restore expects a file or a bucket before that bucket's flags"};
   if (call.has("generation") && (options.joins() || options.without_history))
     return Error{Code::invalid, "--generation is for a restore that reads a bucket"};
-  for (const char* const flag : {"without-history", "as-of-file", "keep"})
+  for (const char* const flag : {"without-history", "as-of-file", "keep", "identity"})
     if (call.has(flag) && options.file.empty())
       return Error{Code::invalid, fmt::format("--{} is for a restore from a file", flag)};
   if (call.has("from-running") && !call.has("take-over"))

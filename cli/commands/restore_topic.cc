@@ -36,7 +36,8 @@ Result<backup::RestoreOptions> topic_restore_options(const Call& call) {
                                 .node = {},
                                 .remote = remote_flags(call),
                                 .generation = call.text("generation"),
-                                .without_history = call.has("without-history")};
+                                .without_history = call.has("without-history"),
+                                .identity = call.text("identity")};
 }
 
 // A new topic of a deleted one's name would stand in the way of `topic undelete`, and sites would send to it.

@@ -123,6 +123,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
   caught_up_ = caught_up_ || complete;
   snapshot.agents = fleet_.agents(snapshot.at_ms);
   healths_.attach(snapshot.agents);
+  snapshot.backups = healths_.backups();
   attribute_register(snapshot, knows_sites, has_read_alerts);
   snapshot.losses = losses_.all();
   snapshot.command_topics = command_topics_;

@@ -106,6 +106,9 @@ constexpr Rule warning_rules[] = {
      "Restart no further broker until the replicas are in sync."},
     {"disk", "Disk almost full on {}", "broker", "topics?sort=-bytes",
      "Add space, or shorten the retention with `edgelog topic set`."},
+    {"backup", "The last backup failed", "", "", "Remove the cause that it names, and run the backup again."},
+    {"backup_overdue", "A backup is overdue", "", "",
+     "See `journalctl -u edgelog-backup`, or your own job. If you back up less often, say so with `edgelog backup --every`."},
     {"bucket", "The bucket needs attention", "", "topics",
      "Remove the cause that it names. Records stay on the brokers' disks until they are uploaded."},
     {"overdue", "Events past their retention in {}", "topic", "topics",
@@ -194,6 +197,13 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     for (Finding& finding : std::span(findings).subspan(first)) finding.topic = topic.name;
   }
   for (const std::string& reason : snapshot.unreadable) findings.push_back({"unreadable", "", reason});
+}
+
+void examine_backups(const Snapshot& snapshot, Findings& findings) {
+  const Backups& backups = snapshot.backups;
+  if (backups.failed_ms >= 0) findings.push_back(finding_by_reason("backup", "", backups.failure, backups.failed_ms));
+  if (backups.is_overdue(snapshot.at_ms))
+    findings.push_back({"backup_overdue", "", "the newest is " + backups.text(snapshot.at_ms)});
 }
 
 void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) {
@@ -347,6 +357,7 @@ std::string title_of(std::string_view kind, std::int64_t subjects) {
 std::vector<Finding> findings_of(const Snapshot& snapshot) {
   Findings findings;
   examine_log(snapshot, findings);
+  examine_backups(snapshot, findings);
   examine_fleet(snapshot, findings);
   examine_devices(snapshot, findings);
   examine_consumers(snapshot, findings);

@@ -84,6 +84,7 @@ void describe(Document& out, const Snapshot& snapshot) {
     out.put_texts("sites", snapshot.watch.uncovered);
     out.put("pipeline", snapshot.watch.pipeline_uncovered);
   });
+  out.put("backup_ms", snapshot.backups.newest_ms);
   put_totals(out, snapshot);
   out.put_rows("nodes", snapshot.nodes, [&](const Node& node) { describe(out, node); });
 }

@@ -24,6 +24,7 @@ std::optional<OrderedUpgrade> ordered_upgrade(std::string_view signed_text) {
 
 void Healths::add(const EventView& record) {
   using fleet::Kind;
+  backups_.add(record.key(), record.value());
   const auto key = fleet::parse_key(record.key());
   if (!key || (key->kind != Kind::report && key->kind != Kind::labels && key->kind != Kind::upgrade)) return;
   if (entries_.size() >= Fleet::agents_max && !entries_.contains(key->agent)) return;

@@ -207,6 +207,8 @@ std::string metrics_text(const Snapshot& snapshot) {
   out.add("edgelog_log_up", up, "1 if the log answers the console.");
   if (!up) return out.take();
   out.add_seconds("edgelog_snapshot_timestamp_seconds", snapshot.at_ms, "When these figures were read.");
+  out.add_seconds("edgelog_backup_timestamp_seconds", snapshot.backups.newest_ms, "Of the newest complete backup.");
+  out.add("edgelog_backup_failed", snapshot.backups.failed_ms >= 0, "1 if the last backup has failed.");
   expose_totals(out, snapshot);
   for (const Node& node : snapshot.nodes) expose(out, node);
   for (const Topic& topic : snapshot.topics) expose(out, topic);

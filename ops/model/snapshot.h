@@ -3,6 +3,7 @@
 // seconds.
 #include <set>
 
+#include "ops/model/backups.h"
 #include "ops/model/fleet.h"
 #include "ops/model/losses.h"
 #include "ops/model/notice.h"
@@ -55,6 +56,7 @@ struct Snapshot {
   std::vector<Building> buildings;  // by name, also those that no agent serves any more
   std::set<std::string> command_topics = {};
   std::shared_ptr<const SiteRegister> site_register;  // null if it could not be read to its end
+  Backups backups = {};
 };
 
 struct Totals {

@@ -136,6 +136,8 @@ Result<Inventory> LogBuilder::finish(const std::optional<Inventory>& replaced) {
   for (broker::EncodedMetadata& record : last_records_) TRY(add_metadata(std::move(record)));
   for (broker::Partition* const each : store_->all())
     if (each->id().topic == wire::transaction_topic_id) TRY(fence_producers(*each));
+  if (const broker::Topic* const table = inventory->controller.find(removal_.topic))
+    TRY(append_tombstones(*store_->find({table->id, PartitionIndex{0}})));
   const std::int64_t age_ms = std::max<std::int64_t>(0, machine_.wall.value() - heading_.at.value());
   const ProducerId given = std::max(inventory->next_producer_id, replaced ? replaced->next_producer_id : ProducerId{0});
   TRY(append_metadata(broker::ProducerIdsRecord{
@@ -192,6 +194,24 @@ Status LogBuilder::fence_producers(broker::Partition& coordinator_log) {
     if (log.append(coordinator_log, {&logged, 1}, heading_.at).error != 0) return refused(coordinator_log, *store_);
     unflushed_ += logged.key.size() + logged.value->size();
     if (unflushed_ >= flush_bytes) TRY(flush());
+  }
+  return Ok{};
+}
+
+Status LogBuilder::append_tombstones(broker::Partition& table) {
+  std::map<std::string, bool> has_value;
+  broker::InternalLog log;
+  TRY(log.replay(table, [&](const broker::ReplayedRecord& stored) -> Status {
+    if (const std::string_view key = as_text(stored.key); key.starts_with(removal_.prefix))
+      has_value[std::string(key)] = stored.value.has_value();
+    return Ok{};
+  }));
+  for (const auto& [key, is_there] : has_value) {
+    if (!is_there) continue;
+    const Bytes bytes = as_bytes(key);
+    const broker::LogRecord tombstone{Buffer(bytes.begin(), bytes.end()), std::nullopt};
+    if (log.append(table, {&tombstone, 1}, heading_.at).error != 0) return refused(table, *store_);
+    ++removal_.count;
   }
   return Ok{};
 }

@@ -35,6 +35,9 @@ class LogBuilder {
   void add_last(broker::EncodedMetadata record) { last_records_.push_back(std::move(record)); }
   // The broker names the groups that are ahead of what they wrote.
   void set_rewind(std::optional<broker::Rewind> rewind) { rewind_ = std::move(rewind); }
+  // finish() appends a tombstone for each key with this prefix, in the first partition of a compacted topic.
+  void remove_keys(std::string topic, std::string prefix) { removal_ = {std::move(topic), std::move(prefix)}; }
+  std::int64_t removed_keys() const { return removal_.count; }
   // Makes the directory durable. Its epochs and producer ids continue above those of `replaced`, if that is known.
   Result<Inventory> finish(const std::optional<Inventory>& replaced);
 
@@ -43,6 +46,7 @@ class LogBuilder {
   Status begin_at(broker::Partition& partition, Offset base, Offset start = Offset{INT64_MAX});
   Status append_metadata(const broker::MetadataRecord& record);
   Status fence_producers(broker::Partition& coordinator_log);
+  Status append_tombstones(broker::Partition& table);
   Status lead_all(const Inventory& inventory, LeaderEpoch epoch);
   // Starts something, and runs the disk until it calls back.
   Status await(const std::function<void(std::function<void()>)>& start);
@@ -58,6 +62,10 @@ class LogBuilder {
   bool begun_ = false;  // that partition
   std::vector<broker::EncodedMetadata> last_records_;
   std::optional<broker::Rewind> rewind_;
+  struct {
+    std::string topic, prefix;
+    std::int64_t count = 0;
+  } removal_;
   std::size_t unflushed_ = 0;
 };
 

@@ -1,0 +1,35 @@
+#include "cli/backup/room.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "ops/model/format.h"
+
+namespace edgelog::backup {
+
+std::int64_t missing_room(const Path& path, RoomNeeded needed) {
+  std::error_code failure;
+  const std::filesystem::space_info space = std::filesystem::space(path, failure);
+  if (failure || space.capacity == 0) return 0;
+  const auto available = static_cast<std::int64_t>(std::min<std::uintmax_t>(space.available, INT64_MAX));
+  return std::max<std::int64_t>(0, needed.by_backup + needed.by_log - available);
+}
+
+Status check_room_for(const Path& path, RoomNeeded needed) {
+  const std::int64_t missing = missing_room(path, needed);
+  if (missing == 0) return Ok{};
+  const std::string why =
+      needed.by_log > 0 ? ", since " + ops::size_text(needed.by_log) + " stay free for the log" : "";
+  return Error{Code::full, fmt::format("the disk of {} is too full for the backup (it lacks {}{}). Make room, or back "
+                                       "up to another disk",
+                                       path.string(), ops::size_text(missing), why)};
+}
+
+bool are_on_one_disk(const Path& one, const Path& other) {
+  struct stat first{}, second{};
+  return ::stat(one.c_str(), &first) == 0 && ::stat(other.c_str(), &second) == 0 && first.st_dev == second.st_dev;
+}
+
+}  // namespace edgelog::backup

@@ -1,0 +1,19 @@
+#pragma once
+// How much of its disk a backup may take.
+#include <cstdint>
+
+#include "cli/backup/folders.h"
+
+namespace edgelog::backup {
+
+struct RoomNeeded {
+  std::int64_t by_backup = 0, by_log = 0;
+};
+
+// How many bytes the disk of `path` lacks. It is 0 if the disk does not say.
+std::int64_t missing_room(const Path& path, RoomNeeded needed);
+// Code::full, with the figures, if it lacks any.
+Status check_room_for(const Path& path, RoomNeeded needed);
+bool are_on_one_disk(const Path& one, const Path& other);
+
+}  // namespace edgelog::backup
