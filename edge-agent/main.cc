@@ -96,8 +96,9 @@ class AgentProcess {
     options.reserve_bytes = reserve_bytes_within(usable_bytes(config_.data).value_or(INT64_MAX));
     options.wal_bytes_max = wal_bytes_beside(options.reserve_bytes);
     options.program = program_.version;
-    options.on_trial = program_.launch.role == upgrade::Role::trial;
-    options.takes_over = program_.launch.role == upgrade::Role::good;
+    options.on_trial = program_.launch.role == upgrade::Role::trial || program_.launch.on_probation;
+    options.takes_over = program_.launch.role == upgrade::Role::good && !options.on_trial;
+    options.came_from = program_.launch.came_from;
     auto opened = SqliteLog::open(
         options, [this](std::function<void()> work) { loop_.post(std::move(work)); },
         [](const Error& error) {
