@@ -10,8 +10,10 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 import tomllib
+from datetime import datetime, timedelta
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'setup'))
@@ -26,6 +28,8 @@ DATA = {'enrol': ('edgelog-enrol', 'edgelog-enrol', 0o700), 'mosquitto': ('edgel
         'broker': ('edgelog-broker', 'edgelog-broker', 0o700)}
 SETUP_RETRY_SECONDS = 30
 SET_UP = runit.FOLDER / 'set-up'  # server_healthy.sh waits for this file.
+BACKUP_TIME = timedelta(hours=4, minutes=10)  # as in edgelog-backup.timer
+BACKUP_DAY = VOLUME / 'backup-day'  # of the last attempt
 
 
 def link_data(name: str) -> None:
@@ -75,6 +79,28 @@ def control(verb: str, name: str) -> None:
     subprocess.run(runit.command(verb, name), stdout=subprocess.DEVNULL, check=False)
 
 
+def back_up_if_due(now: datetime) -> None:
+    """Like the timer of an installed server, it makes up for a night in which the container was stopped."""
+    if not (ETC / 'backup.toml').exists() or (ETC / 'paused').exists():
+        return
+    day = str((now - BACKUP_TIME).date())
+    last = BACKUP_DAY.read_text() if BACKUP_DAY.exists() else None
+    if last == day:
+        return
+    BACKUP_DAY.write_text(day)
+    if last is not None:  # Setup makes the first.
+        subprocess.run(['nice', 'edgelog', 'backup', '--timeout', '5m'], check=False, timeout=20 * 3600)
+
+
+def back_up_nightly() -> None:
+    while True:
+        time.sleep(60)
+        try:
+            back_up_if_due(datetime.now().astimezone())
+        except (OSError, subprocess.TimeoutExpired) as error:
+            print(f'The nightly backup has failed: {error}', file=sys.stderr, flush=True)
+
+
 def run_server(host: str) -> None:
     """Returns only by an exception. A server that was set up before starts at once, even if setup then fails."""
     while not all(map(runit.is_supervised, (*CORE, *WORKERS))):
@@ -83,6 +109,7 @@ def run_server(host: str) -> None:
         with runit.without_setup():
             for name in (*CORE, *filter(has_work, WORKERS)):
                 control('start', name)
+    threading.Thread(target=back_up_nightly, daemon=True).start()
     while not try_setup(host):
         print(f'Setup runs again in {SETUP_RETRY_SECONDS} s.', file=sys.stderr, flush=True)
         time.sleep(SETUP_RETRY_SECONDS)

@@ -7,6 +7,7 @@ set up by its address.
 
 examples:
   sudo edgelog setup log1.example.org
+  sudo edgelog setup log1.example.org --backup /mnt/backups
   sudo edgelog setup log1.example.org --lake doors,climate
   sudo edgelog setup log1.example.org --bucket s3://acme/log --bucket-region eu-central-1 --bucket-credentials keys.txt
   sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
@@ -21,6 +22,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+import backups
 import bucket
 import certificates
 import lake
@@ -68,6 +70,7 @@ def arguments() -> argparse.Namespace:
                         help='form a cluster with these servers, and print the command that joins each. It adds them '
                         'to broker.toml and restarts the broker. For a member of the cluster it only prints the command')
     growth.add_argument('--join', metavar='CODE', help='join the server that printed this code')
+    backups.add_arguments(parser)
     bucket.add_arguments(parser)
     refuse_unknown_flags(parser)
     return parser.parse_args()
@@ -158,6 +161,8 @@ def report(place: Place) -> None:
         print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
     bucket.report()
     lake.report(place)
+    if server.has_own_broker():
+        backups.report(place.host)
     if place.cluster:
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
     console = machine.read_toml(ETC / 'console.toml')
@@ -182,12 +187,16 @@ def setup(args: argparse.Namespace) -> None:
     place, remote = server.present_place(args.host), bucket.wanted(args)
     if remote and not server.has_own_broker():
         raise SetupError(f'--bucket is for our own broker. For another log, set `tiered = true` in {server.GATEWAY}.')
+    if args.backup and not server.has_own_broker():
+        raise SetupError('--backup is for our own broker. Back another log up with its own tools.')
     check_host(place.host, in_cluster=bool(args.add or args.join))
     if place.cluster and not (args.add or args.join or (server.ENROL / 'server').exists()):
         raise SetupError("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server "
                          "that has the sites' ca.key, and the command that it prints on each other server.")
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
+    is_new_server = server.has_own_broker() and not server.BROKER.exists() and not args.join
+    has_new_backups = backups.configure(args.backup, is_new_server=is_new_server)
     if args.join:
         place = wanted = joined(args.join, place, args.names)
     if server.has_lost_kafka_ca():
@@ -195,6 +204,7 @@ def setup(args: argparse.Namespace) -> None:
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
     make_server(place, args.names, remote, with_lake=bool(args.lake))
     lake.make_lake(place, args.lake)
+    backups.start(has_changed=has_new_backups)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')
         server.grow(place, wanted)

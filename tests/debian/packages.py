@@ -2,6 +2,7 @@
 
   quick-start  docs/install.md, from packages to a site's first event; a cut link, a power cut, setup again, workers, purge,
                and a backup that is restored
+  backups      docs/backup.md: the timer, a mail about a full disk, and an encrypted file on a new machine
   cluster      docs/cluster.md: a server with data grows to three; the first is lost and replaced
   upgrade      docs/upgrade.md: an installation from source of the last release, with data and a backlog
   arm64        the site's agent is the cross-compiled one, under qemu-user
@@ -23,6 +24,7 @@ from pathlib import Path
 from tests.debian import systems, thermostat
 from tests.debian.systems import ROOT, booted, machines, until
 from tests.support import harness
+from tests.support.alerting import MailServer
 
 RELEASE = '096dc84'
 SERVER = 'log.example.org'
@@ -242,6 +244,50 @@ def quick_start(base, packages):
         events.send(site)
         server.type('\n'.join(restore))
         events.check(server)
+
+
+def run_backup_timer(server):
+    """Moves the night to now, and waits for the service's end."""
+    show = 'systemctl show --value -p ExecMainExitTimestampMonotonic edgelog-backup.service'
+    before = server.type(show)
+    server.type('sudo install -D -m 644 /dev/stdin /run/systemd/system/edgelog-backup.timer.d/now.conf',
+                '[Timer]\nOnActiveSec=1\nAccuracySec=1\n')
+    server.type('sudo systemctl daemon-reload; sudo systemctl try-restart edgelog-backup.timer')
+    until('the timer has run', lambda: server.type(show) not in (before, '0\n'), server.journal)
+
+
+def backups(base, packages):
+    mail, folder = MailServer(), '/var/backups/edgelog-server'
+    mail.controller.hostname = machines.HERE
+    with booted(base, SERVER, 'spare') as (server, spare), mail:
+        for system in (server, spare):
+            system.receive(packages)
+            system.type(INSTALL_SERVER)
+            system.refusal('systemctl is-active edgelog-backup.timer')
+        assert 'survives only mistakes' in server.type(f'sudo edgelog setup {SERVER}')
+        server.type('sudo edgelog topic create doors; echo kept | sudo edgelog produce doors')
+        key = spare.type('age-keygen -o backup.key; age-keygen -y backup.key').strip()
+        server.type('sudo tee -a /etc/edgelog/backup.toml', f'encrypt_to = ["{key}"]\n')
+        run_backup_timer(server)
+        file = max((server.root / folder[1:]).glob('*.age'))
+        assert b'PRIVATE KEY' not in file.read_bytes()
+        assert re.search(r'Backup +\d.* old', server.attempt('sudo edgelog status').stdout)
+        spare.receive([file])
+
+        server.type('sudo tee -a /etc/edgelog/watch.toml', f'[[notify]]\nurl = "smtp://{machines.HERE}:{mail.port}"\n'
+                    'from = "edgelog@example.org"\nto = ["ops@example.org"]\n')
+        server.type("""sudo sed -i '1i alert_after = "1s"' /etc/edgelog/watch.toml; sudo systemctl restart edgelog-watch""")
+        server.type(f'sudo mount -t tmpfs -o size=4k,mode=700 full {folder}')
+        run_backup_timer(server)
+        until('the mail', lambda: any('backup failed' in subject + body for subject, body in mail.messages), server.journal)
+
+        server.link('down')
+        spare.write('/etc/hosts', f'127.0.0.1 localhost\n{spare.address} {SERVER} spare\n')
+        assert '--identity' in spare.refusal(f'sudo edgelog restore {file.name}')
+        spare.type(f'sudo edgelog restore {file.name} --identity backup.key --yes; sudo edgelog setup {SERVER}')
+        assert 'kept' in spare.type('sudo edgelog restore --take-over --yes; sudo edgelog consume doors --from start')
+        run_backup_timer(spare)
+        assert '.backup.age' in spare.type(f'sudo ls {folder}')
 
 
 def cluster(base, packages):
@@ -498,7 +544,7 @@ def built_release():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     scenarios = {'quick-start': quick_start, 'cluster': cluster, 'upgrade': upgrade, 'arm64': arm64, 'archive': archive,
-                 'bacnet': bacnet}
+                 'bacnet': bacnet, 'backups': backups}
     parser.add_argument('scenario', choices=scenarios)
     parser.add_argument('--packages', type=Path, help='their folder (default: packages the preset release)')
     parser.add_argument('--arm64', type=Path, help="the folder of that agent's package (default: builds it)")

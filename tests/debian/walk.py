@@ -29,7 +29,7 @@ from tests.support.alerting import MailServer
 
 OUR_HOSTS = ['packages.example.org', 'mail.example.org']
 MAIL_LOGIN = 'edgelog@example.org', 'a $ecret\\ "password"'
-FROM_DEBIAN = ['apt-utils', 'gpg', 'gpg-agent', 'curl', 'ca-certificates', 'mosquitto-clients', 'cron']
+FROM_DEBIAN = ['apt-utils', 'gpg', 'gpg-agent', 'curl', 'ca-certificates', 'mosquitto-clients']
 
 
 class Reader:
@@ -163,14 +163,9 @@ def setpoint(reader):
 
 
 def backup(reader):
-    """The nightly backup must work too, so its time is moved to the next minute."""
     reader.follow(reader.steps('Back up, and choose how long events stay'))
-    server, file = reader.server, '/backup/edgelog.backup'
-    server.refusal('command -v sendmail')  # cron recommends a mail server.
-    server.type(f'sudo rm {file}; sudo sed -i "s/^0 2 /* * /" /etc/cron.d/edgelog-backup')
-    until('cron has made a backup', lambda: server.attempt(f'sudo test -e {file}').returncode == 0,
-          lambda: server.attempt('sudo journalctl --unit cron --no-pager').stdout)
-    server.type(f'sudo rm /etc/cron.d/edgelog-backup; sudo edgelog restore {file} --topic doors --as doors-old')
+    server, file = reader.server, reader.told(r'^(/\S+\.backup): ')
+    server.type(f'sudo edgelog restore {file} --topic doors --as doors-old')
     assert server.type('sudo edgelog consume doors-old --from start').count('site-1/front') == 1
 
 
