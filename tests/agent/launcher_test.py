@@ -77,7 +77,7 @@ class Launcher(harness.TestCase):
 
     def install(self):
         """Puts the program where Debian's package does, and where the agent's user can read it."""
-        (self.folder / 'usr/bin').mkdir(parents=True)
+        (self.folder / 'usr/bin').mkdir(parents=True, exist_ok=True)
         return shutil.copy(self.bin / 'edgelog-agent', self.folder / 'usr/bin')
 
     def upgrades(self, *words):
@@ -129,11 +129,19 @@ class Launcher(harness.TestCase):
     def log_of_last_run(self):
         return (self.folder / 'site.log').read_text()
 
-    def apply(self):
-        self.install()
-        folder = self.offer(PASSES)
+    def end_probation(self):
+        (self.upgrade / 'state').write_text(json.dumps(self.state() | {'hours_left': 0}))
         site = self.launch()
-        harness.until(lambda: (self.spare / 'state').exists() or site.must_run(), 'the version is applied', pause=0.02)
+        harness.until(lambda: json.loads((self.spare / 'state').read_text())['former'] == '' or site.must_run(),
+                      'the log is migrated', pause=0.02)
+        self.cut_power(site)
+
+    def apply(self, script=PASSES):
+        self.install()
+        folder = self.offer(script)
+        site, state = self.launch(), self.spare / 'state'
+        harness.until(lambda: (state.exists() and folder.name in state.read_text()) or site.must_run(), 'it is applied',
+                      pause=0.02)
         self.assertIn(f'runs as {USER}\n', site.tail(99))
         self.cut_power(site)
         return folder
@@ -141,6 +149,7 @@ class Launcher(harness.TestCase):
     def test_after_an_upgrade_no_older_program_starts(self):
         self.run_once()
         folder = self.apply()
+        self.end_probation()
         self.assertEqual((self.state()['phase'], self.state()['events']), ('applied', 7))
         self.assertIn('keeps the downloaded version 99.0', self.upgrades().stdout)
         self.assertIn(f'runs as {USER}\n', self.call('edgelog-agent', '--config', self.config, '--check-config').stdout)
@@ -159,6 +168,42 @@ class Launcher(harness.TestCase):
         self.assertEqual(older.returncode, 1)
         self.assertIn('an upgrade has given this log to version 99.0', older.stderr)
 
+    def test_a_version_that_keeps_crashing_after_its_trial_gives_way_to_the_former_one(self):
+        late, former = self.data / 'late', ''
+        for _ in 'the installed one', 'a downloaded one':
+            late.unlink(missing_ok=True)
+            folder = self.apply(f'ulimit -c 0; [ -e {late} ] && kill -SEGV $$\n{PASSES}')
+            for _cut in range(3):
+                self.assertEqual(self.run_once()['good'], folder.name)
+            late.touch()
+            self.assertIn('failed 3 times after its trial', self.run_once()['reason'])
+            self.assertEqual(self.run_once()['good'], former)
+            self.assertNotIn('on probation', self.log_of_last_run())
+            site = self.launch()
+            harness.until(lambda: self.state()['phase'] == 'reverted', 'the failure is recorded', pause=0.02)
+            self.cut_power(site)
+            former = self.apply().name
+
+    def test_a_second_upgrade_on_probation_closes_the_log_to_the_installed_version(self):
+        self.apply()
+        self.apply()
+        (self.folder / 'agent.upgrades').unlink()
+        self.assertIn('has given this log to version 99.0', self.call('edgelog-agent', '--config', self.config).stderr)
+
+    def test_a_consent_with_wrong_permissions_keeps_the_version_and_allows_no_other(self):
+        folder, consent = self.apply(), self.folder / 'agent.upgrades'
+        self.end_probation()
+        self.folder.chmod(0o775)
+        for key in 'trusted', 'other':
+            self.offer(f'touch {self.data}/ran', key=key)
+            self.assertEqual(self.run_once()['good'], folder.name)
+            self.assertRegex(self.log_of_last_run(), '(?s)cannot take upgrades.*starting version 99.0\n')
+            consent.chmod(0o666)
+            consent.write_text(json.dumps({'v': 1, 'on': True, 'keys': [{'pem': (self.folder / 'other.pub').read_text()}]}))
+        self.assertFalse((self.data / 'ran').exists())
+        (self.folder / 'agent.upgrades-keys').unlink()
+        self.assertEqual(self.call('edgelog-agent', '--config', self.config).returncode, 1)
+
     def test_either_folder_is_repaired_from_the_other(self):
         folder = self.apply()
         signed = (folder / 'release').read_text()
@@ -172,6 +217,7 @@ class Launcher(harness.TestCase):
 
     def test_a_state_that_cannot_be_read_costs_no_files(self):
         folder = self.apply()
+        self.end_probation()
         (self.upgrade / 'offer').unlink()
         for copy in self.upgrade, self.spare:
             (copy / 'state').chmod(0)

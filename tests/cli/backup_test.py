@@ -2,9 +2,11 @@
 import gzip
 import json
 import os
+import subprocess
 import tarfile
 
 import pytest
+from confluent_kafka import Producer
 from procs import Process, ready, write_text
 
 from tests.support import harness
@@ -160,6 +162,87 @@ class Backup(harness.TestCase):
         self.assertIn('only the user admin', done.stderr)
         self.assertEqual((done.returncode, self.file.read_bytes(), other.read_text()), (1, earlier, 'mine'))
         self.assertFalse(list(self.folder.glob('*.partial')))
+
+    def status(self):
+        return self.call('edgelog', 'status', '--brokers', self.address).stdout
+
+    def write_site_record(self, key, value):
+        producer = Producer({'bootstrap.servers': self.address})
+        producer.produce('edgelog.sites', key=key, value=value)
+        self.assertEqual(producer.flush(60), 0)
+
+    def test_a_folder_keeps_the_newest_of_its_own_cluster_and_a_failure_deletes_none(self):
+        series = self.folder / 'series'
+        series.mkdir()
+        settings = write_text(self.root / 'etc/edgelog/backup.toml', f'folder = "{series}"\nkeep = 2\n')
+        self.edgelog('backup', '--root', self.root)
+        first, = series.iterdir()
+        # These are from a clock that was ahead.
+        older, newer = (write_text(series / f'{first.name[:17]}{year}-01-01T000000Z.backup', 'x') for year in (2998, 2999))
+        foreign = {write_text(series / name, 'x') for name in ('edgelog-00000000-2020-01-01T000000Z.backup', f'{older.name}.my')}
+        first.unlink()
+        self.edgelog('backup', '--root', self.root, '--encrypt-to', 'age1wrong', code=1)
+        self.assertEqual(set(series.iterdir()), {older, newer, *foreign})
+        self.assertIn(f'Deleted {older.name}.', self.edgelog('backup', '--root', self.root))
+        self.file, = set(series.iterdir()) - {newer, *foreign}
+        self.assertEqual(len(list(series.iterdir())), 4)
+        self.assertRegex(self.restore('--dry-run'), 'doors +5 +5')
+        settings.write_text(settings.read_text() + 'encrypt = ["age1"]\n')
+        self.assertIn('encrypt', self.edgelog('backup', '--root', self.root, code=2))
+        settings.with_name('paused').touch()
+        self.assertIn('paused', self.edgelog('backup', '--root', self.root, code=1))
+
+    def test_a_failed_or_overdue_backup_is_an_alert(self):
+        self.assertIn('Backup    none recorded', self.status())
+        self.edgelog('backup', self.folder / 'unmounted/file', '--root', self.root, code=1)
+        self.assertIn('The last backup failed: there is no folder', self.status())
+        self.back_up()
+        self.assertRegex(self.status(), r'Backup    .* old, \d')
+        self.assertNotIn('backup', self.status())
+        self.write_site_record('backup/newest', '{"at_ms":1000,"bytes":1}')
+        self.assertIn('A backup is overdue', self.status())
+        self.edgelog('backup', self.file, '--root', self.root, '--every', '0')
+        self.back_up()
+        self.write_site_record('backup/newest', '{"at_ms":1000,"bytes":1}')
+        self.assertNotIn('overdue', self.status())
+
+    def test_an_encrypted_backup_needs_its_private_key_and_every_byte(self):
+        key, other = self.folder / 'backup.key', self.folder / 'other.key'
+        for path in key, other:
+            subprocess.run(['age-keygen', '-o', path], check=True, capture_output=True)
+        public = subprocess.check_output(['age-keygen', '-y', key], text=True)
+        self.produce('doors', (os.urandom(20_000).hex() for _ in range(50)))  # more than a socket holds
+        before, secret = self.edgelog('consume', 'doors', '--json'), key.read_text().split()[-1]
+        for slip, code in (secret, 2), (key, 1):
+            self.assertNotIn(secret, self.edgelog('backup', self.file, '--root', self.root, '--encrypt-to', slip, code=code))
+        for recipient in public.strip(), write_text(self.folder / 'backup.pub', public):
+            self.assertIn('is encrypted', self.edgelog('backup', self.file, '--root', self.root, '--encrypt-to', recipient))
+        good = self.file.read_bytes()
+        self.assertNotIn(b'a long secret', good)
+        self.restore('--topic', 'doors', '--as', 'copy', '--identity', key, '--yes')
+        self.broker.stop()
+        self.root.rename(self.folder / 'old')
+        self.assertIn('--identity', self.restore(code=2))
+        self.assertIn('another key', self.restore('--identity', other, code=1))
+        for content in good[:-1], good + b'x', good[:99_000] + good[99_001:]:
+            self.file.write_bytes(content)
+            self.assertIn('is damaged', self.restore('--identity', key, code=1))
+        self.file.write_bytes(good)
+        self.restore('--identity', key)
+        self.start_broker()
+        self.assertEqual(sorted(self.edgelog('consume', 'doors', '--json').splitlines()), sorted(before.splitlines()))
+
+    def test_a_restore_suspends_the_orders_to_upgrade(self):
+        self.back_up()
+        for key, value in ('upgrade/a1', 'order'), ('upgrade/a2', 'order'), ('upgrade/a2', None), ('order/a1', 'bundle'):
+            self.write_site_record(key, value)
+        self.back_up()
+        self.broker.stop()
+        self.assertIn('Upgrades: 1 order suspended', self.restore('--yes'))
+        self.start_broker()
+        rows = map(json.loads, self.edgelog('consume', 'edgelog.sites', '--json').splitlines())
+        table = {row['key']: row.get('value') for row in rows}
+        self.assertEqual((table['upgrade/a1'], table['order/a1']), (None, 'bundle'))
 
     @pytest.mark.full
     def test_compacted_and_expired_topics_keep_their_offsets(self):

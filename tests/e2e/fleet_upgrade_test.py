@@ -5,6 +5,8 @@ have. Then they get a good one, while sites are killed at each step, and so are 
 version cannot be replayed. Every event arrives once, and a killed site needs nothing but its service's restart.
 The other classes have few sites. `./run e2e upgrade Choice` shows what the command says and pays for, `Mistakes` a bad
 version that is repeated, skipped and withdrawn, and `Repair` a version that could not upgrade again, and damaged files.
+`Late` has versions that crash after their trial or map nothing, `Withdrawn` withdraws one at each step, and `From06`
+upgrades real agents of 0.6, which it builds from git or takes from `--old DIR`.
 """
 import hashlib
 import json
@@ -18,7 +20,8 @@ import time
 import pytest
 from procs import say
 
-from tests.cli.managed_world import PATIENCE
+from tests.broker.upgrading import build_release
+from tests.cli.managed_world import PATIENCE, mapping
 from tests.e2e.fleet_upgrade_world import GOOD, INSTALLED, UpgradeWorld
 from tests.support import harness
 from tests.support.archives import make_key
@@ -260,3 +263,85 @@ class Repair(UpgradeWorld):
             self.assertEqual(site.report()['version'], GOOD)
             self.assertFalse(self.has_alert())
         self.assert_each_event_once(traffic)
+
+
+# It crashes a second after the launcher has applied it, and so at each later start.
+CRASHES_LATE = """ulimit -c 0; case "$EDGELOG_LAUNCH" in *'"role":"good"'*)
+  (until grep -q '"applied"' "$data/upgrade/state"; do sleep 0.2; done; sleep 1; kill -SEGV $$) &
+esac"""
+
+
+class BadVersions(UpgradeWorld):
+    def refusing_release(self, version):
+        """Its mapping demands a field that no message has."""
+        (self.folder / 'mistake.toml').write_text(mapping(event='has = ["absent"]'))
+        return self.scripted_release(version, 'sed s/numbered.toml/mistake.toml/ "$2" >"$data/bad.toml"\n'
+                                              'set -- --config "$data/bad.toml"')
+
+    def withdraw_at(self, site, archive, has_come, trial='1h'):
+        command = self.begin_upgrade(archive, '--yes', trial=trial)
+        self.until(has_come, 'the step has come')
+        self.assertIn('1 withdrawn', self.edgelog('fleet', 'upgrade', '--withdraw', '--yes').stdout)
+        (site.data / 'withdrawn').touch()
+        self.assertIn('another command has changed', self.end_upgrade(command, 1))
+        self.assertEqual(self.orders(), {})
+
+    def await_refusal(self, site, version):
+        def has_refused():
+            report = site.report()
+            status = report['upgrade']
+            return report['version'] != version == status.get('version') and status.get('reason') == 'the order was withdrawn'
+        self.until(has_refused, 'the site has given the version up')
+
+    def withdraw_after_rehearsal(self, site, version):
+        self.withdraw_at(site, self.scripted_release(version), (site.data / 'upgrade-spare/offer').exists)
+        self.await_refusal(site, version)
+
+
+class Late(BadVersions):
+    def test_neither_late_crashes_nor_dead_letters_pass_the_first_wave(self):
+        for name in 'a1', 'a2', 'a3':
+            self.add_site(name)
+        with self.start_traffic() as traffic:
+            output = self.upgrade(1, self.scripted_release('10.1.0', CRASHES_LATE), '--yes')
+            self.assertRegex(output, 'in all: 2 not sent, 1 (reverted|unhealthy)')
+            self.until(lambda: 'failed 3 times after its trial' in self.edgelog('status').stdout, 'there is an alert')
+            self.assertEqual(list(self.orders()), ['a1'])
+        self.assert_each_event_once(traffic)
+        with self.start_traffic(boot=2):
+            output = self.upgrade(1, self.refusing_release('10.2.0'), '--yes')
+            self.assertRegex(output, '(?s)a1: reverted: .*input site: it has refused.*2 not sent')
+            self.assertIn('in all: 3 applied', self.upgrade(0, self.scripted_release(GOOD), '--yes'))
+
+
+class Withdrawn(BadVersions):
+    """`Mistakes` withdraws during the download."""
+
+    def test_a_version_that_is_withdrawn_at_any_step_goes_no_further(self):
+        first, second = self.add_site('a1'), self.add_site('a2')
+        with self.start_traffic() as traffic:
+            slow = self.scripted_release('10.1.0', 'touch "$data/started"; until [ -e "$data/withdrawn" ]; do sleep 1; done')
+            self.withdraw_at(first, slow, (first.data / 'started').exists)
+            self.await_refusal(first, '10.1.0')
+            self.withdraw_after_rehearsal(first, '10.2.0')
+            self.withdraw_at(first, self.scripted_release('10.3.0'), lambda: self.statuses()['a1']['running'] == '10.3.0', '30s')
+            self.assertFalse((second.data / 'upgrade/order').exists())
+            self.assertIn('in all: 2 applied', self.upgrade(0, self.scripted_release(GOOD), '--yes'))
+        self.assert_each_event_once(traffic)
+
+
+class From06(BadVersions):
+    def test_released_launchers_take_upgrades_and_one_that_dies_stops_them(self):
+        released = self.args.old or build_release('a06554df', ('edgelog-agent',)) or self.skipTest('needs 0.6 in git, or --old')
+        old = shutil.copy(released / 'edgelog-agent', self.folder / 'agent-0.6')
+        first, second = (self.add_site(name, program=old) for name in ('a1', 'a2'))
+        with self.start_traffic():
+            self.assertIn('input site: it has refused', self.upgrade(1, self.refusing_release('10.1.0'), '--yes'))
+            self.withdraw_after_rehearsal(first, '10.2.0')
+            output = self.upgrade(0, self.scripted_release(GOOD), '--yes')
+            self.assertRegex(output, '(?s)launcher of 0.6 cannot go back.*2 sites: a1, a2.*in all: 2 applied')
+            bad = self.scripted_release('11.1.0', CRASHES_LATE)
+            self.assertIn('1 not sent', self.upgrade(1, bad, '--yes', '--wait', '30s'))
+            self.assertIn('1 not sent', self.upgrade(1, bad, '--yes', '--wait', '1s'))
+            self.upgrade(3, self.scripted_release('11.2.0'), '--yes')
+            self.await_version('11.2.0', [second])

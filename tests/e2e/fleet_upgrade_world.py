@@ -41,11 +41,18 @@ class UpgradeWorld(ManagedWorld):
         """The loader ignores what follows a program, so this one differs and still runs."""
         return self.release(GOOD, self.program.read_bytes() + os.urandom(200_000))
 
-    def add_site(self, name, *, portable=True, key='release', settings=''):
+    def scripted_release(self, version, lines=''):
+        """The real agent, after some lines of shell in which $data is the site's folder."""
+        return self.release(version, f'export EDGELOG_ARCHIVE=${{0%/bin/*}}; data=${{0%/upgrade*/*/bin/*}}\n{lines}\n'
+                                     f'exec {self.program} "$@"')
+
+    def add_site(self, name, *, portable=True, key='release', settings='', program=None):
         """Unless it is portable, the site runs the plain program, as under Debian's package. No site is managed."""
         inputs = self.subscriber('site', self.folder / 'numbered.toml', f'filters = ["events/+/{name}"]')
         site = self.site(name, settings + inputs, managed=False)
         site.process.command[0] = str(self.folder / 'opt/edgelog-agent/bin/edgelog-agent' if portable else self.program)
+        if program:
+            site.process.command[0] = str(program)
         if key:
             for path in (site.data, *site.data.rglob('*')):
                 give_away(path, NOBODY, NOBODY)
@@ -55,7 +62,7 @@ class UpgradeWorld(ManagedWorld):
         self.sites.append(site)
         return site
 
-    def start_traffic(self):
+    def start_traffic(self, boot=1):
         for site in self.sites:
             site.await_report()
             self.until(site.ready, f'{site.name} is ready')
@@ -63,7 +70,7 @@ class UpgradeWorld(ManagedWorld):
 
         def send(number):
             for site in self.sites:
-                self.publish(device, f'events/doors/{site.name}', {'boot': 1, 'n': number, 'count': number})
+                self.publish(device, f'events/doors/{site.name}', {'boot': boot, 'n': number, 'count': number})
 
         return Traffic(send, 0.5)
 

@@ -67,12 +67,15 @@ TEST_F(UpgradeRules, AWithdrawalSaysWhereItMayComeTooLate) {
   report(UpgradeState::reverted);
   EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
   report(UpgradeState::applied);
-  EXPECT_FALSE(withdrawal_outcome(site));
+  EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
   report(UpgradeState::waiting);
   EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
   site.record->report.upgrade.percent = 100;
-  EXPECT_EQ(withdrawal_outcome(site)->state, "under way");
+  EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
   report(UpgradeState::trial);
+  status().confirms = true;
+  EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
+  status().confirms = false;
   site.upgrade.reset();
   EXPECT_EQ(withdrawal_outcome(site)->state, "under way");
   EXPECT_EQ(upgrade_outcome(site, wanted)->state, "called off");
@@ -105,6 +108,26 @@ TEST_F(UpgradeRules, ASlowSiteHasNotFailedButOneThatVanishesHas) {
     report(state);
     EXPECT_EQ(overdue_upgrade(site, false).state, "silent");
   }
+}
+
+TEST_F(UpgradeRules, SilenceCountsAgainstOneReleaseAndBlocksNoOther) {
+  site.silent_with = "new files";
+  EXPECT_TRUE(has_failed_with(site, wanted, false));
+  EXPECT_FALSE(has_failed_with(site, wanted, true));
+  site.silent_with = "bad files";
+  report(UpgradeState::trial);
+  EXPECT_FALSE(has_failed_with(site, wanted, false));
+  status().version = "0.9.9";
+  EXPECT_EQ(settled(), "ordered");
+}
+
+TEST_F(UpgradeRules, OnlyASiteThatReportsItsLackOfRoomStandsAside) {
+  order();
+  EXPECT_FALSE(overdue_upgrade(site, false).stands_aside);
+  report(UpgradeState::waiting);
+  EXPECT_FALSE(upgrade_outcome(site, wanted));
+  status().reason = "it needs 60 MiB of free space in /data";
+  EXPECT_TRUE(upgrade_outcome(site, wanted)->stands_aside);
 }
 
 TEST_F(UpgradeRules, ADownloadIsKeptWhileItIsOrderedOrABaseOrNew) {
@@ -164,6 +187,13 @@ TEST_F(UpgradeShown, AFailureIsAnAlertUntilTheSiteHasThatVersion) {
   EXPECT_EQ(failed_upgrade(agent()), "upgrade to 0.10.0 reverted: it crashed");
   status().running.number = "0.10.0";
   EXPECT_EQ(failed_upgrade(agent()), "");
+}
+
+TEST_F(UpgradeShown, ALackOfRoomAndAConsentThatDoesNotCountAreAlerts) {
+  answer(UpgradeState::waiting, "it needs 60 MiB");
+  EXPECT_EQ(failed_upgrade(agent()), "upgrade to 0.10.0 waiting: it needs 60 MiB");
+  status() = {"amd64", "", "others than root can write /etc/edgelog"};
+  EXPECT_TRUE(failed_upgrade(agent()).ends_with(status().obstacle));
 }
 
 TEST_F(UpgradeShown, AWithdrawnOrderIsNoAlertWhateverTheSiteSaysOfIt) {

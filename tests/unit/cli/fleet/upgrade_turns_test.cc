@@ -50,6 +50,13 @@ TEST_F(UpgradeTurnsOfThree, AFailedSiteComesFirstThenAnInterruptedWaveAndMetered
   EXPECT_EQ(turns(true).settled.at("c").state, "skipped");
 }
 
+TEST_F(UpgradeTurnsOfThree, ASiteThatCanGoBackComesFirstAndOneWithoutRoomLast) {
+  order("a", UpgradeState::waiting);
+  status("a").reason = "it needs 60 MiB";
+  status("c").falls_back = true;
+  EXPECT_THAT(turns().agents, ElementsAre("c", "b", "a"));
+}
+
 TEST_F(UpgradeTurnsOfThree, NeitherAWithdrawnDownloadNorAnotherBuildCountsAsAFailure) {
   order("b", UpgradeState::reverted, "files of another build");
   order("c", UpgradeState::refused);

@@ -29,12 +29,21 @@ class WaveRun : public ::testing::Test {
       return outcomes;
     };
     RolloutTally tally(false);
-    return *runner.run({send, await, seconds(1)}, tally);
+    const auto signs_now = [this](const std::string& agent) {
+      SiteSigns signs{true, "run", second};
+      spoil(agent, signs);
+      return signs;
+    };
+    WaveCheck check({seconds(300), seconds(600), true, true},
+                    {[this]() -> Result<Instant> { return Instant{} + seconds(second += 10); }, signs_now});
+    return *runner.run({send, await, seconds(300), std::bind_front(&WaveCheck::run, &check)}, tally);
   }
 
   WaveRunner runner;
   Outcomes ends;
   std::vector<std::size_t> sizes;
+  std::int64_t second = 0;  // It passes only during checks.
+  std::function<void(const std::string&, SiteSigns&)> spoil = [](const std::string&, SiteSigns&) {};
 };
 
 TEST_F(WaveRun, NeitherAForgottenNorASlowSiteIsAFailure) {
@@ -62,6 +71,55 @@ TEST_F(WaveRun, TheFailureOfOneGroupOutweighsThePauseOfAnotherAndStopsAll) {
   EXPECT_EQ(stop.cause, WaveStop::Cause::failures);
   EXPECT_EQ(stop.group, "y");
   EXPECT_THAT(sizes, ElementsAre(3));
+}
+
+TEST_F(WaveRun, AFirstSiteThatFailsAfterItsTrialKeepsTheVersionFromAllOthers) {
+  const std::function<void(SiteSigns&)> faults[] = {
+      [this](SiteSigns& signs) { signs.heard = second < 290; },
+      [this](SiteSigns& signs) { signs.run = std::to_string(second / 200); },
+      [](SiteSigns& signs) { std::swap(signs.events, signs.dead_letters); },
+      [](SiteSigns& signs) { signs.left = SiteOutcome{"reverted"}; }};
+  for (const auto& fault : faults)
+    for (const bool resumes : {false, true}) {
+      runner = {};
+      second = 0;
+      sizes.clear();
+      resumes ? runner.add("x", {{"x1"}, {1, 1}, true}, {{"x0"}}) : add("x", 1000);
+      spoil = [&](const std::string&, SiteSigns& signs) { fault(signs); };
+      EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
+      EXPECT_EQ(sizes.size(), resumes ? 0U : 1U);
+    }
+}
+
+TEST_F(WaveRun, EachWaveChecksAllEarlierOnes) {
+  spoil = [this](const std::string& agent, SiteSigns& signs) { signs.heard = agent != "x0" || sizes.size() < 2; };
+  EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
+  EXPECT_THAT(sizes, ElementsAre(1, 9));
+}
+
+TEST_F(WaveRun, SitesThatDieAfterTheLastWaveAreNoSuccess) {
+  spoil = [this](const std::string&, SiteSigns& signs) { signs.heard = sizes.size() < 4; };
+  EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
+}
+
+TEST_F(WaveRun, ASiteThatStoresNothingPausesIt) {
+  spoil = [](const std::string&, SiteSigns& signs) { signs.events = 7; };
+  EXPECT_EQ(run().value().cause, WaveStop::Cause::quiet);
+}
+
+TEST_F(WaveRun, NeitherBadLinksNorOneRestartNorASiteThatHasLastedStopIt) {
+  spoil = [this](const std::string& agent, SiteSigns& signs) {
+    signs.has_lasted = agent == "x1";
+    signs.heard = !signs.has_lasted && (second / 10 + agent.back()) % 2 == 0;
+    if (second > 100) signs.run = "next";
+  };
+  EXPECT_FALSE(run());
+}
+
+TEST_F(WaveRun, ASiteThatStandsAsideIsReplacedInItsWave) {
+  ends = {{"x0", {"under way", "", 0, true}}, {"x2", {"refused", "", 0, true}}};
+  EXPECT_FALSE(run());
+  EXPECT_THAT(sizes, ElementsAre(1, 1, 9, 1, 90, 898));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "edge-agent/upgrade/confirmation.h"
 #include "edge-agent/upgrade/download_pace.h"
 
 namespace edgelog::upgrade {
@@ -66,6 +67,41 @@ TEST(Delivery, EventsAreSteadyWithoutALongPauseInTwoTrials) {
   EXPECT_FALSE(delivery.is_steady(second_at(135), seconds(60)));
   EXPECT_FALSE(take(140, 250));
   EXPECT_TRUE(take(260, 260));
+}
+
+TEST(Delivery, EachInputIsComparedWithWhatItDidBefore) {
+  Delivery former(std::nullopt, false);
+  for (int second = 1; second <= 200; ++second)
+    former.trouble(second_at(second), {.inputs = {{"hub", second, 0}, {"door", 1, 0}, {"rubbish", 0, second}}});
+  Offer offer{.version = {"0.7", 1}, .trial = seconds(60)};
+  offer.inputs = former.inputs_lately(second_at(200), offer.trial);
+  const auto trouble = [&](std::vector<InputFigures> inputs) {
+    return Delivery(decode_offer(encode(offer)), true).trouble({}, {.answered = true, .inputs = std::move(inputs)});
+  };
+  EXPECT_EQ(trouble({{"hub", 60, 2}, {"door", 0, 0}, {"rubbish", 0, 60}}), "");
+  EXPECT_EQ(trouble({{"hub", 60, 0}, {"door", 0, 1}}), "input door: it has refused 1 of 1 messages");
+  EXPECT_EQ(trouble({{"hub", 45, 15}}), "input hub: it has refused 15 of 60 messages");
+  EXPECT_THAT(trouble({{"hub", 0, 0}, {"door", 5, 0}}), testing::HasSubstr("input hub: it has made no event"));
+  offer.inputs.clear();  // as from 0.6
+  EXPECT_EQ(trouble({{"hub", 45, 15}}), "");
+  EXPECT_NE(trouble({{"hub", 0, 60}}), "");
+}
+
+TEST(Delivery, ChanceFailsNoInputThatAlwaysRefusedHalf) {
+  EXPECT_FALSE(refuses_more({"", 22, 38}, {"", 500, 500}));
+  EXPECT_TRUE(refuses_more({"", 0, 60}, {"", 500, 500}));
+}
+
+TEST(Confirmation, AnAnswerCountsOnceHoweverLateItIs) {
+  Confirmation confirmation(second_at(60));
+  confirmation.asked(second_at(50));
+  EXPECT_FALSE(confirmation.is_due(second_at(59)));
+  EXPECT_TRUE(confirmation.is_due(second_at(60)));
+  confirmation.asked(second_at(60));
+  EXPECT_FALSE(confirmation.take());
+  confirmation.answered();
+  EXPECT_TRUE(confirmation.take());
+  EXPECT_FALSE(confirmation.take());
 }
 
 struct Paced {

@@ -22,6 +22,8 @@ enum class Flaw {
   unpacks_wrongly,
   fails_to_migrate,
   fails_after_migrating,
+  crashes_after_trial,
+  hangs_after_trial,
 };
 
 // A site with its disk, its link, its service manager and the launcher's loop. It runs `earlier`, and is offered
@@ -37,6 +39,8 @@ struct Machine {
   std::optional<Offer> offer = Offer{5, fresh, "signed", seconds(60)};
   std::set<std::string> folders{name_of(earlier), name_of(fresh)};
   bool consents = true, disk_full = false;
+  // An agent of 0.6 knows neither probations nor outages: it migrates at its first start after the trial.
+  bool agent_is_new = false;
   std::function<bool(Instant)> link_works = [](Instant) { return true; };
   std::set<int> cuts;  // the steps at which the power fails
   int steps = 0, trial_starts = 0, starts = 0, failures_left = 3;
@@ -62,7 +66,8 @@ struct Machine {
               if (step()) on_disk = *decode_state(encode(next));
               step();
               return Ok{};
-            }};
+            },
+            [this] { return disk_full; }};
   }
 
   void remove_unneeded(const Supervisor& supervisor) {
@@ -71,6 +76,7 @@ struct Machine {
   }
 
   bool opens_log(const Start& start) {
+    if (agent_is_new && start.on_probation) return !is_newer(log_floor, start.version);
     const bool migrates = start.role == Role::good && start.version == fresh;
     if (is_newer(log_floor, start.version) || (migrates && flaw == Flaw::fails_to_migrate)) return false;
     if (start.role == Role::good && step()) log_floor = start.version;
@@ -84,15 +90,17 @@ struct Machine {
     supervisor.tick(now);
     for (int age = tick_s; now < end && supervisor.verdict() == Verdict::run && (age % 30 != 0 || step()) && powered;
          age += tick_s) {
-      const Phase before = supervisor.state().phase;
+      const State before = supervisor.state();
       supervisor.tick(now = now + seconds(tick_s));
       if (own == Flaw::crashes && age == 50) return {false, "crashed: Segmentation fault"};
+      if (start.role == Role::good && age > 10 && own == Flaw::crashes_after_trial) return {false, "crashed: Aborted"};
+      if (start.role == Role::good && age > 10 && own == Flaw::hangs_after_trial) continue;
       if (own == Flaw::hangs_at_once || (own == Flaw::hangs_later && age > 10)) continue;
       const bool delivers = link_works(now) && own != Flaw::never_delivers;
       const bool offers =
           start.role == Role::trial ? own != Flaw::skips_rehearsal : offer && offer->serial > state().serial;
-      supervisor.heard({delivers ? "" : "uplink: refused", age, offers});
-      if (supervisor.state().phase != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
+      supervisor.heard({delivers ? "" : "uplink: refused", age, offers, agent_is_new && !delivers});
+      if (supervisor.state() != before && supervisor.verdict() == Verdict::run) remove_unneeded(supervisor);
     }
     return {true};
   }
@@ -122,7 +130,9 @@ struct Machine {
     EXPECT_NE(running->role, Role::trial);
     EXPECT_EQ(log_floor, version);
     EXPECT_EQ(state().phase, phase) << state().reason;
-    EXPECT_EQ(folders, std::set{name_of(version)});
+    std::set<std::string> others = folders;
+    others.erase(name_of(state().probation.former));
+    EXPECT_EQ(others, std::set{name_of(version)});
   }
 };
 
@@ -276,6 +286,73 @@ TEST(Supervisor, AMachineThatHasSleptHasNeitherHungNorPassed) {
   supervisor.tick(Instant{} + seconds(86'400));
   supervisor.heard({});
   EXPECT_EQ(supervisor.verdict(), Verdict::run);
+}
+
+Machine with_new_agent(Flaw flaw = Flaw::none) {
+  Machine machine(flaw);
+  machine.agent_is_new = true;
+  return machine;
+}
+
+TEST(Probation, TheLogAndTheFormerFilesStayForADayOfRunningAndUntilTheNextStart) {
+  Machine machine = with_new_agent();
+  machine.run_for(23 * 3600 + 100);
+  for (int cut = 0; cut < 10; ++cut) machine.run_for(20);
+  machine.run_for(2 * 3600);
+  EXPECT_EQ(machine.starts, 13);
+  EXPECT_EQ(machine.log_floor, earlier);
+  EXPECT_TRUE(machine.folders.contains(name_of(earlier)));
+  machine.run_for(20).expect_settled_on(fresh, Phase::applied);
+  EXPECT_FALSE(machine.folders.contains(name_of(earlier)));
+}
+
+TEST(Probation, AVersionThatKeepsCrashingOrHangingGoesBackWhereverThePowerFails) {
+  for (const Flaw flaw : {Flaw::crashes_after_trial, Flaw::hangs_after_trial})
+    for (int cut = 0; cut < 70; ++cut) {
+      Machine machine = with_new_agent(flaw);
+      machine.cuts = {cut};
+      machine.run_for(3000).expect_settled_on(earlier, Phase::reverted);
+      ASSERT_THAT(machine.state().reason, HasSubstr("0.10.0 failed 3 times after its trial")) << cut;
+    }
+}
+
+TEST(Probation, AMigrationThatFailsGoesBackToo) {
+  with_new_agent(Flaw::fails_to_migrate).run_for(25 * 3600).run_for(100).expect_settled_on(earlier, Phase::reverted);
+}
+
+TEST(Probation, AFullDiskIsNoCrash) {
+  Machine machine = with_new_agent();
+  machine.run_for(100).disk_full = true;
+  machine.flaw = Flaw::cannot_start;
+  EXPECT_FALSE(machine.run_for(100).running);
+  machine.flaw = Flaw::none;
+  machine.disk_full = false;
+  EXPECT_EQ(machine.run_for(100).running->version, fresh);
+}
+
+TEST(Probation, NothingOlderThanTheFormerVersionRuns) {
+  Machine machine = with_new_agent();
+  machine.on_disk = {};
+  machine.log_floor = {};
+  machine.run_for(100).flaw = Flaw::cannot_start;
+  Machine downgraded = machine;
+  downgraded.installed = {"0.5.9", 1};
+  EXPECT_FALSE(downgraded.run_for(100).running);
+  EXPECT_EQ(machine.run_for(100).running->version, packaged);
+}
+
+TEST(Supervisor, AnOutageAtAnyTimeOnlyRepeatsTheTrial) {
+  for (int from = 0; from < 70; from += 10)
+    for (const int length : {45, 100, 400}) {
+      Machine machine = with_new_agent();
+      machine.link_works = [&](Instant now) {
+        return now < Instant{} + seconds(from) || now > Instant{} + seconds(from + length);
+      };
+      EXPECT_EQ(machine.run_for(1000).state().phase, Phase::applied) << from << " " << length;
+    }
+  Machine deaf = with_new_agent(Flaw::never_delivers);
+  deaf.run_for(1000).expect_settled_on(earlier, Phase::reverted);
+  EXPECT_EQ(deaf.trial_starts, 2);
 }
 
 // An installed launcher reads and writes these for years.
