@@ -59,6 +59,8 @@ class Single(Commands, OneBroker):
 
     def back_up(self, name, brokers=None):
         (self.folder / 'root').mkdir(exist_ok=True)
+        # A backup records itself in this topic. Unless it is compacted, it adds nothing to the objects that we count.
+        self.call('edgelog', 'topic', 'create', 'edgelog.sites', '--partitions', 1, '--brokers', brokers or self.bootstrap)
         return self.edgelog('backup', self.folder / name, '--root', self.folder / 'root', brokers=brokers)
 
     def restore_file(self, target, name, *flags):

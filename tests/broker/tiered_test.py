@@ -353,6 +353,7 @@ class Restores(OneBroker):
         self.await_trimmed('original')
         self.write(self.original, range(300, 310))
         write_text(self.folder / 'root/etc/edgelog/broker.toml', f'[remote]\nurl = "{self.bucket}"\n')
+        self.edgelog('topic', 'create', 'edgelog.sites')  # This keeps the backup's own record out of the bucket.
         self.edgelog('backup', self.folder / 'file', '--root', self.folder / 'root')
         self.assertLess((self.folder / 'file').stat().st_size, 4 << 20)
         manifests = self.objects(('.manifest', '.manifest.spare'))
