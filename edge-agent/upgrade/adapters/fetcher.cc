@@ -283,7 +283,6 @@ fleet::UpgradeStatus Fetcher::status() const {
   status.base = on_trial ? "" : base();
   status.received = received_;
   status.falls_back = site_.launch.falls_back;
-  status.confirms = on_trial;
   if (taken_) {
     status.serial = taken_->order.serial;
     status.version = version_ordered_by(taken_->signed_text).number;
@@ -296,6 +295,7 @@ fleet::UpgradeStatus Fetcher::status() const {
     status.state = UpgradeState::refused;
     status.reason = refusal;
   }
+  status.confirms = status.state == UpgradeState::trial;
   return status;
 }
 
