@@ -87,8 +87,9 @@ class UpgradeRollout {
     // Sites that this command has not chosen count too.
     for (const auto& [processor, release] : releases_)
       for (const auto& [agent, site] : log_.sites())
-        if (has_taken(site, *release) && (log_.is_online(agent) || !plan_.skips_failed)) {
+        if (has_taken(site, *release)) {
           by_processor[processor].earlier.agents.push_back(agent);
+          if (plan_.skips_failed) ++by_processor[processor].earlier.forgiven;
           if (site.upgrade) had_orders_.insert(agent);
         }
     for (const auto& [processor, count] : plan_.turns.failed_offline) by_processor[processor].failed.offline = count;

@@ -14,12 +14,13 @@ WaveCheck::Verdict WaveCheck::observe(Instant now, const std::string& group, con
                                       GroupHealth& health) {
   using State = SiteHealth::State;
   const bool is_watched = rules_.watches && sites.goes_on && !watched_.contains(group);
-  health = {.is_idle = rules_.needs_events && sites.goes_on};
-  std::size_t failed = 0;
+  health = {.is_idle = rules_.needs_events && sites.goes_on && sites.is_proven};
+  std::size_t failed = 0, seen = 0;
   for (const std::string& agent : sites.agents) {
     HealthHistory& history = histories_.try_emplace(agent, rules_.trial, is_watched).first->second;
     SiteHealth one = history.observe(now, ports_.signs(agent));
-    if (one.state == State::excused) continue;
+    const bool is_forgiven = seen++ < sites.forgiven && one.state != State::healthy;
+    if (is_forgiven || one.state == State::excused) continue;
     ++health.counted;
     if (one.stores) health.is_idle = false;
     if (one.state == State::failed) ++failed;
@@ -42,7 +43,8 @@ Result<GroupHealths> WaveCheck::run(const EarlierGroups& groups) {
     show_progress(fmt::format("Watching {} of earlier waves, for at most {}", plural(std::ssize(histories_), "site"),
                               duration_text(to_millis(give_up - *now))));
   }
-  for (const auto& [group, sites] : groups) watched_.insert(group);
+  for (const auto& [group, sites] : groups)
+    if (sites.is_proven) watched_.insert(group);
   for (auto& [agent, history] : histories_) history.end_check();
   return healths;
 }

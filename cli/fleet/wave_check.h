@@ -12,7 +12,9 @@ namespace edgelog::ops::cli {
 
 struct EarlierSites {
   std::vector<std::string> agents;
-  bool goes_on = false;  // Further sites of this group are to follow.
+  bool goes_on = false;      // Further sites of this group are to follow.
+  std::size_t forgiven = 0;  // The first so many may prove the version, but their failures stop nothing.
+  bool is_proven = false;    // Otherwise one more site follows, which needs no event from the idle ones before it.
 };
 struct GroupHealth {
   std::size_t counted = 0;

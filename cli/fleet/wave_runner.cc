@@ -71,13 +71,12 @@ Result<std::optional<WaveStop>> WaveRunner::run(const WavePorts& ports, RolloutT
   }
 }
 
-// An unproven group goes on with one site at a time, and that needs no event from the idle ones before it.
 Result<std::optional<WaveStop>> WaveRunner::check_earlier(const WavePorts& ports, RolloutTally& tally) {
   EarlierGroups due;
   for (const auto& [group, sites] : earlier_) {
     const bool goes_on = sites.goes_on || !groups_.at(group).waiting().empty();
     if (!sites.agents.empty() && (goes_on || unchecked_.contains(group)))
-      due[group] = {sites.agents, goes_on && is_proven(group)};
+      due[group] = {sites.agents, goes_on, sites.forgiven, is_proven(group)};
   }
   unchecked_.clear();
   std::optional<WaveStop> stop;

@@ -91,6 +91,16 @@ TEST_F(WaveRun, AFirstSiteThatFailsAfterItsTrialKeepsTheVersionFromAllOthers) {
     }
 }
 
+TEST_F(WaveRun, ASkippedFailureStopsNothingAndProvesNothing) {
+  spoil = [](const std::string& agent, SiteSigns& signs) { signs.heard = agent != "dead"; };
+  runner = {};
+  runner.add("x", {{"x1"}, {1, 1}, true}, {{"dead"}, false, 1});
+  EXPECT_EQ(run().value().cause, WaveStop::Cause::quiet);
+  runner = {};
+  runner.add("x", {{"x1"}, {2, 1}, true}, {{"dead", "x0"}, false, 2});
+  EXPECT_FALSE(run());
+}
+
 TEST_F(WaveRun, EachWaveChecksAllEarlierOnes) {
   spoil = [this](const std::string& agent, SiteSigns& signs) { signs.heard = agent != "x0" || sizes.size() < 2; };
   EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
