@@ -57,9 +57,9 @@ WaveCheck::Ports check_ports(Cluster& cluster, SiteLog& log, LeftRollout left) {
             TRY(log.read_on());
             return io::boottime_now();
           },
-          [&log, left = std::move(left)](const std::string& agent) {
+          [&log, has_left = std::move(left)](const std::string& agent) {
             SiteSigns signs = signs_of(log.site(agent), find_named(log.snapshot().agents, agent));
-            signs.left = log.site(agent).record ? left(agent) : SiteOutcome{"forgotten"};
+            signs.left = log.site(agent).record ? has_left(agent) : SiteOutcome{"forgotten"};
             return signs;
           }};
 }
