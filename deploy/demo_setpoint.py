@@ -28,6 +28,8 @@ class Setpoint:
 
     def send(self) -> None:
         self.radiator.start()
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.site.server_port), '-q', '1', '-r', '-t',
+                        'zigbee2mqtt/bridge/state', '-m', '{"state":"online"}'], check=True, timeout=60)
         done = subprocess.run([*self.edgelog, 'topic', 'create', TOPIC, '--commands', '1m', '--if-absent'],
                               capture_output=True, text=True, check=False)
         if done.returncode:

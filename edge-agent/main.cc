@@ -20,6 +20,7 @@
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/renewal.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
+#include "edge-agent/adapters/enrolment/subscribe_command.h"
 #include "edge-agent/adapters/log/acknowledgement_file.h"
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/disk_budget.h"
@@ -52,7 +53,7 @@ void keep_memory_small() {
 // True if `word` is close to a command, which this names. The parser of flags refuses all other words.
 bool suggest_command(const std::string& word) {
   if (word.starts_with('-')) return false;
-  const std::string advice = config::did_you_mean(word, {"enrol", "listen", "manage", "try", "upgrades"});
+  const std::string advice = config::did_you_mean(word, {"enrol", "listen", "manage", "subscribe", "try", "upgrades"});
   if (advice.empty()) return false;
   std::fputs(("edgelog-agent: \"" + word + "\" is no command" + advice + "\n").c_str(), stderr);
   return true;
@@ -248,6 +249,7 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "enrol") return agent::run_enrol_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "manage") return agent::run_manage_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "listen") return agent::run_listen_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "subscribe") return agent::run_subscribe_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "upgrades")
     return upgrade::run_upgrades_command(argc - 1, argv + 1, agent::compiled_version);
   if (argc > 1 && agent::suggest_command(argv[1])) return config::exit_bad_config;
@@ -260,9 +262,9 @@ int main(int argc, char** argv) {
       {"edgelog-agent",
        "Takes events from devices, keeps them in a durable log, and carries them to the cloud's log "
        "exactly once.",
-       {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent listen", "sudo edgelog-agent manage on",
-        "sudo edgelog-agent upgrades on --key release.pub", "edgelog-agent --config agent.toml",
-        "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
+       {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent listen", "sudo edgelog-agent subscribe",
+        "sudo edgelog-agent manage on", "sudo edgelog-agent upgrades on --key release.pub",
+        "edgelog-agent --config agent.toml", "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;

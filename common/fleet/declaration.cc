@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "common/fleet/command_key.h"
 #include "common/json/builder.h"
 #include "common/json/object.h"
 #include "common/text/strings.h"
@@ -77,8 +78,14 @@ std::optional<std::string> command_in(std::string_view value, const std::functio
 }
 
 std::string command_fault(std::string_view key, std::string_view value) {
+  const std::string fault = command_fault_at(site_of_command(key), key, value);
+  const bool fits_a_shorter_site =
+      !key.ends_with('/') && command_fault_at(key.substr(0, key.find('/')), key, value).empty();
+  return fits_a_shorter_site ? "" : fault;
+}
+
+std::string command_fault_at(std::string_view site, std::string_view key, std::string_view value) {
   constexpr std::size_t site_name_bytes_max = 64;
-  const std::string_view site = site_of_command(key);
   if (site.empty() || site.size() + 1 >= key.size()) return "expected a key of the form SITE/DEVICE";
   if (!text::is_utf8(site)) return "expected a site in UTF-8 in the key";
   if (site.size() > site_name_bytes_max || key.size() - site.size() - 1 > uplink::command_device_bytes_max)

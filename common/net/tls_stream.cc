@@ -1,4 +1,6 @@
 // TLS over a TcpStream, and the choice between the two.
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
@@ -8,6 +10,7 @@
 #include <csignal>
 #include <utility>
 
+#include "common/net/delivery_limit.h"
 #include "common/net/tcp_stream.h"
 #include "common/net/tls_trouble.h"
 
@@ -49,6 +52,7 @@ class TlsStream final : public Stream {
   bool broken() const override { return broken_; }
   bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }
   std::string peer_subject() const override;
+  TcpStream* tcp() const { return tcp_.get(); }
 
  private:
   enum class Wants : unsigned char { readable, writable };
@@ -150,6 +154,13 @@ Moved TlsStream::write(std::span<const Bytes> pieces) {
 }
 
 }  // namespace
+
+void limit_delivery(Stream& stream, Duration longest) {
+  const auto* const tls = dynamic_cast<TlsStream*>(&stream);
+  const auto millis = static_cast<unsigned>(to_millis(longest));
+  if (TcpStream* const tcp = tls != nullptr ? tls->tcp() : dynamic_cast<TcpStream*>(&stream))
+    ::setsockopt(tcp->descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &millis, sizeof millis);
+}
 
 Result<std::unique_ptr<Stream>> open_stream(boost::asio::ip::tcp::socket socket, const std::shared_ptr<TlsContext>& tls,
                                             TlsSide side, const std::string& host) {

@@ -36,24 +36,56 @@ bool has_other_placeholder(const std::string& text) {
   return commands::with_device(text, "x").find_first_of("{}") != std::string::npos;
 }
 
+void read_command_payload(const config::Table& table, commands::Rule& rule) {
+  const std::string text = table.text("payload", "");
+  if (text.size() > uplink::command_bytes_max) return table.refuse("payload", "at most 2 KiB");
+  std::set<std::string> names;
+  for (const auto& field : rule.fields) names.insert(field.first);
+  auto shape = commands::PayloadShape::parse(text, names);
+  if (!shape) return table.refuse("payload", shape.error().what);
+  for (const auto& [name, field] : rule.fields) {
+    const auto* const choice = std::get_if<commands::ChoiceField>(&field);
+    if (!shape->uses(name) && (choice == nullptr || choice->one_of.size() > 1))
+      table.refuse("payload", fmt::format("a place for {{{}}}, whose value would be dropped", name));
+  }
+  rule.payload = std::move(*shape);
+}
+
+bool is_command_topic(const std::string& topic) {
+  return commands::is_publishable(topic) && !has_other_placeholder(topic) && topic.size() <= command_topic_bytes_max;
+}
+
+// The status topic of the bridge below whose base topic the rule publishes; empty: there is none.
+std::string status_of_bridge(const commands::Rule& rule, const Mapping& mapping) {
+  constexpr std::string_view ending = "bridge/state";
+  for (const std::string& status : {mapping.republished.topic, std::string("zigbee2mqtt/bridge/state")})
+    if (status.ends_with(ending) && rule.publish.starts_with(status.substr(0, status.size() - ending.size())))
+      return status;
+  return {};
+}
+
 commands::Rule read_command(const config::Table& table) {
   commands::Rule rule;
   rule.topic = table.required_text("topic");
   if (table.has("topic") && !uplink::valid_event_topic(rule.topic))
     table.refuse("topic", fmt::format("the name of a Kafka topic, not '{}'", rule.topic));
   rule.devices = table.texts("devices", {});
-  const auto is_name = [](const std::string& name) {
-    return commands::is_publishable(name) && name.find('/') == std::string::npos;
+  rule.slashes = table.boolean("slashes", false);
+  const auto is_name = [&](const std::string& name) {
+    return commands::is_publishable(name) && (rule.slashes || name.find('/') == std::string::npos);
   };
   if (rule.devices.empty() || !std::ranges::all_of(rule.devices, is_name))
-    table.refuse("devices", R"(names of devices without /, + or #, such as ["office-*"], where * is any text)");
+    table.refuse("devices", R"(names without + or #, such as ["office-*"]; a / needs slashes = true)");
   rule.publish = table.required_text("publish");
-  if (table.has("publish") && (!commands::is_publishable(rule.publish) || has_other_placeholder(rule.publish) ||
-                               rule.publish.size() > command_topic_bytes_max))
+  if (table.has("publish") && !is_command_topic(rule.publish))
     table.refuse("publish", R"(an MQTT topic without wildcards, such as "zigbee2mqtt/{device}/set")");
   for (const auto& [name, field] : table.named_tables("fields")) rule.fields.emplace(name, read_command_field(field));
   if (rule.fields.empty())
     table.refuse("fields", "the fields that a command may have, such as fields.setpoint = { min = 12, max = 24 }");
+  if (table.has("payload")) read_command_payload(table, rule);
+  rule.online = table.text("online", "");
+  if (table.has("online") && (!is_command_topic(rule.online) || rule.online == rule.publish))
+    table.refuse("online", R"(the receiver's status topic, without wildcards, such as "tele/{device}/LWT")");
   rule.expires = table.duration("expires", rule.expires);
   if (rule.expires < seconds(2) || rule.expires > commands::lifetime_max) table.refuse("expires", "2s to 30d");
   rule.latest = table.boolean("latest", false);
@@ -75,7 +107,9 @@ Status choose_command_input(commands::Rule& rule, const std::vector<InputConfig>
   if (std::ranges::count(names, rule.input) == 0)
     return Error{Code::invalid, fmt::format("input: expected the name of the MQTT input that reaches these devices: {}",
                                             fmt::join(names, " or "))};
-  const bool has_no_server = std::ranges::find(inputs, rule.input, &InputConfig::name)->answers_itself;
+  const InputConfig& chosen = *std::ranges::find(inputs, rule.input, &InputConfig::name);
+  if (rule.online.empty()) rule.online = status_of_bridge(rule, chosen.mapping);
+  const bool has_no_server = chosen.answers_itself;
   if (has_no_server && rule.logins.empty())
     return Error{Code::invalid, fmt::format("logins: expected the users who may get these commands, because the input "
                                             "{} has no MQTT server with an access list",

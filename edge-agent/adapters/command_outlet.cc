@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/mqtt/io/session_link.h"
+#include "edge-agent/adapters/command_receivers.h"
 #include "edge-agent/adapters/inputs/mqtt_proxy.h"
 
 namespace edgelog::agent {
@@ -29,13 +30,21 @@ mqtt::Properties with_message_expiry(Duration time_left) {
 
 class ServerOutlet final : public CommandOutlet {
  public:
-  ServerOutlet(io::Loop& loop, io::MqttOptions server, Handlers handlers)
-      : handlers_(std::move(handlers)), link_(loop, watchful(std::move(server)), session_options(), link_handlers()) {
+  ServerOutlet(io::Loop& loop, OutletServer server, Handlers handlers)
+      : handlers_(std::move(handlers)),
+        own_subscription_(std::move(server.own_subscription)),
+        link_(loop, watchful(std::move(server.options)), session_options(), link_handlers()) {
+    for (const std::string& topic : server.status_topics) receivers_.follow(topic);
     link_.start();
   }
 
-  std::string obstacle(const commands::Publication&) const override {
+  std::string obstacle(const commands::Publication& publication) const override {
     if (!session_.ready()) return "the agent had no connection to the site's MQTT server";
+    const OwnSubscription own = own_subscription_(publication.topic);
+    if (own == OwnSubscription::ending) return "the agent was looking at the topics of the site's MQTT server";
+    if (!publication.online.empty())
+      if (std::string why = receivers_.obstacle(publication.online, own == OwnSubscription::lasting); !why.empty())
+        return why;
     return session_.places() == 0 ? "the site's MQTT server was busy" : "";
   }
 
@@ -43,12 +52,18 @@ class ServerOutlet final : public CommandOutlet {
     const auto sent =
         session_.publish(publication.topic, as_bytes(publication.payload), false, with_message_expiry(time_left));
     ASSERT(sent);  // obstacle() has just found a place
-    unanswered_.emplace(*sent, ticket);
+    const bool in_doubt = publication.online.empty() && own_subscription_(publication.topic) != OwnSubscription::none;
+    unanswered_.emplace(*sent, Unanswered{ticket, in_doubt});
   }
 
   std::string problem() const override { return problem_; }
 
  private:
+  struct Unanswered {
+    std::uint64_t ticket = 0;
+    bool in_doubt = false;  // an acknowledgement may be for the agent's own subscription alone
+  };
+
   // A server starts a message's expiry when it reads it, so one that has stalled must be noticed soon.
   static io::MqttOptions watchful(io::MqttOptions server) {
     server.keep_alive = server.pong_timeout = seconds(5);
@@ -64,31 +79,48 @@ class ServerOutlet final : public CommandOutlet {
 
   io::SessionLinkHandlers link_handlers() {
     io::SessionLinkHandlers made;
-    made.session.message = [](const mqtt::Publish&, std::size_t) { return true; };
+    made.session.message = [this](const mqtt::Publish& packet, std::size_t) {
+      receivers_.message(packet);
+      return true;
+    };
     made.session.refused = [](const mqtt::Refusals&) {};
     made.session.subscribed = [this](bool) {
       problem_.clear();
+      receivers_.connected();
       handlers_.connected();
     };
     made.session.published = [this](std::uint64_t sent, std::uint8_t reason) {
-      if (const auto found = unanswered_.extract(sent)) handlers_.delivered(found.mapped(), delivery_of_puback(reason));
+      receivers_.published(sent, reason);
+      if (const auto found = unanswered_.extract(sent)) answered(found.mapped(), delivery_of_puback(reason));
     };
     made.disconnected = [this](const std::string& why) { disconnected(why); };
     made.received = [] {};
     return made;
   }
 
+  void answered(const Unanswered& command, commands::Delivery delivery) const {
+    if (command.in_doubt && delivery.kind == DeliveryKind::acknowledged)
+      delivery = {DeliveryKind::unconfirmed,
+                  "it was sent, but the agent itself subscribes to its topic, so nobody else may have got it; name the "
+                  "receiver's status topic as `online` in the site's [[command]] table"};
+    handlers_.delivered(command.ticket, delivery);
+  }
+
   void disconnected(const std::string& why) {
+    receivers_.disconnected();
     if (std::exchange(problem_, why) != why) LOG(warning, "commands: {}; retrying", why);
-    for (const auto& [sent, ticket] : std::exchange(unanswered_, {}))
-      handlers_.delivered(ticket, {DeliveryKind::cut_off, "the connection to the site's MQTT server ended first"});
+    for (const auto& [sent, command] : std::exchange(unanswered_, {}))
+      handlers_.delivered(command.ticket,
+                          {DeliveryKind::cut_off, "the connection to the site's MQTT server ended first"});
   }
 
   const Handlers handlers_;
+  const std::function<OwnSubscription(std::string_view)> own_subscription_;
   std::string problem_ = "not connected to the site's MQTT server yet";
-  std::map<std::uint64_t, std::uint64_t> unanswered_;  // our tickets, by the session's
+  std::map<std::uint64_t, Unanswered> unanswered_;  // by the session's ticket
   io::SessionLink link_;
   mqtt::Session& session_ = link_.session();
+  mutable CommandReceivers receivers_{session_};  // asking about a receiver begins to follow it
 };
 
 class DeviceOutlet final : public CommandOutlet {
@@ -132,7 +164,7 @@ class DeviceOutlet final : public CommandOutlet {
 commands::Delivery delivery_of_puback(std::uint8_t reason) {
   constexpr std::uint8_t no_matching_subscribers = 0x10, payload_format_invalid = 0x99;
   if (reason == no_matching_subscribers)
-    return {DeliveryKind::refused, "no client of the site's MQTT server subscribes to its topic"};
+    return {DeliveryKind::unheard, "no client of the site's MQTT server subscribed to its topic"};
   if (reason < mqtt::first_failure_reason) return {};
   const bool certain = reason == mqtt::reason::not_authorised || reason == mqtt::reason::bad_topic ||
                        reason == mqtt::reason::packet_too_large || reason == payload_format_invalid;
@@ -140,8 +172,7 @@ commands::Delivery delivery_of_puback(std::uint8_t reason) {
           fmt::format("the site's MQTT server answered: {}", mqtt::refusal_text(reason))};
 }
 
-std::unique_ptr<CommandOutlet> outlet_to_server(io::Loop& loop, io::MqttOptions server,
-                                                CommandOutlet::Handlers handlers) {
+std::unique_ptr<CommandOutlet> outlet_to_server(io::Loop& loop, OutletServer server, CommandOutlet::Handlers handlers) {
   return std::make_unique<ServerOutlet>(loop, std::move(server), std::move(handlers));
 }
 

@@ -5,6 +5,8 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "common/io/loop.h"
 #include "common/mqtt/io/mqtt_options.h"
@@ -30,9 +32,16 @@ class CommandOutlet {
   virtual std::string problem() const { return {}; }
 };
 
+// Whether the agent itself subscribes to a topic at the server, which then acknowledges what nobody else gets.
+enum class OwnSubscription : std::uint8_t { none, ending, lasting };
+struct OutletServer {
+  io::MqttOptions options;
+  std::vector<std::string> status_topics;  // of receivers, as far as they are known before the first command
+  std::function<OwnSubscription(std::string_view topic)> own_subscription;
+};
+
 // It connects at once, as a client of its own. It needs MQTT 5, since 3.1.1 has no expiry for a message.
-std::unique_ptr<CommandOutlet> outlet_to_server(io::Loop& loop, io::MqttOptions server,
-                                                CommandOutlet::Handlers handlers);
+std::unique_ptr<CommandOutlet> outlet_to_server(io::Loop& loop, OutletServer server, CommandOutlet::Handlers handlers);
 // `proxy` has no server, and outlives the outlet.
 std::unique_ptr<CommandOutlet> outlet_to_devices(MqttProxy& proxy, CommandOutlet::Handlers handlers);
 

@@ -1,6 +1,7 @@
 #include "edge-agent/adapters/mapping_remarks.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <span>
@@ -9,6 +10,13 @@
 #include "common/http/message.h"
 
 namespace edgelog::agent {
+namespace {
+
+std::vector<std::string> unread_entities(const Intake& intake) {
+  return intake.mapping().entities.used() ? intake.entities().unread() : std::vector<std::string>();
+}
+
+}  // namespace
 
 void mention_successor(std::string_view input, const Mapping& mapping) {
   if (!mapping.missed_alarms.empty())
@@ -26,6 +34,15 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
         fmt::format("the input follows its limit of {} retained topics; on further ones, it misses a state "
                     "that changes while the agent is away",
                     retained_topics_max));
+  if (!intake.options().awaited && !intake.hub_heard().empty())
+    notes.push_back(
+        fmt::format("the hub {} connects through the agent, and discards its messages, alarms too, while the "
+                    "agent restarts; let the agent subscribe instead (docs/hubs.md)",
+                    intake.hub_heard()));
+  if (const auto unread = unread_entities(intake); !unread.empty())
+    notes.push_back(fmt::format("these entities are not stored: {}{}",
+                                fmt::join(std::span(unread).first(std::min(unread.size(), named_max)), ", "),
+                                unread.size() > named_max ? " and others, which the agent's status page lists" : ""));
   const auto topics = intake.unmatched();
   if (topics.empty()) return notes;
   std::string names;
@@ -39,6 +56,8 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
 std::string mapping_html(const Intake& intake) {
   const std::string input = http::escape_html(intake.options().input), outdated = intake.mapping().outdated();
   std::string html = outdated.empty() ? "" : fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(outdated));
+  for (const std::string& entity : unread_entities(intake))
+    html += fmt::format("<p>Input {} does not store {}.</p>", input, http::escape_html(entity));
   const auto topics = intake.unmatched();
   if (topics.empty()) return html;
   html += fmt::format("<table><tr><th>topics of input {} without a rule in {}<th>messages</tr>", input,

@@ -19,6 +19,10 @@ SessionNotes::Place place_of(const InputConfig& input) {
   return {input.name, input.kind == "socket" ? "socket " + input.path : ""};
 }
 
+std::string server_name_of(const InputConfig& input) {
+  return fmt::format("{}:{}", input.host == "localhost" || input.host == "::1" ? "127.0.0.1" : input.host, input.port);
+}
+
 }  // namespace
 
 std::vector<std::string> filters_of(const InputConfig& input) {
@@ -42,6 +46,7 @@ void SiteInputs::open(std::vector<InputConfig> inputs, const InputRows& rows) {
     input.intake.restore(rows);
     if (input.proxy) input.proxy->restore(rows);
   }
+  share_topics();
 }
 
 SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& identity) {
@@ -53,6 +58,7 @@ SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& ident
       std::move(config.mapping), ports_.driver,
       [this](Bytes document, JsonObject& out) { return parser_.parse(document, out); });
   input.filters = std::move(filters);
+  input.server = server_name_of(config);
   input.mapping_source = config.mapping_source;
   if (config.kind == "mqtt") {
     open_subscriber(input, config);
@@ -112,9 +118,39 @@ std::unique_ptr<CommandOutlet> SiteInputs::open_outlet(const std::string& name, 
   const auto input = std::ranges::find(inputs_, name, [](const Input& one) { return one.intake.options().input; });
   ASSERT(config != config_.inputs.end() && input != inputs_.end());
   if (config->answers_itself) return outlet_to_devices(*input->proxy, std::move(handlers));
-  io::MqttOptions server = server_of(*input, *config);
-  server.client_id += ".commands";
+  OutletServer server{
+      server_of(*input, *config), {}, std::bind_front(&SiteInputs::own_subscription, this, server_name_of(*config))};
+  server.options.client_id += ".commands";
+  for (const commands::Rule& rule : config_.command_rules)
+    if (rule.input == name && !rule.online.empty() &&
+        rule.online.find(commands::device_placeholder) == std::string::npos)
+      server.status_topics.push_back(rule.online);
   return outlet_to_server(ports_.loop, std::move(server), std::move(handlers));
+}
+
+OwnSubscription SiteInputs::own_subscription(const std::string& server, std::string_view topic) {
+  OwnSubscription own = OwnSubscription::none;
+  for (Input& input : inputs_) {
+    if (!input.mqtt || input.server != server) continue;
+    if (input.mqtt->subscribes_to(topic)) return OwnSubscription::lasting;
+    if (input.probe && input.probe->give_way(io::boottime_now())) own = OwnSubscription::ending;
+  }
+  return own;
+}
+
+// A device that announces itself belongs to the input whose rules know it, and so does all of that input's hub. An
+// input on trial may yet go, and a proxy sees only what connects through it.
+void SiteInputs::share_topics() {
+  for (Input& input : inputs_)
+    input.intake.entities().announced().leave_to_others([this, &input](std::string_view topic) {
+      return std::ranges::any_of(inputs_, [&](const Input& other) {
+        if (&other == &input || other.fate == Fate::comes || other.server != input.server) return false;
+        if (other.mqtt ? !other.mqtt->subscribes_to(topic) : other.intake.hub_heard().empty()) return false;
+        Captures captures;
+        const TopicRule* const rule = other.intake.mapping().match(topic, captures, true);
+        return rule != nullptr && (!rule->ignore || !other.intake.mapping().hub.name.empty());
+      });
+    });
 }
 
 Status SiteInputs::start() {
@@ -132,6 +168,7 @@ Status SiteInputs::start() {
 
 void SiteInputs::stop() {
   if (hearing_) hearing_->stop();
+  started_ = false;
   for (Input& input : inputs_) {
     if (input.mqtt) input.mqtt->stop();
     if (input.socket) input.socket->stop();
@@ -149,6 +186,7 @@ void SiteInputs::watch_inputs(SiteHearing& hearing) {
     if (input.proxy) hearing.watch(name, *input.proxy);
     if (input.http) hearing.watch(name, *input.http);
     if (input.socket) hearing.watch(name, *input.socket);
+    if (const auto since = input.intake.hub_down_since()) hearing.hub_is_down(name, *since);
   }
   hearing.tend();
 }
@@ -158,6 +196,7 @@ void SiteInputs::tend() {
   for (Input& input : inputs_) {
     if (input.probe) input.probe->tend(io::boottime_now());
     if (input.mqtt) input.mqtt->tend();
+    if (started_) input.intake.tend();
   }
   inputs_.remove_if([](const Input& input) {
     return input.fate == Fate::closing && input.mqtt->all_acknowledged() && !input.mqtt->connected();
@@ -274,6 +313,7 @@ void SiteInputs::end_trial(bool keep) {
     if (input.mqtt) input.mqtt->subscribe_to(input.filters);
     if (input.http) input.http->decode_by({input.intake.shared_mapping()});
   }
+  share_topics();
 }
 
 // Only a subscriber that an order has added gets here. Its server stops collecting messages for it.

@@ -65,6 +65,7 @@ class SiteInputs {
     std::string mapping_source;                       // InputConfig's, outside a trial
     std::string tried_source;                         // and in it
     std::vector<std::string> filters, tried_filters;  // of a subscriber
+    std::string server;                               // its address
     std::unique_ptr<MqttInput> mqtt;
     std::unique_ptr<TopicProbe> probe;
     std::unique_ptr<MqttProxy> proxy;
@@ -77,6 +78,8 @@ class SiteInputs {
   void open_subscriber(Input& input, const InputConfig& config);
   void open_proxy(Input& input, const InputConfig& config);
   io::MqttOptions server_of(const Input& input, const InputConfig& config) const;
+  OwnSubscription own_subscription(const std::string& server, std::string_view topic);
+  void share_topics();
   void add_on_trial(const InputConfig& config);
   void try_on(Input& input, const InputConfig& config);
   void close(Input& input);

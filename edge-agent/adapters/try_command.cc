@@ -60,11 +60,14 @@ class Trial {
       else
         lines.end();
       for (text::Line line; lines.next(line);) add_line(line.text);
+      if (topic_.empty()) show_incomplete(io::boottime_now());
       std::fflush(stdout);
     } while (got > 0);
     show_message();
+    while (show_incomplete(never)) continue;
     std::fflush(stdout);
     if (got < 0) LOG(error, "reading stdin failed");
+    for (const std::string& entity : translator_.entities().unread()) LOG(warning, "not stored: {}", entity);
     LOG(info, "{} events, {} ignored, {} refused", events_, ignored_, refused_);
     return got == 0 && refused_ == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
   }
@@ -103,7 +106,10 @@ class Trial {
     if (topic_.empty()) return;
     if (const auto bytes = hex_ ? text::from_hex(payload_) : payload_) {
       const Payload payloads[] = {{as_bytes(*bytes)}};
-      for (const Translated& message : translator_.translate(topic_, payloads, false, io::wall_now())) show(message);
+      const auto messages = translator_.translate(topic_, payloads, false, io::wall_now());
+      const bool of_entities = messages.size() > 1 && !translator_.entities().step().events.empty();
+      for (const Translated& message : messages.subspan(of_entities ? 1 : 0)) show(message);
+      translator_.entities().commit();
       translator_.sparkplug().births().take_changes();  // there is no log to keep them
       translator_.device_classes().take_changes();
       translator_.device_models().take_changes();
@@ -112,6 +118,15 @@ class Trial {
       show_refusal("the payload is not hexadecimal");
     }
     topic_.clear();
+  }
+
+  // Changes of Statestream that no further message has completed. False: there were none.
+  bool show_incomplete(Instant now) {
+    Entities& entities = translator_.entities();
+    entities.complete(translator_.mapping(), now);
+    for (const Translated& message : translator_.translate_events(entities.step().events, io::wall_now()))
+      show(message);
+    return !entities.commit().empty();
   }
 
   void show(const Translated& message) {

@@ -57,6 +57,7 @@ void Intake::restore(const InputRows& rows) {
     if (row.input == options_.identity) notes_.apply(row.entries);
   translator_.device_classes().restore(notes_);
   translator_.device_models().restore(notes_);
+  entities().restore(notes_);
 }
 
 void Intake::keep_notes(std::string entries) {
@@ -77,6 +78,7 @@ Outcome Intake::deliver_subscribed(std::string_view topic, const Payload& payloa
   const bool snapshot = arrival == Arrival::snapshot;
   if ((snapshot || !verdict.entry.empty()) && !translator_.may_make_events(topic)) verdict = {snapshot, {}};
   taken_.notes = verdict.entry;
+  first_snapshot_ = verdict.first && !mapping().snapshots;
   const Outcome outcome = deliver(topic, payload.bytes, verdict.old, payload.whole_bytes);
   const bool stored_with_events = std::exchange(taken_.notes, {}) != verdict.entry;
   if (stored_with_events) {
@@ -105,9 +107,10 @@ Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained, st
   const std::span<Translated> messages = translate(topic, payloads, retained);
   const bool list = messages.size() > 1 || !messages.front().element.empty();
   const Outcome outcome = list ? begin_group(messages) : take_single(messages.front());
-  if (list && outcome != Outcome::blocked) {
-    take_all(messages);
-    driver_.end_group(std::nullopt);
+  if (outcome != Outcome::blocked) {
+    if (list) take_all(messages);
+    note_hubs(messages, payload);
+    if (list) driver_.end_group(std::nullopt);
   }
   finish(payloads, outcome);
   return outcome;
@@ -125,6 +128,7 @@ bool Intake::deliver_request(std::string_view topic, std::span<const Payload> pa
     }
   } else if (room != Outcome::blocked) {
     if (room == Outcome::taken) take_all(messages);
+    if (room == Outcome::taken) keep_notes(entities().commit());
     driver_.end_group(tally_.stored > 0 ? receipt : std::nullopt);
   }
   finish(payloads, room);
@@ -138,8 +142,9 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
   const Moment now = driver_.now();
   if (now.now >= trial_until_) trial_.reset();
   const WallMillis time = driver_.core().best_time(now);
-  const auto messages = trial_ ? trial_->translate(topic, payloads, retained, time)
-                               : translator_.translate(topic, payloads, retained, time);
+  const auto messages = std::exchange(first_snapshot_, false) ? translator_.translate_first(topic, payloads, time)
+                        : trial_                              ? trial_->translate(topic, payloads, retained, time)
+                                                              : translator_.translate(topic, payloads, retained, time);
   if (trial_) republished_.use(mapping().republished);
   // Snapshots and discovery messages do not show whether the mapping fits the devices that send now.
   const bool telling = !messages.front().snapshot && !(mapping().device_classes && DeviceClasses::is_discovery(topic));
@@ -267,14 +272,16 @@ Outcome Intake::take(Translated& message) {
 bool Intake::wants(std::string_view topic) {
   if (topic == mapping().republished.topic || (trial_ && trial_->other_wants(topic))) return true;
   if (mapping().device_classes && DeviceClasses::is_discovery(topic)) return true;
-  if (topic == mapping().models.list_topic) return true;
+  if (topic == mapping().models.list_topic || topic == mapping().hub.topic || entities().concerns(mapping(), topic))
+    return true;
   const TopicRule* rule = mapping().match(topic, captures_, true);
   if (rule == nullptr) note_unmatched(topic);
   return rule != nullptr && (!rule->ignore || !rule->bare.empty());
 }
 
 void Intake::seen(std::string_view topic) {
-  if (mapping().match(topic, captures_, true) == nullptr) topics_.unmatched(topic);
+  if (mapping().match(topic, captures_, true) == nullptr && !entities().concerns(mapping(), topic))
+    topics_.unmatched(topic);
 }
 
 bool Intake::wants_topics() const { return !topics_.full() && topics_.none_for_a_minute(started_, driver_.now().now); }

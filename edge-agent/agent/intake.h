@@ -13,6 +13,7 @@
 #include "common/base/metrics.h"
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/agent/event_headers.h"
+#include "edge-agent/agent/hub_watch.h"
 #include "edge-agent/agent/intake_topics.h"
 #include "edge-agent/agent/last_events.h"
 #include "edge-agent/agent/mapping.h"
@@ -95,6 +96,14 @@ class Intake {
   // A topic that was seen at the input's server, where the mapping's own filters may fit nothing.
   void seen(std::string_view topic);
 
+  // About once a second. Stores the events that time alone brings: a hub's death, and changes that stayed incomplete.
+  void tend();
+  // From a hub's `offline` until its return, also during a short restart.
+  std::optional<Instant> hub_down_since() const { return hubs_.away_since(); }
+  const std::string& hub_heard() const { return hubs_.last_heard(); }
+  Entities& entities() { return translator_.entities(); }
+  const Entities& entities() const { return translator_.entities(); }
+
   // See MappingTrial. The mapping changes between two deliveries.
   void begin_trial(std::shared_ptr<const Mapping> mapping, std::vector<std::string> filters);
   TrialResult trial_result() const { return trial_ ? trial_->result() : TrialResult{}; }
@@ -129,6 +138,9 @@ class Intake {
   void note_clock(const Mapped& message);
   std::string note_refusal(const Mapped& message);
   void complain(std::string_view text);
+  // intake_hubs.cc
+  void note_hubs(std::span<const Translated> messages, Bytes payload);
+  void take_unprompted(std::span<const EntityEvent> events, const std::function<void(std::span<Translated>)>& note);
 
   IntakeOptions options_;
   Translator translator_;
@@ -141,12 +153,14 @@ class Intake {
   SeenTopics topics_;
   UnmatchedTopics unmatched_;
   InputNotes notes_;
+  HubWatch hubs_{notes_};
   Instant started_;
   IntakeCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
   std::uint64_t line_ = 0;
   // Of the delivery at hand.
   std::string_view topic_;
+  bool first_snapshot_ = false;
   Tally tally_;
   std::string refusal_;
   Captures captures_;

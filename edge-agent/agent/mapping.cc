@@ -155,6 +155,8 @@ std::vector<std::string> Mapping::filters() const {
   for (const TopicRule& rule : topics)
     if (!rule.ignore) all.push_back(rule.pattern.filter());
   if (!models.list_topic.empty()) all.push_back(models.list_topic);
+  for (const std::string* base : {&entities.discovery, &entities.statestream})
+    if (!base->empty() && !listed(all, *base + "/#")) all.push_back(*base + "/#");
   return without_covered(all);
 }
 

@@ -169,6 +169,19 @@ struct ModelsRule {
   std::string list_name, list_model;  // fields of each of its elements
 };
 
+// The program through which the devices speak: hub_watch.h.
+struct HubRule {
+  std::string name, topic, stream;  // `topic` is where it says whether it is online; empty: there is no hub
+  bool retained = true;             // false: a subscriber may miss its `online`
+};
+
+// The base topics of Home Assistant's two languages: entities.h. Each may be empty.
+struct EntitiesRule {
+  std::string discovery, statestream;
+
+  bool used() const { return !discovery.empty() || !statestream.empty(); }
+};
+
 struct SourceMark {
   SourceKind kind = SourceKind::plain;
   std::int64_t number = 0;
@@ -210,6 +223,8 @@ class Mapping {
   TimeRule time;
   RepublishRule republished;
   ModelsRule models;
+  HubRule hub;
+  EntitiesRule entities;
   bool snapshots = false;                // retained deliveries are events too
   bool ignore_empty = false;             // an empty payload only clears a retained message
   std::vector<std::string> secrets;      // names of fields and topic levels that are never stored: mapping_secrets.h

@@ -7,6 +7,7 @@
 
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
+#include "edge-agent/agent/announcement.h"
 #include "edge-agent/agent/mapping_lists.h"
 #include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"
@@ -307,6 +308,7 @@ ModelsRule read_models(const Table& table) {
 }
 
 void check_whole(const Table& root, const Mapping& mapping) {
+  if (mapping.entities.used() && mapping.hub.name.empty()) root.refuse("hub", "a [hub] beside [entities]");
   if (mapping.topics.empty()) root.refuse("topic", "at least one [[topic]]");
   if (mapping.source.kind == SourceKind::ring && !mapping.identities.empty())
     root.refuse("identity", "none for a source with a ring, whose numbers identify its messages");
@@ -327,6 +329,19 @@ void check_whole(const Table& root, const Mapping& mapping) {
   }
 }
 
+std::string read_plain_topic(const Table& table, std::string_view key) {
+  std::string topic = table.text(key, "");
+  if (!topic.empty() && !is_followable(topic)) table.refuse(key, "an MQTT topic without wildcards");
+  return topic;
+}
+
+HubRule read_hub(const Table& table) {
+  HubRule rule{table.required_text("name"), read_plain_topic(table, "topic"), table.required_text("stream"),
+               table.boolean("retained", true)};
+  if (!uplink::valid_event_topic(rule.stream)) table.refuse("stream", "the name of a Kafka topic");
+  return rule;
+}
+
 // What `root` does not set stays as it is.
 void read_settings(const Table& root, Mapping& mapping) {
   mapping.name = root.required_text("name");
@@ -340,6 +355,9 @@ void read_settings(const Table& root, Mapping& mapping) {
   if (root.has("time")) mapping.time = read_time(root.table("time"));
   if (root.has("republished")) mapping.republished = read_republished(root.table("republished"));
   if (root.has("models")) mapping.models = read_models(root.table("models"));
+  if (root.has("hub")) mapping.hub = read_hub(root.table("hub"));
+  if (const Table entities = root.table("entities"); entities.present())
+    mapping.entities = {read_plain_topic(entities, "discovery"), read_plain_topic(entities, "statestream")};
   mapping.ignore_empty = root.boolean("ignore_empty", mapping.ignore_empty);
   mapping.advice = root.text("advice", mapping.advice);
   mapping.device_classes = root.boolean("device_classes", mapping.device_classes);

@@ -35,11 +35,20 @@ Status set_base_topic(std::string base, Mapping& mapping) {
   if (base.ends_with("/#")) base.pop_back();
   if (base.ends_with('/')) base.pop_back();
   if (base.find('{') != std::string::npos || !TopicPattern::parse(base)) return wrong;
+  if (mapping.entities.used()) {
+    mapping.entities.statestream = base;
+    return Ok{};
+  }
   const std::string own = own_base_topic(mapping);
   for (TopicRule& rule : mapping.topics) {
     auto pattern = TopicPattern::parse(moved_topic(rule.pattern.text(), own, base));
     if (!pattern) return wrong;
     rule.pattern = std::move(*pattern);
+  }
+  // Home Assistant's status stays where it is, whatever the base topic of its states.
+  if (!mapping.device_classes && !mapping.hub.topic.empty()) {
+    mapping.hub.topic = moved_topic(mapping.hub.topic, own, base);
+    mapping.hub.name = base;
   }
   mapping.republished.topic = moved_topic(mapping.republished.topic, own, base);
   mapping.models.list_topic = moved_topic(mapping.models.list_topic, own, base);

@@ -36,7 +36,7 @@ RetainedVerdict judge_arrival(const InputNotes& notes, std::string_view topic, B
   if (arrival == Arrival::snapshot || arrival == Arrival::retained) retained = digest;
   if (!old) last = digest;
   const std::string value = retained + last;
-  return {old, value == noted ? "" : InputNotes::entry(key, value)};
+  return {old, value == noted ? "" : InputNotes::entry(key, value), old && !known};
 }
 
 std::string snapshots_complete(const InputNotes& notes, std::uint64_t subscriptions) {

@@ -22,8 +22,9 @@ enum class Arrival : std::uint8_t {
 inline constexpr std::size_t retained_topics_max = 50'000;
 
 struct RetainedVerdict {
-  bool old = false;   // it is no event
-  std::string entry;  // for the notes, once the message is dealt with; empty: nothing changes
+  bool old = false;    // it is no event
+  std::string entry;   // for the notes, once the message is dealt with; empty: nothing changes
+  bool first = false;  // it is old, and the first that the input sees on its topic
 };
 
 // `subscriptions` is a digest of whatever decides which topics the input gets.

@@ -12,6 +12,7 @@
 #include "edge-agent/agent/payload_charset.h"
 #include "edge-agent/agent/payload_forms.h"
 #include "edge-agent/agent/payload_xml.h"
+#include "edge-agent/agent/standing_alarms.h"
 
 namespace edgelog::agent {
 namespace {
@@ -27,10 +28,12 @@ Translator::Translator(Mapping mapping, std::string site, std::size_t message_by
       message_bytes_max_(message_bytes_max),
       parse_(std::move(parse)) {
   object_.positions = mapping_->positions;
+  entities_->announced().use(mapping_->secrets);
 }
 
 std::shared_ptr<const Mapping> Translator::exchange(std::shared_ptr<const Mapping> mapping) {
   object_.positions = mapping->positions;
+  if (mapping->entities.used()) entities_->announced().use(mapping->secrets);
   return std::exchange(mapping_, std::move(mapping));
 }
 
@@ -39,6 +42,7 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
   topic_ = topic;
   now_ = now;
   count_ = bytes_in_ = bytes_out_ = 0;
+  entities_->discard();
   for (const Payload& payload : payloads) {
     bytes_in_ += payload.bytes.size();
     if (!overflows()) translate_one(payload, retained);
@@ -81,9 +85,10 @@ Translated& Translator::add_message(const Payload& payload) {
   message.reason = {};
   message.count = 0;
   message.payload = {payload.bytes, std::max(payload.whole_bytes, payload.bytes.size())};
-  message.numbered = message.snapshot = message.restarts = message.follows = message.heartbeat = false;
+  message.numbered = message.snapshot = message.restarts = message.follows = message.heartbeat = message.detector =
+      false;
   message.identity.reset();
-  for (std::string* text : {&message.device, &message.confirm, &message.element}) text->clear();
+  for (std::string* text : {&message.device, &message.confirm, &message.element, &message.hub}) text->clear();
   return message;
 }
 
@@ -97,7 +102,8 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (discovery || (mapping_->device_classes && DeviceClasses::is_attribute(topic_))) learn_classes(payload);
   if (!topic_.empty() && topic_ == mapping_->models.list_topic) return learn_models(payload);
   const TopicRule* rule = mapping_->match(topic_, captures_, true);
-  if (rule == nullptr && (discovery || message.snapshot)) return;
+  if (rule == nullptr && entities_->concerns(*mapping_, topic_)) return translate_entities(payload, retained);
+  if (rule == nullptr && (discovery || message.snapshot || (!topic_.empty() && topic_ == mapping_->hub.topic))) return;
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore && rule->bare.empty()) return;
   const bool cleared = payload.bytes.empty() && payload.fault.empty() &&
@@ -124,7 +130,8 @@ void Translator::translate_one(const Payload& payload, bool retained) {
 
 bool Translator::may_make_events(std::string_view topic) {
   const TopicRule* rule = mapping_->match(topic, captures_, true);
-  return rule != nullptr && (!rule->ignore || !rule->bare.empty()) && !names_a_secret(mapping_->secrets, topic);
+  const bool has_use = rule == nullptr ? entities_->is_state(*mapping_, topic) : !rule->ignore || !rule->bare.empty();
+  return has_use && !names_a_secret(mapping_->secrets, topic);
 }
 
 // An empty message removes an entity. One that cannot be read changes nothing, as in Home Assistant.
@@ -188,8 +195,11 @@ void Translator::apply(const TopicRule& rule) {
   const std::string_view model = model_of(rule, messages_[first]);
   mapping_->apply(rule, {site_, topic_, &captures_, &object_, classes_.find(topic_), model}, now_, messages_[first]);
   const std::size_t count = messages_[first].count;
-  for (const MappedEvent& event : std::span(messages_[first].events).first(count))
+  for (const MappedEvent& event : std::span(messages_[first].events).first(count)) {
     bytes_out_ += event.value.size() + event.key.size() - messages_[first].key.size();
+    if (!mapping_->hub.name.empty() && is_of_detector(event.value)) messages_[first].detector = true;
+  }
+  messages_[first].hub = mapping_->hub.name;
   for (std::size_t at = events_per_message_max; at < count; at += events_per_message_max) {
     Translated& more = add_message(Payload(messages_[first].payload));
     Translated& message = messages_[first];

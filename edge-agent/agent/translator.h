@@ -10,6 +10,7 @@
 
 #include "edge-agent/agent/device_classes.h"
 #include "edge-agent/agent/device_models.h"
+#include "edge-agent/agent/entities.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/sparkplug.h"
 
@@ -41,6 +42,8 @@ struct Translated : Mapped {
   bool snapshot = false;  // ignored because it repeats a state
   bool restarts = false;  // as in Taken
   bool follows = false;   // it is a repeat if the message before it is one
+  bool detector = false;  // its device is one, and has a hub
+  std::string hub;        // through which its device speaks; empty: none
 
   Bytes source_bytes() const { return element.empty() ? payload.bytes : as_bytes(element); }
 };
@@ -52,6 +55,10 @@ class Translator {
   // The messages of payloads that came together; at least one for each. Valid until the next call or release().
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
                                   WallMillis now);
+  // For the first snapshot of a topic. Only an alarm that is still on makes an event: see standing_alarms.h.
+  std::span<Translated> translate_first(std::string_view topic, std::span<const Payload> payloads, WallMillis now);
+  // The messages of events that no delivery has brought.
+  std::span<Translated> translate_events(std::span<const EntityEvent> events, WallMillis now);
   // Gives back the memory that a large delivery took.
   void release();
 
@@ -64,11 +71,16 @@ class Translator {
   // The caller has it forget a missed alarm once the delivery that has revealed it is taken.
   DeviceClasses& device_classes() { return classes_; }
   DeviceModels& device_models() { return models_; }
+  // The caller commits their step once the delivery is taken.
+  Entities& entities() { return *entities_; }
+  const Entities& entities() const { return *entities_; }
   bool may_make_events(std::string_view topic);
 
  private:
   Translated& add_message(const Payload& payload);
   void translate_one(const Payload& payload, bool retained);
+  void translate_entities(const Payload& payload, bool old);
+  void add_event(const EntityEvent& event);
   void learn_classes(const Payload& payload);
   void learn_models(const Payload& payload);
   std::string_view model_of(const TopicRule& rule, Translated& message);
@@ -93,9 +105,11 @@ class Translator {
   Sparkplug sparkplug_;
   DeviceClasses classes_;
   DeviceModels models_;
+  std::unique_ptr<Entities> entities_ = std::make_unique<Entities>();
   // Of the delivery at hand. Kept between deliveries, so that strings keep their memory.
   std::string_view topic_;
   WallMillis now_{0};
+  bool first_ = false;
   Captures captures_;
   JsonObject object_;
   std::string decoded_, recoded_, without_secrets_, bare_name_, bare_raw_name_;

@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "common/base/backoff.h"
+#include "common/uplink/command_order.h"
 #include "edge-agent/commands/lifetime.h"
 
 namespace edgelog::commands {
@@ -16,6 +18,7 @@ using fleet::Fate;
 // Replaced and refused commands use no radio, but their outcomes use the link.
 constexpr std::int64_t taken_per_publish = 10;
 constexpr Duration poll_retry = seconds(1);
+constexpr Duration unheard_pause_first = seconds(1), unheard_pause_max = seconds(8);
 
 constexpr const char* is_history = "it is from before the topic's declaration or the last restore of the log";
 constexpr const char* is_replaced = "the device has a newer command";
@@ -93,14 +96,26 @@ bool Dispatcher::take(Instant now, const uplink::CommandOffer& offer, const upli
     if (left > time_left_min && poller.asks_again(now, offer, command.position)) return false;
     return decide(Fate::expired, "it reached the site too late");
   }
+  if (rule.latest && !replace_older(pending)) return decide(Fate::replaced, is_replaced);
   enqueue(std::move(pending));
+  return true;
+}
+
+// False: the device has a newer command at the site, which stays.
+bool Dispatcher::replace_older(Pending& pending) {
+  const WallMillis sent = pending.received.command.timestamp;
+  const auto is_of_device = [&](const Pending& one) { return one.device() == pending.device(); };
+  pending.newest_sent = sent;
+  for (const Pending& one : pending_)
+    if (is_of_device(one)) pending.newest_sent = std::max(pending.newest_sent, one.newest_sent);
+  if (uplink::is_outdated(sent, pending.newest_sent)) return false;
+  if (sent < pending.newest_sent && ledger_.is_replay(pending.received)) return false;
+  finish_waiting(is_of_device, Fate::replaced, is_replaced);
   return true;
 }
 
 // The longest queue gives way, so that devices which are away cannot keep the others from their commands.
 void Dispatcher::enqueue(Pending pending) {
-  if (pending.publication.rule->latest)
-    finish_waiting([&](const Pending& one) { return one.device() == pending.device(); }, Fate::replaced, is_replaced);
   pending_.push_back(std::move(pending));
   std::map<Device, std::size_t> lengths;
   std::size_t longest = 0;
@@ -120,6 +135,8 @@ void Dispatcher::enqueue(Pending pending) {
 
 void Dispatcher::finish_waiting(const std::function<bool(const Pending&)>& which, Fate fate,
                                 const std::string& reason) {
+  for (Pending& one : pending_)
+    if (one.stage == Stage::publishing && which(one)) one.withdrawn.emplace(fate, reason);
   std::erase_if(pending_, [&](const Pending& one) {
     if (one.stage == Stage::publishing || !which(one)) return false;
     finish(one, fate, reason);
@@ -152,7 +169,13 @@ void Dispatcher::delivered(Instant now, std::uint64_t ticket, const Delivery& de
   const bool has_successor = std::any_of(std::next(pending), pending_.end(),
                                          [&](const Pending& one) { return one.device() == pending->device(); });
   using Kind = Delivery::Kind;
-  if (delivery.kind == Kind::cut_off && pending->publication.rule->latest && !pending->repeated && !has_successor) {
+  if (const auto& withdrawn = pending->withdrawn; delivery.kind == Kind::unheard && withdrawn) {
+    finish(*pending, withdrawn->first, withdrawn->second);
+    pending_.erase(pending);
+  } else if (delivery.kind == Kind::unheard) {  // C8
+    wait_for_receiver(now, *pending, delivery.reason);
+  } else if (delivery.kind == Kind::cut_off && pending->publication.rule->latest && !pending->repeated &&
+             !has_successor) {
     pending->in_doubt = pending->repeated = true;
     pending->stage = Stage::waiting;
   } else {
@@ -161,6 +184,15 @@ void Dispatcher::delivered(Instant now, std::uint64_t ticket, const Delivery& de
     pending_.erase(pending);
   }
   tick(now);
+}
+
+// All retries together take about half of the rate at most, so that they leave room for the devices that listen.
+void Dispatcher::wait_for_receiver(Instant now, Pending& pending, std::string obstacle) {
+  const Duration pause = backoff_pause(unheard_pause_first, pending.unheard++, unheard_pause_max);
+  const std::int64_t retried = std::ranges::count_if(pending_, [](const Pending& one) { return one.unheard > 0; });
+  pending.retry_at = now + std::max(pause, milliseconds(2000 * retried / settings_.per_second));
+  pending.obstacle = std::move(obstacle);
+  pending.stage = Stage::waiting;
 }
 
 void Dispatcher::stop(Instant now) {
@@ -224,10 +256,16 @@ void Dispatcher::advance(Instant now) {
 }
 
 void Dispatcher::begin(Instant now, Pending& pending) {
+  if (now < pending.retry_at) return wake_at(pending.retry_at);
   if (const Duration debt = publishes_.debt(now); debt > Duration{0}) return wake_at(now + debt);
   pending.obstacle = ports_.obstacle(pending.publication);
   if (!pending.obstacle.empty()) return;
   publishes_.spend(now, 1);
+  // Its note is still on disk, and hours of retries must not wear a card out.
+  if (pending.unheard > 0 && ledger_.find(pending.received)) {
+    pending.stage = Stage::noting;
+    return wake_at(now);
+  }
   const bool latest = pending.publication.rule->latest;
   unstored_.push_back(
       {ledger_.put(pending.received, latest ? Ledger::Mark::publishing_latest : Ledger::Mark::publishing)});

@@ -43,6 +43,7 @@ struct Delivery {
     refused,      // it reached no device
     unconfirmed,  // no answer will come
     cut_off,      // the connection ended before the answer
+    unheard,      // nobody subscribed, so it waits and is tried again
   } kind = Kind::acknowledged;
   std::string reason = {};
 };
@@ -95,11 +96,17 @@ class Dispatcher {
     Instant answer_due{};
     bool repeated = false;
     std::string obstacle = {};  // the last one
+    int unheard = 0;            // publishes that reached nobody
+    Instant retry_at{};
+    std::optional<std::pair<fleet::Fate, std::string>> withdrawn = {};  // its outcome, if this publish reaches nobody
+    WallMillis newest_sent{0};  // of this command and those that it has replaced
     Device device() const { return {received.topic, received.command.device}; }
   };
 
   bool take(Instant now, const uplink::CommandOffer& offer, const uplink::Command& command, Poller& poller);
+  bool replace_older(Pending& pending);
   void enqueue(Pending pending);
+  void wait_for_receiver(Instant now, Pending& pending, std::string obstacle);
   void finish_waiting(const std::function<bool(const Pending&)>& which, fleet::Fate fate, const std::string& reason);
   void finish(const Pending& pending, fleet::Fate fate, std::string reason);
   void store_entries();

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/hash.h"
+#include "common/uplink/command_order.h"
 #include "common/wire/codec.h"
 
 namespace edgelog::commands {
@@ -34,7 +35,9 @@ Ledger::Row Ledger::row_of(const Received& received) {
   const uplink::Command& command = received.command;
   return {.timestamp = command.timestamp,
           .device_hash = static_cast<std::int64_t>(fnv1a(command.device, fnv1a(received.topic + '/'))),
-          .value_hash = static_cast<std::int64_t>(fnv1a(command.value))};
+          .value_hash = static_cast<std::int64_t>(fnv1a(command.value)),
+          .age_ms = command.age_ms,
+          .superseded = command.superseded};
 }
 
 std::optional<Ledger::Mark> Ledger::find(const Received& received) const {
@@ -79,14 +82,19 @@ std::vector<Received> Ledger::interrupted() const {
 bool Ledger::is_replay(const Received& received) const {
   const Row own = row_of(received);
   const std::string own_key = key_of(received);
-  const WallMillis newer_from = own.timestamp + uplink::command_ahead_max;
-  const WallMillis newer_until{newer_from.value() + received.command.age_ms};
-  return std::ranges::any_of(rows_, [&](const auto& entry) {
-    const Row& row = entry.second;
-    if (row.mark == Mark::dropped || row.device_hash != own.device_hash || entry.first == own_key) return false;
-    const bool is_copy = row.timestamp == own.timestamp && row.value_hash == own.value_hash;
-    return is_copy || (row.timestamp > newer_from && row.timestamp <= newer_until);
-  });
+  const WallMillis believed_until{(own.timestamp + uplink::command_ahead_max).value() + own.age_ms};
+  const Row* last = nullptr;
+  bool has_copy = false;
+  for (const auto& [key, row] : rows_) {
+    if (row.mark == Mark::dropped || row.device_hash != own.device_hash || key == own_key) continue;
+    if (row.timestamp <= believed_until && uplink::is_outdated(own.timestamp, row.timestamp)) return true;
+    has_copy = has_copy || (row.timestamp == own.timestamp && row.value_hash == own.value_hash);
+    if (last == nullptr || row.number > last->number) last = &row;
+  }
+  if (last == nullptr || !has_copy) return false;
+  // A burst reaches the log together, whereas its replay comes after the site has got all of it.
+  const bool came_together = last->superseded || own.age_ms - last->age_ms <= to_millis(uplink::command_ahead_max);
+  return !came_together || last->timestamp != own.timestamp || last->value_hash == own.value_hash;
 }
 
 }  // namespace edgelog::commands

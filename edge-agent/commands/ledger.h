@@ -42,7 +42,8 @@ class Ledger {
   // Those with the mark `publishing`, the oldest first.
   std::vector<Received> interrupted() const;
   // Whether this device has had a copy of the command, or a clearly newer one. A query that starts again from the
-  // beginning writes its old commands under new offsets, and so does a producer that retries.
+  // beginning writes its old commands under new offsets, and so does a producer that retries. The third of ON, OFF,
+  // ON within one millisecond is no copy.
   bool is_replay(const Received& received) const;
 
  private:
@@ -54,6 +55,9 @@ class Ledger {
     std::string topic = {};  // this and the next two only with `publishing`
     std::optional<uplink::Command> command = {};
     std::string site = {};
+    // These two are the offer's, and are not stored.
+    std::int64_t age_ms = 0;
+    bool superseded = false;
     template <class V>
     static void describe(V& v, auto& m) {
       v.field(m.mark);

@@ -4,12 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
 
 #include "common/json/builder.h"
 #include "common/json/object.h"
 #include "common/text/numbers.h"
 #include "common/text/printable.h"
+#include "common/text/strings.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::commands {
@@ -23,7 +23,7 @@ std::string excerpt(std::string_view foreign) {
 }
 
 // Each piece between two stars is taken where it occurs first, which leaves the most room for the later ones.
-bool fits(std::string_view pattern, std::string_view name) {
+bool fits_level(std::string_view pattern, std::string_view name) {
   std::size_t star = pattern.find('*');
   if (star == std::string_view::npos) return pattern == name;
   if (!name.starts_with(pattern.substr(0, star))) return false;
@@ -35,6 +35,16 @@ bool fits(std::string_view pattern, std::string_view name) {
     name.remove_prefix(at + star);
   }
   return name.ends_with(pattern);
+}
+
+// A star stays within its level, so that a sender cannot reach the topics below a device's.
+bool fits(std::string_view pattern, std::string_view name) {
+  if (std::ranges::count(pattern, '/') != std::ranges::count(name, '/') || name.ends_with('/')) return false;
+  while (!name.empty()) {
+    const std::string_view level = text::take_until(name, '/');
+    if (level.empty() || !fits_level(text::take_until(pattern, '/'), level)) return false;
+  }
+  return true;
 }
 
 // MQTT 5, 1.5.4: a server may close the connection for a control character or a non-character.
@@ -66,11 +76,11 @@ Result<std::string> checked(const BooleanField&, const json::Value& value) {
   return refusal("true or false");
 }
 
-Result<std::string> payload_for(const Rule& rule, std::string_view value) {
+Result<std::string> payload_for(const Rule& rule, std::string_view device, std::string_view value) {
   const auto object = json::Object::parse(value);
   if (!object || object->fields().empty()) return refusal("expected a JSON object with at least one field");
   json::Builder payload;
-  std::set<std::string_view> seen;
+  PayloadShape::Values values;
   for (const json::Field& field : *object) {
     const auto allowed = rule.fields.find(field.name);
     if (allowed == rule.fields.end()) {
@@ -78,14 +88,17 @@ Result<std::string> payload_for(const Rule& rule, std::string_view value) {
       for (const auto& known : rule.fields) names.push_back(known.first);
       return refusal(fmt::format("the site allows no field {}, only {}", excerpt(field.name), fmt::join(names, ", ")));
     }
-    if (!seen.insert(field.name).second) return refusal(fmt::format("{} occurs twice", field.name));
+    if (values.contains(field.name)) return refusal(fmt::format("{} occurs twice", field.name));
     const auto written = std::visit([&](const auto& kind) { return checked(kind, field.value); }, allowed->second);
     if (!written)
       return refusal(
           fmt::format("{}: expected {}, got {}", field.name, written.error().what, excerpt(field.value.raw)));
     payload.raw(field.name, *written);
+    values[std::string(field.name)] = {*written, std::string(field.value.text)};
   }
-  return payload.json();
+  if (!rule.payload) return payload.json();
+  if (!rule.fields.contains("device")) values["device"] = {json::quoted(device), std::string(device)};
+  return rule.payload->fill(values);
 }
 
 }  // namespace
@@ -103,16 +116,19 @@ std::string with_device(std::string text, std::string_view device) {
 
 Result<Publication> admit(std::span<const Rule> rules, std::string_view topic, std::string_view device,
                           std::string_view value) {
-  if (!is_publishable(device) || device.find('/') != std::string_view::npos)
-    return refusal("expected a device's name without /, +, #, a control character or a leading $");
+  if (!is_publishable(device))
+    return refusal("expected a device's name without +, #, a control character or a leading $");
+  if (device.find('/') != std::string_view::npos && std::ranges::none_of(rules, &Rule::slashes))
+    return refusal("expected a device's name without /, since no [[command]] table of the site has slashes = true");
   const auto rule = std::ranges::find_if(rules, [&](const Rule& one) {
     return one.topic == topic && std::ranges::any_of(one.devices, [&](const auto& name) { return fits(name, device); });
   });
   if (rule == rules.end())
     return refusal(fmt::format("no [[command]] table of the site names the device {} for {}", excerpt(device), topic));
-  auto payload = payload_for(*rule, value);
+  auto payload = payload_for(*rule, device, value);
   TRY(payload);
-  Publication publication{&*rule, with_device(rule->publish, device), std::move(*payload), {}};
+  Publication publication{
+      &*rule, with_device(rule->publish, device), std::move(*payload), {}, with_device(rule->online, device)};
   for (const std::string& login : rule->logins) publication.logins.push_back(with_device(login, device));
   return publication;
 }

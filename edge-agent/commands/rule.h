@@ -1,6 +1,7 @@
 #pragma once
 // What a site accepts as a command: one [[command]] table of its own file (docs/commands.md). Pure.
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 
 #include "common/base/result.h"
 #include "common/base/time.h"
+#include "edge-agent/commands/payload_shape.h"
 
 namespace edgelog::commands {
 
@@ -25,13 +27,16 @@ using FieldRule = std::variant<NumberField, ChoiceField, BooleanField>;
 
 struct Rule {
   std::string topic;                 // Kafka's
-  std::vector<std::string> devices;  // names, with * for any characters
+  std::vector<std::string> devices;  // names, with * for any characters but a slash
   std::string publish;               // an MQTT topic, which may hold the placeholder
   std::map<std::string, FieldRule, std::less<>> fields;
   Duration expires = seconds(60);
   bool latest = false;
-  std::string input = {};                // the one whose MQTT server or devices get the command
-  std::vector<std::string> logins = {};  // of an input without a server; they may hold the placeholder too
+  std::string input = {};                    // the one whose MQTT server or devices get the command
+  std::vector<std::string> logins = {};      // of an input without a server; they may hold the placeholder too
+  std::optional<PayloadShape> payload = {};  // without one, the fields go out as one flat object
+  bool slashes = false;                      // a device's name may have several levels
+  std::string online = {};  // where the receiver says whether it is connected; it may hold the placeholder
 };
 
 // A command as it goes to the device.
@@ -39,6 +44,7 @@ struct Publication {
   const Rule* rule = nullptr;
   std::string topic, payload;
   std::vector<std::string> logins;
+  std::string online = {};
 };
 
 // The first rule whose topic and devices fit decides. The payload is built anew from the fields that were checked, so a

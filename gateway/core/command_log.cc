@@ -1,10 +1,14 @@
 #include "gateway/core/command_log.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/fleet/command_key.h"
 #include "common/fleet/declaration.h"
+#include "common/uplink/command_order.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -67,17 +71,34 @@ bool CommandLog::had_early_outcome(Topic& topic, const fleet::CommandId& id) {
   return had;
 }
 
-void CommandLog::supersede(const CommandChannel& channel, const std::string& key) {
+void CommandLog::supersede(Channel& line, Open& open) {
+  open.superseded = true;
+  line.superseded.insert(open.logged.id.offset);
+  superseded_.emplace(open.logged.id.topic, open.logged.id.offset);
+}
+
+// Of a new command and its device's newest that waits, one supersedes the other.
+void CommandLog::put_in_order(const CommandChannel& channel, Open& open) {
+  open.newest_sent = open.logged.id.sent;
   const auto found = channels_.find(channel);
   if (found == channels_.end()) return;
-  if (const auto earlier = found->second.newest.extract(key))
-    open_.at({channel.topic, earlier.mapped()}).superseded = true;
+  Channel& line = found->second;
+  const auto newest = line.newest.find(open.logged.key);
+  if (newest == line.newest.end()) return;
+  Open& earlier = open_.at({channel.topic, newest->second});
+  open.superseded = uplink::is_outdated(open.logged.id.sent, earlier.newest_sent);
+  if (open.superseded) return;
+  open.newest_sent = std::max(open.newest_sent, earlier.newest_sent);
+  supersede(line, earlier);
+  line.newest.erase(newest);
 }
 
 std::string CommandLog::refusal_of(const LoggedCommand& command) const {
-  if (std::string fault = fleet::command_fault(command.key, command.value); !fault.empty()) return fault;
-  const std::string_view site = sites_.site_around(fleet::site_of_command(command.key));
-  return site.empty() ? "" : "expected a device's name without a slash behind the site " + std::string(site);
+  const auto sites = sites_.sites_of(command.key);
+  if (sites.size() > 1)
+    return fmt::format("the key fits both site {} and site {}; give the device a name without a slash", sites[0],
+                       sites[1]);
+  return fleet::command_fault_at(sites.front(), command.key, command.value);
 }
 
 std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand command) {
@@ -90,14 +111,15 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
   const Duration age = age_of(id.sent, wall);
   Open open{std::move(command), "", "", std::min(id.sent, wall) + topic.declared.wait};
   open.refusal = refusal_of(open.logged);
-  if (open.refusal.empty()) open.site = fleet::site_of_command(open.logged.key);
+  if (open.refusal.empty()) open.site = sites_.sites_of(open.logged.key).front();
   const bool was_there = topic.declared.end.is_beyond(id);
   open.history = was_there || id.sent < topic.declared.declared || is_before_restore(topic.declared, id.epoch);  // K1
   open.may_lack_handover = (was_there && topic.declared.again) || (misses_handovers_ && !topic.read_until);      // K8
   if (age.value() < -uplink::command_ahead_max.value()) open.age_when_ahead = age;
 
   const CommandChannel channel{id.topic, open.site};
-  if (!open.history) supersede(channel, open.logged.key);
+  const bool counts = !open.history && !open.age_when_ahead;  // No site publishes the others.
+  if (counts) put_in_order(channel, open);
   if (had_early_outcome(topic, id)) return channel;
 
   if (!open.refusal.empty()) {
@@ -108,7 +130,8 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
   const Place place{id.topic, id.offset};
   Channel& line = channels_[channel];
   line.waiting.insert(id.offset);
-  if (!open.history) line.newest[open.logged.key] = id.offset;
+  if (open.superseded) supersede(line, open);
+  if (counts && !open.superseded) line.newest[open.logged.key] = id.offset;
   if (line.waiting.size() > limits_.channel_commands_max) crowded_.insert(channel);
   waiting_.emplace(open.deadline, place);
   waiting_bytes_ += bytes_held_by(open.logged);
@@ -125,6 +148,8 @@ void CommandLog::stop_waiting(const Open& open) {
   ASSERT(channel != channels_.end());
   Channel& line = channel->second;
   line.waiting.erase(id.offset);
+  line.superseded.erase(id.offset);
+  superseded_.erase({id.topic, id.offset});
   if (const auto newest = line.newest.find(open.logged.key); newest != line.newest.end() && newest->second == id.offset)
     line.newest.erase(newest);
   if (line.waiting.size() <= limits_.channel_commands_max) crowded_.erase(channel->first);
@@ -210,7 +235,8 @@ CommandLog::Selection CommandLog::select(WallMillis wall, const CommandChannel& 
     const Open& open = open_.at({channel.topic, offset});
     const uplink::CommandPosition position = position_of(open.logged.id);
     const CommandHolder* const holder = holder_of(open);
-    if (position <= taken || wall >= open.deadline || (holder && holder->agent != asker.agent)) continue;
+    const bool is_anothers = holder && holder->agent != asker.agent && sites_.serves(holder->agent, channel.site);
+    if (position <= taken || wall >= open.deadline || is_anothers) continue;
     if (holder) {
       chosen.commands.push_back(to_offer(wall, open));
       chosen.commands.back().handed_before =
@@ -233,14 +259,18 @@ void CommandLog::make_overdue(Instant now, Open& open) {
   overdue_.emplace(now, Place{open.logged.id.topic, open.logged.id.offset});
 }
 
+CommandLog::Place CommandLog::next_to_evict() const {
+  if (crowded_.empty()) return superseded_.empty() ? waiting_.begin()->second : *superseded_.begin();
+  const Channel& line = channels_.at(*crowded_.begin());
+  return {crowded_.begin()->topic, *(line.superseded.empty() ? line.waiting : line.superseded).begin()};
+}
+
 // Until the outcomes have been read, most commands only seem to be open.
 void CommandLog::expire(Instant now, WallMillis wall) {
   if (!may_expire()) return;
   while (!waiting_.empty() && waiting_.begin()->first <= wall) make_overdue(now, open_.at(waiting_.begin()->second));
   while (!crowded_.empty() || waiting_bytes_ > limits_.waiting_bytes_max) {
-    Open& open =
-        open_.at(crowded_.empty() ? waiting_.begin()->second
-                                  : Place{crowded_.begin()->topic, *channels_.at(*crowded_.begin()).waiting.begin()});
+    Open& open = open_.at(next_to_evict());
     open.crowded_out = true;
     make_overdue(now, open);
   }

@@ -77,6 +77,7 @@ class CommandLog {
     bool history = false, superseded = false, crowded_out = false;
     bool may_lack_handover = false;  // It may have been handed over, although no record says so.
     std::optional<Instant> overdue_since = {};
+    WallMillis newest_sent{0};  // of this command and those that it has superseded
   };
   // What a run may be offered next.
   struct Selection {
@@ -136,7 +137,7 @@ class CommandLog {
     std::set<fleet::CommandId> early = {};  // of outcomes whose commands lie beyond `read`
   };
   struct Channel {
-    std::set<Offset> waiting;
+    std::set<Offset> waiting, superseded;                      // the second is a part of the first
     std::map<std::string, Offset> newest;                      // of those, by key
     std::map<uplink::CommandPosition, CommandHolder> holders;  // by `through`
   };
@@ -145,7 +146,9 @@ class CommandLog {
   std::string refusal_of(const LoggedCommand& command) const;
   uplink::Command to_offer(WallMillis wall, const Open& open) const;
   bool had_early_outcome(Topic& topic, const fleet::CommandId& id);
-  void supersede(const CommandChannel& channel, const std::string& key);
+  void put_in_order(const CommandChannel& channel, Open& open);
+  void supersede(Channel& line, Open& open);
+  Place next_to_evict() const;
   void stop_waiting(const Open& open);
   void make_overdue(Instant now, Open& open);
   bool may_expire() const { return outcomes_until_ && handovers_until_; }
@@ -157,6 +160,7 @@ class CommandLog {
   std::map<Place, Open> open_;
   std::map<CommandChannel, Channel> channels_;
   std::set<CommandChannel> crowded_;
+  std::set<Place> superseded_;  // of all channels
   std::set<std::pair<WallMillis, Place>> waiting_;
   std::set<std::pair<Instant, Place>> overdue_;
   std::size_t waiting_bytes_ = 0, held_bytes_ = 0, early_count_ = 0;

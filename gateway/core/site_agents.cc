@@ -27,4 +27,13 @@ std::string_view SiteAgents::site_around(std::string_view name) const {
   return {};
 }
 
+std::vector<std::string_view> SiteAgents::sites_of(std::string_view key) const {
+  const std::string_view longest = key.substr(0, key.rfind('/'));
+  if (site_around(longest).empty()) return {longest};
+  std::vector<std::string_view> sites;
+  for (std::size_t slash = 0; (slash = longest.find('/', slash)) != std::string_view::npos; ++slash)
+    if (by_site_.contains(key.substr(0, slash))) sites.push_back(key.substr(0, slash));
+  return sites;
+}
+
 }  // namespace edgelog::gateway

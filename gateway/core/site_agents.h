@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace edgelog::gateway {
 
@@ -25,6 +26,9 @@ class SiteAgents {
   bool serves(const std::string& agent, const std::string& site) const;
   // The recorded site whose name and a slash begin `name`, unless `name` is recorded itself. Else it is empty.
   std::string_view site_around(std::string_view name) const;
+  // The sites that a command's key may mean. That is the part before its last slash, unless other recorded sites begin
+  // the key and this one is not recorded.
+  std::vector<std::string_view> sites_of(std::string_view key) const;
 
  private:
   std::map<std::string, std::map<std::string, SiteAssignment>> by_agent_;  // and by site

@@ -1,12 +1,16 @@
 """How commands leave a site, with real processes: through Mosquitto, and through an agent without a server."""
+import ctypes
 import json
 import shutil
+import socket
+import struct
 import subprocess
+from pathlib import Path
 
 from procs import Process, metrics, ready, write_text
 from sites import agent_config
 
-from tests.agent.mqtt_wire import Client
+from tests.agent.mqtt_wire import PING, Client, Message
 from tests.support import harness
 from tests.support.installation import Installation, free_base_port
 
@@ -19,6 +23,7 @@ fields.celsius = { min = 12, max = 24 }
 expires = "30m"
 '''
 MESSAGE_EXPIRY = 2
+SO_ATTACH_FILTER, SO_DETACH_FILTER, BPF_RETURN = 26, 27, 6
 
 
 class CommandCase(harness.TestCase):
@@ -55,9 +60,10 @@ class CommandCase(harness.TestCase):
 
 class ThroughMosquitto(CommandCase):
     def test_a_command_carries_its_expiry_is_not_retained_and_does_not_come_back_with_an_old_disk(self):
-        site = self.cloud.start_site(0, AGENT, 'json', 'ams', streams=TABLE)
-        self.send('unheard', 'office-1', 17)
-        self.assertIn('no client', self.outcome('unheard')['reason'])
+        site = self.cloud.start_site(0, AGENT, 'json', 'ams', streams=TABLE +
+                                     TABLE.replace('office', 'brief').replace('30m', '8s'))
+        self.send('unheard', 'brief-1', 17)
+        self.assertEqual(self.outcome('unheard')['outcome'], 'expired')
         site.agent.stop()
         self.await_offline()
         image = shutil.copytree(site.data / 'log', self.folder / 'image')
@@ -82,18 +88,58 @@ class ThroughMosquitto(CommandCase):
         self.assertEqual(self.outcome('second', device)['outcome'], 'published')
         self.assertEqual([json.loads(one.payload)['celsius'] for one in device.settle()], [18, 19])
 
+    def test_a_command_waits_for_a_subscriber_and_the_agent_itself_is_none(self):
+        echoed = TABLE.replace('office', 'echo').replace('heating/{device}/set', 'events/heating/{device}')
+        site = self.cloud.start_site(0, AGENT, 'json', 'ams', streams=TABLE + echoed, subscribe=True)
+        self.send('waits', 'office-1', 18)
+        self.send('echoed', 'echo-1', 18)
+        self.assertIn('the agent itself subscribes', self.outcome('echoed')['reason'])
+        device = self.device(site.server_port)
+        self.assertEqual(self.outcome('waits', device)['outcome'], 'published')
+        self.assertEqual(len(device.settle()), 1)
+
+    def test_an_online_that_has_outlived_its_hub_is_not_believed(self):
+        site = self.cloud.start_site(0, AGENT, 'zigbee2mqtt-2', 'ams', streams=TABLE.replace('heating', 'zigbee2mqtt'),
+                                     subscribe=True)
+        hub = self.device(site.server_port, topic='zigbee2mqtt/bridge/request/#')
+        hub.complete(Message('zigbee2mqtt/bridge/info', '{}', 1, True),
+                     Message('zigbee2mqtt/bridge/state', '{"state":"online"}', 1, True))
+        self.send('waits', 'office-1', 18)
+        harness.until(lambda: len(hub.settle()) >= 2, 'the agent asks the hub again')
+        hub.ask(hub.subscribe('zigbee2mqtt/+/set'))
+        hub.complete(Message('zigbee2mqtt/bridge/response/health_check', '{"status":"ok"}'))
+        self.assertEqual(self.outcome('waits', hub)['outcome'], 'published')
+        self.assertEqual([one.payload for one in hub.settle() if one.topic.endswith('/set')], ['{"celsius":18}'])
+
 
 class WithoutAServer(CommandCase):
-    def test_a_command_waits_for_a_client_with_the_named_login_and_no_other_gets_it(self):
+    def start_agent(self, table):
         users, port = write_text(self.folder / 'users', ''), self.stack.ports.proxy(0)
         for user in ('office-1', 'office-2'):
             subprocess.run(['mosquitto_passwd', '-b', users, user, 'secret'], check=True, capture_output=True)
         source = f'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{port}"\nserver = "none"\nusers_file = "{users}"'
         config = agent_config(self.folder / 'agent.toml', self.stack, AGENT, 0, self.folder / 'log', self.stack.ports.mqtt,
-                              source, TABLE + 'logins = ["{device}"]', 'site = "ams"')
+                              source, table + 'logins = ["{device}"]', 'site = "ams"')
         agent = Process(AGENT, [self.bin / 'edgelog-agent', '--config', config], self.folder / 'agent.log').start()
         self.addCleanup(agent.stop)
         harness.until(lambda: ready(f'http://127.0.0.1:{self.stack.ports.agent_admin(0)}'), 'the agent is ready')
+        return port
+
+    def test_a_device_that_has_lost_its_network_gets_no_command_afterwards(self):
+        port = self.start_agent(TABLE.replace('30m', '8s'))
+        device = self.device(port, 'office-1')
+        device.ask(device.subscribe('heating/+/set', 0))
+        drop_all = ctypes.create_string_buffer(struct.pack('HBBI', BPF_RETURN, 0, 0, 0))
+        device.socket.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack('HP', 1, ctypes.addressof(drop_all)))
+        self.send('late', 'office-1', 18)
+        self.assertIn('QoS 0', self.outcome('late')['reason'])
+        agents_end = f':{port:04X} 0100007F:{device.socket.getsockname()[1]:04X}'
+        harness.until(lambda: agents_end not in Path('/proc/net/tcp').read_text(), 'the kernel gives the command up')
+        device.socket.setsockopt(socket.SOL_SOCKET, SO_DETACH_FILTER, 0)
+        self.assertEqual((device.ask(PING), device.messages), ((0, b''), []))
+
+    def test_a_command_waits_for_a_client_with_the_named_login_and_no_other_gets_it(self):
+        port = self.start_agent(TABLE)
         neighbour = self.device(port, 'office-2')
         self.send('waits', 'office-1', 18)
         self.send('passes', 'office-2', 19)

@@ -16,6 +16,7 @@ from tests.support import harness
 
 MAPPINGS = harness.ROOT / 'edge-agent/mappings'
 AS_SENT = {'json', 'plain-json'}  # they store whatever a device sends
+WITHOUT_RULES = {'homeassistant-3'}  # its entities describe themselves; tests/e2e/hubs_replay_test.py has its examples
 SECRET = '589472'
 DEAD_LETTERS = 'edgelog.dead-letters'
 KINDS = {'text': 'string', 'number': 'number', 'boolean': 'boolean', 'object': 'object', 'list': 'array'}
@@ -32,7 +33,7 @@ class Example:
 
 def newest():
     names = {path.stem for path in MAPPINGS.glob('*.toml')}
-    return sorted(name for name in names - AS_SENT if f'{name}-2' not in names)
+    return sorted(name for name in names - AS_SENT - WITHOUT_RULES if f'{name}-2' not in names)
 
 
 def model():
@@ -90,7 +91,17 @@ class Table(harness.TestCase):
 
     def test_the_table_has_no_field_that_nothing_makes(self):
         made = {name for mapping in newest() for name, _ in value_rules(mapping)}
-        self.assertEqual(set(model()) - made, {'extra'})
+        self.assertEqual(set(model()) - made, {'extra', 'heat_alarm', 'hub', 'via', 'age_unknown'})  # no rule is needed for these
+
+    def test_the_events_of_real_hubs_keep_to_the_table(self):
+        rows = map(json.loads, (harness.ROOT / 'tests/golden/edge-agent/hubs.jsonl').read_text().splitlines())
+        lines = ''.join(f'{topic} {payload.encode().hex()}\n' for _, topic, _, payload in rows if payload)
+        lines += 'zwave/nodeID_3/49/0/Air_temperature ' + b'{"value":17.5}'.hex()  # of a sensor and of its thermostat
+        shown = self.call('edgelog-agent', 'try', '--mapping', 'homeassistant-3', '--hex', stdin=lines).stdout.splitlines()
+        made = {(name, kind_of(value)) for line in shown for name, value in json.loads(line).get('value', {}).items()}
+        self.assertLessEqual({('heat_alarm', 'boolean'), ('setpoint_c', 'number')}, made)
+        self.assertEqual(''.join(shown).count('"temperature_c":17.5'), 1)
+        self.assertLessEqual(made, set(model().items()))
 
     def test_every_newest_mapping_has_examples_and_none_stores_a_secret(self):
         self.assertEqual(set(newest()) - {one.mapping for one in examples() if one.events}, set())

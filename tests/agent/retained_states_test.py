@@ -49,7 +49,8 @@ class Retained(DeviceCase):
         leak('stale', False)
         for name, wet in (('returns', True), ('same', True), ('same', True), ('changes', False)):
             leak(name, wet, '-r')
-        live = [('stale', False), ('returns', True), ('same', True), ('same', True), ('changes', False)]
+        live = [('old', True), ('stale', True), ('stale', False), ('returns', True), ('same', True), ('same', True),
+                ('changes', False)]
         self.assertEqual(history(), live)
 
         self.assertEqual(self.agent.stop(60), 0)

@@ -12,7 +12,7 @@ import sys
 from tests.compat import kafka, packages
 from tests.connect import kafka_connect
 from tests.e2e.readers_test import CLIENTS
-from tests.support import buckets, harness, lake_readers
+from tests.support import buckets, harness, hub_packages, lake_readers
 
 
 def flink():
@@ -35,6 +35,7 @@ DOWNLOADS = {
     **{name: [functools.partial(buckets.install, program)] for name, program in FROM_CONDA.items()},
     **FROM_MAVEN,
     'lake_readers': [lake_readers.python_packages],
+    'all_hubs': [hub_packages.all_hubs],
     'clients': list(CLIENTS.values()),
     **by_name(packages.axe_core, packages.bacnet_stacks, packages.confluent_kafka, packages.franz_go, packages.kafka_go,
               packages.kafkajs, packages.modbus_tools, packages.oidc_provider, packages.old_kafka_python, packages.paho_mqtt,

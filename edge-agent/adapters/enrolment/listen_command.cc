@@ -21,6 +21,7 @@
 #include "common/io/files.h"
 #include "common/sasl/password_file.h"
 #include "common/text/numbers.h"
+#include "edge-agent/adapters/enrolment/owned_file.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
 
 namespace edgelog::agent {
@@ -48,24 +49,6 @@ Flags:
 
 Exit codes: 0 done, 1 failed, 2 refused.
 )";
-
-// Like io::replace_file(), but the file keeps its owner and mode. A new one is private to the owner of `model`.
-Status replace_for_owner(const std::string& named, std::string_view content, const std::string& model) {
-  std::error_code error;
-  const std::filesystem::path path = std::filesystem::weakly_canonical(std::filesystem::absolute(named, error), error);
-  if (error) return Error{Code::io, fmt::format("find {}: {}", named, error.message())};
-  struct stat before{};
-  const bool exists = ::stat(path.c_str(), &before) == 0;
-  if (!exists && ::stat(model.c_str(), &before) != 0) return io::system_error("find the owner of", model);
-  const std::string draft = path.string() + ".draft";
-  TRY(io::replace_file(draft, content, exists ? before.st_mode & 0777 : 0600));
-  if (::geteuid() == 0 && ::lchown(draft.c_str(), before.st_uid, before.st_gid) != 0)
-    return io::system_error("set the owner of", draft);
-  if (::rename(draft.c_str(), path.c_str()) != 0) return io::system_error("replace", path);
-  const io::OwnedDescriptor folder(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!folder || ::fsync(folder.get()) != 0) return io::system_error("sync the folder of", path);
-  return Ok{};
-}
 
 // Whoever owns the file's folder, or the data folder around it, can make it a link to any other file.
 Status give_up_root_in(const std::filesystem::path& folder, const std::filesystem::path& data) {

@@ -91,6 +91,8 @@ mqtt::SessionOptions::Filter MqttInput::filter_for(const std::string& text) cons
 // Those that the input's own filters lack. They are optional, since an older access list does not allow them.
 std::vector<mqtt::SessionOptions::Filter> MqttInput::discovery_filters() const {
   std::vector<mqtt::SessionOptions::Filter> wanted;
+  const std::string& status = intake_.mapping().hub.topic;
+  if (!status.empty() && !subscribes_to(status)) wanted.push_back({status, mqtt::Qos::at_most_once, true, true});
   if (!intake_.mapping().device_classes) return wanted;
   for (const std::string& text : DeviceClasses::filters())
     if (std::ranges::none_of(filters_, [&](const std::string& own) { return filters_meet(own, test_topic(text)); }))
@@ -113,7 +115,30 @@ mqtt::SessionOptions MqttInput::session_options() const {
   return out;
 }
 
-void MqttInput::start() { link_.start(); }
+// The server's session may have all that the notes name, also those that the input no longer follows.
+void MqttInput::start() {
+  announced_ = intake_.entities().announced().topics();
+  std::erase_if(announced_, [this](const std::string& topic) { return listed(filters_, topic); });
+  for (const std::string& topic : announced_) session_.subscribe(filter_for(topic));
+  announced_version_ = 0;
+  follow_announced();
+  link_.start();
+}
+
+// Each by its own name, so that the agent gets no picture or command that lies beside it.
+void MqttInput::follow_announced() {
+  const AnnouncedEntities& entities = intake_.entities().announced();
+  if (std::exchange(announced_version_, entities.version()) == entities.version()) return;
+  AnnouncedEntities::Topics wanted;
+  if (intake_.mapping().entities.used() && !filters_.empty()) wanted = entities.topics();
+  std::erase_if(wanted, [&](const std::string& topic) { return !entities.follows(topic) || subscribes_to(topic); });
+  if (wanted == announced_) return;
+  for (const std::string& topic : wanted)
+    if (announced_.erase(topic) == 0) session_.subscribe(filter_for(topic));
+  for (const std::string& topic : std::exchange(announced_, std::move(wanted)))
+    if (!listed(filters_, topic)) session_.unsubscribe(topic);
+  await_snapshots();
+}
 
 void MqttInput::stop() {
   // Only with the second SUBSCRIBE is the answer known to come behind the snapshots.
@@ -128,6 +153,7 @@ void MqttInput::tend() {
     note.others_drop = !note.others_drop;
     notes_.put(identity_, std::move(note));
   }
+  follow_announced();
   if (stopping_ && all_acknowledged()) link_.leave();
 }
 
@@ -158,12 +184,17 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
   if (session_.ready()) send_test_messages();
 }
 
+bool MqttInput::subscribes_to(std::string_view topic) const {
+  return std::ranges::any_of(filters_, [&](const std::string& filter) { return filters_meet(filter, topic); });
+}
+
 void MqttInput::subscribe_to_discovery() {
   if (filters_.empty()) return;
   for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) session_.subscribe(filter);
 }
 
 void MqttInput::received() {
+  follow_announced();
   driver_.settle();
   const Instant now = io::boottime_now(), before = std::exchange(received_at_, now);
   if (session_.accepted() && !std::exchange(has_session_, true)) queue_.waited(away_since_, now);
@@ -211,8 +242,13 @@ Arrival MqttInput::arrival_of(const mqtt::Publish& packet) const {
 
 // The server's session may still have the subscriptions of an earlier mapping.
 bool MqttInput::is_unwanted_discovery(std::string_view topic) const {
-  return !intake_.mapping().device_classes && DeviceClasses::is_discovery(topic) &&
-         topic.starts_with("homeassistant/") &&
+  const Mapping& mapping = intake_.mapping();
+  const bool is_of_hub = mapping.entities.used() || intake_.entities().announced().names(topic) ||
+                         topic == "homeassistant/status" || topic.ends_with("/bridge/state");
+  if (Captures captures; is_of_hub && !subscribes_to(topic))
+    return topic != mapping.hub.topic && !intake_.entities().concerns(mapping, topic) &&
+           mapping.match(topic, captures, true) == nullptr;
+  return !mapping.device_classes && DeviceClasses::is_discovery(topic) && topic.starts_with("homeassistant/") &&
          std::ranges::none_of(filters_, [&](const std::string& filter) { return filters_meet(filter, topic); });
 }
 

@@ -36,6 +36,7 @@ class MqttInput : public Inlet {
   bool connected() const { return session_.accepted() || link_.leaving(); }
   // Changes the filters without ending the connection. MessageCopies handles their overlap.
   void subscribe_to(const std::vector<std::string>& filters);
+  bool subscribes_to(std::string_view topic) const;
 
   void durable(std::uint64_t message) override;
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
@@ -60,6 +61,7 @@ class MqttInput : public Inlet {
   std::vector<mqtt::SessionOptions::Filter> discovery_filters() const;
   io::SessionLinkHandlers handlers();
   void subscribe_to_discovery();
+  void follow_announced();
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
@@ -88,6 +90,8 @@ class MqttInput : public Inlet {
   io::Alarm test_timeout_, test_again_, snapshots_end_;
   WindowGuess window_;
   MessageCopies copies_;
+  AnnouncedEntities::Topics announced_;  // subscribed to beside the filters
+  std::uint64_t announced_version_ = 0;
   std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called
   bool stopping_ = false;
   // Messages to this client that show whether the server lets it read: by topic, the ticket.

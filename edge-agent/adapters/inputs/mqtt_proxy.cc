@@ -7,6 +7,7 @@
 
 #include "common/mqtt/io/mqtt_trouble.h"
 #include "common/net/byte_link.h"
+#include "common/net/delivery_limit.h"
 #include "edge-agent/adapters/inputs/own_server.h"
 #include "edge-agent/proxy/proxy_session.h"
 
@@ -71,6 +72,7 @@ struct MqttProxy::Connection {
       // OpenSSL 3 answers the end of a stream without close_notify with an alert.
       if (why.starts_with(not_encrypted) && !proxy.leaving_)
         proxy.fault(*this, fmt::format("has {} (this port takes TLS only)", why));
+      device_stream = nullptr;
       session.device_closed();
       proxy.mark(number);
     };
@@ -103,6 +105,7 @@ struct MqttProxy::Connection {
       encode(mqtt::Disconnect{{}, mqtt::reason::session_taken_over, {}}, mqtt::Version::v5, goodbye);
       write_now(device, goodbye);
     }
+    device_stream = nullptr;
     device.close();
   }
   std::string title() const {
@@ -122,6 +125,7 @@ struct MqttProxy::Connection {
                     proxy.mark(number);
                   }};
   Instant alarm_at = never, reads_until{};
+  io::Stream* device_stream = nullptr;           // while `device` has it
   ProxyStore::ClientRef client;                  // once the server accepted it
   std::string login;                             // in newest_
   std::uint64_t predecessor = 0, successor = 0;  // connections with the same login
@@ -152,8 +156,12 @@ MqttProxy::MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, D
   driver_.add_input(intake.options().identity, *this);
   if (options_.users_file.empty()) return;
   const OwnServerOptions own{options_.users_file, std::min(proxy_strangers_max, options_.connections_max / 2)};
+  const auto limit = [this](std::uint64_t connection, Duration longest) {
+    if (io::Stream* const stream = connections_.at(connection)->device_stream) io::limit_delivery(*stream, longest);
+  };
   own_ = std::make_unique<OwnServer>(
-      own, OwnServer::Ports{loop, intake, driver, store_, [this](std::uint64_t connection) { mark(connection); }});
+      own,
+      OwnServer::Ports{loop, intake, driver, store_, [this](std::uint64_t connection) { mark(connection); }, limit});
 }
 
 MqttProxy::~MqttProxy() {
@@ -231,6 +239,7 @@ void MqttProxy::accept(std::unique_ptr<io::Stream> stream, const std::string& pe
   }
   auto made = std::make_unique<Connection>(*this, peer);
   if (own_) own_->opened(made->number, peer, made->session);
+  made->device_stream = stream.get();
   made->device.adopt(std::move(stream));
   mark(last_connection_);
   connections_.emplace(last_connection_, std::move(made));

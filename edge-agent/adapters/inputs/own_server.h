@@ -32,7 +32,8 @@ class OwnServer {
     const Intake& intake;
     Driver& driver;
     ProxyStore& store;
-    std::function<void(std::uint64_t connection)> mark;  // the proxy serves it in a later turn
+    std::function<void(std::uint64_t connection)> mark;                      // the proxy serves it in a later turn
+    std::function<void(std::uint64_t connection, Duration)> limit_delivery;  // as in common/net/delivery_limit.h
   };
 
   OwnServer(const OwnServerOptions& options, Ports ports);
@@ -85,6 +86,8 @@ class OwnServer {
     std::optional<StandIn> stand_in = {};
     std::uint64_t held_for_round = 0;
     std::map<std::uint16_t, Awaited> awaited = {};  // commands, by packet id
+    Duration delivery_limit{0};                     // the shortest of the commands that may still be in its socket
+    Instant limited_until = never;
   };
 
   void dismiss(std::uint64_t connection, std::uint8_t reason, std::string why);
@@ -97,6 +100,7 @@ class OwnServer {
   bool can_receive(const Client& client, std::string_view topic, Bytes payload) const;
   DeviceSessions::Subscribers receivers_of(const DeviceCommand& command) const;
   void answered(Given& command, CommandFate fate);
+  void limit_delivery(std::uint64_t connection, Duration longest);
   void dismiss_overdue();
 
   const Ports ports_;

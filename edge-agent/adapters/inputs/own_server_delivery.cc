@@ -39,6 +39,7 @@ bool OwnServer::give(const DeviceCommand& command, std::function<void(CommandFat
   for (const auto& [connection, qos] : receivers) {
     Client& client = clients_.at(connection);
     const std::uint16_t id = client.stand_in->deliver(command.topic, as_bytes(command.payload), qos > 0);
+    limit_delivery(connection, std::max(command.expires_in, seconds(1)));
     ports_.mark(connection);
     if (id == 0) continue;
     client.awaited.emplace(id, Awaited{given, until});
@@ -65,10 +66,23 @@ void OwnServer::answered(Given& command, CommandFate fate) {
 }
 
 // TCP would go on trying to bring an expired command to a device that has lost its network.
+void OwnServer::limit_delivery(std::uint64_t connection, Duration longest) {
+  Client& client = clients_.at(connection);
+  client.delivery_limit = client.limited_until == never ? longest : std::min(client.delivery_limit, longest);
+  client.limited_until = io::boottime_now() + longest + seconds(5);  // The kernel's timer is coarse.
+  ports_.limit_delivery(connection, client.delivery_limit);
+  overdue_.wake_at(overdue_at_ = std::min(overdue_at_, client.limited_until));
+}
+
 void OwnServer::dismiss_overdue() {
   const Instant now = io::boottime_now();
   overdue_at_ = never;
   for (auto& [connection, client] : clients_) {
+    if (client.limited_until <= now) {
+      client.limited_until = never;
+      ports_.limit_delivery(connection, Duration{0});
+    }
+    overdue_at_ = std::min(overdue_at_, client.limited_until);
     Instant first = never;
     for (const auto& [id, awaited] : client.awaited) first = std::min(first, awaited.until);
     if (first > now) {

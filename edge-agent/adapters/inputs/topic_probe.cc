@@ -14,10 +14,16 @@ TopicProbe::TopicProbe(io::Loop& loop, io::MqttOptions server, Intake& intake)
   server_.client_id += "-topics";
 }
 
+bool TopicProbe::give_way(Instant now) {
+  until_ = now;
+  return client_ || now < gone_at_;
+}
+
 void TopicProbe::tend(Instant now) {
   if (client_) {
     if (now < until_ && intake_.wants_topics()) return;
     client_.reset();
+    gone_at_ = now + milliseconds(500);
     if (intake_.trouble().empty() && intake_.wants_topics())
       LOG(info, "input {}: nothing is published at {}:{} that this agent may read", intake_.options().input,
           server_.host, server_.port);

@@ -14,13 +14,15 @@ class TopicProbe {
   // `server`: as the input uses it; the client id gets an ending.
   TopicProbe(io::Loop& loop, io::MqttOptions server, Intake& intake);
   void tend(Instant now);  // each second
+  // Ends a look early, because its subscription would pass for the receiver of a command. True: it is not over yet.
+  bool give_way(Instant now);
 
  private:
   io::Loop& loop_;
   io::MqttOptions server_;
   Intake& intake_;
   std::unique_ptr<io::MqttClient> client_;
-  Instant next_{}, until_{};
+  Instant next_{}, until_{}, gone_at_{};
 };
 
 }  // namespace edgelog::agent

@@ -67,8 +67,10 @@ void Witness::published(const Run& run, const commands::Publication& publication
 void Witness::check_truth(const Fact& fact, const fleet::CommandOutcome& outcome) {
   const bool denies = outcome.fate != Fate::published && outcome.fate != Fate::unknown;
   const bool excused = fact.restored_at != never || had_twins_;
-  const bool has_successor = std::any_of(facts_.begin() + (&fact - facts_.data()) + 1, facts_.end(),
-                                         [&](const Fact& later) { return later.logged.key == fact.logged.key; });
+  const bool has_successor = std::ranges::any_of(facts_, [&](const Fact& other) {
+    const bool is_newer = &other > &fact || fact.logged.id.sent + uplink::command_ahead_max < other.logged.id.sent;
+    return is_newer && other.logged.key == fact.logged.key;
+  });
   stage_.expect(Check::outcome_true,
                 outcome.id == fact.logged.id && (outcome.fate != Fate::published || fact.deliveries > 0) &&
                     (!denies || fact.deliveries == 0 || excused) && (outcome.fate != Fate::replaced || has_successor),

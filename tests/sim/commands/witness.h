@@ -22,6 +22,8 @@ class Witness {
   };
   // `reaches_device`: it is not lost on the way.
   void published(const Run& run, const commands::Publication& publication, Duration time_left, bool reaches_device);
+  // The server has said so of the last publish, which therefore does not count.
+  void reached_nobody(const commands::Publication& publication) { --fact_of(publication.payload).publishes; }
   void said(const commands::Entry& entry);
   void logged(const fleet::CommandOutcome& outcome);
   void finish();

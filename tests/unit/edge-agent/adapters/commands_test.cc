@@ -38,6 +38,9 @@ TEST(CommandTables, MistakesAreNamedByTheirKey) {
       {command_input + "[[input]]\nname = 'b'\nport = 1884\n" + command_table, "site or b"},
       {command_input + command_table + "logins = ['a']", "command[0].logins"},
       {command_input + command_table + "expires = '1s'", "command[0].expires"},
+      {command_input + command_table + "payload = 'ON'", "a place for {n}"},
+      {command_input + command_table + "payload = '{m}'", "command[0].payload"},
+      {command_input + command_table + "online = 'z/#'", "command[0].online"},
       {changed("'t'", "'edgelog.gaps'"), "command[0].topic"},
       {changed("['*']", "['ams/*']"), "command[0].devices"},
       {changed("{device}", "+"), "command[0].publish"},
@@ -54,7 +57,7 @@ TEST(CommandTables, MistakesAreNamedByTheirKey) {
 
 TEST(CommandOutlets, OnlyAnErrorThatShowsThatNobodyGotTheCommandIsARefusal) {
   EXPECT_EQ(delivery_of_puback(0x00).kind, commands::Delivery::Kind::acknowledged);
-  EXPECT_EQ(delivery_of_puback(0x10).kind, commands::Delivery::Kind::refused);
+  EXPECT_EQ(delivery_of_puback(0x10).kind, commands::Delivery::Kind::unheard);
   EXPECT_EQ(delivery_of_puback(0x87).kind, commands::Delivery::Kind::refused);
   EXPECT_EQ(delivery_of_puback(0x97).kind, commands::Delivery::Kind::unconfirmed);
 }

@@ -101,8 +101,9 @@ TEST(DeviceModels, TheBridgesListSaysWhatAnUnnamedAlarmDetects) {
 
 TEST(MappingRemarks, EachOlderMappingNamesItsSuccessor) {
   for (const ShippedMapping& shipped : shipped_mappings()) {
-    const std::string successor = std::string(shipped.name) + "-2";
-    EXPECT_EQ(is_current(shipped), !find_shipped_mapping(successor)) << shipped.name;
+    const std::string successor =
+        shipped.name.starts_with("homeassistant") ? "homeassistant-3" : std::string(shipped.name) + "-2";
+    EXPECT_EQ(is_current(shipped), shipped.name == successor || !find_shipped_mapping(successor)) << shipped.name;
     if (!is_current(shipped)) {
       EXPECT_EQ(find_mapping(std::string(shipped.name))->successor, successor);
     }

@@ -54,12 +54,12 @@ TEST(RetainedStates, AnOldSnapshotDoesNotReplaceANewerState) {
 
 TEST(RetainedStates, AnUnknownTopicIsNewsOnlyAfterAllSnapshotsOfTheSameSubscriptions) {
   Subscriber s;
-  EXPECT_FALSE(s.gets(Arrival::snapshot, "a", s.wet));
+  EXPECT_FALSE(s.gets(Arrival::snapshot, "a", s.dry));
   s.intake->snapshots_ended(s.subscriptions);
   s.restart();
-  EXPECT_TRUE(s.gets(Arrival::snapshot, "b", s.wet));
+  EXPECT_TRUE(s.gets(Arrival::snapshot, "b", s.dry));
   ++s.subscriptions;
-  EXPECT_FALSE(s.gets(Arrival::snapshot, "c", s.wet));
+  EXPECT_FALSE(s.gets(Arrival::snapshot, "c", s.dry));
 }
 
 TEST(RetainedStates, ASnapshotWithoutARuleIsNoDeadLetter) {
@@ -75,7 +75,7 @@ TEST(RetainedStates, ASnapshotWithoutARuleIsNoDeadLetter) {
 
 TEST(RetainedStates, OnlyRetainedEventsCostANote) {
   Subscriber s;
-  s.gets(Arrival::passing, "cellar", s.wet);
+  s.gets(Arrival::passing, "plug", R"({"power":7})");  // A detector gets one note, for the death of its hub.
   s.gets(Arrival::retained, "lock/set", R"({"state":"UNLOCK"})");
   s.gets(Arrival::snapshot, "keypad/pin_code", "589472");
   EXPECT_EQ(s.log->store->read_all()->of_inputs.notes.size(), 0u);

@@ -6,6 +6,8 @@
 
 #include <set>
 
+#include "edge-agent/commands/receiver.h"
+
 namespace edgelog::commands {
 namespace {
 
@@ -300,6 +302,76 @@ TEST_F(Dispatching, AnIdleSitePollsOnceInAPulseAndNamesAGatewayThatNeverAnswers)
   EXPECT_EQ(dispatcher->problem(), "");
   pass(seconds(100));
   EXPECT_THAT(dispatcher->problem(), HasSubstr("no gateway answers"));
+}
+
+TEST_F(Dispatching, ACommandThatReachedNobodyIsTriedAgainWithoutAWriteUntilItExpires) {
+  offer({command("door")});
+  const std::uint64_t writes = dispatcher->stored();
+  for (std::size_t tries = 1; tries <= 4; ++tries) {
+    ASSERT_EQ(published.size(), tries);
+    answer(Kind::unheard);
+    pass(seconds(9));
+  }
+  EXPECT_EQ(dispatcher->stored(), writes);
+  answer();
+  offer({command("lamp")});
+  for (int i = 0; i < 60; ++i) {
+    answer(Kind::unheard);
+    pass(seconds(1));
+  }
+  EXPECT_THAT(outcomes, ElementsAre("0 published", "1 expired"));
+}
+
+TEST_F(Dispatching, AStateThatWasReplacedOnItsWayToNobodyIsNotTriedAgain) {
+  offer({command("state-1")});
+  offer({command("state-1")});
+  answer(Kind::unheard);
+  answer();
+  EXPECT_THAT(outcomes, ElementsAre("0 replaced", "1 published"));
+}
+
+TEST_F(Dispatching, OnOffOnInOneMillisecondEndsWithOnAndItsReplayIsRefused) {
+  const auto burst = [&](std::int64_t age_ms) {
+    for (const char* value : {R"({"n":1})", R"({"n":0})", R"({"n":1})"}) {
+      uplink::Command one = command("lamp");
+      one.timestamp = WallMillis{1'000'000};
+      one.value = value;
+      one.age_ms = age_ms;
+      offer({one});
+      answer();
+    }
+  };
+  burst(20'000);
+  burst(30'000);
+  EXPECT_THAT(outcomes,
+              ElementsAre("0 published", "1 published", "2 published", "3 expired", "4 expired", "5 expired"));
+}
+
+TEST_F(Dispatching, AnOutdatedStateReplacesNoneThatWaits) {
+  away = {"state-1"};
+  std::vector<uplink::Command> all{command("state-1"), command("state-1")};
+  all[1].timestamp = all[0].timestamp + seconds(-10);
+  all[1].age_ms = 10'000;
+  offer(all);
+  away.clear();
+  pass(seconds(1));
+  answer();
+  EXPECT_THAT(outcomes, ElementsAre("1 replaced", "0 published"));
+}
+
+TEST(CommandReceiver, ARetainedOnlineProvesNothingOfAHubThatCanAnswer) {
+  const Instant now = Instant{} + seconds(9);
+  Receiver hub(Instant{});
+  EXPECT_EQ(hub.obstacle(now, false, true), "");
+  EXPECT_EQ(hub.obstacle(now, true, true), "was not known to be online");
+  hub.can_answer();
+  hub.said(now, true, true);
+  EXPECT_EQ(hub.obstacle(now, true, true), "did not answer");
+  EXPECT_EQ(hub.obstacle(now, true, false), "");
+  hub.answered();
+  EXPECT_EQ(hub.obstacle(now, true, true), "");
+  hub.said(now, false, false);
+  EXPECT_EQ(hub.obstacle(now, false, true), "was offline");
 }
 
 TEST(CommandOutcome, TheStrongestCountsInAnyOrder) {

@@ -45,6 +45,33 @@ TEST(CommandRule, ADeviceAddsNoLevelAndNoWildcard) {
     EXPECT_THAT(verdict(device, R"({"celsius":18})", 2), HasSubstr("expected a device's name")) << device;
 }
 
+std::string shaped(std::string_view shape, std::string_view device, std::string_view value) {
+  Rule rule = office_rules.front();
+  auto parsed = PayloadShape::parse(shape, {"celsius", "mode", "lock"});
+  if (!parsed) return "no shape";
+  rule.payload = std::move(*parsed);
+  rule.devices = {"*", "office/*"};
+  rule.slashes = true;
+  const auto admitted = admit({&rule, 1}, "setpoints", device, value);
+  return admitted ? admitted->payload : "refused: " + admitted.error().what;
+}
+
+TEST(CommandRule, ValuesStayValuesInAShapedPayload) {
+  EXPECT_EQ(shaped("{mode}", "a", R"({"mode":"off"})"), "off");
+  EXPECT_EQ(shaped(R"({"p":{"t":[{celsius}],"m":{mode},"e":{}},"id":"c.{device}"})", R"(","x":"{mode})",
+                   R"({"celsius":18,"mode":"off"})"),
+            R"({"p":{"t":[18],"m":"off","e":{}},"id":"c.\",\"x\":\"{mode}"})");
+  EXPECT_THAT(shaped("{mode},{celsius}", "a", R"({"mode":"off"})"), HasSubstr("expected the field celsius"));
+  for (const char* shape : {"{device}", "{mod}", "{mode", "x {mode", "{{mode}:1}", "[1{celsius}]", R"(["\{mode}"])"})
+    EXPECT_EQ(shaped(shape, "a", R"({"mode":"off"})"), "no shape") << shape;
+}
+
+TEST(CommandRule, AStarStaysWithinOneLevelOfAName) {
+  EXPECT_EQ(shaped("{mode}", "office/west", R"({"mode":"off"})"), "off");
+  for (const char* device : {"bridge/request", "office/west/set", "office/", "/office"})
+    EXPECT_THAT(shaped("{mode}", device, R"({"mode":"off"})"), HasSubstr("no [[command]] table")) << device;
+}
+
 TEST(CommandRule, TheFirstTableThatNamesTheDeviceDecides) {
   EXPECT_THAT(verdict("office-3", R"({"celsius":50})", 2), HasSubstr("from 12 to 24"));
   EXPECT_EQ(verdict("sauna", R"({"celsius":50})", 2), R"(other/sauna {"celsius":50})");

@@ -316,13 +316,36 @@ TEST_F(CommandsTest, TheServerNamesAnAgentThatIsNotRecorded) {
   EXPECT_EQ(outcomes().at(0).outcome.reason, "only agent box has asked for it, which is not recorded for site ams");
 }
 
-TEST_F(CommandsTest, ADeviceWithASlashIsRefusedAtOnceAndASiteWithOneIsNot) {
+TEST_F(CommandsTest, ASuccessorGetsWhatWasHandedToTheBoxBeforeIt) {
+  core.logged(SiteAssignment{"ams", "ams"});
+  poll();
+  command();
+  ASSERT_EQ(offered().size(), 1U);
+  core.logged(SiteAssignment{"ams", "ams", true});
+  core.logged(SiteAssignment{"box", "ams"});
+  poll("box", RunId{2});
+  EXPECT_TRUE(offered().at(0).handed_before);
+}
+
+TEST_F(CommandsTest, TheLastCommandIsTheNewestUnlessItIsOutdatedOrFromTheFuture) {
+  for (const int second : {0, -2, -6, 60}) command("ams/office", wall + seconds(second));
+  poll();
+  std::vector<bool> superseded;
+  for (const uplink::Command& one : offered()) superseded.push_back(one.superseded);
+  EXPECT_EQ(superseded, (std::vector<bool>{true, false, true, false}));
+}
+
+TEST_F(CommandsTest, AKeyWithSlashesKeepsItsSiteOrFindsTheOnlyOneThatFits) {
   core.logged(SiteAssignment{"ams", "ams"});
   core.logged(SiteAssignment{"annex", "ams/annex"});
-  for (const char* key : {"ams/a/b/c", "ams/annex/b", "campus/a/b"}) command(key);
+  for (const char* key : {"ams/a/b/c", "ams/annex/b", "campus/a/b", "ams/annex/b/c"}) command(key);
+  poll();
+  const auto given = offered();
+  ASSERT_EQ(given.size(), 1U);
+  EXPECT_EQ(given[0].device, "a/b/c");
   const auto said = outcomes();
   ASSERT_EQ(said.size(), 1U);
-  EXPECT_EQ(said[0].key, "ams/a/b/c");
+  EXPECT_EQ(said[0].key, "ams/annex/b/c");
   EXPECT_EQ(said[0].outcome.fate, fleet::Fate::refused);
   EXPECT_FALSE(core.log().sites().serves("new", "ams/a/b"));
 }
@@ -424,6 +447,14 @@ TEST_F(FewCommandsTest, ALoopingServiceCrowdsOutOnlyTheOldestOfItsOwnSite) {
   EXPECT_TRUE(said[1].outcome.reason.starts_with("too many commands wait"));
   poll();
   EXPECT_EQ(offered().at(0).position.offset, Offset{3});
+}
+
+TEST_F(FewCommandsTest, SupersededCommandsAreEvictedFirst) {
+  command("ams/boiler");
+  for (int i = 0; i < 5; ++i) command("ams/valve");
+  EXPECT_EQ(outcomes().size(), 3U);
+  poll();
+  EXPECT_EQ(offered().at(0).device, "boiler");
 }
 
 TEST_F(FewCommandsTest, ReadingPausesUntilTheOutcomesOfTheExcessAreInTheLog) {

@@ -1,0 +1,163 @@
+#include "edge-agent/adapters/enrolment/subscribe_command.h"
+
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "common/base/hash.h"
+#include "common/config/flags.h"
+#include "common/config/settings.h"
+#include "common/enrol/form.h"
+#include "common/io/child.h"
+#include "common/io/files.h"
+#include "common/io/process.h"
+#include "common/mqtt/io/mqtt_client.h"
+#include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/owned_file.h"
+#include "edge-agent/adapters/enrolment/service_control.h"
+#include "edge-agent/adapters/enrolment/subscribe_plan.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr const char* subscribe_help =
+    R"(edgelog-agent subscribe: connects the agent to the site's MQTT server, where hubs such as Zigbee2MQTT publish.
+It tries the login, sees which hubs are there, adds their inputs to the agent's file, and prints the settings that
+server and hubs need. Run it again after you have added a hub. docs/hubs.md has more.
+
+Usage: edgelog-agent subscribe [FLAGS]
+
+Examples:
+  sudo edgelog-agent subscribe
+  sudo edgelog-agent subscribe --server 10.0.0.5:1883 --user edgelog --password-file mqtt.password
+
+Flags:
+  --server HOST:PORT    default: 127.0.0.1:1883
+  --user NAME           the agent's login there
+  --password-file FILE  its password, which is copied into DATA
+  --ca-file FILE        connect with TLS; the agent's user must be able to read this file
+  --wait DURATION       how long to look for messages; default: 3s
+  --config FILE         the agent's file, which names DATA; default: /etc/edgelog/agent.toml
+  --data DIR            DATA itself
+  --no-start            do not restart the service edgelog-agent
+
+Exit codes: 0 done, 1 failed, 2 refused.
+)";
+
+Result<io::MqttOptions> server_to_subscribe(const enrol::Form& given) {
+  std::string address = given.text("server").empty() ? "127.0.0.1" : given.text("server");
+  if (address.find(':') == std::string::npos) address += ":1883";
+  const auto endpoint = config::parse_endpoint(address);
+  if (!endpoint || endpoint->port == 0)
+    return Error{Code::invalid, fmt::format("--server: expected HOST:PORT, got \"{}\"", address)};
+  io::MqttOptions server;
+  server.host = endpoint->host;
+  server.port = endpoint->port;
+  server.client_id = fmt::format("edgelog-{:08x}", io::random_seed() >> 32);
+  server.user = given.text("user");
+  if (!given.text("password_file").empty()) {
+    const auto password = config::read_secret(given.text("password_file"));
+    TRY(password);
+    server.password = *password;
+  }
+  std::error_code ignored;
+  server.tls.on = !given.text("ca_file").empty();
+  if (server.tls.on) server.tls.ca_file = std::filesystem::absolute(given.text("ca_file"), ignored);
+  return server;
+}
+
+// Some servers refuse the filter for everything, so it asks for the usual topics too.
+Result<SeenSenders> look_for_senders(const io::MqttOptions& server, Duration wait) {
+  io::Loop loop;
+  io::Alarm end(loop, [&] { loop.stop(); });
+  SeenSenders seen;
+  std::string failure = fmt::format("{}:{} does not answer; check --server", server.host, server.port);
+  io::MqttHandlers handlers;
+  handlers.connected = [&] {
+    failure.clear();
+    end.wake_at(io::boottime_now() + wait);
+  };
+  handlers.disconnected = [&](const std::string& why) {
+    failure = why;
+    loop.stop();
+  };
+  handlers.message = [&](const io::MqttMessage& message) { recognise_sender(message.topic, seen); };
+  handlers.published = [](std::uint64_t, int) {};
+  handlers.refused = [](const std::string&, const std::vector<std::string>&) {};
+  io::MqttClient client(loop, server, std::move(handlers));
+  for (const char* filter : {"zigbee2mqtt/bridge/state", "homeassistant/#", "#"}) client.subscribe(filter, 0);
+  end.wake_at(io::boottime_now() + seconds(60));
+  client.start();
+  loop.run();
+  if (!failure.empty()) return Error{Code::io, failure};
+  if (!seen.empty()) return seen;
+  return Error{Code::io,
+               "the login works, but no hub that we know has published there. Start the hub, let this user "
+               "read its topics, or look for longer with --wait; docs/inputs.md shows how to add an input by hand"};
+}
+
+// As the folder's owner, who could otherwise make the file a link to any other.
+Status store_server_password(const std::string& data, const std::string& file, const std::string& password) {
+  TRY(io::make_folder(data));
+  TRY(io::become_owner_of(data));
+  return io::replace_file(file, password + '\n');
+}
+
+Status subscribe_site(const std::string& file, const enrol::Form& given) {
+  const auto wait = config::parse_duration(given.text("wait").empty() ? "3s" : given.text("wait"));
+  if (!wait) return Error{Code::invalid, "--wait: expected a duration such as 30s"};
+  const auto content = io::read_file(file);
+  if (!content) return Error{Code::invalid, content.error().what + "; --config FILE names the agent's file"};
+  const auto document = config::Document::from_text(*content, file);
+  TRY(document);
+  const auto server = server_to_subscribe(given);
+  TRY(server);
+  const auto seen = look_for_senders(*server, *wait);
+  TRY(seen);
+
+  std::error_code ignored;
+  const config::Table root = document->root();
+  const std::string data = std::filesystem::absolute(
+      given.text("data").empty() ? root.text("data", "edgelog-agent-data") : given.text("data"), ignored);
+  const std::uint64_t login = fnv1a(fmt::format("{}@{}:{}", server->user, server->host, server->port));
+  const std::string password_file =
+      server->password.empty() ? "" : fmt::format("{}/mqtt-{:016x}.password", data, login);
+  const auto plan = plan_subscribing(root, *server, password_file, *seen);
+  TRY(plan);
+  TRY(config::Document::from_text(*content + plan->inputs, file + " with a further [[input]]"));
+  const auto store = [&] {
+    return command_exit_code("subscribe", store_server_password(data, password_file, server->password));
+  };
+  if (!password_file.empty() && io::in_child_process(store) != 0) return Error{Code::io, file + " is unchanged"};
+  if (!plan->inputs.empty()) TRY(replace_for_owner(file, *content + plan->inputs, file));
+  fmt::print("{}\n", plan->report);
+
+  if (plan->inputs.empty() && password_file.empty()) return Ok{};
+  const bool restarts = (root.has("id") || enrolment_files(data).may_exist()) && file == installed_config &&
+                        given.text("data").empty() && given.text("no_start").empty() && can_control_service();
+  if (restarts && !start_service()) return service_failure();
+  fmt::print("{}\n", restarts ? "Restarted the service edgelog-agent." : "The agent subscribes at its next start.");
+  return Ok{};
+}
+
+}  // namespace
+
+int run_subscribe_command(int argc, const char* const* argv) {
+  const auto flags = config::parse_flags({{"server", "--server"},
+                                          {"user", "--user"},
+                                          {"password_file", "--password-file"},
+                                          {"ca_file", "--ca-file"},
+                                          {"wait", "--wait"},
+                                          {"data", "--data"},
+                                          {"no_start", "--no-start", true}},
+                                         argc, argv);
+  if (!flags) return command_exit_code("subscribe", flags.error());
+  if (flags->help) return std::fputs(subscribe_help, stdout) < 0 ? 1 : 0;
+  enrol::Form given;
+  for (const auto& [name, value] : flags->values) given.add(name, value);
+  return command_exit_code("subscribe",
+                           subscribe_site(flags->config_file.empty() ? installed_config : flags->config_file, given));
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,163 @@
+#include "edge-agent/adapters/enrolment/subscribe_plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "edge-agent/agent/announcement.h"
+#include "edge-agent/agent/mapping_secrets.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t seen_senders_max = 16;
+constexpr std::string_view announced_mapping = "homeassistant-3";
+
+constexpr std::string_view mosquitto_advice = R"(
+So that messages wait while the agent is away, Mosquitto needs:
+  persistence true
+  autosave_interval 60
+  max_queued_messages 100000
+  max_queued_bytes 268435456
+  max_inflight_messages 1000
+  queue_qos0_messages true
+)";
+constexpr std::string_view zigbee_advice = R"(
+In Zigbee2MQTT's configuration.yaml:
+  device_options: {qos: 1, retain: true}
+  advanced: {last_seen: ISO_8601}
+  availability: {enabled: true}
+)";
+constexpr std::string_view home_assistant_advice = R"(
+In Home Assistant's configuration.yaml, with the base_topic that you have:
+  mqtt_statestream: {base_topic: homeassistant, publish_attributes: true, publish_timestamps: true}
+In the options of its MQTT integration, give the birth and the will message QoS 1, and retain both.
+)";
+constexpr std::string_view zwave_advice = R"(
+In the settings of Z-Wave JS UI:
+  MQTT: QoS 1 and Retain
+  Gateway: the payload type JSON Time-Value
+  Home Assistant: MQTT Discovery and Retained Discovery
+)";
+
+bool is_at_server(const config::Table& input, const io::MqttOptions& server) {
+  const auto plain = [](const std::string& host) { return host == "localhost" || host == "::1" ? "127.0.0.1" : host; };
+  const std::string kind = input.text("kind", "mqtt");
+  if (kind == "mqtt")
+    return plain(input.text("host", "127.0.0.1")) == plain(server.host) && input.integer("port", 1883) == server.port;
+  const auto behind = config::parse_endpoint(input.text("server", "127.0.0.1:1883"));
+  return kind == "mqtt-proxy" && behind && plain(behind->host) == plain(server.host) && behind->port == server.port;
+}
+
+std::string family_of(std::string_view mapping) {
+  return std::string(mapping == "plain-json" ? "json" : mapping.substr(0, mapping.find('-')));
+}
+
+bool reads_sender(const config::Table& input, const SeenSender& sender) {
+  std::string mapping = input.text("mapping", "plain-json");
+  if (const auto file = config::Document::from_file(input.locate(mapping)))
+    mapping = file->root().text("extends", file->root().text("name", ""));
+  const std::string family = family_of(sender.mapping), base = input.text("base_topic", family);
+  return family_of(mapping) == family &&
+         (sender.mapping == announced_mapping || base == (sender.base_topic.empty() ? family : sender.base_topic));
+}
+
+std::string subscriber_table(const std::string& name, const SeenSender& sender, const io::MqttOptions& server,
+                             const std::string& password_file) {
+  std::string table = "\n[[input]]\n";
+  const auto add = [&](std::string_view key, const std::string& value) {
+    if (!value.empty()) table += fmt::format("{} = {}\n", key, config::write_text(value));
+  };
+  add("name", name);
+  add("kind", "mqtt");
+  add("mapping", std::string(sender.mapping));
+  add("base_topic", sender.base_topic);
+  add("host", server.host);
+  table += fmt::format("port = {}\n", server.port);
+  add("user", server.user);
+  add("password_file", password_file);
+  add("ca_file", server.tls.ca_file);
+  return table;
+}
+
+// All that announces itself shares one input, which has Statestream's base topic.
+SeenSenders one_for_each_input(const SeenSenders& seen) {
+  std::string statestream;
+  for (const SeenSender& one : seen)
+    if (one.mapping == announced_mapping) statestream = std::max(statestream, one.base_topic);
+  SeenSenders inputs;
+  for (const SeenSender& one : seen)
+    inputs.insert({{}, one.mapping, one.mapping == announced_mapping ? statestream : one.base_topic});
+  return inputs;
+}
+
+}  // namespace
+
+void recognise_sender(std::string_view topic, SeenSenders& seen) {
+  if (seen.size() >= seen_senders_max || !is_followable(topic) || topic.find_first_of("{}") != std::string_view::npos ||
+      fits_any({"/*", "*//*"}, topic))
+    return;
+  const auto base_before = [&](std::string_view mark, std::string_view usual) {
+    const std::string_view base = topic.substr(0, topic.rfind(mark));
+    return std::string(base == usual ? "" : base);
+  };
+  if (topic.ends_with("/bridge/state") && !topic.starts_with("homeassistant/"))
+    seen.insert({"Zigbee2MQTT", "zigbee2mqtt-2", base_before("/bridge/state", "zigbee2mqtt"), zigbee_advice});
+  if (topic == "homeassistant/status") seen.insert({"Home Assistant", announced_mapping, "", home_assistant_advice});
+  for (const std::string_view domain : {"/sensor/", "/binary_sensor/"})
+    if (topic.find(domain) != std::string_view::npos &&
+        fits_any({"*/last_changed", "*/friendly_name", "homeassistant/*/state"}, topic))
+      seen.insert({"Home Assistant", announced_mapping, base_before(domain, "homeassistant"), home_assistant_advice});
+  if (fits_any({"*/_CLIENTS/ZWAVE_GATEWAY-*"}, topic))
+    seen.insert({"Z-Wave JS UI", announced_mapping, "", zwave_advice});
+  if (fits_any({"homeassistant/*/config"}, topic)) seen.insert({"devices that announce themselves", announced_mapping});
+  if (fits_any({"tele/*/LWT"}, topic)) seen.insert({"Tasmota", "tasmota-2"});
+  if (fits_any({"shellies/*", "shelly*/online"}, topic)) seen.insert({"Shelly", "shelly-2"});
+  if (fits_any({"events/*/*"}, topic)) seen.insert({"JSON below events/", "json"});
+}
+
+Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::MqttOptions& server,
+                                       const std::string& password_file, const SeenSenders& seen) {
+  SubscribePlan plan;
+  std::string advice(mosquitto_advice);
+  for (std::set<std::string_view> titles; const SeenSender& one : seen) {
+    if (!titles.insert(one.title).second) continue;
+    plan.report += fmt::format("Found {}.\n", one.title);
+    advice += one.advice;
+  }
+  std::vector<config::Table> inputs = root.tables("input");
+  const auto name_of_input = [](const config::Table& input) { return input.text("name", input.text("kind", "mqtt")); };
+  std::set<std::string> names;
+  for (const config::Table& input : inputs) names.insert(name_of_input(input));
+  std::erase_if(inputs, [&](const config::Table& input) { return !is_at_server(input, server); });
+  for (const SeenSender& sender : one_for_each_input(seen)) {
+    const auto known =
+        std::ranges::find_if(inputs, [&](const config::Table& one) { return reads_sender(one, sender); });
+    const bool is_hub = sender.mapping == announced_mapping || sender.mapping == "zigbee2mqtt-2";
+    if (known != inputs.end() && is_hub && known->text("kind", "") == "mqtt-proxy")
+      return Error{Code::invalid, fmt::format("the proxy {} has a mapping like {}, so messages would be stored twice; "
+                                              "docs/hubs.md says how to move a hub from behind the proxy",
+                                              name_of_input(*known), sender.mapping)};
+    if (known != inputs.end()) {
+      plan.report += fmt::format("Kept the input {}, which has the mapping {}.\n", name_of_input(*known),
+                                 known->text("mapping", "plain-json"));
+      continue;
+    }
+    std::string name = family_of(sender.mapping);
+    for (int number = 2; !names.insert(name).second; ++number)
+      name = fmt::format("{}-{}", family_of(sender.mapping), number);
+    plan.inputs += subscriber_table(name, sender, server, password_file);
+    plan.report += fmt::format("Added the input {} with the mapping {}.\n", name, sender.mapping);
+  }
+  const auto lacks_input = [](const config::Table& command) { return !command.has("input"); };
+  if (!plan.inputs.empty() && names.size() > 1 && std::ranges::any_of(root.tables("command"), lacks_input))
+    return Error{Code::invalid, "with several inputs, each [[command]] table needs the key `input`; add that first"};
+  for (const config::Table& input : inputs)
+    if (!server.user.empty() && input.text("kind", "mqtt") == "mqtt" && !input.has("user"))
+      plan.report +=
+          fmt::format("The input {} has no login at this server: give it one, or remove it.\n", name_of_input(input));
+  plan.report += advice;
+  return plan;
+}
+
+}  // namespace edgelog::agent

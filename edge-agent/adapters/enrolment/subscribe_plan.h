@@ -1,0 +1,31 @@
+#pragma once
+// What `edgelog-agent subscribe` concludes from the topics at a site's MQTT server. Pure.
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "common/config/table.h"
+#include "common/mqtt/io/mqtt_options.h"
+
+namespace edgelog::agent {
+
+struct SeenSender {
+  std::string_view title, mapping;
+  std::string base_topic = {};  // empty: the mapping's
+  std::string_view advice = {};
+  auto operator<=>(const SeenSender&) const = default;
+};
+using SeenSenders = std::set<SeenSender>;
+
+void recognise_sender(std::string_view topic, SeenSenders& seen);
+
+struct SubscribePlan {
+  std::string inputs;  // to append to the agent's file
+  std::string report;  // what was found, and the settings that the server and its hubs need
+};
+
+// `root` is the agent's file. Code::invalid: a proxy has one of the senders, whose messages would be stored twice.
+Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::MqttOptions& server,
+                                       const std::string& password_file, const SeenSenders& seen);
+
+}  // namespace edgelog::agent

@@ -1,0 +1,239 @@
+#include "edge-agent/agent/announced_entities.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "common/json/object.h"
+#include "common/text/strings.h"
+#include "edge-agent/agent/announcement.h"
+#include "edge-agent/agent/entity_privacy.h"
+#include "edge-agent/agent/mapping.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr char announcement_note = 'A', heard_note = 'T';
+constexpr std::string_view private_entity = "it may be a secret, a picture or a position";
+
+std::optional<bool> on_or_off(const Attributes& words, std::string_view said) {
+  const std::string word = text::lower_case(said);
+  if (word == text::lower_case(words.get("on"))) return true;
+  return word == text::lower_case(words.get("off")) ? std::optional(false) : std::nullopt;
+}
+
+std::string heard_entry(std::string_view topic, std::string_view word) {
+  return InputNotes::entry(fmt::format("{}{}", heard_note, topic), word);
+}
+
+}  // namespace
+
+void AnnouncedEntities::use(std::vector<std::string> secrets) {
+  if (secrets == secrets_) return;
+  secrets_ = std::move(secrets);
+  for (auto& [path, source] : sources_)
+    for (Known& entity : source.entities) check(entity);
+  ++version_;
+}
+
+void AnnouncedEntities::leave_to_others(IsTaken is_taken) {
+  is_taken_ = std::move(is_taken);
+  ++version_;
+}
+
+// A binary sensor gives only on or off away, and the name of a measurement often is that of its place.
+void AnnouncedEntities::check(Known& entity) const {
+  const Attributes& all = entity.attributes;
+  const auto form = ValueTemplate::parse(all.get("template"));
+  entity.form = form.value_or(ValueTemplate{});
+  std::vector<std::string_view> telling(entity.form.path.begin(), entity.form.path.end());
+  if (!is_measured_class(all.get("device_class")))
+    telling.insert(telling.end(), {all.get("name"), all.get("device"), all.get("sensor"), entity.topic()});
+  else if (telling.empty())
+    telling.push_back(entity.topic().substr(entity.topic().rfind('/') + 1));
+  const auto is_private = [&](std::string_view name) { return is_private_name(secrets_, name); };
+  if (is_private_domain(all.get("domain")) ||
+      (all.get("domain") != "binary_sensor" && std::ranges::any_of(telling, is_private)))
+    entity.fault = private_entity;
+  else if (!form)
+    entity.fault = "its value_template has none of the usual forms";
+  else if (!is_followable(entity.topic()))
+    entity.fault = "its state topic has a wildcard, is one for commands, or is not valid";
+  else
+    entity.fault = all.get("device").size() + all.get("sensor").size() > device_name_max ? "its name is too long" : "";
+}
+
+std::string_view AnnouncedEntities::announce(std::string_view path, std::string_view payload, EntityStep& step) const {
+  const auto entities = payload.empty() ? std::vector<Attributes>() : read_announcement(path, payload);
+  if (!entities) return "it is no JSON object, or is too large";
+  std::string encoded;
+  for (const Attributes& entity : *entities) encoded += InputNotes::entry({}, entity.encode());
+  const auto known = sources_.find(path);
+  const Source none{fnv1a(std::string_view())};
+  const Source& before = known == sources_.end() ? none : known->second;
+  if (before.digest == fnv1a(encoded)) return {};
+  if (count_ - before.entities.size() + entities->size() > entities_max ||
+      bytes_ - before.bytes + encoded.size() > bytes_max)
+    return "the input has reached its limit of announcements";
+  step.notes += InputNotes::entry(fmt::format("{}{}", announcement_note, path), encoded);
+  for (const Known& entity : before.entities) {
+    step.notes += heard_entry(entity.topic(), {});
+    for (const auto& one : entity.availability.values) step.notes += heard_entry(one.first, {});
+  }
+  return {};
+}
+
+void AnnouncedEntities::index(const Known& entity, bool add) {
+  const auto change = [&](Index& all, std::string_view name) {
+    const auto place = all.try_emplace(std::string(name)).first;
+    if (!add) std::erase(place->second, &entity);
+    if (add && (place->second.empty() || place->second.back() != &entity)) place->second.push_back(&entity);
+    if (place->second.empty()) all.erase(place);
+  };
+  change(by_topic_, entity.topic());
+  for (const auto& one : entity.availability.values) change(by_topic_, one.first);
+  change(by_name_, entity.attributes.get("id"));
+  change(by_name_, entity.attributes.get("name"));
+  change(by_name_, fmt::format("/{}", entity.attributes.get("device")));
+  count_ = add ? count_ + 1 : count_ - 1;
+}
+
+void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
+  if (text::skip(key, heard_note)) {
+    heard_.erase(std::string(key));
+    if (!value.empty()) heard_.emplace(key, value);
+    return;
+  }
+  if (!text::skip(key, announcement_note)) return;
+  ++version_;
+  if (const auto before = sources_.extract(std::string(key))) {
+    for (const Known& entity : before.mapped().entities) index(entity, false);
+    bytes_ -= before.mapped().bytes;
+  }
+  if (value.empty()) return;
+  Source& source = sources_.emplace(key, Source{fnv1a(value), value.size()}).first->second;
+  bytes_ += value.size();
+  for (std::string_view unnamed, encoded; InputNotes::next_entry(value, unnamed, encoded);) {
+    Known& entity = source.entities.emplace_back(Known{Attributes::decode(encoded), {}});
+    entity.availability = Attributes::decode(entity.attributes.get("availability"));
+    entity.attributes.values.erase("availability");
+    check(entity);
+    index(entity, true);
+  }
+}
+
+bool AnnouncedEntities::follows(std::string_view topic) const {
+  const auto found = by_topic_.find(topic);
+  return found != by_topic_.end() &&
+         std::ranges::any_of(found->second, [&](const Known* one) { return is_ours(*one); });
+}
+
+AnnouncedEntities::Topics AnnouncedEntities::topics() const {
+  Topics all;
+  for (const auto& one : by_topic_)
+    if (is_followable(one.first)) all.insert(all.end(), one.first);
+  return all;
+}
+
+bool AnnouncedEntities::has_device(std::string_view device) const {
+  return by_name_.contains(fmt::format("/{}", device));
+}
+
+bool AnnouncedEntities::covers(std::string_view id_or_name, bool heard) const {
+  const auto found = by_name_.find(id_or_name);
+  return found != by_name_.end() && std::ranges::any_of(found->second, [&](const Known* one) {
+           return one->fault == private_entity || is_taken_(one->topic()) ||
+                  (one->fault.empty() && (!heard || heard_.contains(one->topic())));
+         });
+}
+
+std::vector<std::string> AnnouncedEntities::unread(std::size_t count_max) const {
+  std::vector<std::string> all;
+  for (const auto& [path, source] : sources_)
+    for (const Known& entity : source.entities)
+      if (all.size() < count_max && !entity.fault.empty() && !is_private_domain(entity.attributes.get("domain")) &&
+          !is_taken_(entity.topic()))
+        all.push_back(fmt::format("{} ({})", path, entity.fault));
+  return all;
+}
+
+// A topic is a hub's if it has a name that we know, or if it speaks for several devices.
+std::string AnnouncedEntities::hub_at(std::string_view availability_topic) const {
+  for (const std::string_view mark : {"/_CLIENTS/", "/driver/status", "/bridge/state"})
+    if (const std::size_t at = availability_topic.find(mark); at != std::string_view::npos)
+      return std::string(availability_topic.substr(0, at));
+  const std::vector<const Known*>& users = by_topic_.find(availability_topic)->second;
+  const auto is_other = [&](const Known* one) {
+    return one->attributes.get("maker_id") != users.front()->attributes.get("maker_id");
+  };
+  return std::ranges::any_of(users, is_other) ? std::string(availability_topic.substr(0, availability_topic.rfind('/')))
+                                              : "";
+}
+
+void AnnouncedEntities::read(std::string_view topic, std::string_view payload, EntityStep& step) const {
+  const auto found = by_topic_.find(topic);
+  if (found == by_topic_.end()) return;
+  std::set<std::string_view> devices;
+  for (const Known* entity : found->second) {
+    if (!is_ours(*entity)) continue;
+    // Hubs announce a thermostat's temperature as a sensor too.
+    const auto reads_the_same = [&](const Known* other) {
+      return !other->attributes.has("part") && other->fault.empty() && other->topic() == topic &&
+             other->attributes.get("device_class") == entity->attributes.get("part") &&
+             other->form.path == entity->form.path;
+    };
+    const bool is_double = entity->attributes.has("part") && std::ranges::any_of(found->second, reads_the_same);
+    if (entity->topic() == topic && !payload.empty() && !is_double) read_state(*entity, payload, step);
+    if (entity->availability.has(topic) && !step.status && devices.insert(entity->attributes.get("device")).second)
+      read_availability(*entity, topic, payload, step);
+  }
+  if (step.events.empty()) return;
+  if (step.notes.empty() && !heard_.contains(topic)) step.notes = heard_entry(topic, "1");
+  if (const auto object = payload.starts_with('{') ? json::Object::parse(payload) : std::nullopt)
+    for (EntityEvent& event : step.events)
+      event.time = object->value(object->has("last_seen") ? "last_seen" : "time").text;
+}
+
+void AnnouncedEntities::read_state(const Known& entity, std::string_view payload, EntityStep& step) const {
+  auto state = entity.form.read(payload);
+  if (!state) return;
+  Attributes all = entity.attributes;
+  const std::string_view domain = entity.attributes.get("domain");
+  if (domain == "binary_sensor") {
+    const auto on = on_or_off(all, *state);
+    if (!on && *state != "unavailable") return;  // Several sensors of a radio bridge share one topic.
+    if (on) state = *on ? "on" : "off";
+  } else if (domain == "sensor" && is_measured_class(all.get("device_class")) && !is_json_number(*state) &&
+             *state != "unavailable") {
+    state = "unknown";
+  }
+  if (!is_plain_state(*state)) return;
+  all.set("state", *state);
+  if (domain == "event") all.set("event_type", *state);
+  EntityEvent event{std::string(all.get("device")), std::string(all.get("sensor"))};
+  describe_entity(domain, all, event);
+  for (const auto& one : entity.availability.values)
+    if (event.hub.empty()) event.hub = hub_at(one.first);
+  step.events.push_back(std::move(event));
+}
+
+void AnnouncedEntities::read_availability(const Known& entity, std::string_view topic, std::string_view payload,
+                                          EntityStep& step) const {
+  const Attributes words = Attributes::decode(entity.availability.get(topic));
+  const auto form = ValueTemplate::parse(words.get("template"));
+  const auto said = form ? form->read(payload) : std::nullopt;
+  const auto online = said ? on_or_off(words, *said) : std::nullopt;
+  if (std::string hub = hub_at(topic); !hub.empty()) {
+    if (online || payload.empty()) step.status = EntityStep::HubStatus{std::move(hub), online.value_or(true)};
+    return;
+  }
+  if (!online) return;
+  const std::string word = *online ? "true" : "false";
+  if (const auto before = heard_.find(topic); before != heard_.end() && before->second == word) return;
+  step.notes = heard_entry(topic, word);
+  step.events.push_back({std::string(entity.attributes.get("device")), "online", std::string(entities_stream),
+                         fmt::format(R"({{"online":{}}})", word)});
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,75 @@
+#pragma once
+// The entities that discovery messages have announced to an input, and what the messages on their topics mean. All that
+// it knows comes from the input's notes, since a server sends the states that waited before any announcement. One
+// thread.
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "edge-agent/agent/entity_model.h"
+#include "edge-agent/agent/value_template.h"
+
+namespace edgelog::agent {
+
+class AnnouncedEntities {
+ public:
+  static constexpr std::size_t entities_max = 10'000, bytes_max = 8 << 20;
+  using Topics = std::set<std::string, std::less<>>;
+  using IsTaken = std::function<bool(std::string_view topic)>;
+
+  // `secrets` are the mapping's.
+  void use(std::vector<std::string> secrets);
+  // Says which topics another input stores. Call it again whenever its answers may have changed.
+  void leave_to_others(IsTaken is_taken);
+
+  // `path`: as in read_announcement(). An empty payload removes its entities. Returns what is wrong with it.
+  std::string_view announce(std::string_view path, std::string_view payload, EntityStep& step) const;
+  void read(std::string_view topic, std::string_view payload, EntityStep& step) const;
+  void apply(std::string_view key, std::string_view value);
+
+  bool names(std::string_view topic) const { return by_topic_.contains(topic); }
+  bool follows(std::string_view topic) const;
+  Topics topics() const;                              // that are named, and can be subscribed to
+  std::uint64_t version() const { return version_; }  // changes with those that it follows
+  bool has_device(std::string_view device) const;
+  // Whether an entity of this id or name needs no copy from Statestream. With `heard`, its state must have come once.
+  bool covers(std::string_view id_or_name, bool heard) const;
+  // Entities that are not stored, each with the reason.
+  std::vector<std::string> unread(std::size_t count_max) const;
+
+ private:
+  struct Known {
+    Attributes attributes, availability;
+    ValueTemplate form = {};
+    std::string_view fault = {};  // static text
+
+    std::string_view topic() const { return attributes.get("topic"); }
+  };
+  struct Source {
+    std::uint64_t digest = 0;
+    std::size_t bytes = 0;
+    std::list<Known> entities = {};
+  };
+  using Index = std::map<std::string, std::vector<const Known*>, std::less<>>;
+
+  void check(Known& entity) const;
+  void index(const Known& entity, bool add);
+  bool is_ours(const Known& entity) const { return entity.fault.empty() && !is_taken_(entity.topic()); }
+  std::string hub_at(std::string_view availability_topic) const;
+  void read_state(const Known& entity, std::string_view payload, EntityStep& step) const;
+  void read_availability(const Known& entity, std::string_view topic, std::string_view payload, EntityStep& step) const;
+
+  std::vector<std::string> secrets_;
+  IsTaken is_taken_ = [](std::string_view) { return false; };
+  std::map<std::string, Source, std::less<>> sources_;  // by path
+  Index by_topic_, by_name_;
+  InputNotes::Values heard_;  // by topic: a mark, or for availability the last word
+  std::size_t count_ = 0, bytes_ = 0;
+  std::uint64_t version_ = 1;
+};
+
+}  // namespace edgelog::agent

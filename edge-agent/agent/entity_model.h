@@ -1,0 +1,50 @@
+#pragma once
+// Makes an event of our model (docs/event-model.md) from the state of one of Home Assistant's entities. Source: its
+// device classes of sensors and binary sensors. Pure.
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "edge-agent/agent/input_notes.h"
+
+namespace edgelog::agent {
+
+inline constexpr std::string_view entities_stream = "homeassistant";  // for all that has no topic of its own
+
+// Texts by Home Assistant's names for them, such as `state`, `device_class` and `unit_of_measurement`.
+struct Attributes {
+  InputNotes::Values values;
+
+  static Attributes decode(std::string_view entries);
+  std::string encode() const;
+  std::string_view get(std::string_view name) const;  // empty: there is none
+  bool has(std::string_view name) const { return values.contains(name); }
+  void set(std::string_view name, std::string_view value) { values[std::string(name)] = value; }
+};
+
+struct EntityEvent {
+  std::string device, sensor;  // the key, of which the second part may be empty
+  std::string stream = {}, value = {};
+  std::string time = {};  // as the hub writes it
+  std::string hub = {};   // empty: the device speaks for itself
+  bool old = false;       // the server had retained it before the agent first looked
+};
+
+// What a message means. Nothing has changed until its notes are applied, so it can be read again.
+struct EntityStep {
+  struct HubStatus {
+    std::string hub;
+    bool online = false;
+  };
+  std::vector<EntityEvent> events;
+  std::string notes;  // entries of InputNotes
+  std::optional<HubStatus> status;
+};
+
+// Sets the event's stream and value. Attributes whose names begin with `+` are JSON, and go into `extra`.
+void describe_entity(std::string_view domain, const Attributes& entity, EntityEvent& event);
+// Whether the model has a number for sensors of this class.
+bool is_measured_class(std::string_view device_class);
+
+}  // namespace edgelog::agent

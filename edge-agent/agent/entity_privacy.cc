@@ -1,0 +1,52 @@
+#include "edge-agent/agent/entity_privacy.h"
+
+#include <algorithm>
+
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "edge-agent/agent/mapping_secrets.h"
+
+namespace edgelog::agent {
+namespace {
+
+// A text says only after its state whether it is a password.
+constexpr std::string_view private_domains[] = {"camera", "image",        "person", "device_tracker",
+                                                "zone",   "geo_location", "text",   "input_text"};
+constexpr std::string_view private_words[] = {"password",  "passwd",   "pass",        "secret",  "token",    "key",
+                                              "psk",       "pin",      "usercode",    "picture", "image",    "snapshot",
+                                              "thumbnail", "latitude", "longitude",   "lat",     "lon",      "lng",
+                                              "gps",       "location", "coordinates", "geohash", "owntracks"};
+constexpr std::string_view harmless_codes[] = {"error", "fault", "status"};
+
+}  // namespace
+
+std::string entity_slug(std::string_view name) {
+  std::string slug;
+  for (const char c : text::lower_case(name)) {
+    if (text::is_digit(c) || (c >= 'a' && c <= 'z'))
+      slug += c;
+    else if (!slug.empty() && !slug.ends_with('_'))
+      slug += '_';
+  }
+  if (slug.ends_with('_')) slug.pop_back();
+  return slug;
+}
+
+bool is_private_domain(std::string_view domain) { return std::ranges::count(private_domains, domain) > 0; }
+
+bool is_private_name(const std::vector<std::string>& secrets, std::string_view name) {
+  const std::string slug = entity_slug(name);
+  const std::vector<std::string> words = text::split(slug, '_');
+  const auto has = [&](std::string_view word) { return std::ranges::count(words, word) > 0; };
+  return std::ranges::any_of(private_words, has) || (has("code") && std::ranges::none_of(harmless_codes, has)) ||
+         any_is_secret(secrets, {std::string(name), slug}) || names_a_secret(secrets, name);
+}
+
+bool is_plain_state(std::string_view state) {
+  constexpr std::size_t state_bytes_max = 255;  // Home Assistant's own limit
+  static const std::vector<std::string> others{"{*", "[*", "<*", "data:*", "*://*", "*#.###*,*#.###*"};
+  return !state.empty() && state.size() <= state_bytes_max && text::is_utf8(state) && !fits_any(others, state);
+}
+
+}  // namespace edgelog::agent

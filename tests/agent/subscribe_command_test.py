@@ -1,0 +1,52 @@
+"""`edgelog-agent subscribe` at a Mosquitto that demands a login."""
+import subprocess
+import tomllib
+from pathlib import Path
+
+import mosquitto
+from procs import find_mosquitto, port_answers, write_text
+
+from tests.e2e.real_hubs import manual
+from tests.support import harness
+
+
+class Subscribing(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.port, self.password = harness.free_port(), self.folder / 'site/edgelog.password'
+        self.start('mosquitto', find_mosquitto(), '-c',
+                   mosquitto.write_site(self.folder / 'site', self.port, users=['edgelog'])['conf'])
+        harness.until(lambda: port_answers(self.port), 'Mosquitto listens')
+        self.config = write_text(self.folder / 'agent.toml', f'id = "a"\ndata = "{self.folder}/data"\n')
+
+    def retain(self, topic):
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.port), '-u', 'edgelog', '-P',
+                        self.password.read_text().strip(),
+                        '-q', '1', '-r', '-t', topic, '-m', 'online'], check=True, timeout=60)
+
+    def subscribe(self, code, password=None):
+        before = self.config.read_text()
+        done = self.call('edgelog-agent', 'subscribe', '--config', self.config, '--server', f'127.0.0.1:{self.port}',
+                         '--user', 'edgelog', '--password-file', password or self.password)
+        self.assertEqual(done.returncode, code, done.stderr)
+        if code:
+            self.assertEqual(self.config.read_text(), before)
+        return done.stdout + done.stderr
+
+    def test_it_adds_one_input_that_takes_the_tables_of_the_manual(self):
+        self.retain('home/"z2m"/bridge/state')
+        self.assertIn('queue_qos0_messages true', self.subscribe(0))
+        self.assertIn('Kept the input zigbee2mqtt', self.subscribe(0))
+        [made] = tomllib.loads(self.config.read_text())['input']
+        self.assertEqual((made['mapping'], made['base_topic']), ('zigbee2mqtt-2', 'home/"z2m"'))
+        self.assertEqual(Path(made['password_file']).stat().st_mode & 0o777, 0o600)
+        write_text(self.config, self.config.read_text() + manual('hubs.md', 'toml')[1])
+        checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
+        self.assertEqual(checked.returncode, 0, checked.stderr)
+
+    def test_a_wrong_login_an_empty_server_and_a_hub_behind_the_proxy_change_nothing(self):
+        self.assertIn('password', self.subscribe(1, write_text(self.folder / 'wrong', 'wrong')))
+        self.assertIn('the login works, but no hub', self.subscribe(1))
+        self.retain('zigbee2mqtt/bridge/state')
+        write_text(self.config, f'[[input]]\nkind = "mqtt-proxy"\nmapping = "zigbee2mqtt"\nserver = "localhost:{self.port}"\n')
+        self.assertIn('stored twice', self.subscribe(2))
