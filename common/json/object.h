@@ -1,6 +1,6 @@
 #pragma once
 // The fields of a JSON object, by name. A field that is absent or of another type reads as empty or zero, because other
-// programs and other versions write these objects. Of two fields with one name, the first counts.
+// programs and other versions write these objects. Of two fields with one name, the last counts.
 #include <cstdint>
 #include <limits>
 #include <map>
