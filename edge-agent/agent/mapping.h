@@ -167,6 +167,7 @@ struct ModelsRule {
   std::string field;                  // of the payload
   std::string list_topic;             // empty: there is no list
   std::string list_name, list_model;  // fields of each of its elements
+  std::string or_field = {};          // where `field` is absent
 };
 
 // The program through which the devices speak: hub_watch.h.

@@ -300,7 +300,7 @@ RepublishRule read_republished(const Table& table) {
 }
 
 ModelsRule read_models(const Table& table) {
-  ModelsRule rule{table.text("field", ""), table.text("list_topic", ""), "", ""};
+  ModelsRule rule{table.text("field", ""), table.text("list_topic", ""), "", "", table.text("or", "")};
   if (rule.list_topic.empty()) return rule;
   rule.list_name = table.required_text("list_name");
   rule.list_model = table.required_text("list_model");

@@ -148,7 +148,8 @@ void Translator::learn_models(const Payload& payload) {
 
 std::string_view Translator::model_of(const TopicRule& rule, Translated& message) {
   const ModelsRule& models = mapping_->models;
-  if (!models.field.empty() && present(object_, models.field)) return object_.find(models.field)->text;
+  for (const std::string* field : {&models.field, &models.or_field})
+    if (!field->empty() && present(object_, *field)) return object_.find(*field)->text;
   if (models.list_topic.empty() || models_.empty()) return {};
   mapping_->name_device(rule, {site_, topic_, &captures_, &object_}, message);
   return models_.find(message.device);
