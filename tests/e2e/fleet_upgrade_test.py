@@ -331,9 +331,29 @@ class Withdrawn(BadVersions):
 
 
 class From06(BadVersions):
-    def test_released_launchers_take_upgrades_and_one_that_dies_stops_them(self):
+    def released_agent(self):
         released = self.args.old or build_release('a06554df', ('edgelog-agent',)) or self.skipTest('needs 0.6 in git, or --old')
-        old = shutil.copy(released / 'edgelog-agent', self.folder / 'agent-0.6')
+        return shutil.copy(released / 'edgelog-agent', self.folder / 'agent-0.6')
+
+    def test_an_outage_repeats_the_trial_under_either_launcher(self):
+        sites = self.add_site('a1'), self.add_site('a2', program=self.released_agent())
+        good = self.scripted_release(GOOD)
+        with self.start_traffic() as traffic:
+            for site in sites:  # Offline sites get their orders at the same time.
+                site.process.stop()
+                self.until(lambda site=site: not self.is_online(site.name), f'{site.name} is offline')
+            self.end_upgrade(self.begin_upgrade(good, '--yes', '--allow-idle', trial='30s'), 3)
+            for site in sites:
+                site.process.start()
+            self.until(lambda: all((site.data / 'upgrade-spare/offer').exists() for site in sites), 'both have rehearsed')
+            self.server.gateway.kill()
+            self.until(lambda: 'is tried again later' in sites[0].log() and 'repeats the trial' in sites[1].log(), 'both repeat')
+            self.server.gateway.start()
+            self.await_version(GOOD, sites)
+        self.assert_each_event_once(traffic)
+
+    def test_released_launchers_take_upgrades_and_one_that_dies_stops_them(self):
+        old = self.released_agent()
         first, second = (self.add_site(name, program=old) for name in ('a1', 'a2'))
         with self.start_traffic():
             self.assertIn('input site: it has refused', self.upgrade(1, self.refusing_release('10.1.0'), '--yes'))
