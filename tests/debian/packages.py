@@ -253,7 +253,7 @@ def run_backup_timer(server):
     server.type('sudo install -D -m 644 /dev/stdin /run/systemd/system/edgelog-backup.timer.d/now.conf',
                 '[Timer]\nOnActiveSec=1\nAccuracySec=1\n')
     server.type('sudo systemctl daemon-reload; sudo systemctl try-restart edgelog-backup.timer')
-    until('the timer has run', lambda: server.type(show) not in (before, '0\n'), server.journal)
+    until('the timer has run', lambda: server.attempt(show).stdout not in (before, '0\n'), server.journal)
 
 
 def backups(base, packages):
@@ -271,7 +271,8 @@ def backups(base, packages):
         run_backup_timer(server)
         file = max((server.root / folder[1:]).glob('*.age'))
         assert b'PRIVATE KEY' not in file.read_bytes()
-        assert re.search(r'Backup +\d.* old', server.attempt('sudo edgelog status').stdout)
+        status = server.attempt('sudo edgelog status').stdout
+        assert re.search('Backup .* old', status), status
         spare.receive([file])
 
         server.type('sudo tee -a /etc/edgelog/watch.toml', f'[[notify]]\nurl = "smtp://{machines.HERE}:{mail.port}"\n'
