@@ -119,7 +119,7 @@ TEST(Time, ABatchOfMixedStampsIsNotPublishedWithThem) {
   b.wall_offset = WallMillis{0};
   b.open(8);
   go_live(b);
-  ASSERT_EQ(b.batches.size(), 1U);
+  ASSERT_EQ(b.core->counts().batches_published, 1U);
   EXPECT_EQ(b.batches[0].batch.count(), 2);
   EXPECT_EQ(b.batches[0].batch.newest, b.batches[0].batch.oldest) << "the monotonic clock has dated both";
 }
