@@ -60,6 +60,7 @@ struct SqliteLog::State {
   std::atomic<std::int64_t> bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
   std::atomic<bool> short_of_space{false}, takes_alarms{false}, tending{false};
   ShrinkSchedule shrinking;
+  std::optional<Instant> first_shrink_at;  // A site that starts every night never runs for the schedule's day.
   std::thread thread;
 
   void run();
@@ -115,7 +116,9 @@ void SqliteLog::State::measure() {
 
 void SqliteLog::State::shrink_if_due() {
   const Instant now{std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
-  if (!shrinking.is_due(now, store->can_shrink() ? store->free_inside() : 0)) return;
+  if (!first_shrink_at) first_shrink_at = now + seconds(1800);
+  if (!shrinking.is_due(now, store->can_shrink() ? store->free_inside() : 0) && now < *first_shrink_at) return;
+  first_shrink_at = never;
   if (auto shrunk = store->shrink(); !shrunk) fail(shrunk.error());
 }
 
