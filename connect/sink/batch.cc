@@ -44,6 +44,10 @@ Row* Batch::add_row(const Record& record, Text key, Text value) {
   if (auto result = names_queries_ ? window_result_of(reader_, record) : std::nullopt) {
     const std::string_view query = queries_.emplace_back(std::move(result->query));
     row.fields.push_back({query_column, {Json::string, query, query}});
+    if (result->relayed && std::ranges::find(row.fields, window_column, &Field::name) == row.fields.end()) {
+      const std::string_view window = queries_.emplace_back(std::to_string(result->window_ms));
+      row.fields.push_back({window_column, {Json::number, window, window}});
+    }
   }
   row.key = key;
   row.at_ms = record.at_ms;

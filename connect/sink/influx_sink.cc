@@ -29,7 +29,8 @@ Status InfluxSink::append_result(const Record& record, const WindowResult& resul
         body);
   };
   std::string value(*record.value);
-  if (!result.retracted) value.insert(value.size() - 1, R"(,"retracted":false)");
+  if (!result.retracted)
+    value.insert(value.size() - 1, value == "{}" ? R"("retracted":false)" : R"(,"retracted":false)");
   TRY(append_row(result.row, value));
   for (std::uint32_t row = 1; row < std::min(result.replaces, marks_max); ++row)
     TRY(append_row(row, R"({"retracted":true})"));

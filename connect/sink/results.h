@@ -18,10 +18,13 @@ struct WindowResult {
   std::uint32_t row = 0;       // among the rows of its key and window; row 0 replaces all earlier ones
   std::uint32_t replaces = 0;  // how many rows those were; queries before version 0.5 do not tell
   bool retracted = false;
+  bool relayed = false;  // see common/text/relayed.h
 };
 
 // Returns nothing for any other record.
 std::optional<WindowResult> window_result_of(const LogReader& reader, const Record& record);
+// Such a record has none of its query's columns, so it is no row of a table that cannot apply it.
+bool is_relayed_retraction(const LogReader& reader, const Record& record);
 
 // What a batch of records does to a table: first `replaced` is deleted, then `records` are written.
 struct Revision {

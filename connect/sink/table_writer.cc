@@ -103,7 +103,8 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
   constexpr std::size_t slice_records = 1'000;  // their rows fit into a socket's buffer
   if (!store_.takes_slices() || !table.clean || !dead_.empty() || records.size() <= slice_records || !going_on_())
     return false;
-  if (follows_corrections(table)) return false;
+  const auto is_no_row = [&](const Record* record) { return is_relayed_retraction(reader_, *record); };
+  if (follows_corrections(table) || std::ranges::any_of(records, is_no_row)) return false;
   const Description& description = table.description;
   const TableRules rules = rules_for(table);
   Records left = records;
@@ -305,6 +306,8 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
     revision = settings_.latest ? revise_latest(reader_, records) : revise_windows(reader_, records);
   else
     revision = {{records.begin(), records.end()}};
+  if (!settings_.keeps_history)
+    std::erase_if(revision.records, [&](const Record* record) { return is_relayed_retraction(reader_, *record); });
   std::vector<const Record*> alive;
   for (const Record* record : revision.records)
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);

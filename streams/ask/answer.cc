@@ -45,9 +45,10 @@ Status Answer::open(const std::string& window, bool spans_period) {
     return Ok{};
   }
   Error error = select.error();
-  if (const std::size_t hint = error.what.find(fmt::format("; {}", undeclared_field_hint)); hint != std::string::npos)
-    error.what = error.what.substr(0, hint) + "; text needs 'single quotes'. " + period_.describe_fields() +
-                 fmt::format("; each topic also has {}", event_column_names);
+  if (error.code == unknown_column)
+    error.what += "; text needs 'single quotes'. " + period_.describe_fields() +
+                  fmt::format("; each topic also has {}", event_column_names);
+  if (error.code == unknown_column || error.code == malformed_select) error.code = Code::invalid;
   return error;
 }
 

@@ -84,10 +84,8 @@ Result<Query> checked_outline(const Question& question, const std::vector<TopicF
   if (!outline) return outline;
   const std::atomic<bool> stop{false};
   if (const auto select = open_select(*outline, directory, stop); !select) {
-    const std::string& what = select.error().what;
-    for (const char* mistake : {"syntax error", "incomplete input", "unrecognized token", "expected one SELECT",
-                                "no such function", ": tables."})
-      if (what.find(mistake) != std::string::npos) return Error{Code::invalid, what};
+    const Error& error = select.error();  // A table that cannot be loaded is Code::corrupt.
+    if (error.code == malformed_select || error.code == Code::corrupt) return Error{Code::invalid, error.what};
   }
   if (topics.empty())
     return Error{Code::invalid, "expected a topic in the SELECT, as in: SELECT count(*) FROM climate"};

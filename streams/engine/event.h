@@ -40,7 +40,7 @@ struct Event {
   bool looks_like_result() const;
   // Given the headers edgelog.query and edgelog.row.
   void use_result_headers(std::string_view task, std::string_view row);
-  // Given the header edgelog.source, with which a query without windows passes the result of a window on.
+  // Given the header edgelog.relay, with which a query without windows passes the result of a window on.
   void use_source_header(const Query& query, std::string_view header);
   // Does nothing unless the query names a field for this topic. Call it last.
   void use_time_field(const Query& query);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "common/text/personal.h"
+#include "streams/query/alarm.h"
 #include "streams/query/reach.h"
 #include "streams/query/tokens.h"
 
@@ -36,7 +38,8 @@ Links::Links(const std::vector<const Query*>& queries) {
         {query->name, query->to, query->topics(), static_cast<bool>(query->windows),
          query->windows && !calls_previous(*query), query->sql, query->grid, query->zone_name, query->windows,
          !calls_previous(*query) &&
-             std::ranges::none_of(query->sources, [](const Source& each) { return each.sees_corrections; })});
+             std::ranges::none_of(query->sources, [](const Source& each) { return each.sees_corrections; }),
+         personal_mark_of(*query)});
     for (const std::string& topic : query->topics())
       reaches_[topic] = std::max(reaches_[topic], reach_of(*query, topic));
   }
@@ -76,6 +79,13 @@ std::vector<std::string> Links::writers(const std::string& reader, const std::st
   for (const Node& node : nodes_)
     if (node.to == topic && !feeds(reader, node)) names.push_back(node.name);
   return names;
+}
+
+std::string_view Links::personal_mark(const Query& query) const {
+  std::string_view mark = personal_mark_of(query);
+  for (const Node* node : upstream_of({query.name, query.to, query.topics()}, true))
+    mark = std::max(mark, node->sql.empty() ? std::string_view(text::personal_texts) : node->personal);
+  return mark;
 }
 
 bool Links::has_file_of(const std::string& query) const {

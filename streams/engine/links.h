@@ -33,6 +33,9 @@ class Links {
   bool are_copies(const std::string& one, const std::string& other) const;
   // The longest reach_of() among the queries that read `topic`.
   Millis reach_of_readers(const std::string& topic) const;
+  // The greatest personal_mark_of() among this query and all whose results reach it. The log does not tell what a
+  // query of another service reads, so its texts count as personal.
+  std::string_view personal_mark(const Query& query) const;
   // Refuses a query that could not follow the corrections of its input, or that would cut through its windows.
   Status check(const Query& query) const;
 
@@ -44,6 +47,7 @@ class Links {
     std::string sql = {}, grid = {}, zone = {};  // empty without a file
     Windows windows = {};
     bool relays = true;  // see Relay
+    std::string_view personal = {};
   };
   static Status check_zones(const Query& reader, const Node& writer);
   const Node* corrector_behind(const Node& filter) const;

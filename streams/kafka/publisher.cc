@@ -7,6 +7,7 @@
 #include "common/rdkafka/topics.h"
 #include "common/text/event_columns.h"
 #include "common/text/iso8601.h"
+#include "common/text/personal.h"
 #include "common/uplink/names.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
@@ -182,6 +183,12 @@ Status Publisher::send(const Output& result, rdkafka::Outgoing record, const std
 }
 
 Status Publisher::send_results(const std::vector<Output>& results) {
+  if (!query_.alarm.empty())  // The queries before this one change while it runs.
+    if (const std::string_view mark = task_.environment.links()->personal_mark(query_); !mark.empty()) {
+      std::erase_if(headers_,
+                    [](const auto& header) { return std::string_view(header.first) == text::personal_header; });
+      headers_.emplace_back(text::personal_header, std::string(mark));
+    }
   std::vector<std::int32_t> partitions;
   partitions.reserve(results.size());
   std::vector<const Output*> last(marks_.partitions());  // for each partition

@@ -45,9 +45,10 @@ std::vector<std::string> words_of_statement(std::string_view statement) {
   return words;
 }
 
+}  // namespace
+
 // A result's name does not show where its value comes from, so whatever the query reads marks all its results.
-// Returns the value of the header, or null.
-const char* personal_mark_of(const Query& query) {
+std::string_view personal_mark_of(const Query& query) {
   std::vector<std::string> names = words_of_statement(query.sql), texts;
   const auto add = [&](const std::string& topic, const std::vector<Field>& fields) {
     names.push_back(topic);
@@ -61,12 +62,10 @@ const char* personal_mark_of(const Query& query) {
     add(table.topic + ' ' + table.table + ' ' + table.file.substr(table.file.rfind('/') + 1), table.fields);
   const bool casts = std::ranges::count(names, "cast") > 0;
   std::erase_if(names, [](const std::string& name) { return !text::is_personal_name(name); });
-  if (names.empty()) return nullptr;
+  if (names.empty()) return {};
   const auto is_text = [&](const std::string& name) { return std::ranges::count(texts, name) > 0; };
   return !casts && std::ranges::all_of(names, is_text) ? text::personal_texts : text::personal_numbers;
 }
-
-}  // namespace
 
 void read_alarm(const config::Table& root, Query& query) {
   constexpr std::size_t title_bytes_max = 200;
@@ -83,7 +82,8 @@ void read_alarm(const config::Table& root, Query& query) {
 std::vector<std::pair<const char*, std::string>> alarm_headers(const Query& query) {
   if (query.alarm.empty()) return {};
   std::vector<std::pair<const char*, std::string>> headers{{alarm_header, query.alarm}};
-  if (const char* mark = personal_mark_of(query)) headers.emplace_back(text::personal_header, mark);
+  if (const std::string_view mark = personal_mark_of(query); !mark.empty())
+    headers.emplace_back(text::personal_header, mark);
   return headers;
 }
 

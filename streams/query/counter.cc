@@ -24,6 +24,9 @@ Counter::Step Counter::take(Millis time, double value) {
   }
   if (held_) return take_after_held(reading);
   if (continues(reading)) return resume(reading);
+  // A last digit that flickers must not be counted each time it rises.
+  if (value < base_->value && base_->value - value <= std::min(1.5 * usual_until(base_->time), base_->value / 1'000))
+    return {};
   const bool counts_from_zero = saw_zero_ && value > 0 && value < dip_floor * base_->value &&
                                 value <= std::max(leap_factor * usual_until(time), base_->value / 1'000);
   if (!counts_from_zero) return hold(reading);

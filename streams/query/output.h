@@ -19,7 +19,7 @@ inline constexpr const char* correction_header = "edgelog.correction";  // so th
 inline constexpr const char* windows_header = "edgelog.windows";        // Query::grid, on a sample of the results
 inline constexpr const char* mark_header = "edgelog.mark";              // core/marks.h
 inline constexpr const char* again_header = "edgelog.again";            // core/replay.h
-inline constexpr const char* source_header = "edgelog.source";          // engine/relay.h
+inline constexpr const char* source_header = "edgelog.relay";           // engine/relay.h
 inline constexpr const char* basis_header = "edgelog.basis";            // engine/site_histories.h
 inline constexpr const char* absence_header =
     "edgelog.absence";  // until when a site must be heard for its silence to count

@@ -2,6 +2,7 @@
 
 #include "common/io/loop.h"
 #include "common/worker/wait.h"
+#include "streams/engine/relay.h"
 #include "streams/runtime/kept_results.h"
 
 namespace edgelog::streams {
@@ -48,13 +49,21 @@ Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResu
   return reader.read_from({from->begin(), from->end()});
 }
 
+Output result_to_keep(const KafkaReader& reader, const Record& record) {
+  auto relayed = read_source_header(reader.header(record, source_header));
+  if (!relayed) return result_of(reader, record);
+  relayed->key = record.key.value_or("");
+  relayed->value = record.value.value_or("");
+  return std::move(*relayed);
+}
+
 Status copy_batch(const Query& query, KafkaReader& reader, KeptResults& kept, std::uint64_t outages) {
   std::vector<Record> records;
   reader.poll(10 * poll_records, poll_bytes, milliseconds(200), records);
   if (records.empty() || reader.outages() != outages) return Ok{};
   std::vector<Output> results;
   for (const Record& record : records)
-    if (record.value && written_by(query, reader, record)) results.push_back(result_of(reader, record));
+    if (record.value && written_by(query, reader, record)) results.push_back(result_to_keep(reader, record));
   return kept.store(results, reader.positions(), io::wall_now().value());
 }
 

@@ -16,6 +16,11 @@ PRAGMA user_version = 1;
 CREATE TABLE IF NOT EXISTS results (key TEXT NOT NULL, time_ms INTEGER NOT NULL, value TEXT NOT NULL);
 CREATE INDEX IF NOT EXISTS results_by_key ON results (key, time_ms);
 CREATE INDEX IF NOT EXISTS results_by_time ON results (time_ms);
+CREATE TABLE IF NOT EXISTS relayed (time_ms INTEGER, key TEXT, source INTEGER, result INTEGER,
+                                    PRIMARY KEY (time_ms, key, source, result)) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS relayed_by_result ON relayed (result);
+CREATE TRIGGER IF NOT EXISTS forget_source AFTER DELETE ON results
+  BEGIN DELETE FROM relayed WHERE result = old.rowid; END;
 CREATE TABLE IF NOT EXISTS positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition));
 )SQL";
 
@@ -69,15 +74,23 @@ Status KeptResults::clear() { return database_.execute("BEGIN; DELETE FROM resul
 Status KeptResults::store(const std::vector<Output>& results, const Positions& positions, Millis now) {
   auto replace = database_.prepare("DELETE FROM results WHERE key = ? AND time_ms = ?");
   auto insert = database_.prepare("INSERT INTO results VALUES (?, ?, ?)");
+  // Several results of another query may give rows for one key and time, and each corrects only its own.
+  auto withdraw = database_.prepare(
+      "DELETE FROM results WHERE rowid IN (SELECT result FROM relayed WHERE time_ms = ? AND key = ? AND source = ?)");
+  auto relate = database_.prepare("INSERT INTO relayed VALUES (?, ?, ?, last_insert_rowid())");
   auto advance = database_.prepare("REPLACE INTO positions VALUES (?, ?, ?)");
   // Age counts from the newest result, so that a replay of old records can be looked at too.
   auto expire = database_.prepare("DELETE FROM results WHERE time_ms < min(?, (SELECT max(time_ms) FROM results)) - ?");
-  for (const auto* statement : {&replace, &insert, &advance, &expire})
+  for (const auto* statement : {&replace, &insert, &withdraw, &relate, &advance, &expire})
     if (!*statement) return statement->error();
   TRY(database_.execute("BEGIN IMMEDIATE"));
   for (const Output& result : results) {
     if (query_.windows && result.row == 0) TRY(replace->bind(1, result.key).bind(2, result.time).run());
-    if (!is_retraction(result.value)) TRY(insert->bind(1, result.key).bind(2, result.time).bind(3, result.value).run());
+    const auto source = static_cast<std::int64_t>(result.source);
+    if (source != 0 && result.row == 0) TRY(withdraw->bind(1, result.time).bind(2, result.key).bind(3, source).run());
+    if (is_retraction(result.value)) continue;
+    TRY(insert->bind(1, result.key).bind(2, result.time).bind(3, result.value).run());
+    if (source != 0) TRY(relate->bind(1, result.time).bind(2, result.key).bind(3, source).run());
   }
   for (const auto& [place, next] : positions)
     TRY(advance->bind(1, place.topic).bind(2, std::int64_t{place.partition}).bind(3, next).run());

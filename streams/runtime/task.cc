@@ -274,13 +274,14 @@ void Task::update_progress() {
 std::string Task::problem() {
   if (!feed_->problem().empty()) return feed_->problem();
   if (!engine_->complaint().empty()) return query_.path + ": " + engine_->complaint();
-  if (!select_->doubt().empty()) return select_->doubt() + "; the query keeps running";
   if (!retention_problem_.empty()) return retention_problem_;
   if (std::string problem = upstream_->problem(); !problem.empty()) return problem;
   for (const TableFeed& table : tables_)
     if (std::string problem = table.problem(); !problem.empty()) return problem;
   const std::string complaint = evaluator_->rejections().complaint();
-  return complaint.empty() ? "" : query_.path + ": " + complaint + " (see topic " + dead_letter_topic + ")";
+  if (!complaint.empty()) return query_.path + ": " + complaint + " (see topic " + dead_letter_topic + ")";
+  // It lasts until the file is edited, so it must not hide what stops the query.
+  return select_->doubt().empty() ? "" : select_->doubt() + "; the query keeps running";
 }
 
 }  // namespace edgelog::streams

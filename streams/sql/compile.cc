@@ -41,9 +41,9 @@ std::string known_columns(sqlite::Database& database) {
 std::string hint_for(sqlite::Database& database, std::string_view message) {
   if (message.starts_with("no such column"))
     return fmt::format(
-        "{}, and put text in 'single quotes'. The query has {}, and each topic "
+        "declare each field in `from`, and put text in 'single quotes'. The query has {}, and each topic "
         "also has {}",
-        undeclared_field_hint, known_columns(database), event_column_names);
+        known_columns(database), event_column_names);
   if (message.starts_with("no such table"))
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
   if (message.ends_with("function local_time()") || message.ends_with("function local_hour()"))
@@ -79,11 +79,20 @@ std::string hint_for_name(const Query& query, std::string_view message) {
   return {};
 }
 
+Error no_select(const Query& query) {
+  return query.sql_error(query.is_question() ? malformed_select : Code::invalid, only_select);
+}
+
+// SQLite has one code for all mistakes in a statement.
+bool is_malformed(std::string_view message) {
+  return message.ends_with("syntax error") || message.starts_with("incomplete input") ||
+         message.starts_with("unrecognized token") || message.starts_with("no such function");
+}
+
 Error explain_failure(sqlite::Database& database, const Query& query) {
   const std::string message = sqlite3_errmsg(database.handle());
   const int code = sqlite3_errcode(database.handle()), offset = sqlite3_error_offset(database.handle());
-  if (code == SQLITE_AUTH || message.ends_with("may not be modified"))
-    return query.sql_error(Code::invalid, only_select);
+  if (code == SQLITE_AUTH || message.ends_with("may not be modified")) return no_select(query);
   // Where SQLite gives no position, its message often ends with the name that it means.
   const std::size_t at =
       offset >= 0 ? static_cast<std::size_t>(offset) : query.sql.find(message.substr(message.rfind(' ') + 1));
@@ -91,10 +100,13 @@ Error explain_failure(sqlite::Database& database, const Query& query) {
   const std::string of_name = hint_for_name(query, message), of_dialect = advice_on_other_dialects(query.sql);
   for (const std::string* advice : {&of_name, &of_dialect})
     if (!advice->empty()) what += "; " + *advice;
-  if (of_name.empty() &&
-      (of_dialect.empty() || message.starts_with("no such column") || message.starts_with("ambiguous")))
+  Code kind = query.is_question() && is_malformed(message) ? malformed_select : Code::invalid;
+  if (of_name.empty() && query.is_question() && message.starts_with("no such column"))
+    kind = unknown_column;
+  else if (of_name.empty() &&
+           (of_dialect.empty() || message.starts_with("no such column") || message.starts_with("ambiguous")))
     what += "; " + hint_for(database, message);
-  return query.sql_error(Code::invalid, what, at == std::string::npos ? 0 : at);
+  return query.sql_error(kind, what, at == std::string::npos ? 0 : at);
 }
 
 struct PlanStep {
@@ -270,7 +282,7 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query, std::st
     changed.sql = *sql;
     return compile(database, changed, complaint);
   }
-  if (!one_select) return query.sql_error(Code::invalid, only_select);
+  if (!one_select) return no_select(query);
   if (compiled.uses_previous && query.windows.every != query.windows.size)
     return query.sql_error(Code::invalid, "previous() needs windows that do not overlap; remove `every`");
   if (sqlite3_bind_parameter_count(compiled.statement.handle()) > 0)

@@ -10,8 +10,9 @@
 
 namespace edgelog::streams {
 
-// Begins the advice on an unknown column, which a question replaces by its own.
-inline constexpr std::string_view undeclared_field_hint = "declare each field in `from`";
+// A question finds its fields by itself, so it gets these codes where a file gets Code::invalid.
+inline constexpr Code unknown_column = Code::not_found;      // without advice on the fields
+inline constexpr Code malformed_select = Code::unsupported;  // whatever fields the topics have
 
 struct ResultField {
   std::string name;

@@ -15,7 +15,8 @@ namespace edgelog::streams {
 
 Status Table::located(Status status) const {
   if (status) return status;
-  if (status.error().what.find("out of memory") != std::string::npos)
+  if (sqlite3_errcode(database_.handle()) == SQLITE_NOMEM ||
+      (file_ && sqlite3_errcode(file_->handle()) == SQLITE_NOMEM))
     return query_.out_of_memory("table " + spec_.name, "use a smaller table");
   return Error{Code::corrupt, spec_.place + ": " + status.error().what};
 }

@@ -20,7 +20,7 @@ struct LineRecord {
   std::optional<std::string> value;
   std::string clock, device_time, taken, task, row;  // from the headers
   bool wrapped = false;                              // the value is a member of the line
-  std::string source;                                // the header edgelog.source
+  std::string source;                                // the header edgelog.relay
   bool uncertain = false;
   bool fence = false;
 };

@@ -112,6 +112,17 @@ class WithQueries(LakeTest):
 
 
 class RealResults(WithQueries):
+    def test_corrections_pass_a_query_without_windows(self):
+        self.world.create('doors', **UNLIMITED)
+        self.badge(MARCH, 'p1', 'p2', 'p3', 'p3')
+        self.start_queries(hourly='sql = "SELECT person AS key, count(*) AS n FROM doors GROUP BY person"\n'
+                                  'from.doors.person = "text"\nwindow = "1h"',
+                           few='sql = "SELECT 1 AS key, n FROM hourly WHERE n < 4"\nfrom.hourly.n = "integer"')
+        self.worker('few')
+        self.world.expect(lambda: self.total('few') > 0 and self.values('few'), [1, 1, 2])
+        self.badge(MARCH, 'p1', 'p1', 'p3', 'p3')
+        self.world.expect(lambda: (self.total('few'), self.values('few')), (2, [1, 3]))
+
     def test_a_query_that_computes_again_after_a_restore_counts_once(self):
         def await_sum(wanted):
             self.world.expect(lambda: self.total('hourly') > 0 and sum(self.values('hourly')), wanted)

@@ -64,7 +64,7 @@ def occupancy(events):
         came, went = (sum(value.get('direction') == way for value in values) for way in ('in', 'out'))
         inside[site] += came - went
         if came or went:
-            results[site, start] = {'came': came, 'went': went, 'inside': inside[site]}
+            results[site, start] = {'came': came, 'went': went, 'inside': inside[site], 'from_earlier_hours': 0}
     return results
 
 

@@ -4,6 +4,7 @@
 
 #include "common/text/base64.h"
 #include "common/text/event_columns.h"
+#include "common/text/relayed.h"
 #include "connect/lake/rows/fixed_columns.h"
 
 namespace edgelog::lake {
@@ -24,21 +25,42 @@ std::string_view text_in(const Rows& rows, std::size_t column, std::size_t row) 
   return cell ? rows.columns[column].text(*cell) : std::string_view();
 }
 
+// A row is found again by its event_time, so one that states another time than its window's cannot be replaced.
+std::optional<QueryResult> relayed_result_in(const Event& event, std::string_view header) {
+  const auto relayed = text::read_relay_header(header);
+  if (!relayed || !event.value) return std::nullopt;
+  std::string_view clock, time;
+  for (const auto& [name, value] : event.headers) {
+    if (name == text::TimeHeaders::clock_name) clock = value.value_or("");
+    if (name == text::TimeHeaders::time_name) time = value.value_or("");
+  }
+  if (text::event_times(relayed->window_ms, {clock, time, {}}).event_time != relayed->window_ms) return std::nullopt;
+  return QueryResult{.query = relayed->id,
+                     .window_ms = relayed->window_ms,
+                     .replaces = relayed->row == 0,
+                     .retracted = event.value->ends_with(R"(,"retracted":true})"),
+                     .relayed = true};
+}
+
 }  // namespace
 
 std::optional<QueryResult> result_in(const Event& event) {
-  std::string_view query, writer, row;
+  std::string_view query, writer, row, relay;
   bool is_early = false;
   for (const auto& [name, value] : event.headers) {
     if (name == "edgelog.query") query = value.value_or("");
     if (name == "edgelog.writer") writer = value.value_or("");
     if (name == "edgelog.row") row = value.value_or("");
     if (name == "edgelog.early") is_early = true;
+    if (name == text::relay_header) relay = value.value_or("");
   }
+  const bool has_window = !query.empty() && event.value && event.value->starts_with(window_member);
+  if (!has_window && !relay.empty())
+    if (const auto relayed = relayed_result_in(event, relay)) return relayed;
   if ((query.empty() && writer.empty()) || !event.value) return std::nullopt;
   QueryResult result{query.empty() ? writer : query};
   if (!text::is_utf8(result.query)) return std::nullopt;
-  if (query.empty() || !event.value->starts_with(window_member)) return result;
+  if (!has_window) return result;
   const auto start = text::number_in<std::int64_t>(event.value->substr(window_member.size()), INT64_MIN);
   if (!text::is_calendar_time(start) || start == -1) return result;
   result.window_ms = start;
@@ -79,7 +101,9 @@ std::optional<std::int64_t> ResultColumns::window_end_ms(const Rows& rows, std::
 
 std::optional<std::string> ResultColumns::identity(const Rows& rows, std::size_t row) const {
   const auto has_cell = [&](std::size_t column) { return rows.cell(column, row).has_value(); };
-  if (!has_cell(query_) || std::ranges::none_of(window_starts_, has_cell)) return std::nullopt;
+  if (!has_cell(query_)) return std::nullopt;
+  const bool is_relayed = text::to_number<std::uint64_t>(text_in(rows, query_, row)).has_value();
+  if (!is_relayed && std::ranges::none_of(window_starts_, has_cell)) return std::nullopt;
   return identity_of(rows.cell(fixed::event_time, row).value_or(0), text_in(rows, query_, row),
                      text_in(rows, key_, row));
 }

@@ -6,7 +6,8 @@
 namespace edgelog::lake {
 
 void TopicTable::add(const Event& event) {
-  const std::optional<QueryResult> result = result_in(event);
+  std::optional<QueryResult> result = result_in(event);
+  if (result && result->relayed && !keeps_current_results()) result->window_ms.reset();
   if (result && result->window_ms) {
     if (!keeps_current_results()) return append_result(event);
     if (result->preliminary) return;  // Storing it would rewrite files at every commit while its window is open.
