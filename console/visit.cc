@@ -27,6 +27,19 @@ std::string masked(const std::string& key, std::string_view nonce, std::string t
   return sasl::exclusive_or(std::move(text), stream);
 }
 
+// As the gateway reads the key, so among the sites of all viewers. One that fits several is no viewer's.
+std::string_view commanded_site(const Snapshot& all, std::string_view key) {
+  const std::string_view longest = fleet::site_of_command(key);
+  if (find_named(all.buildings, longest)) return longest;
+  std::string_view site;
+  for (std::size_t slash = 0; (slash = longest.find('/', slash)) != std::string_view::npos; ++slash) {
+    if (!find_named(all.buildings, key.substr(0, slash))) continue;
+    if (!site.empty()) return longest;
+    site = key.substr(0, slash);
+  }
+  return site.empty() ? longest : site;
+}
+
 }  // namespace
 
 Status Visit::with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work) {
@@ -58,7 +71,7 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
 
 // An agent chooses its keys, so where the site's agents are known, only their outcomes are shown.
 Status Visit::with_commands_of(const std::string& key, const std::function<Status(Cluster&)>& work) {
-  const std::string_view site = fleet::site_of_command(key);
+  const std::string_view site = commanded_site(*console.watcher.snapshot(), key);
   if (site.empty() || (is_viewer() && (!view_->whole_sites.contains(site) || snapshot.command_topics.empty())))
     return Ok{};
   const Building* const building = find_named(snapshot.buildings, site);

@@ -54,7 +54,8 @@ std::string CommandReceivers::obstacle(const std::string& status_topic, bool nee
   one.needed_at = now;
   const std::string question = with_other_ending(status_topic, bridge_state, bridge_question);
   const bool may_ask = !question.empty() && questions_refused_ < questions_refused_max;
-  if (needs_proof && may_ask && one.receiver.is_worth_asking() && now >= one.ask_at && question_ == 0) {
+  const bool needs_answer = needs_proof || one.receiver.is_offline();
+  if (needs_answer && may_ask && one.receiver.is_worth_asking() && now >= one.ask_at && question_ == 0) {
     if (const auto ticket = session_.publish(question, {})) question_ = *ticket;
     one.ask_at = now + question_pause;
   }

@@ -13,11 +13,22 @@ namespace {
 // A text says only after its state whether it is a password.
 constexpr std::string_view private_domains[] = {"camera", "image",        "person", "device_tracker",
                                                 "zone",   "geo_location", "text",   "input_text"};
-constexpr std::string_view private_words[] = {"password",  "passwd",   "pass",        "secret",  "token",    "key",
-                                              "psk",       "pin",      "usercode",    "picture", "image",    "snapshot",
-                                              "thumbnail", "latitude", "longitude",   "lat",     "lon",      "lng",
-                                              "gps",       "location", "coordinates", "geohash", "owntracks"};
+constexpr std::string_view private_words[] = {
+    "password", "passwd",   "pass",        "secret",      "token",     "key",       "psk",        "pin",     "usercode",
+    "picture",  "image",    "snapshot",    "thumbnail",   "latitude",  "longitude", "lat",        "lon",     "lng",
+    "gps",      "location", "coordinates", "geohash",     "owntracks", "passcode",  "passphrase", "passkey", "pwd",
+    "pincode",  "apikey",   "credential",  "credentials", "otp",       "totp"};
 constexpr std::string_view harmless_codes[] = {"error", "fault", "status"};
+
+// wifiPassword and pin2 have two words each.
+std::string with_words_apart(std::string_view name) {
+  std::string apart;
+  for (const char c : name) {
+    if (c >= 'A' && c <= 'Z' && !apart.empty() && apart.back() >= 'a' && apart.back() <= 'z') apart += ' ';
+    apart += text::is_digit(c) ? ' ' : c;
+  }
+  return apart;
+}
 
 }  // namespace
 
@@ -37,7 +48,7 @@ bool is_private_domain(std::string_view domain) { return std::ranges::count(priv
 
 bool is_private_name(const std::vector<std::string>& secrets, std::string_view name) {
   const std::string slug = entity_slug(name);
-  const std::vector<std::string> words = text::split(slug, '_');
+  const std::vector<std::string> words = text::split(slug + '_' + entity_slug(with_words_apart(name)), '_');
   const auto has = [&](std::string_view word) { return std::ranges::count(words, word) > 0; };
   return std::ranges::any_of(private_words, has) || (has("code") && std::ranges::none_of(harmless_codes, has)) ||
          any_is_secret(secrets, {std::string(name), slug}) || names_a_secret(secrets, name);

@@ -26,12 +26,14 @@ class Receiver {
   // A retained `online` outlives a power cut that ends hub and server together. So a hub that can answer has to.
   void can_answer() { can_answer_ = true; }
   void answered() { online_ = answered_ = true; }
-  bool is_worth_asking() const { return !answered_ && (online_ ? *online_ && can_answer_ : true); }
+  // An `offline` can be stale too: the will of a hub's old connection may follow the `online` of its new one.
+  bool is_worth_asking() const { return !answered_ && (!online_ || can_answer_); }
+  bool is_offline() const { return online_ == false; }
 
   // How to go on with "the receiver ..."; empty: publish. `needs_proof`: the server's answer will not tell whether
   // anybody has got the command.
   std::string_view obstacle(Instant now, bool needs_proof, bool may_ask) const {
-    if (online_ == false) return "was offline";
+    if (is_offline()) return "was offline";
     if (now < ready_at_ || (needs_proof && !online_)) return "was not known to be online";
     return needs_proof && may_ask && is_worth_asking() ? "did not answer" : "";
   }

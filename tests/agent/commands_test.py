@@ -111,6 +111,21 @@ class ThroughMosquitto(CommandCase):
         self.assertEqual(self.outcome('waits', hub)['outcome'], 'published')
         self.assertEqual([one.payload for one in hub.settle() if one.topic.endswith('/set')], ['{"celsius":18}'])
 
+    def test_a_hub_that_answers_gets_commands_although_its_status_is_missing_or_says_offline(self):
+        site = self.cloud.start_site(0, AGENT, 'zigbee2mqtt', 'ams', streams=TABLE.replace('heating', 'zigbee2mqtt'),
+                                     subscribe=True)
+        hub = self.device(site.server_port, topic='zigbee2mqtt/bridge/request/#')
+        hub.ask(hub.subscribe('zigbee2mqtt/+/set'))
+        for name in ('missing', 'offline'):
+            self.send(name, 'office-1', 18)
+            harness.until(hub.settle, 'the agent asks the hub')
+            hub.complete(Message('zigbee2mqtt/bridge/response/health_check', '{"status":"ok"}'))
+            self.assertEqual(self.outcome(name, hub)['outcome'], 'published')
+            self.assertEqual([one.payload for one in hub.settle() if one.topic.endswith('/set')], ['{"celsius":18}'])
+            hub.messages.clear()
+            hub.complete(Message('zigbee2mqtt/bridge/info', '{}', 1, True),
+                         Message('zigbee2mqtt/bridge/state', 'offline', 1, True))
+
 
 class WithoutAServer(CommandCase):
     def start_agent(self, table):

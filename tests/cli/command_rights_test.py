@@ -56,3 +56,8 @@ class CommandRights(harness.TestCase):
         self.assertEqual(len(southern), 1)
         self.assertEqual(estate.api('commands', 'keeper', key='south/vault')['commands'], [])
         self.assertEqual(estate.api('commands', 'caretaker', key='north/lobby')['commands'], [])
+
+        for key in ('south/wing/west', 'north/wing/west'):
+            self.send('admin', key=key)
+        until(lambda: estate.api('commands', 'keeper', key='north/wing/west')['commands'], 'a device with a slash has its list')
+        self.assertEqual(estate.api('commands', 'keeper', key='south/wing/west')['commands'], [])
