@@ -4,6 +4,7 @@
 
 #include "common/text/strings.h"
 #include "console/routes.h"
+#include "ops/kafka/letter_rights.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/event_sheet.h"
@@ -94,6 +95,7 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search&
   const std::int64_t since_ms = request.parameter("by") == "timestamp"
                                     ? std::max(filter.from_ms, at_start)
                                     : select_by_event_time(search, !request.parameter("with_parts").empty());
+  hide_unreadable_letters(search, cluster.options());
   auto ranges = ranges_since(cluster, visit.name, since_ms, partition);
   if (!ranges) return ranges;
   for (Range& range : *ranges) range.from = std::max(range.from, offset);

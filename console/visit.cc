@@ -8,6 +8,7 @@
 #include "common/text/strings.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
+#include "ops/devices/door_name.h"
 #include "ops/kafka/readings.h"
 
 namespace edgelog::ops::console {
@@ -62,6 +63,7 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
     topics_read.insert(alarm.topic);
     console.devices.read(
         [&](const Registry& all) { alarm.device = all.names().text_for(alarm.site, alarm.event->key.value_or("")); });
+    if (alarm.device.empty()) alarm.device = door_name_in(*alarm.event);
     Event shown = *alarm.event;
     hide_place(shown);
     alarm.event = std::make_shared<const Event>(std::move(shown));

@@ -1,10 +1,11 @@
 // What happened at a door, or at all doors of a building, in sentences and by the time at which it happened.
+import { get } from './api.js';
 import { doorBar } from './door_bar.js';
 import { download } from './download.js';
 import { periodOf, periodTools, picker } from './period.js';
 import { choices, count, field, h, link, menu, plural, status, time, timeNote, zoneName } from './ui.js';
 
-const page = 100, refreshMs = 5000;
+const page = 100, refreshMs = 5000, lossesRefreshMs = 300_000;
 // For each question: its button, and what an empty answer says.
 const questions = {
   all: ['All', 'Nothing was reported'],
@@ -90,10 +91,31 @@ function days(rows, withDoor, query) {
     h('div', {}, h('h2', {}, day), h('ol', {}, ofDay.map((row) => line(row, withDoor, query)))));
 }
 
+function missedText({ periods }) {
+  const sentence = (state, text) => {
+    const found = periods.filter((period) => period.state === state);
+    if (found.length === 0) return '';
+    const from = Math.min(...found.map((period) => period.from_ms)), to = Math.max(...found.map((period) => period.to_ms));
+    return `${text} between ${time.moment(from)} and ${time.moment(to)}, so entries may be missing here.`;
+  };
+  return [sentence('lost', 'This site lost events'), sentence('unheard', 'At times this site could not hear its devices')];
+}
+
+// It asks once the lines are on the page, so that they do not wait for it.
+function followLosses(b, redraw) {
+  if (!b.answer || b.cursor || Date.now() < b.lossesDue || Number(b.filter.from_ms) >= Date.now()) return;
+  b.lossesDue = Infinity;
+  const note = (missed, waitMs) => Object.assign(b, { missed, lossesDue: Date.now() + waitMs });
+  get(`losses/${encodeURIComponent(b.site)}`, { from_ms: b.filter.from_ms || 0, to_ms: b.filter.to_ms })
+    .then((answer) => note(missedText(answer), lossesRefreshMs),
+      (error) => note([`It is not known whether this site lost events: ${error.message}`], refreshMs))
+    .then(() => book === b && redraw());
+}
+
 // An empty logbook must not pass for a quiet building.
-function caveats({ answer, filter, failure }) {
+function caveats({ answer, filter, failure, missed = [] }) {
   const beyondRetention = answer?.kept_from_ms - 3_600_000 > Number(filter.from_ms);
-  return [failure,
+  return [failure, ...missed,
     answer?.lacks_rights && 'This login may not read the events of every door, so entries are missing here.',
     beyondRetention && `Events that arrived before ${time.date(answer.kept_from_ms)} may have been deleted.`,
   ].filter(Boolean);
@@ -133,6 +155,7 @@ function tools({ answer, filter }, { route, set }) {
 
 export function render({ book: b }, context) {
   const { answer, filter } = b;
+  followLosses(b, context.redraw);
   return h('div', { class: 'logbook' }, tools(b, context),
     h('ul', { class: 'troubles' }, caveats(b).map((text) => h('li', {}, text))),
     answer && [

@@ -215,13 +215,22 @@ groups:
           cause: "The site or the fleet has reached the limit of devices."
           remedy: "Correct the mapping's device names, then run `edgelog device forget SITE/`."
 
+      - alert: EdgelogHubOffline
+        expr: edgelog_site_problem{problem="hub"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A hub is offline at {{ $labels.site }}"
+          cause: "It has stopped or lost its connection, so its detectors are not heard."
+          remedy: "Start it. If it is gone for good, run `edgelog device forget SITE/HUB`."
+
       - alert: EdgelogWatchDown
         expr: edgelog_watch_up == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Alerts or devices are not watched"
-          cause: "`edgelog watch` has stopped, is paused after a restore, cannot read the events, or cannot reach a destination."
+          cause: "`edgelog watch` has stopped, is paused after a restore, cannot read the events, or has a destination that fails or asks for a pause."
           remedy: "`edgelog status` names the cause."
 
       - alert: EdgelogSiteBehind

@@ -148,8 +148,9 @@ void expose_versions(Exposition& out, const std::vector<Agent>& agents) {
 void expose(Exposition& out, const SiteDevices& site) {
   const auto problem = [&](std::string_view which) {
     out.labels(labelled("problem", which) + "," + labelled("site", site.name));
-    out.add("edgelog_site_problem", 1, "Present while the site's devices have the problem: silent or too_many.");
+    out.add("edgelog_site_problem", 1, "Present while the site's devices have the problem: hub, silent or too_many.");
   };
+  if (site.dead_hubs > 0 && site.present) problem("hub");
   if (site.silent && site.present) problem("silent");
   if (site.overfull) problem("too_many");
 }

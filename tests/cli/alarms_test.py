@@ -107,6 +107,15 @@ class Alarms(unittest.TestCase):
         self.assertIn('possible repeat', world.run('alert', 'list').stdout)
         world.run('alert', 'ack', 'ams/pit')
 
+    def test_an_onset_that_another_topic_has_overtaken_is_told(self):
+        self.say('ams/loft', smoke=True)
+        until(lambda: ('Smoke', 'ams/loft') in self.told(), 'the first onset is told')
+        self.say('ams/loft', smoke=False)
+        until(lambda: ('Smoke', 'ams/loft') in self.told('resolved'), 'its end is told')
+        world.topic('second', [event('ams/loft', now_ms() - 600_000, smoke=True)])
+        until(lambda: self.told().count(('Smoke', 'ams/loft')) == 2, 'the second onset is told')
+        world.run('alert', 'ack', 'ams/loft', '--take')
+
     def test_a_dead_hub_is_a_fault_of_its_site(self):
         for online in (False, True):
             self.say('ams/zigbee2mqtt/online', online=online, hub=True)

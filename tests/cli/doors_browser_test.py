@@ -1,4 +1,5 @@
 """Doors in Chromium, at 390 and 1,400 pixels. With SCREENSHOTS=DIR it saves each page, and the README's pictures."""
+import json
 import os
 import re
 
@@ -164,3 +165,12 @@ def test_what_a_login_cannot_see_never_reads_as_quiet(page):
         page.open(path, user='caretaker')
         page.shows(r'^(?![^]*No (open )?alarm)[^]*This login cannot see that site')
         page.run('document.querySelector("main").replaceChildren()')
+
+
+def test_a_logbook_says_that_events_were_lost(page):
+    gap = {'agent': 'school', 'reason': 'overflow', 'stream': 'doors', 'count': 3, 'first_ts': school.ms('14:00'),
+           'last_ts': school.ms('15:00')}
+    estate.run('topic', 'create', 'edgelog.gaps')
+    estate.edgelog('produce', 'edgelog.gaps', '--key', 'school', lines=json.dumps(gap) + '\n')
+    page.open('logbook/school?period=30', user='admin')
+    page.shows(r'This site lost events between .*14:00.* and .*15:00.*, so entries may be missing')

@@ -8,7 +8,7 @@ import pytest
 
 from tests.cli import school
 from tests.cli.building import MARKUP
-from tests.cli.estate import basic, estate
+from tests.cli.estate import BASE, basic, estate
 from tests.cli.school import BACK, FRONT, GYM, at, hikvision, logbook, ms
 from tests.cli.world import now_ms, until
 from tests.compat.batches import batch
@@ -93,6 +93,20 @@ def test_rights_and_the_trail_cover_a_logbook():
     estate.await_entry(user='office', action='search', topic='doors', site='school', detail='filtered by text')
     assert 'Cleaner' not in json.dumps(estate.trail())
     assert estate.api('alerts', 'caretaker', site='school')['site_unknown']
+
+
+def test_a_console_shows_an_unresolved_letter_only_if_it_may_read_its_topic():
+    estate.run('topic', 'create', 'edgelog.dead-letters')
+    letters = [{'reason': 'unresolved', 'stream': topic, 'payload': f'from-{topic}'} for topic in ('doors', 'climate')]
+    produce('edgelog.dead-letters', 'school/late', letters, [now_ms()] * 2)
+    estate.add_user('narrow', 'console', '--topics', 'climate')
+    narrow = estate.start_console(BASE + 802, '--logins', user='narrow')
+    for route in ('messages', 'csv'):
+        def read(console, route=route):
+            return estate.request(f'/api/v1/topics/edgelog.dead-letters/{route}', basic('admin'), console=console)[1]
+        until(lambda: 'from-doors' in read(estate.console), 'a console of all topics shows it')
+        until(lambda: 'from-climate' in read(narrow), 'the narrow console shows its own topic')
+        assert 'from-doors' not in read(narrow)
 
 
 @pytest.mark.parametrize('query', [{'show': 'who'}, {'night': '22-6'}, {'from_ms': 5, 'to_ms': 5}])

@@ -50,6 +50,14 @@ bool was_self_test(const Notice& alarm, const EventView& event) {
          alarm.ended_ms - alarm.since_ms < Sensing::self_test_ms;
 }
 
+// Whether an onset, which a later event of another topic has overtaken, is part of this alarm or was read before it.
+bool accounts_for(const Notice* alarm, const EventView& onset, const Origin& origin) {
+  if (!alarm) return false;
+  if (alarm->open && alarm->alarm.ends_itself) return true;
+  return onset.time_ms <= alarm->alarm.last_ms &&
+         (alarm->topic == origin.topic || onset.time_ms >= alarm->alarm.event_ms);
+}
+
 std::string_view source_key_of(const EventView& event, const Signal& signal) {
   return signal.key.empty() ? event.key() : signal.key;
 }
@@ -151,7 +159,19 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
   }
   if ((off && !sources_.contains(name)) || (origin.old && !off && !signal.ends_itself)) return;
   Source& source = sources_[name];
-  if (was_seen(event, origin, {source.place, source.offset, source.time_ms})) return;
+  if (was_seen(event, origin, {source.place, source.offset, source.time_ms})) {
+    if (off || source.place == origin.place || origin.old || origin.possible_repeat || signal.from_query ||
+        signal.was_on || accounts_for(journal_.find(source.newest), event, origin))
+      return;
+    // Its all-clear may have been read already, so it is a happening, on a channel of its partition.
+    Signal overtaken = signal;
+    overtaken.says = Signal::Says::happened;
+    overtaken.ends_itself = false;
+    overtaken.channel ^= origin.place;
+    Origin doubted = origin;
+    doubted.possible_repeat = true;
+    return take({event, doubted, overtaken, sites, now}, key_hash);
+  }
   source.place = origin.place;
   source.offset = event.offset;
   source.time_ms = std::min(event.time_ms, now.wall_ms);

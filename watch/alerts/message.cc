@@ -6,6 +6,7 @@
 #include "common/text/personal.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "ops/devices/door_name.h"
 #include "ops/model/alerts.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
@@ -105,8 +106,10 @@ std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view
 std::string alarm_name(const Notice& alarm, bool personal) {
   const std::string key = details_of(alarm, personal).key;
   const std::string& where = key.empty() ? alarm.site : key;
-  if (!key.empty() && !alarm.device.empty())
-    return inert_text(fmt::format("{} at {} ({})", alarm.subject, shortened(alarm.device, 120), shortened(key, 120)));
+  const std::string device =
+      alarm.device.empty() && personal && alarm.event ? door_name_in(*alarm.event) : alarm.device;
+  if (!key.empty() && !device.empty())
+    return inert_text(fmt::format("{} at {} ({})", alarm.subject, shortened(device, 120), shortened(key, 120)));
   return inert_text(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120)));
 }
 

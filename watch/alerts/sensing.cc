@@ -85,7 +85,8 @@ void Sensing::apply_changed_rules(const Retired& retired) {
 void Sensing::read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit) {
   RuleMatches rules = table_.rules.matching(event.key(), read_from.topic);
   const bool named = may_name_an_alarm(event.value()) || may_name_an_alarm(event.key());
-  if (rules.empty() && !named) return;
+  // An exit button may release a door whose rule does not cover the button's key.
+  if (rules.empty() && !named && !event.key().ends_with("/button")) return;
   fields_.clear();
   reader_.clear(event.value().size(), 1);
   if (!reader_.read(event.value(), fields_)) return;

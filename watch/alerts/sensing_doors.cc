@@ -4,6 +4,18 @@
 #include "watch/alerts/sensing.h"
 
 namespace edgelog::ops::watch {
+namespace {
+
+// An Axis controller does not say which door a reader or button belongs to, so it releases any one of its doors.
+std::string_view released_key(std::string_view key, const std::vector<json::Field>& fields) {
+  const auto extra = std::ranges::find(fields, std::string_view("extra"), &json::Field::name);
+  const auto has = [&](std::string_view text) { return extra->value.raw.find(text) != std::string_view::npos; };
+  if (extra == fields.end() || !(has("AccessControl/AccessGranted") || has("Door/State/"))) return key;
+  const std::string_view part = door_key_of(key);
+  return part.substr(0, part.rfind('/'));
+}
+
+}  // namespace
 
 // The site's label is read for each entry, so a rule for many sites follows the clock of each.
 int Sensing::minute_at_site(const Presence* site, const DeviceRule& rule, std::int64_t at_ms) const {
@@ -14,14 +26,15 @@ int Sensing::minute_at_site(const Presence* site, const DeviceRule& rule, std::i
 
 void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, const Presences& sites) {
   const auto is_for_entries = [](const Rules::Entry* entry) { return entry->rule.test == DeviceRule::Test::entry; };
-  if (std::ranges::none_of(rules, is_for_entries)) return;
+  const bool has_rule = std::ranges::any_of(rules, is_for_entries);
+  if (!has_rule && !seen.event.key().ends_with("/button")) return;
   const DoorEvent event = read_door_event(fields_);
-  if (!event.proves_door()) return;
-  const std::string_view key = seen.event.key();
+  const std::string_view key = seen.event.key(), released = released_key(key, fields_);
+  if (has_rule ? !event.proves_door() : (event.kind != DoorEvent::Kind::exit_button || released == key)) return;
   const Happened time = when_happened(seen.event);
   // A stranger's exit button must not excuse the opening of the site's own door.
   DoorEntries of_stranger;
-  const bool entered = (seen.origin.stranger ? of_stranger : entries_).take(key, event, time.at_ms);
+  const bool entered = (seen.origin.stranger ? of_stranger : entries_).take(released, event, time.at_ms);
   const auto found = sites.find(known_site_of(sites, key));
   const Presence* const site = found == sites.end() ? nullptr : &found->second;
   for (const Rules::Entry* entry : rules) {
@@ -30,6 +43,13 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
     Detector& detector = detector_of(seen, key, {rule.field, rule.title(), entry->id});
     if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) continue;
     change_state(seen, key, detector, Detector::State::quiet);
+    // The stopwatch runs while a contact is open. It is stored, so a repeated "open" is no entry after a restart.
+    const bool was_open = detector.stopwatch.began_ms >= 0;
+    if (event.open && *event.open != was_open) {
+      detector.stopwatch.began_ms = *event.open ? detector.last_ms : unknown;
+      note_change(key, detector);
+    }
+    if (was_open && event.kind >= DoorEvent::Kind::contact) continue;
     // An entry at an uncertain time may have been at night.
     if (!entered || !(time.uncertain || rule.hours().contains(minute_at_site(site, rule, time.at_ms)))) continue;
     Signal signal = signal_of(key, detector, Signal::Says::happened);

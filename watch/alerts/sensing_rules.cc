@@ -74,7 +74,14 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
       !table_.by_key.contains(key))
     return;
   Detector& detector = detector_of(seen, key, {std::string(field), rule.title(), entry.id});
-  if (verdict == Verdict::nothing || !take_if_newer(detector, seen.event, seen.origin, seen.now)) return;
+  if (verdict == Verdict::nothing) return;
+  if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
+    // An event of another topic has overtaken it. Alarms knows whether it was told.
+    if (verdict == Verdict::alarming && rule.for_ms == 0 && detector.last_place != seen.origin.place &&
+        !seen.origin.old)
+      seen.emit(seen.event, seen.origin, signal_of(key, detector, Signal::Says::on));
+    return;
+  }
   // A sensor that says "error" once has still got a limit that works. A flag's other word may be its alarm.
   const bool is_limit = rule.test != DeviceRule::Test::when;
   const bool unusable = verdict == Verdict::unusable ? !is_limit || detector.state == Detector::State::none

@@ -51,6 +51,36 @@ TEST_F(DoorRulesTest, LeavingAndARefusalAreNoEntriesButAKeyIs) {
   EXPECT_EQ(say("ams/front", R"({"open":true})"), 1);
 }
 
+TEST_F(DoorRulesTest, AContactThatRepeatsOpenAfterARestartIsNoEntry) {
+  say("ams/front/button", R"({"event":"exit_button"})");
+  say("ams/front", R"({"open":true})");
+  EXPECT_EQ(say("ams/side", let_in), 1);
+  restart();
+  know_zones();
+  EXPECT_EQ(say("ams/front", R"({"open":true})"), 1);
+  say("ams/front", R"({"open":false})");
+  EXPECT_EQ(say("ams/front", R"({"open":true})"), 2);
+}
+
+TEST_F(DoorRulesTest, AnAxisButtonReleasesOneOpeningOfItsOwnController) {
+  const std::string opened = R"({"event":"opened","extra":{"topic":"onvif:Door/State/DoorPhysicalState"}})";
+  say("ams/a1/point/button",
+      R"({"event":"exit_button","extra":{"topic":"onvif:AccessControl/AccessGranted/Anonymous"}})");
+  EXPECT_EQ(say("ams/a2/door", opened), 1);
+  EXPECT_EQ(say("ams/a1/door", opened), 1);
+  EXPECT_EQ(say("ams/a1/door", opened), 2);
+}
+
+TEST_F(DoorRulesTest, OnlyAPersonalDestinationHearsWhatUnifiCallsADoor) {
+  listeners.push_back({{"guard"}});
+  listeners.back().audience.personal = true;
+  restart();
+  know_zones();
+  say("ams/7f3a", R"({"event":"opened","name":"Gym","extra":{"event_object_id":"1"}})");
+  EXPECT_THAT(titles(0), testing::ElementsAre(testing::HasSubstr("at ams/7f3a")));
+  EXPECT_THAT(titles(1), testing::ElementsAre(testing::HasSubstr("at Gym (ams/7f3a)")));
+}
+
 TEST_F(DoorRulesTest, TheHoursAreThoseOfTheSiteAndOfTheEvent) {
   EXPECT_EQ(say("rtm/front", let_in), 0);
   device_ms = now_ms - 6 * 3'600'000LL;
