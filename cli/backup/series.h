@@ -11,9 +11,11 @@ namespace edgelog::backup {
 
 class Series {
  public:
-  Series(Path folder, const std::string& cluster_id);
+  Series(Path folder, const std::string& cluster_id, WallMillis now);
 
-  Path name_for(WallMillis at, bool encrypted) const;
+  Path next_name(bool encrypted) const;
+  // Of the last incomplete backup, which is deleted along with the first complete one that followed it.
+  Path incomplete_name() const { return folder_ / (prefix_ + "last.incomplete"); }
   // Deletes the oldest files if that makes the room, but never the newest two.
   Status make_room(RoomNeeded needed);
   // Deletes the oldest files beyond `count`. `newest` stays whatever its name says, since a clock may go back.
@@ -26,6 +28,7 @@ class Series {
 
   const Path folder_;
   const std::string prefix_;
+  const WallMillis now_;
   std::vector<std::string> deleted_;
 };
 

@@ -96,7 +96,7 @@ Status write_backup(Call& call, const BackupOptions& options, backup::ArchiveWri
   const auto heading = cut.take();
   TRY(heading);
   const bool is_complete = cut.offline().empty(), joins_series = options.is_series && is_complete;
-  backup::Series series(options.target, heading->cluster_id);
+  backup::Series series(options.target, heading->cluster_id, heading->at);
   const backup::RoomNeeded room = room_needed(options, cut.bytes());
   if (joins_series) TRY(series.make_room(room));
   archive.leave_free(room.by_log);
@@ -106,12 +106,15 @@ Status write_backup(Call& call, const BackupOptions& options, backup::ArchiveWri
   ByteProgress progress;
   const std::int64_t total = archive.bytes() + cut.bytes();
   TRY(cut.copy(archive, [&](const std::string& name) { progress("Copying " + name, archive.bytes(), total); }));
-  if (joins_series) archive.rename_to(series.name_for(heading->at, !options.recipients.empty()));
+  if (joins_series) archive.rename_to(series.next_name(!options.recipients.empty()));
   if (!is_complete) {
     call.exit_code = 1;
     outcome.failure = "it lacks partitions that have no leader or are damaged (" + shortened_list(cut.offline()) + ")";
     // The earlier backup may be all that is left of those partitions.
-    if (options.is_series || io::file_exists(archive.path())) archive.rename_to(archive.path() + ".incomplete");
+    if (options.is_series)
+      archive.rename_to(series.incomplete_name());
+    else if (io::file_exists(archive.path()))
+      archive.rename_to(archive.path() + ".incomplete");
   }
   TRY(archive.finish());
   if (is_complete) outcome.newest_ms = heading->at.value();

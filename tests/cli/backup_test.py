@@ -192,6 +192,21 @@ class Backup(harness.TestCase):
         settings.with_name('paused').touch()
         self.assertIn('paused', self.edgelog('backup', '--root', self.root, code=1))
 
+    def test_files_from_a_wrong_clock_and_leftovers_do_not_stay_for_ever(self):
+        series = self.folder / 'series'
+        series.mkdir()
+        write_text(series / 'edgelog-backup.partial', 'of a backup that was killed').chmod(0o600)
+        self.edgelog('backup', series, '--root', self.root)
+        first, = series.iterdir()
+        true = first.rename(series / f'{first.name[:17]}2020-01-01T000000Z.backup')
+        incomplete = write_text(series / f'{first.name[:17]}last.incomplete', 'x')
+        future = series / f'{first.name[:17]}2999-01-01T000000Z.backup'
+        os.utime(incomplete, (2000, 2000))
+        for written, kept in (1000, {true, incomplete}), (3000, {true}):
+            os.utime(write_text(future, 'x'), (written, written))
+            os.unlink(self.edgelog('backup', series, '--keep', 2, '--root', self.root).partition(': ')[0])
+            self.assertEqual(set(series.iterdir()), kept)
+
     def test_a_failed_or_overdue_backup_is_an_alert(self):
         self.assertIn('Backup    none recorded', self.status())
         self.edgelog('backup', self.folder / 'unmounted/file', '--root', self.root, code=1)
