@@ -15,6 +15,7 @@ namespace edgelog::ops::cli {
 namespace {
 
 constexpr std::size_t questions_at_once = 200;
+constexpr std::int64_t bundle_suspected_ms = 86'400'000;
 
 using Planned = std::vector<const PlannedSite*>;
 
@@ -83,6 +84,12 @@ class Rollout {
     return Ok{};
   }
 
+  // A serial is the time of its order. A site that goes offline with an old bundle must not hold up new sites.
+  bool may_be_victim(const std::string& agent) const {
+    return has_vanished(log_, agent) &&
+           log_.site(agent).record->report.running.serial > io::wall_now().value() - bundle_suspected_ms;
+  }
+
   void sort_out(const std::vector<PlannedSite>& sites) {
     std::map<std::string, Waves::Done> done;
     EarlierGroups earlier;
@@ -100,9 +107,12 @@ class Rollout {
       if (std::string why = log_.obstacle(agent); !why.empty()) {
         settled[agent] = {"skipped", std::move(why)};
         left_out_.insert(agent);
+      } else if (sender_.is_current(site) && may_be_victim(agent)) {
+        settled[agent] = {"offline", "it has gone offline after its trial; to go on without it, leave its row out"};
+        earlier[site.row.bundle].agents.push_back(agent);
       } else if (sender_.is_current(site)) {
         settled[agent] = {"unchanged"};
-        if (!log_.is_online(agent)) continue;  // It may be the bundle's victim, so it proves nothing.
+        if (!log_.is_online(agent)) continue;  // It proves nothing.
         of_bundle.add(log_.site(agent).record->report.running.messages);
         earlier[site.row.bundle].agents.push_back(agent);
       } else {
@@ -112,6 +122,8 @@ class Rollout {
     std::ranges::stable_partition(online_, [this](const PlannedSite* site) { return sender_.is_under_way(*site); });
     std::map<std::string, std::vector<std::string>> waiting;
     for (const PlannedSite* site : online_) waiting[site->row.bundle].push_back(site->row.agent);
+    for (const PlannedSite* site : offline_)
+      if (!sender_.is_under_way(*site)) earlier[site->row.bundle].goes_on = true;
     for (const auto& [bundle, so_far] : done)
       waves_.add(bundle, {waiting[bundle], so_far, !options_.allow_idle}, earlier[bundle]);
     tally_.add("before", settled);

@@ -6,6 +6,9 @@
 #include <set>
 
 #include "cli/fleet/tally.h"
+#include "cli/fleet/upgrade_rules.h"
+#include "cli/fleet/wave_health.h"
+#include "cli/fleet/waves.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
@@ -75,6 +78,21 @@ std::string metered_cost(const UpgradePlan& plan, const SiteLog& log) {
                      plural(sites, "metered site"), size_text(sum), size_text(most));
 }
 
+// A dead site's last report says that it runs the version. If no wave follows, no later check would judge it.
+void name_vanished_sites(UpgradePlan& plan, const Archive& archive, const SiteLog& log) {
+  std::size_t taken = 0;
+  std::vector<SiteOutcome*> vanished;
+  for (auto& [agent, outcome] : plan.turns.settled) {
+    if (outcome.state != "unchanged" || !has_taken(log.site(agent), archive.release)) continue;
+    ++taken;
+    if (has_vanished(log, agent)) vanished.push_back(&outcome);
+  }
+  const bool goes_on = std::ranges::count(plan.sites, &archive, &UpgradeSite::archive) > 0;
+  const bool has_failed = !goes_on && !plan.skips_failed && are_too_many_failures(vanished.size(), taken);
+  for (SiteOutcome* outcome : vanished)
+    *outcome = {has_failed ? "silent" : "offline", "it has gone offline after its trial"};
+}
+
 }  // namespace
 
 Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const UpgradeArchives& archives,
@@ -90,7 +108,10 @@ Result<UpgradePlan> plan_upgrade(const std::vector<std::string>& agents, const U
   plan.skips_failed = skip_failed;
   for (const std::string& agent : plan.turns.agents)
     plan.sites.push_back({agent, archive_for(store.log.site(agent), archives)});
-  for (const Archive& archive : archives.newest) TRY(choose_downloads(plan, archive, archives, store));
+  for (const Archive& archive : archives.newest) {
+    name_vanished_sites(plan, archive, store.log);
+    TRY(choose_downloads(plan, archive, archives, store));
+  }
   return plan;
 }
 

@@ -28,6 +28,10 @@ SiteSigns signs_of(const KnownSite& site, const Agent* agent) {
   return signs;
 }
 
+bool has_vanished(const SiteLog& log, const std::string& agent) {
+  return !log.is_online(agent) && !signs_of(log.site(agent), find_named(log.snapshot().agents, agent)).has_lasted;
+}
+
 void HealthHistory::note(Instant now, const SiteSigns& signs) {
   if (const std::string former = std::exchange(run_, signs.run); !former.empty() && former != run_) {
     ++restarts_;

@@ -19,6 +19,8 @@ struct SiteSigns {
 };
 // All but `left`. `agent` may be null.
 SiteSigns signs_of(const KnownSite& site, const Agent* agent);
+// It is offline, and had not lasted, so what it runs may be the cause.
+bool has_vanished(const SiteLog& log, const std::string& agent);
 
 struct SiteHealth {
   enum class State : std::uint8_t {

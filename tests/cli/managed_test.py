@@ -92,6 +92,18 @@ class Rollouts(ManagedWorld):
             self.apply(0)
             self.assertEqual(site.last_order()['messages'], messages)
 
+    def test_no_repeat_spreads_a_bundle_whose_first_site_is_dead(self):
+        first, second = self.site('a1').start(), self.site('a2').start()
+        self.write_fleet([first], OWN, own=RENAMES)
+        self.apply(0)
+        first.process.kill()
+        self.until(lambda: not self.is_online('a1'), 'a1 is offline')
+        self.assertIn('in all: 1 offline', self.apply(3))
+        self.write_fleet([first, second], OWN)
+        self.assertIn('in all: 1 not sent, 1 silent', self.apply(1, '--wait', '1s'))
+        self.write_fleet([second], OWN)
+        self.assertIn('in all: 1 applied', self.apply(0))
+
     def test_a_rare_topic_is_remembered_across_a_restart(self):
         site = self.site('a1').start()
         self.until(site.ready, 'the input has subscribed')

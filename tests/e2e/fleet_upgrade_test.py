@@ -6,7 +6,7 @@ version cannot be replayed. Every event arrives once, and a killed site needs no
 The other classes have few sites. `./run e2e upgrade Choice` shows what the command says and pays for, `Mistakes` a bad
 version that is repeated, skipped and withdrawn, and `Repair` a version that could not upgrade again, and damaged files.
 `Late` has versions that crash after their trial or map nothing, `Withdrawn` withdraws one at each step, and `From06`
-upgrades real agents of 0.6, which it builds from git or takes from `--old DIR`.
+upgrades real agents of 0.6, which it builds from git or takes from `--old DIR`. `Thin` upgrades over 2 KB/s.
 """
 import hashlib
 import json
@@ -18,11 +18,12 @@ import subprocess
 import time
 
 import pytest
-from procs import say
+from procs import port_answers, say
 
 from tests.broker.upgrading import build_release
 from tests.cli.managed_world import PATIENCE, mapping
 from tests.e2e.fleet_upgrade_world import GOOD, INSTALLED, UpgradeWorld
+from tests.e2e.upgrade_estate import ProxyLink
 from tests.support import harness
 from tests.support.archives import make_key
 
@@ -170,7 +171,8 @@ class Choice(UpgradeWorld):
             self.until(lambda: not self.is_online('a1'), 'a1 is offline')
             self.assertIn('1 not sent', self.upgrade(1, newer, '--agent', 'a1', '--yes'))
             self.assertIn(f'difference to {GOOD}', self.upgrade(3, newer, '--agent', 'a1', '--yes', '--allow-idle'))
-            self.assertIn('withdrew 1 open order', self.upgrade(0, good, '--agent', 'a1'))
+            self.assertRegex(self.upgrade(1, good, '--agent', 'a1'), '(?s)withdrew 1 open order.*in all: 1 silent')
+            self.assertIn('in all: 1 offline', self.upgrade(3, good, '--agent', 'a1', '--skip-failed'))
             self.assertEqual(self.orders(), {})
 
             self.upgrade(3, newer, '--agent', 'a1', '--yes', '--allow-idle')
@@ -262,6 +264,42 @@ class Repair(UpgradeWorld):
             self.until(lambda: self.statuses()['a1'].get('received'), 'a1 has answered its order again')
             self.assertEqual(site.report()['version'], GOOD)
             self.assertFalse(self.has_alert())
+        self.assert_each_event_once(traffic)
+
+
+class ThinLink(ProxyLink):
+    """Carries 2,000 bytes a second, in both directions together."""
+
+    def _forward(self, peer):
+        try:
+            if data := peer.recv(500):
+                time.sleep(len(data) / 2000)
+                self._peers[peer].sendall(data)
+                return
+        except OSError:
+            pass
+        self._drop(peer)
+
+
+class Thin(UpgradeWorld):
+    def test_a_version_passes_on_a_thin_link_and_stays_without_any(self):
+        link = ThinLink(0)
+        self.addCleanup(link.close)
+        site = self.add_site('a1', settings=f'[uplink]\nproxy = "http://127.0.0.1:{link.port}"\n')
+        good = self.scripted_release(GOOD, f'# {os.urandom(20_000).hex()}')
+        with self.start_traffic() as traffic:
+            self.assertIn('1 applied', self.end_upgrade(self.begin_upgrade(good, self.installed, '--yes', trial='30s'), 0))
+            link.cut()
+            self.until(lambda: not self.is_online('a1'), 'a1 is offline')
+            self.assertIn('in all: 1 silent', self.upgrade(1, good))
+            run = site.report()['run']
+            for _ in range(4):  # Three crashes would end the probation, but these are power cuts.
+                site.process.kill()
+                site.process.start()
+                self.until(lambda: port_answers(int(site.admin.rpartition(':')[2])), 'a1 has started')
+            link.restore()
+            site.await_report(run)
+            self.assertIn('in all: 1 unchanged', self.upgrade(0, good))
         self.assert_each_event_once(traffic)
 
 
