@@ -85,7 +85,7 @@ std::optional<std::string> ValueTemplate::read(std::string_view payload) const {
     if (value) value = after_step(std::move(*value), step);
   if (!value) return std::nullopt;
   const auto word = words.find(value->text);
-  return word == words.end() ? value->text : word->second;
+  return word == words.end() ? other_word.value_or(value->text) : word->second;
 }
 
 }  // namespace edgelog::agent

@@ -17,13 +17,14 @@ struct ValueTemplate {
 
   // Nothing: it has another form. An empty text stands for the whole payload.
   static std::optional<ValueTemplate> parse(std::string_view text);
-  // Nothing: the payload has no such value. A template's `default` is not applied, since no device has measured it.
+  // Nothing: the payload has no such value. No `default` stands in for it, since no device has measured that.
   std::optional<std::string> read(std::string_view payload) const;
 
   std::vector<std::string> path;  // into a payload of JSON
   bool is_json = false;
   std::vector<Step> steps;
   std::map<std::string, std::string> words;  // replace the result, if it is among them
+  std::optional<std::string> other_word;     // replaces any other result
 };
 
 }  // namespace edgelog::agent

@@ -43,9 +43,11 @@ class TemplateForms {
       if (!take("None:None") && (!literal(key) || !take(":") || !literal(made.words[key]))) return false;
     } while (take(","));
     if (!take("}") || (!name.empty() && !(end_tag() && take("{{") && take(name)))) return false;
-    std::string ignored;
-    return take("[") && expression() && take("]") && (!take("|") || (take("default") && arguments(ignored))) &&
-           take("}}") && ended();
+    if (!take("[") || !expression() || !take("]")) return false;
+    std::string fallback;
+    if (take("|") && !(take("default") && arguments(fallback))) return false;
+    if (std::string word; TemplateForms(fallback).literal(word)) made.other_word = std::move(word);
+    return take("}}") && ended();
   }
 
   ValueTemplate made;

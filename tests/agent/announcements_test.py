@@ -31,6 +31,14 @@ class Announcements(harness.TestCase):
         for event in ('tilt.*"temperature_c":20', 'window.*"open":true', 'pump.*"state":"on"'):
             self.assertRegex(shown, event)
 
+    def test_a_value_outside_a_table_takes_its_default(self):
+        template = '{{ {2: "ON"}[value_json.v] | default("OFF") }}'
+        shown = self.tried(*((f'binary_sensor/{room}', {'dev_cla': 'smoke', 'stat_t': room, 'val_tpl': template}, state)
+                             for room, state in (('attic', '{"v":2}'), ('shed', '{"v":0}'), ('roof', '{"battery":9}'))))
+        self.assertRegex(shown, 'attic.*"smoke":true')
+        self.assertRegex(shown, 'shed.*"smoke":false')
+        self.assertNotRegex(shown, 'roof.*"smoke":')
+
     def test_a_secret_is_known_however_its_words_are_joined(self):
         names = ('doorCode', 'wifiPassword', 'pin2', 'passphrase', 'apikey', 'gpsLat', 'errorCode')
         shown = self.tried(*((f'sensor/n{number}', {'stat_t': f'n{number}', 'val_tpl': f'{{{{ value_json.{name} }}}}'},
