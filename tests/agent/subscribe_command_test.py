@@ -33,14 +33,14 @@ class Subscribing(harness.TestCase):
             self.assertEqual(self.config.read_text(), before)
         return done.stdout + done.stderr
 
-    def test_it_adds_one_input_that_takes_the_tables_of_the_manual(self):
+    def test_it_adds_one_input_that_takes_the_first_table_of_the_manual(self):
         self.retain('home/"z2m"/bridge/state')
         self.assertIn('queue_qos0_messages true', self.subscribe(0))
         self.assertIn('Kept the input zigbee2mqtt', self.subscribe(0))
         [made] = tomllib.loads(self.config.read_text())['input']
         self.assertEqual((made['mapping'], made['base_topic']), ('zigbee2mqtt-2', 'home/"z2m"'))
         self.assertEqual(Path(made['password_file']).stat().st_mode & 0o777, 0o600)
-        write_text(self.config, self.config.read_text() + manual('hubs.md', 'toml')[1])
+        write_text(self.config, self.config.read_text() + manual('commands.md', 'toml')[0])
         checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
         self.assertEqual(checked.returncode, 0, checked.stderr)
 
