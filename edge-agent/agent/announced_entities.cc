@@ -207,6 +207,8 @@ void AnnouncedEntities::read_state(const Known& entity, std::string_view payload
   } else if (domain == "sensor" && is_measured_class(all.get("device_class")) && !is_json_number(*state) &&
              *state != "unavailable") {
     state = "unknown";
+  } else if (const std::string_view meant = all.get(fmt::format("={}", text::lower_case(*state))); !meant.empty()) {
+    state = std::string(meant);  // It is a cover's or a lock's own word.
   }
   if (!is_plain_state(*state)) return;
   all.set("state", *state);

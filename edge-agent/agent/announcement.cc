@@ -48,6 +48,13 @@ constexpr ZWaveNotification zwave_notifications[] = {
     {"/Gas_Alarm/Toxic_gas_status", "gas", "3:'ON',4:'ON'"},
     {"/Home_Security/Cover_status", "tamper", "3:'ON'"},
     {"/Home_Security/Motion_sensor_status", "motion", "7:'ON',8:'ON'"}};
+
+// The states for which a cover or a lock may announce a word of its own.
+constexpr SettingName announced_state_words[] = {
+    {"state_open", "stat_open"}, {"state_opening", "stat_opening"}, {"state_closed", "stat_clsd"},
+    {"state_closing", "stat_closing"}, {"state_stopped", "stat_stopped"}, {"state_jammed", "stat_jam"},
+    {"state_locked", "stat_locked"}, {"state_locking", "stat_locking"}, {"state_unlocked", "stat_unlocked"},
+    {"state_unlocking", "stat_unlocking"}};
 // clang-format on
 
 // The settings of one entity. One of several in a message also has those of the message itself.
@@ -159,6 +166,10 @@ void add_entity(const AnnouncedSettings& settings, std::string_view component, A
     entity.set("on", settings.get({"payload_on", "pl_on"}, "ON"));
     entity.set("off", settings.get({"payload_off", "pl_off"}, "OFF"));
   }
+  if (component == "cover" || component == "lock")
+    for (const SettingName name : announced_state_words)
+      if (const std::string word = settings.get(name); !word.empty())
+        entity.set(fmt::format("={}", text::lower_case(word)), name.full.substr(name.full.find('_') + 1));
   correct_zwave_class(entity);
   if (!entity.get("topic").empty() && component != "update") all.push_back(std::move(entity));
 }

@@ -39,6 +39,15 @@ class Announcements(harness.TestCase):
         self.assertRegex(shown, 'shed.*"smoke":false')
         self.assertNotRegex(shown, 'roof.*"smoke":')
 
+    def test_the_own_words_of_covers_and_locks_are_read(self):
+        shown = self.tried(
+            ('cover/barrier', {'dev_cla': 'garage', 'stat_t': 'barrier', 'stat_open': 255, 'stat_clsd': 0}, '0'),
+            ('cover/inverted', {'dev_cla': 'gate', 'stat_t': 'inverted', 'state_open': 'closed', 'state_closed': 'open'},
+             'closed'),
+            ('lock/front', {'stat_t': 'front', 'state_locked': 'LOCK', 'state_unlocked': 'UNLOCK'}, 'UNLOCK'))
+        for event in ('barrier.*"open":false', 'inverted.*"open":true', 'front.*"state":"unlocked"'):
+            self.assertRegex(shown, event)
+
     def test_a_secret_is_known_however_its_words_are_joined(self):
         names = ('doorCode', 'wifiPassword', 'pin2', 'passphrase', 'apikey', 'gpsLat', 'errorCode')
         shown = self.tried(*((f'sensor/n{number}', {'stat_t': f'n{number}', 'val_tpl': f'{{{{ value_json.{name} }}}}'},
