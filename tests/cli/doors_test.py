@@ -171,3 +171,18 @@ def test_a_caretaker_and_the_command_set_the_same_rules_for_doors():
     school.unifi('device.dps_status', status='open')
     until(lambda: raised('Open for more than 1 s'), 'the open door raises an alarm')
     assert 'any entry' in estate.edgelog('device', 'set', 'school/', '--field', 'entry', '--remove')
+
+
+def test_an_entry_that_another_topic_has_overtaken_raises_its_alarm():
+    key, of_agent = 'school/cellar', [(b'edgelog.origin', bytes(16))]
+    estate.edgelog('device', 'set', key, '--entry-between', '01:00-02:00')
+
+    def enter(topic, at_ms):
+        produce(topic, key, [{'event': 'badge', 'result': 'granted'}], [at_ms], of_agent)
+
+    def onsets():
+        return [one['since_ms'] for one in estate.api('alarms', 'admin')['alarms'] if '01:00 and 02:00' in one['title']]
+
+    until(lambda: enter('climate', ms('01:30')) or onsets(), 'the rule applies')
+    enter('doors', ms('01:10'))
+    until(lambda: ms('01:10') in onsets(), 'the earlier entry raises an alarm too')

@@ -41,7 +41,14 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
     if (!is_for_entries(entry)) continue;
     const DeviceRule& rule = entry->rule;
     Detector& detector = detector_of(seen, key, {rule.field, rule.title(), entry->id});
-    if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) continue;
+    // An entry at an uncertain time may have been at night.
+    const bool alarming = entered && (time.uncertain || rule.hours().contains(minute_at_site(site, rule, time.at_ms)));
+    if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
+      // An event of another topic has overtaken it. Only a request at a reader is an entry whatever came before it.
+      if (alarming && event.kind == DoorEvent::Kind::badge && detector.last_place != seen.origin.place)
+        seen.emit(seen.event, seen.origin, signal_of(key, detector, Signal::Says::happened));
+      continue;
+    }
     change_state(seen, key, detector, Detector::State::quiet);
     // The stopwatch runs while a contact is open. It is stored, so a repeated "open" is no entry after a restart.
     const bool was_open = detector.stopwatch.began_ms >= 0;
@@ -50,8 +57,7 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
       note_change(key, detector);
     }
     if (was_open && event.kind >= DoorEvent::Kind::contact) continue;
-    // An entry at an uncertain time may have been at night.
-    if (!entered || !(time.uncertain || rule.hours().contains(minute_at_site(site, rule, time.at_ms)))) continue;
+    if (!alarming) continue;
     Signal signal = signal_of(key, detector, Signal::Says::happened);
     signal.since_ms = detector.went_off_ms = time.at_ms;
     seen.emit(seen.event, seen.origin, signal);
