@@ -7,6 +7,7 @@
 #include "ops/adapters/zones.h"
 #include "ops/devices/logbook_answers.h"
 #include "ops/kafka/readings.h"
+#include "ops/kafka/topics.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::console {
@@ -62,12 +63,49 @@ std::string paused_name(const Visit& visit, const LogbookSubject& subject, const
   return document([&](Document& out) { out.put_texts("", parts); });
 }
 
+// Returns whether a row has pointed to an event beyond the end of its topic.
+Result<bool> drop_replaced_events(Cluster& cluster, std::vector<DeviceRow>& rows) {
+  std::map<std::string, Offsets> ends;
+  bool dropped = false;
+  for (DeviceRow& row : rows) {
+    for (std::size_t i = row.sources.size(); i-- > 0;) {
+      const Source source = row.sources[i];
+      if (!find_partition(cluster.topics(), source.topic, source.partition)) continue;
+      Offsets& of_topic = ends[source.topic];
+      if (of_topic.empty()) {
+        const auto found = offsets_at(cluster, source.topic, at_end);
+        TRY(found);
+        of_topic = *found;
+      }
+      const auto at = static_cast<std::size_t>(source.partition.value());
+      if (at >= of_topic.size() || of_topic[at] < 0 || row.device.latest[i].offset < of_topic[at]) continue;
+      const auto index = static_cast<std::ptrdiff_t>(i);
+      row.sources.erase(row.sources.begin() + index);
+      row.keys.erase(row.keys.begin() + index);
+      row.device.latest.erase(row.device.latest.begin() + index);
+      dropped = true;
+    }
+  }
+  return dropped;
+}
+
+// A topic that was created again has lost the latest values of quiet devices. A logbook must not wait for those.
+Status fetch_remaining_readings(Cluster& cluster, std::vector<DeviceRow>& rows) {
+  const Instant deadline = io::boottime_now() + seconds(20);
+  Status read = fetch_readings(cluster, rows, deadline);
+  if (read || read.error().code != Code::io) return read;
+  const auto dropped = drop_replaced_events(cluster, rows);
+  if (!dropped || !*dropped) return read;
+  for (DeviceRow& row : rows) row.readings.clear();
+  return fetch_readings(cluster, rows, deadline);
+}
+
 Result<std::unique_ptr<LogbookReading>> begin_reading(Visit& visit, Cluster& cluster, const LogbookSubject& subject) {
   const DeviceQuery query{{}, subject.site, Registry::site_devices_max, subject.door, visit.view()};
   auto devices = visit.console.devices.page(visit.snapshot.sites, query, 0);
   TRY(devices);
   if (!devices->problem.empty()) return Error{Code::timeout, devices->problem};
-  TRY(fetch_readings(cluster, devices->rows, io::boottime_now() + seconds(20)));
+  TRY(fetch_remaining_readings(cluster, devices->rows));
   auto reading = std::make_unique<LogbookReading>(subject);
   TRY(reading->plan(cluster, devices->rows, visit.is_viewer() ? visit.snapshot.topics : cluster.topics()));
   return reading;

@@ -186,3 +186,13 @@ def test_an_entry_that_another_topic_has_overtaken_raises_its_alarm():
     until(lambda: enter('climate', ms('01:30')) or onsets(), 'the rule applies')
     enter('doors', ms('01:10'))
     until(lambda: ms('01:10') in onsets(), 'the earlier entry raises an alarm too')
+
+
+def test_a_logbook_opens_after_a_topic_of_its_site_was_created_again():
+    estate.edgelog('topic', 'create', 'meters', '--partitions', '1')
+    produce('meters', 'school/meter', [{'energy_kwh': n} for n in range(5)], [now_ms()] * 5, [(b'edgelog.origin', bytes(16))])
+    until(lambda: 'energy_kwh' in json.dumps(estate.api('devices', 'admin', key='school/meter', values=1)), 'the meter is listed')
+    estate.edgelog('topic', 'delete', 'meters', '--yes')
+    estate.edgelog('topic', 'create', 'meters', '--partitions', '1')
+    assert told(user='admin', show='forced') == [('Back door', 'The door was forced open')]
+    estate.edgelog('topic', 'delete', 'meters', '--yes')
