@@ -351,7 +351,9 @@ Outcome PostgresStore::write(const Write& write) {
       fails_without_fields(write, outcome.reason))
     outcome.blame = Blame::either;
   const Status explained = explain_violation(database_, write, outcome);
-  return explained ? outcome : Outcome{Verdict::failed, explained.error().what};
+  if (!explained) return {Verdict::failed, explained.error().what};
+  // A table that was repaired during these checks would put the blame on the record.
+  return unless_changed(write, std::move(outcome));
 }
 
 }  // namespace edgelog::connect
