@@ -11,6 +11,7 @@ from procs import ROOT, Process, write_text
 QUERIES_PORT = 900  # above the base port
 COUNTING = '''sql = "SELECT split_part(key, '/', 1) AS key, count(*) AS events FROM ({records}) GROUP BY 1"
 to = "events-per-site"
+time = "record"
 window = "2s"
 wait = "1s"
 keep = "365d"
