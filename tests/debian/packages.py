@@ -57,7 +57,7 @@ def archive_commands():
 
 
 def tar_commands():
-    (_, back_up), (_, restore) = blocks('reference.md', 'Copies with tar and snapshots')
+    (_, back_up), (_, restore) = blocks('backup.md', 'Copies with tar and snapshots')
     return back_up, restore
 
 

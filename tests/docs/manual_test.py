@@ -14,7 +14,7 @@ from tests.support import harness
 BLOCK = re.compile(r'^```(\w*)\n(.*?)^```$', re.M | re.S)
 SECONDS = 240
 NAMED_BY_RELEASES = ('backup', 'config', 'delivery', 'fleet', 'inputs', 'links', 'mappings', 'moving-to-kafka', 'reading-events',
-                     'security', 'sites', 'transactions', 'upgrade')
+                     'reference', 'security', 'sites', 'transactions', 'upgrade')
 
 
 def pages():
@@ -63,6 +63,7 @@ class Links(harness.TestCase):
     def test_the_pages_that_released_programs_name_lead_somewhere(self):
         docs = harness.ROOT / 'docs'
         self.assertEqual([name for name in NAMED_BY_RELEASES if not (docs / f'{name}.md').exists()], [])
+        self.assertIn('transactions', anchors(docs / 'reference.md'))
 
 
 class Troubleshooting(harness.TestCase):
