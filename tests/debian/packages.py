@@ -22,11 +22,11 @@ import time
 from pathlib import Path
 
 from tests.debian import systems, thermostat
+from tests.debian.released import RELEASE, built_release
 from tests.debian.systems import ROOT, booted, machines, until
 from tests.support import harness
 from tests.support.alerting import MailServer
 
-RELEASE = '096dc84'
 SERVER = 'log.example.org'
 INSTALL_SERVER = 'sudo apt install ./edgelog{,-broker,-gateway,-server}_*.deb'
 INSTALL_SITE = 'sudo apt install ./edgelog-agent_*.deb mosquitto mosquitto-clients'
@@ -531,15 +531,6 @@ def bacnet(base, packages):
 
 def packaged(*flags):
     return ROOT / subprocess.check_output([ROOT / 'run', 'package', *flags], text=True).strip()
-
-
-def built_release():
-    folder = ROOT / 'build' / RELEASE
-    if not folder.exists():
-        subprocess.run(['git', 'clone', '--quiet', '--no-checkout', ROOT, folder], check=True)
-    subprocess.run(['git', '-C', folder, 'checkout', '--quiet', RELEASE], check=True)
-    subprocess.run([folder / 'run', 'build'], check=True)
-    return folder
 
 
 def main():

@@ -127,6 +127,7 @@ T
 ./run package --portable [--arch PROCESSOR] [--test | --bin DIR]   builds the agent's archives, which run on any Linux
   --arch PROCESSOR  only amd64, arm64 or armhf, which is ARMv7
   --test            run the agent's unit tests instead; those for another processor run under QEMU
+  --build-tests     only compile those tests
   --bin DIR         pack this agent with this machine's libraries instead of building any
   They are built in a chroot of Debian 13 under build/chroots, which needs root. Prints the archives' folder.
   ./run package --portable

@@ -7,11 +7,12 @@ agent_tests="edge-agent/adapters edge-agent/commands edge-agent/manage edge-agen
   common/release common/sasl common/text common/uplink common/window"
 
 package_portable() {
-  local words=("$@") processors="armhf arm64 amd64" bin="" tests=false out=build/packages/portable processor
+  local words=("$@") processors="armhf arm64 amd64" bin="" action=build_portable out=build/packages/portable processor
   while [ $# != 0 ]; do
     case "$1 ${2:-}" in
       "--portable "*) ;;
-      "--test "*) tests=true ;;
+      "--test "*) action=test_portable ;;
+      "--build-tests "*) action=compile_portable_tests ;;
       "--arch amd64" | "--arch arm64" | "--arch armhf") processors=$2; shift ;;
       "--bin "?*) bin=$2; shift; [ -x "$bin/edgelog-agent" ] || refuse "no programs in $bin" ;;
       *) refuse "unknown arguments: $*" ;;
@@ -28,10 +29,9 @@ package_portable() {
     return
   else
     need_for_portable $processors
-    for processor in $processors; do
-      if $tests; then test_portable "$processor"; else build_portable "$processor" "$out"; fi
-    done
-    ! $tests || { verdict; return; }
+    for processor in $processors; do "$action" "$processor" "$out"; done
+    [ "$action" != test_portable ] || { verdict; return; }
+    [ "$action" = build_portable ] || return 0
   fi
   du -h "$out"/*.tar.gz >&2
   echo "$out"
@@ -70,8 +70,12 @@ build_portable() {  # build_portable PROCESSOR OUT
   stage "packing for $1" awaited "$python" deploy/portable/pack.py --bin "build/portable-$1/bin" --processor "$1" --out "$2" >&2
 }
 
-test_portable() {  # test_portable PROCESSOR
+compile_portable_tests() {  # compile_portable_tests PROCESSOR
   compile_portable "$1" test_sim_scenarios $(printf ' test_%s' ${agent_tests//\//_})
+}
+
+test_portable() {  # test_portable PROCESSOR
+  compile_portable_tests "$1"
   # That test executes its own program, which the kernel cannot do for another processor.
   [ "$1" = "$(dpkg --print-architecture)" ] || local -x GTEST_FILTER='-*.TheWillIsSentForAKilledProcess*'
   stage "unit tests for $1" ctest_stage "portable-$1" unit -j "$jobs" --timeout 7200 \

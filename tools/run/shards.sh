@@ -44,14 +44,16 @@ pool_tests() {  # pool_tests SLOTS FOLDER "label|label" [ctest flags]
 
 prepare_suites() { once build_or_fail "$1" programs test_helpers && once find_suites "$1"; }  # prepare_suites PRESET
 
-# The suites of packages take turns on the machine's network, so none should compile during its turn. Each still calls
-# ./run package, and so reports by itself what cannot be built.
+# The suites of packages take turns on the machine's network, so none should compile during its turn. Each still asks for
+# its build, and so reports by itself what cannot be built.
 build_packages_of() {  # build_packages_of SHARD
   [ "$(id -u)" = 0 ] || return 0
   case "$1" in
+    packages) awaited "${module[@]}" tests.debian.released ;;
+    containers) ! docker info >/dev/null 2>&1 || awaited docker build --network host --tag edgelog . ;;
     packages-arm64) awaited ./run package --arch arm64 ;;
     portable-a*) awaited ./run package --portable --arch "${1#*-}" ;;
-    portable-unit) awaited ./run package --portable --arch armhf ;;
+    portable-unit) awaited ./run package --portable --arch armhf --build-tests ;;
   esac >&2 || true
 }
 
