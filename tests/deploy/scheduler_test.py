@@ -74,6 +74,15 @@ class Scheduler(Checkout):
         for said in ('overflow', 'does not list the reason', 'shard-empty'):
             self.assertIn(said, self.said)
 
+    def test_the_image_and_the_tests_for_arm_are_built_before_their_suites_take_the_network(self):
+        write_text(self.tree / 'tests/shards.txt', 'containers c\nportable-unit p\n')
+        self.fake('docker', 'echo "docker $1" >>prepared')
+        (self.tree / 'debian').unlink()
+        write_text(self.tree / 'debian/chroot.sh', '#!/bin/sh\necho "$*" >>prepared\n').chmod(0o755)
+        self.outcome('test', '--full', 'containers', 'portable-unit')
+        self.assertEqual((self.tree / 'prepared').read_text().splitlines(),
+                         ['docker info', 'docker build', '13 portable ./run package --portable --arch armhf --build-tests'])
+
     def test_a_failed_build_counts_once_and_stops_only_its_own_shards(self):
         self.fake('ninja', '[ "$2" != build/tsan ]')
         self.assertEqual(self.outcome('test', '--full', 'tsan-1', 'tsan-2', 'unit'),
@@ -93,3 +102,11 @@ class Progress(harness.TestCase):
         small, large = sorted(progress.planned_work(self.folder, ninja).values())
         self.assertEqual(progress.time_left(small, large, 60), ', about 6 min left')
         self.assertEqual(progress.time_left(large, small, 60), ', about 10 s left')
+
+    def test_a_header_weighs_once_however_it_is_reached(self):
+        from tools.run import progress
+        deep = write_text(self.folder / 'deep.h', ' ' * 100_000)
+        between = [write_text(self.folder / name, f'#include "{deep}"\n') for name in ('a.cc', 'b.cc')]
+        write_text(self.folder / 'units/u.cc', ''.join(f'#include "{file}"\n' for file in between))
+        self.assertEqual(progress.work_of('Building CXX object units/u.cc.o', self.folder),
+                         progress.HEADER_BYTES + 50_000 + 2 * between[0].stat().st_size)

@@ -1,6 +1,8 @@
 """progress.py FOLDER ARGUMENT...: runs Ninja in FOLDER, keeps its output in build.log there, and tells the time left.
 
-Ninja counts steps, but one takes a tenth of a second and another half a minute. So each weighs as much as its sources."""
+Ninja counts steps, but one takes a tenth of a second and another half a minute. So each weighs as much as its sources,
+and half as much as the headers of ours that they include."""
+import functools
 import math
 import os
 import re
@@ -10,17 +12,25 @@ import time
 from pathlib import Path
 
 STEP = re.compile(r'(\[\d+/\d+\]) (.*)')
-HEADER_BYTES = 45_000  # A unit's headers take as long to compile as this much of its own text.
+HEADER_BYTES = 20_000  # The system's headers take as long to compile as this much of a unit's own text.
 PAUSE_SECONDS = 10  # between two lines in a pipe
 ENVIRONMENT = {**os.environ, 'NINJA_STATUS': '[%f/%t] '}
+
+
+@functools.cache
+def named_by(file: Path) -> set[Path]:
+    text = file.read_text(errors='replace') if file.is_file() else ''
+    return set(filter(Path.is_file, map(Path, re.findall(r'^#include "(.+)"', text, re.M))))
 
 
 def work_of(step: str, folder: Path) -> int:
     if not step.startswith('Building '):
         return 0
-    unit = folder / 'units' / Path(step).stem
-    files = map(Path, re.findall(r'^#include "(.+)"', unit.read_text(), re.M) if unit.is_file() else [])
-    return HEADER_BYTES + sum(file.stat().st_size for file in files if file.exists())
+    files: set[Path] = set()
+    found = {folder / 'units' / Path(step).stem}
+    while found := {each for file in found for each in named_by(file)} - files:
+        files |= found
+    return HEADER_BYTES + sum(file.stat().st_size // (2 if file.suffix == '.h' else 1) for file in files)
 
 
 def planned_work(folder: Path, command: list[str]) -> dict[str, int]:
