@@ -44,6 +44,7 @@ from sites import Site
 SITES = ['house-1', 'house-2', 'house-3']
 KEEPS = 'house-1'      # its devices keep an event until the agent confirms it
 SECONDS = 75           # of events
+RECORDED_ROWS = 45_000  # that --data plays in that time: about as many as the simulated devices make
 LINGER_MS = {'doors': 20, 'climate': 200}  # how long an agent collects events for a batch
 OPEN_SECONDS = 300     # of the console, after the account
 LIMIT = 75             # at most, from the devices' end until everything has arrived
@@ -134,7 +135,8 @@ class Demo:
 
     def await_tools(self):
         if self.tools.build.running():
-            self.tell(f'waiting for the compiler to finish the other programs{self.tools.time_left()}')
+            left = self.tools.time_left() or ', which can take some minutes'
+            self.tell(f'waiting for the compiler to finish the other programs{left}')
         while not self.tools.started:
             self.screen.status(f'compiling{self.tools.time_left()}')
             time.sleep(0.5)
@@ -144,7 +146,8 @@ class Demo:
         kind = (['--resend', '1s', '--resend-most', '4s'] if site.agent_id == KEEPS else
                 ['--kind', 'numbered', '--quirks-reboot-per-million', '0'])  # a reboot loses what is in their memory
         if self.recorded:
-            site.play('nordwijk', '--part', f'{site.k}/3', '--rate', '1200', '--rows', '200000', *kind,
+            rows = RECORDED_ROWS * self.args.seconds // SECONDS
+            site.play('nordwijk', '--part', f'{site.k}/3', '--rate', '270', '--rows', str(rows), *kind,
                       *(part for file in self.args.data for part in ('--input', file)))
         else:
             site.play('office', '--seed', str(site.k + 1), '--duration', f'{seconds}s', '--model-real-clock', *kind, *flags)
@@ -257,7 +260,7 @@ class Demo:
         for service in self.services:
             service.stop()
             if said := [line for line in service.tail().splitlines() if not line.startswith('%')]:  # librdkafka's own log
-                print(f'{service.name}: {said[-1]}')
+                print(f'the example service {service.name} says: {said[-1]}')
         if unconfirmed:
             print(f'the devices were stopped with {unconfirmed} events unconfirmed; those that arrived count as sent')
         if forgotten or self.reader.gaps:
