@@ -19,7 +19,7 @@ constexpr std::size_t surveyed_fields_max = 1'000, exact_digits_max = 15, names_
 
 }  // namespace
 
-Survey::Survey(std::string_view sql) : use_(field_use_of(sql)) {
+Survey::Survey(std::string_view sql) {
   const std::vector<Token> tokens = tokens_of(sql);
   for (std::size_t i = 1; i < tokens.size(); ++i) {
     const Token& token = tokens[i];
@@ -60,8 +60,7 @@ void Survey::Seen::note_text(std::string_view value) {
 // states or names, so they stay unless they are such as "unavailable".
 Type Survey::type_of(const Seen& field) const {
   const bool has_stray_words = field.numbers && field.words > 0 && !field.codes && !field.wide && !field.booleans;
-  if (has_stray_words && !field.nested && !use_.as_text.contains(field.lower) && field.only_placeholders)
-    return Type::reading;
+  if (has_stray_words && !field.nested && field.only_placeholders) return Type::reading;
   if (field.nested || int{field.numbers} + int{field.texts} + int{field.booleans} > 1) return Type::json;
   if (field.wide) return field.fractions || field.beyond_integers ? Type::json : Type::integer;
   if (field.numbers) return Type::number;
@@ -143,10 +142,6 @@ std::vector<std::string> Survey::stray_words() const {
       lines.push_back(fmt::format(
           "words in {0} count as NULL; the period has {1} of them, which WHERE {0} = '{2}' or its like finds",
           seen.name, seen.words, seen.first_word));
-    else if (seen.numbers && seen.words > 0 && seen.only_placeholders && use_.as_text.contains(seen.lower))
-      lines.push_back(
-          fmt::format("the SELECT reads {0} as text, so its {1} words such as '{2}' are not NULL, also for count({0})",
-                      seen.name, seen.words, seen.first_word));
   }
   return lines;
 }

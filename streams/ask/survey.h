@@ -49,7 +49,6 @@ class Survey {
   // The field that the SELECT gets for this one's name; null if that is a column of every record.
   const Seen* column_for(const Seen& field) const;
 
-  const FieldUse use_;
   bool wants_all_ = false;
   std::set<std::string> words_;      // of the SELECT, in lower case
   std::set<std::string> spellings_;  // the same, as they are written

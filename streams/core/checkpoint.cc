@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 21> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 22> checkpoint_numbers{{
     {"back", &Checkpoint::back},           {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},           {"open", &Checkpoint::open},
     {"closed_at", &Checkpoint::closed_at}, {"newest", &Checkpoint::newest},
@@ -21,15 +21,17 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 21
     {"tasks", &Checkpoint::tasks},         {"ends", &Checkpoint::ends},
     {"reads", &Checkpoint::reads},         {"edited", &Checkpoint::edited},
     {"frozen", &Checkpoint::frozen},       {"timed", &Checkpoint::timed},
-    {"late_from", &Checkpoint::late_from},
+    {"late_from", &Checkpoint::late_from}, {"home", &Checkpoint::home},
 }};
 
 // None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.
-constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 4> checkpoint_texts{{
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 6> checkpoint_texts{{
     {"carried", &Checkpoint::carried},
     {"writer", &Checkpoint::writer},
     {"windows", &Checkpoint::grid},
     {"to", &Checkpoint::to},
+    {"doubts", &Checkpoint::doubts},
+    {"heard", &Checkpoint::heard},
 }};
 
 // Also takes the separator after the number.

@@ -36,8 +36,10 @@ struct Checkpoint {
 
   // For the queries that read this one's results; see core/chain.h.
   Millis done = no_time, due = no_time, ends = no_time;
-  std::int64_t tasks = 0;   // of a split query
-  std::string writer = {};  // the query that wrote this partition's newest record, if one did
+  std::int64_t tasks = 0;               // of a split query
+  std::string writer = {};              // the query that wrote this partition's newest record, if one did
+  std::string doubts = {}, heard = {};  // of the first input only; see core/doubts.h
+  std::int64_t home = 0;                // Environment::home of the service that has the query's file
 
   // For `edgelog lake erase`.
   Millis back = 0;           // how long before its window a record can still shape a result

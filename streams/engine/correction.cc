@@ -77,7 +77,8 @@ void Correction::report_doubt(const std::string& site, Range windows, bool is_wr
       text::format_iso8601(WallMillis{windows.to}),
       is_written ? "they rest on the remaining ones" : "earlier results stay, and lack late records");
   evaluator_.outbox().dead_letters.push_back(
-      dead_letter_json(query_, {reason, query_.sources.front().topic, -1, -1, site}));
+      dead_letter_json(query_, {reason, query_.sources.front().topic, -1, -1, site, {}, windows}));
+  evaluator_.outbox().doubts.push_back({windows, site});
 }
 
 Status Correction::correct_sites(Millis window) {

@@ -109,6 +109,13 @@ Millis Engine::lacks_rows_from() const {
   return backlog_->is_over() ? no_time : backlog_->left_out_from();
 }
 
+void Engine::doubt_windows(Range windows, const Event& late, const char* why) {
+  std::vector<Doubt>& doubts = evaluator_.outbox().doubts;
+  const std::string_view site = evaluator_.site_changed_by(late);
+  if (doubts.empty() || doubts.back().times != windows || doubts.back().site != site)
+    doubts.push_back({windows, std::string(site), why});
+}
+
 // Edits::follow_predecessor() marks a query that continues the results of another name.
 void Engine::note_before_start(const Checkpoint& saved, const Event& event) {
   if (event.offset < saved.closed_at) return;  // the earlier name has counted it
@@ -117,6 +124,7 @@ void Engine::note_before_start(const Checkpoint& saved, const Event& event) {
   const std::string remedy =
       "; to compute the past again, remove `start`, and give the query a new name and a new topic in `to`";
   evaluator_.reject(event, "too late: its window is before `start`, and was computed under an earlier name" + remedy);
+  if (event.time >= 0) doubt_windows({windows_.first_containing(event.time), windows_.next(event.time)}, event);
   complaint_ = fmt::format(
       "the results of the query's earlier name lack late records from before `start` ({} so far, in topic {}){}; to "
       "accept the loss, reload the service",
@@ -137,10 +145,12 @@ Status Engine::take_row(Arrival& arrival, const StoredRow& row) {
     if (dirty_.empty()) begin_late_records(arrival);
     const auto first = mark_dirty(reached, evaluator_.site_changed_by(event));
     if (!first) return first.error();
-    if (*first > reached.from)
+    if (*first > reached.from) {
+      doubt_windows({reached.from, std::min(*first, reached.to)}, event);
       arrival.fault =
           "too late: the log may have deleted records of its window, or the query read other topics then; raise the "
           "topic's retention.ms, or its min.compaction.lag.ms if it is compacted";
+    }
   }
   return keep_row(arrival, row, pane, reached);
 }
@@ -150,12 +160,18 @@ Status Engine::take_row_once(Arrival& arrival, const StoredRow& row) {
   const Event& event = arrival.event;
   if (event.time < arrival.input.saved.open && event.offset < arrival.input.saved.closed_at) return Ok{};  // S4
   if (event.time < open_ && row.revision) {
+    doubt_windows({windows_.pane_of(event.time), windows_.next(open_)}, event);
     complaint_ = arrival.fault =
         "another query has corrected a window that previous() has counted already; compute totals from the original "
         "records, or use a long window with `early`";
     return Ok{};
   }
   arrival.late = arrival.fresh && event.time < open_;
+  if (arrival.late)
+    doubt_windows(
+        {windows_.pane_of(event.time), windows_.next(open_)}, event,
+        "previous() computes no window again, so late records of the earlier ones count in the last; a query with "
+        "`last` or `early` in its place corrects its past");
   const Millis pane = std::max(windows_.pane_of(event.time), open_);
   return keep_row(arrival, row, pane, {pane, windows_.next(pane)});
 }

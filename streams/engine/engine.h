@@ -94,6 +94,7 @@ class Engine {
     std::string fault = {};
   };
   void note_before_start(const Checkpoint& saved, const Event& event);
+  void doubt_windows(Range windows, const Event& late, const char* why = "");
   Status take_row(Arrival& arrival, const StoredRow& row);
   Status take_row_once(Arrival& arrival, const StoredRow& row);
   Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Range reached);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 #include "common/text/personal.h"
@@ -78,6 +79,13 @@ std::vector<std::string> Links::writers(const std::string& reader, const std::st
   std::vector<std::string> names;
   for (const Node& node : nodes_)
     if (node.to == topic && !feeds(reader, node)) names.push_back(node.name);
+  return names;
+}
+
+std::vector<std::string> Links::writers(const std::string& reader) const {
+  std::vector<std::string> names;
+  if (const auto node = std::ranges::find(nodes_, reader, &Node::name); node != nodes_.end())
+    for (const std::string& topic : node->topics) std::ranges::move(writers(reader, topic), std::back_inserter(names));
   return names;
 }
 

@@ -25,6 +25,8 @@ class Links {
   // The queries whose progress `reader` follows in `topic`. Queries that feed each other in a circle would wait for
   // ever, so they do not follow each other.
   std::vector<std::string> writers(const std::string& reader, const std::string& topic) const;
+  // The same for all topics that `reader` reads.
+  std::vector<std::string> writers(const std::string& reader) const;
   bool has_file_of(const std::string& query) const;
   bool knows(const std::string& query) const;
   // Whether another query reads this one's results.

@@ -21,6 +21,7 @@ struct Environment {
   std::function<std::shared_ptr<const Links>()> links = [] { return std::make_shared<const Links>(); };
   // Whether the log has been asked for its queries since the files were read. Any thread.
   std::function<bool()> are_links_current = [] { return true; };
+  std::int64_t home = 0;  // a hash of the machine and the directory of queries
 };
 
 struct Assignment {

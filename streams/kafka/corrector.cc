@@ -63,10 +63,14 @@ Status Corrector::give_up_deleted(bool by_site) {
 
 void Corrector::report_lost(const Ranges& lost, std::string_view why) {
   if (lost.empty()) return;
-  const std::string reason = fmt::format("the windows from {} to {} may lack late records: {}",
-                                         show_time(lost.all().front().from), show_time(lost.all().back().to), why);
+  const Range all{lost.all().front().from, lost.all().back().to};
+  const std::string reason =
+      fmt::format("the windows from {} to {} may lack late records: {}", show_time(all.from), show_time(all.to), why);
   LOG(warning, "{}: {}", task_.name(), reason);
-  evaluator_.outbox().dead_letters.push_back(dead_letter_json(query_, {reason, query_.sources.front().topic}));
+  Outbox& outbox = evaluator_.outbox();
+  outbox.dead_letters.push_back(
+      dead_letter_json(query_, {.reason = reason, .topic = query_.sources.front().topic, .in_doubt = all}));
+  outbox.doubts.push_back({all});
 }
 
 Status Corrector::begin() {

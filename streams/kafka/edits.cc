@@ -21,7 +21,7 @@ std::int64_t hash_of_reading(const Query& query) {
   for (const Source& source : query.sources) {
     text += fmt::format("\n{} {}", source.topic, source.time.name);
     for (const Field& field : source.declared)
-      text += fmt::format(" {}:{}:{}", field.name, name_of(field.type), field.optional);
+      if (!field.hidden) text += fmt::format(" {}:{}:{}", field.name, name_of(field.type), field.optional);
   }
   return static_cast<std::int64_t>(fnv1a(text) >> 32) + 1;
 }

@@ -93,8 +93,27 @@ Status Feed::take_records(const std::function<Status()>& between) {
     else
       TRY(take(input, event));
   }
+  if (!records_.empty()) check_default_time(records_[records_.size() / 2]);
   records_.clear();
   return merge_ ? merge_->drain(take) : Ok{};
+}
+
+// Looking for headers is dear, so this sees one record of each batch. An alarm may go by arrival on purpose.
+void Feed::check_default_time(const Record& record) {
+  using Names = text::TimeHeaders;
+  constexpr Millis delay_max = 3'600'000;
+  const Query& query = task_.query;
+  if (!query.has_default_time || !query.windows || !query.alarm.empty() || !warning_.empty()) return;
+  const std::string clock = reader_.header(record, Names::clock_name), time = reader_.header(record, Names::time_name),
+                    taken = reader_.header(record, Names::taken_name);
+  const auto happened = text::event_times(record.at_ms, {clock, time, taken}).event_time;
+  if (!happened || !text::is_calendar_time(record.at_ms) || *happened > record.at_ms - delay_max ||
+      *happened >= query.windows.pane_of(record.at_ms))
+    return;
+  warning_ = query.path +
+             ": it counts events when they arrived, and some happened in an earlier window, where questions and the "
+             "lake have them; "
+             R"(add time = "record" to keep that, or time = "event" under a new name and with a new topic in `to`)";
 }
 
 void Feed::advance() {

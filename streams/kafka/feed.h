@@ -34,6 +34,8 @@ class Feed {
   bool has_caught_up() const;
   // Why records do not arrive; empty if all is well.
   const std::string& problem() const { return problem_; }
+  // Not empty once a file without `time` has counted an event long after it happened.
+  const std::string& warning() const { return warning_; }
 
  private:
   struct Mark {  // at `time`, the partition ended at `offset` or before
@@ -52,6 +54,7 @@ class Feed {
   std::size_t index_of(const Place& place) const;
   std::int64_t fetched(std::size_t input) const;
   Status take_records(const std::function<Status()>& between);
+  void check_default_time(const Record& record);
   void follow_upstream();
   void follow_new_writer();
   bool merge_waits_for_probe() const;
@@ -73,7 +76,7 @@ class Feed {
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;
   Instant probed_{}, followed_{};
-  std::string problem_;
+  std::string problem_, warning_;
 };
 
 }  // namespace edgelog::streams

@@ -69,9 +69,13 @@ Result<std::vector<std::string>> GroupReader::queries() {
   std::vector<std::string> names;
   const std::string prefix = offsets_group("");
   const bool is_answered = list != nullptr;
-  for (int i = 0; is_answered && i < list->group_cnt; ++i)
-    if (const std::string_view group = list->groups[i].group; group.starts_with(prefix))
-      names.emplace_back(group.substr(prefix.size()));
+  running_.clear();
+  for (int i = 0; is_answered && i < list->group_cnt; ++i) {
+    const std::string_view group = list->groups[i].group;
+    if (group.starts_with(prefix)) names.emplace_back(group.substr(prefix.size()));
+    if (group.starts_with(members_prefix) && (list->groups[i].member_cnt > 0 || list->groups[i].err))
+      running_.emplace(group.substr(members_prefix.size()));
+  }
   if (is_answered) rd_kafka_group_list_destroy(list);
   if (error) client_.reset();
   if (!is_answered) return Error{Code::io, std::string("list the groups: ") + rd_kafka_err2str(error)};

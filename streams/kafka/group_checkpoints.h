@@ -1,6 +1,7 @@
 #pragma once
 // Reads all that a query has committed, for whichever topics.
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,9 @@
 #include "streams/kafka/scan.h"
 
 namespace edgelog::streams {
+
+// The instances that have a query are the members of the group with this prefix.
+inline constexpr std::string_view members_prefix = "edgelog-streams-members.";
 
 using GroupCheckpoints = std::vector<std::pair<Place, Checkpoint>>;
 
@@ -22,6 +26,8 @@ class GroupReader {
   Result<GroupCheckpoints> read(const std::string& group);
   // The names of the queries that have a group which the user may see.
   Result<std::vector<std::string>> queries();
+  // Whether some instance ran the query, or stood by, at the last queries().
+  bool has_instances(const std::string& query) const { return running_.contains(query); }
 
  private:
   Status connect();
@@ -29,6 +35,7 @@ class GroupReader {
 
   const rdkafka::KafkaSettings& settings_;
   std::unique_ptr<KafkaReader> client_;  // opened on first use
+  std::set<std::string> running_;
 };
 
 }  // namespace edgelog::streams

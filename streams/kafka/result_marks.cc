@@ -126,6 +126,7 @@ void ResultMarks::go_back(const LostResults& lost, std::vector<Checkpoint>& chec
         "a recovery has lost results in topic {} that were written {}, and they cannot be computed again: {}", query.to,
         period, obstacle);
     LOG(warning, "{}: {}", task_.name(), reason);
+    outbox.doubts.push_back({{0, std::ranges::max(wrote_) + 1}});  // A lost result may have corrected any window.
     return outbox.dead_letters.push_back(dead_letter_json(query, {reason, query.to}));
   }
   LOG(warning, "{}: a recovery has lost results in topic {} that were written {}; computing them again{}", task_.name(),

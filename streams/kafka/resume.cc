@@ -50,7 +50,7 @@ class Resumption {
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
-    TRY(fit_into_log(outbox));
+    TRY(fit_into_log(outbox, stop));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
     edits_.stamp(checkpoints_);
     return checkpoints_;
@@ -221,7 +221,25 @@ class Resumption {
     return Ok{};
   }
 
-  Status fit_into_log(Outbox& outbox) {
+  // The results are in doubt from where the query had come, until the oldest record among the offsets that are `left`.
+  Status doubt_deleted(const Place& place, Range left, const Checkpoint& checkpoint, Outbox& outbox,
+                       const std::atomic<bool>& stop) {
+    constexpr std::int64_t offsets_max = 16;  // Some may be the markers of transactions.
+    Millis oldest = io::wall_now().value();
+    auto scan = Scan::between(reader_, {{place, left.from}}, {{place, std::min(left.to, left.from + offsets_max)}});
+    if (!scan) return scan.error();
+    bool is_first = true;
+    const auto take = [&](const Record& record) -> Status {
+      if (std::exchange(is_first, false)) oldest = std::min(oldest, record.at_ms);
+      return Ok{};
+    };
+    TRY(scan->finish(take, stop));
+    const Millis from = std::max<Millis>(checkpoint.done, 0);
+    outbox.doubts.push_back({{from, needs_nothing_before(query_, place.topic, std::max(from, oldest) + 1)}});
+    return Ok{};
+  }
+
+  Status fit_into_log(Outbox& outbox, const std::atomic<bool>& stop) {
     const auto ends = offsets_from(reader_, task_.inputs, end_of_time);
     if (!ends) return ends.error();
     for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
@@ -240,6 +258,7 @@ class Resumption {
                       checkpoint.from, first - 1);
       LOG(warning, "{}: {}-{}: {}", task_.name(), place.topic, place.partition, reason);
       outbox.dead_letters.push_back(dead_letter_json(query_, {reason, place.topic, place.partition, checkpoint.from}));
+      TRY(doubt_deleted(place, {first, ends->at(place)}, checkpoint, outbox, stop));
       checkpoint.from = first;
       checkpoint.offset = std::max(checkpoint.offset, first);
     }

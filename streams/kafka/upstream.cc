@@ -12,6 +12,25 @@ namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t seen_writers_max = 64;
+// The cause of a stall has to be known before problem() names it.
+constexpr Duration search_after = seconds(30);
+
+// Before version 0.7, an idle query without windows committed its progress only for readers in its own directory.
+bool publishes_progress(const GroupCheckpoints& checkpoints) {
+  return std::ranges::any_of(checkpoints, [](const auto& each) {
+    return each.second.done != no_time && (each.second.grid != "none" || each.second.timed != 0);
+  });
+}
+
+Delivered delivered_in(const GroupCheckpoints& checkpoints) {
+  std::vector<std::pair<std::int32_t, Checkpoint>> numbered;
+  for (const auto& [place, checkpoint] : checkpoints) numbered.emplace_back(place.partition, checkpoint);
+  return delivered_by(numbered);
+}
+
+bool is_overdue(const Delivered& delivered) { return io::wall_now().value() >= delivered.due + to_millis(stall_max); }
+
+std::string_view zone_in(std::string_view grid) { return grid.substr(std::min(grid.find(" in "), grid.size())); }
 
 }  // namespace
 
@@ -33,6 +52,7 @@ bool Upstream::note(std::size_t input, const Record& record, const Event& event)
 }
 
 void Upstream::refresh() {
+  doubts_.clear();
   const auto links = task_.environment.links();
   for (const std::string& topic : task_.query.topics()) {
     std::vector<std::string> names = links->writers(task_.query.name, topic);
@@ -42,22 +62,58 @@ void Upstream::refresh() {
     for (const std::string& name : names) {
       Writer& writer = writers_[topic][name] =
           before.contains(name) ? before[name] : Writer{.moved = io::boottime_now()};
-      refresh(name, writer, links->has_file_of(name));
+      refresh(topic, name, writer, *links);
     }
   }
 }
 
-void Upstream::refresh(const std::string& name, Writer& writer, bool is_about_to_run) {
+void Upstream::refresh(const std::string& topic, const std::string& name, Writer& writer, const Links& links) {
   const auto checkpoints = groups_.read(offsets_group(name));
   writer.error = checkpoints ? "" : checkpoints.error().what;
   if (!checkpoints) return;
-  const bool publishes =
-      std::ranges::any_of(*checkpoints, [](const auto& each) { return each.second.done != no_time; });
-  std::vector<std::pair<std::int32_t, Checkpoint>> numbered;
-  for (const auto& [place, checkpoint] : *checkpoints) numbered.emplace_back(place.partition, checkpoint);
-  const Delivered delivered = delivered_by(numbered);
+  const Delivered delivered = delivered_in(*checkpoints);
   if (!writer.delivered || writer.delivered->done != delivered.done) writer.moved = io::boottime_now();
-  writer.delivered = publishes || is_about_to_run ? std::optional(delivered) : std::nullopt;
+  writer.delivered =
+      publishes_progress(*checkpoints) || links.has_file_of(name) ? std::optional(delivered) : std::nullopt;
+  const bool stalls = writer.delivered && is_overdue(delivered) && io::boottime_now() - writer.moved >= search_after;
+  writer.waits_for = stalls ? first_overdue(name, links) : name;
+  for (const auto& [place, checkpoint] : *checkpoints) {
+    if (checkpoint.to != topic) continue;
+    if (checkpoint.done == delivered.done) check_zone(topic, name, checkpoint);
+    if (!checkpoint.doubts.empty())
+      doubts_.push_back(
+          {topic, checkpoint.split != 0 ? fmt::format("{}.{}", name, place.partition) : name, checkpoint.doubts});
+  }
+}
+
+// Links::writers() leaves out circles of the topics that queries read now, so the recursion ends.
+std::string Upstream::first_overdue(const std::string& name, const Links& links) {
+  for (const std::string& earlier : links.writers(name)) {
+    const auto checkpoints = groups_.read(offsets_group(earlier));
+    if (checkpoints && (publishes_progress(*checkpoints) || links.has_file_of(earlier)) &&
+        is_overdue(delivered_in(*checkpoints)))
+      return first_overdue(earlier, links);
+  }
+  return name;
+}
+
+// Links::check() refuses this where one service has both files.
+void Upstream::check_zone(const std::string& topic, const std::string& name, const Checkpoint& checkpoint) {
+  constexpr Millis clock_change = 3'600'000;
+  const Query& query = task_.query;
+  if (!query.windows || checkpoint.done <= 0 || !text::is_calendar_time(checkpoint.done) ||
+      zone_in(checkpoint.grid) == zone_in(query.grid))
+    return;
+  const bool in_from =
+      std::ranges::any_of(query.sources, [&](const Source& each) { return each.topic == topic && !each.around; });
+  const bool is_shorter =
+      checkpoint.ends - checkpoint.done <= query.windows.every + std::min(clock_change, query.windows.every / 24);
+  const bool overlaps = checkpoint.grid.find(" every ") != std::string::npos;
+  if (in_from && is_shorter && !overlaps && query.windows.next(checkpoint.done) < checkpoint.ends)
+    warning_ = fmt::format(
+        "{}: its windows ({}) cut through those of the query {} ({}), so that results count in the wrong one; give "
+        "both queries the same `zone`",
+        query.path, query.grid, name, checkpoint.grid);
 }
 
 // The result of a window that is still open cannot be in the past of any earlier window. If a view reaches it all the
@@ -121,14 +177,14 @@ std::string Upstream::problem() const {
             "`before` or `last` to use its earlier results at once, or give both queries the same window",
             text::format_iso8601(WallMillis{writer.delivered->ends}), name, topic);
       if (!writer.delivered || io::boottime_now() - writer.moved < stall_max) continue;
-      if (io::wall_now().value() < writer.delivered->due + to_millis(stall_max)) continue;
+      if (!is_overdue(*writer.delivered)) continue;
       if (!writer.error.empty())
         return fmt::format("cannot learn how far the query {} has come: group {}: {}", name, offsets_group(name),
                            writer.error);
       return fmt::format(
-          "its windows wait for the query {}, which writes topic {} and does not advance; if that query "
+          "its windows wait for the query {}, which {} topic {} and does not advance; if that query "
           "is gone for good or runs under a new name, remove its old file and run `edgelog group delete {}`",
-          name, topic, offsets_group(name));
+          writer.waits_for, writer.waits_for == name ? "writes" : "feeds", topic, offsets_group(writer.waits_for));
     }
   return {};
 }

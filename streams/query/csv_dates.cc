@@ -59,6 +59,11 @@ Result<std::string> DateColumn::decide(DateUse use, std::string_view order, std:
                  fmt::format("column {} has dates, which read like 2026-03-01 in SQL; compare it with date()", column)};
   if (by_file && use.splits && use.is_question)
     return fmt::format("column {} has dates, which read like 2026-03-01 also in substr() and LIKE", column);
+  if (use.strict && !by_file && converts_ && use.shows)
+    return Error{Code::invalid, fmt::format("column {0} may hold dates or texts, and only a part of the SELECT takes "
+                                            "it for dates; write date({0}) everywhere, or trim({0}) for texts; "
+                                            R"(a query file can give the table dates = "day-first" or "month-first")",
+                                            column)};
   if (by_file || !as_text || !use.compares) return std::string();
   const std::string trap = fmt::format(
       "column {} is compared as text and not as dates, because the SELECT also takes it apart; use strftime() for its "

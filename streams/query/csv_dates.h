@@ -14,6 +14,7 @@ struct DateUse {
   bool compares = false;  // as a date, so a doubtful cell is an error
   bool splits = false;    // as a text, as substr() does
   bool imitates = false;  // It equates the column with a date that it has formatted in the file's way.
+  bool shows = false;     // Some use of it does not tell whether it is a date or a text.
   bool strict = false, is_question = false;
 };
 

@@ -31,9 +31,11 @@ std::string dead_letter_json(const Query& query, const DeadLetter& letter) {
   const auto excerpt = [](std::string_view text) {
     return text.empty() ? "null" : json::quoted(text.substr(0, 16 << 10));
   };
-  return fmt::format(R"({{"query":"{}","reason":{},"topic":"{}","partition":{},"offset":{},"key":{},"value":{}}})",
+  const auto [from, to] = letter.in_doubt;
+  const std::string doubt = from < to ? fmt::format(R"(,"from_ms":{},"to_ms":{})", from, to) : "";
+  return fmt::format(R"({{"query":"{}","reason":{},"topic":"{}","partition":{},"offset":{},"key":{},"value":{}{}}})",
                      query.name, excerpt(letter.reason), letter.topic, letter.partition, letter.offset,
-                     excerpt(letter.key), excerpt(letter.value));
+                     excerpt(letter.key), excerpt(letter.value), doubt);
 }
 
 }  // namespace edgelog::streams

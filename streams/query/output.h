@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "streams/core/doubts.h"
 #include "streams/query/query.h"
 
 namespace edgelog::streams {
@@ -55,12 +56,14 @@ struct DeadLetter {
   std::int32_t partition = -1;
   std::int64_t offset = -1;
   std::string_view key = {}, value = {};
+  Range in_doubt = {};  // the times of the results that it is about, if it is about no record
 };
 std::string dead_letter_json(const Query& query, const DeadLetter& letter);
 
 struct Outbox {
   std::vector<Output> results;
   std::vector<std::string> dead_letters;
+  std::vector<Doubt> doubts;
 
   std::size_t size() const { return results.size() + dead_letters.size(); }
 };

@@ -10,6 +10,7 @@
 #include "streams/query/alarm.h"
 #include "streams/query/counter_calls.h"
 #include "streams/query/keys.h"
+#include "streams/query/written_readings.h"
 
 namespace edgelog::streams {
 namespace {
@@ -118,6 +119,7 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   read_sources(root, query);
   read_windows(root, query);
   read_counters(root, query);
+  add_written_readings(query);
   read_start(root, query);
   read_alarm(root, query);
   const config::Table tables = root.table("tables");

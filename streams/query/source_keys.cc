@@ -53,6 +53,7 @@ TimeField read_time_field(const config::Table& times, const std::string& topic) 
 }
 
 void read_time_keys(const config::Table& root, Query& query) {
+  query.has_default_time = !root.has("time");
   if (!root.is_table("time")) {
     const std::string time = root.text("time", "record");
     if (const auto found = std::ranges::find(time_source_names, time); found != time_source_names.end())

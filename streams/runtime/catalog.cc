@@ -12,10 +12,10 @@ namespace {
 
 constexpr std::size_t queries_max = 500;
 
-bool is_waiting(const QueryJob& job) {
+bool needs_attention(const QueryJob& job) {
   const QueryJob::Tasks tasks = job.tasks();
   return job.status().state == "waiting" || std::any_of(tasks.begin(), tasks.end(), [](const auto& task) {
-           return task.second->status().state == "waiting";
+           return task.second->status().state == "waiting" || !task.second->progress().warning.empty();
          });
 }
 
@@ -58,6 +58,7 @@ std::vector<Result<Query>> read_queries(const std::vector<std::string>& files,
 
 Catalog::Catalog(Environment environment, std::string directory, http::Readiness& readiness)
     : environment_(std::move(environment)), directory_(std::move(directory)), readiness_(readiness) {
+  environment_.home = home_of(directory_);
   environment_.links = [this] { return roster_.links(); };
   environment_.are_links_current = [this] { return roster_.is_current(); };
 }
@@ -65,8 +66,8 @@ Catalog::Catalog(Environment environment, std::string directory, http::Readiness
 Status Catalog::load(Result<Query> query, Entry& entry) {
   if (!query) return query.error();
   if (entry.job) {
-    // A waiting query restarts too: the signal may mean that its table was repaired.
-    if (entry.job->query().text == query->text && !is_waiting(*entry.job)) return Ok{};
+    // A query that waits or warns restarts too: the signal may mean that its table was repaired.
+    if (entry.job->query().text == query->text && !needs_attention(*entry.job)) return Ok{};
     const std::atomic<bool> uninterrupted{false};
     if (entry.job->query().text != query->text) TRY(open_select(*query, environment_.data, uninterrupted));
     entry.job->stop();

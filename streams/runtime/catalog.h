@@ -40,7 +40,7 @@ class Catalog {
   Environment environment_;
   const std::string directory_;
   http::Readiness& readiness_;
-  Roster roster_{environment_.kafka, readiness_};
+  Roster roster_{environment_, directory_, readiness_};
   http::Shared<Entries> entries_;
 };
 

@@ -25,6 +25,7 @@ struct Progress {
   std::int64_t rows = 0, scratch_bytes = 0, dirty_windows = 0;
   Duration select_time{};  // of the last window
   std::string last_error;
+  std::string warning;  // a likely mistake with which the query runs
   std::deque<Output> last_results;
 };
 

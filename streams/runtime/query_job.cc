@@ -74,7 +74,7 @@ Result<std::unique_ptr<KafkaReader>> QueryJob::join() const {
                              {{"session.timeout.ms", std::to_string(to_millis(session_timeout))},
                               {"heartbeat.interval.ms", "1000"},
                               {"reconnect.backoff.max.ms", "1000"}});
-  return KafkaReader::open(settings, "edgelog-streams-members." + query_.name, {query_.sources.front().topic});
+  return KafkaReader::open(settings, std::string(members_prefix) + query_.name, {query_.sources.front().topic});
 }
 
 // Tasks go on during a rebalance, and while the group's coordinator is unreachable.

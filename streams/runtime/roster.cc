@@ -1,9 +1,13 @@
 #include "streams/runtime/roster.h"
 
+#include <filesystem>
+#include <fstream>
 #include <set>
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/worker/wait.h"
+#include "streams/kafka/withdrawal.h"
 
 namespace edgelog::streams {
 namespace {
@@ -23,8 +27,21 @@ LoggedQuery described_by(const std::string& name, const GroupCheckpoints& checkp
 
 }  // namespace
 
-Roster::Roster(const KafkaSettings& kafka, http::Readiness& readiness)
-    : groups_(kafka),
+std::int64_t home_of(const std::string& directory) {
+  std::error_code ignored;
+  std::uint64_t hash = fnv1a(std::filesystem::absolute(directory, ignored).string());
+  for (const char* path : {"/etc/machine-id", "/etc/hostname"}) {
+    std::string line;
+    std::getline(std::ifstream(path), line);
+    hash = fnv1a(line, hash);
+  }
+  return static_cast<std::int64_t>(hash & 0xffff'ffff'ffff) + 1;
+}
+
+Roster::Roster(const Environment& environment, std::string directory, http::Readiness& readiness)
+    : environment_(environment),
+      directory_(std::move(directory)),
+      groups_(environment.kafka),
       job_("roster", "roster", [this](worker::Job&, const std::atomic<bool>& stop) { return run(stop); }, readiness) {}
 
 void Roster::set_files(Links files) {
@@ -51,8 +68,25 @@ Status Roster::survey(const Links& files, const std::atomic<bool>& stop) {
     logged_.erase(name);
     if (checkpoints && !checkpoints->empty() && logged_.size() < logged_queries_max)
       logged_[name] = described_by(name, *checkpoints);
+    if (checkpoints && !groups_.has_instances(name) && may_withdraw(environment_, *checkpoints))
+      left_here_.push_back(name);
   }
   return Ok{};
+}
+
+// A file that is wrong, and a directory that is missing or cannot be read, prove no removal.
+void Roster::withdraw_removed(const std::atomic<bool>& stop) {
+  namespace fs = std::filesystem;
+  for (const std::string& name : std::exchange(left_here_, {})) {
+    std::error_code ignored;
+    if (stop || !fs::is_directory(directory_, ignored) ||
+        fs::symlink_status(fs::path(directory_) / (name + ".toml"), ignored).type() != fs::file_type::not_found)
+      continue;
+    if (const Status status = withdraw(environment_, name, groups_, stop))
+      LOG(info, "{}: its file is gone, so other queries no longer wait for it", name);
+    else
+      LOG(warning, "{}: cannot tell other queries that its file is gone: {}; retrying", name, status.error().what);
+  }
 }
 
 Status Roster::run(const std::atomic<bool>& stop) {
@@ -65,6 +99,7 @@ Status Roster::run(const std::atomic<bool>& stop) {
     Links all = *files;
     for (const auto& [name, query] : logged_) all.add(query);
     surveyed_.store({files, std::make_shared<const Links>(std::move(all))});
+    withdraw_removed(stop);
     const Instant next = io::boottime_now() + (status ? survey_interval : survey_retry);
     while (!stop && is_current() && io::boottime_now() < next) worker::wait_for(milliseconds(100), stop);
   }

@@ -9,9 +9,12 @@
 
 namespace edgelog::streams {
 
+// See Environment::home.
+std::int64_t home_of(const std::string& directory);
+
 class Roster {
  public:
-  Roster(const KafkaSettings& kafka, http::Readiness& readiness);
+  Roster(const Environment& environment, std::string directory, http::Readiness& readiness);
 
   // For the main thread. The first call starts the thread.
   void set_files(Links files);
@@ -27,9 +30,13 @@ class Roster {
   };
   Status run(const std::atomic<bool>& stop);
   Status survey(const Links& files, const std::atomic<bool>& stop);
+  void withdraw_removed(const std::atomic<bool>& stop);
 
+  const Environment& environment_;
+  const std::string directory_;
   GroupReader groups_;
   std::map<std::string, LoggedQuery> logged_;  // of the roster's thread
+  std::vector<std::string> left_here_;         // those that last ran here, and that no instance has now
   http::Shared<std::shared_ptr<const Links>> files_;
   http::Shared<Surveyed> surveyed_;
   worker::Job job_;

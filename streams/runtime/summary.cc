@@ -5,6 +5,7 @@
 
 #include "common/io/loop.h"
 #include "common/json/writer.h"
+#include "common/text/job_warning.h"
 
 namespace edgelog::streams {
 namespace {
@@ -19,6 +20,7 @@ void add_task(Summary& sum, const TaskJob& task, bool first) {
   if (sum.status.state == "assigned" || sum.status.state == "running") sum.status = task.status();
   if (!part.guarantee.empty()) sum.guarantee = part.guarantee;
   if (!part.last_error.empty()) sum.last_error = part.last_error;
+  if (!part.warning.empty()) sum.warning = part.warning;
   for (const Progress::Input& input : part.inputs) sum.lag += sum.inputs.emplace_back(input).lag;
   sum.event_time = first ? part.event_time : std::min(sum.event_time, part.event_time);
   sum.rows += part.rows;
@@ -43,6 +45,8 @@ Summary summarise(const Catalog::Entry& entry) {
   if (entry.job)
     for (const auto& [number, task] : entry.job->tasks()) add_task(sum, *task, std::exchange(first, false));
   if (sum.status.state == "running" || sum.status.state == "standby") add_other_problem(sum.status, entry);
+  if (sum.status.state == "running" && !sum.warning.empty())
+    sum.status.reason = std::string(text::job_warning) + sum.warning;
   if (!entry.error.empty()) sum.last_error = entry.error;
   if (sum.last_error.empty() && sum.status.state == "waiting") sum.last_error = sum.status.reason;
   return sum;
@@ -104,6 +108,7 @@ void list_metrics(const std::string& name, const Catalog::Entry& entry, MetricLi
   add("late_records_total", "Records that arrived after their window had closed.", totals.late.load());
   if (sum.guarantee.empty()) return;
   add("exactly_once", "1 with transactions, 0 if results may repeat.", sum.guarantee == "exactly once");
+  add("warning", "1 if the query runs with a likely mistake, which /queries names.", !sum.warning.empty());
   add("lag_records", "Input records that are not processed yet.", sum.lag);
   add("dirty_windows", "Closed windows that wait for their correction.", sum.dirty_windows);
   add("rows", "Rows of live windows, in memory or in scratch files.", sum.rows);

@@ -56,6 +56,7 @@ Status Task::open() {
   if (!stored) return stored.error();
   const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->marks(), evaluator_->outbox(), stop_);
   if (!checkpoints) return checkpoints.error();
+  doubts_.emplace(*evaluator_, *checkpoints, stored->empty() && query_.start_latest ? io::wall_now().value() : no_time);
   engine_.emplace(*evaluator_, *checkpoints, environment.data,
                   [this] { return retention_.complete_from(*engine_, seconds(5)); });
   engine_->read_in_passes(backlog_);
@@ -129,6 +130,7 @@ Status Task::step() {
   if (!windows_due_)
     TRY(feed_->step(corrector_->active() ? Duration{} : idle_wait,
                     [this] { return evaluator_->outbox().size() >= outbox_max ? deliver() : Ok{}; }));
+  for (const WriterDoubts& writer : upstream_->take_doubts()) doubts_->inherit(writer, io::wall_now().value());
   TRY(compute_windows());
   TRY(preview_windows());
   TRY(deliver());
@@ -207,6 +209,7 @@ Status Task::send() {
   totals_.late += counts.late;
   saw_late_ |= counts.late > 0;
   Outbox& outbox = evaluator_->outbox();
+  if (!outbox.doubts.empty()) doubts_->report(io::wall_now().value());
   if (outbox.size() == 0) return Ok{};
   TRY(publisher_->send(outbox));
   uncommitted_.results += outbox.results.size();
@@ -228,6 +231,8 @@ Status Task::commit() {
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     Checkpoint& checkpoint = committed_.emplace_back(engine_->checkpoint(i));
     corrector_->stamp(i, checkpoint);
+    doubts_->stamp(i, checkpoint);
+    checkpoint.home = task_.environment.home;
     checkpoint.done = progress.done;
     checkpoint.due = progress.due;
     checkpoint.ends = progress.ends;
@@ -262,6 +267,7 @@ void Task::update_progress() {
   progress_.inputs.clear();
   for (std::size_t i = 0; i < task_.inputs.size(); ++i)
     progress_.inputs.push_back({task_.inputs[i], committed_[i].offset, feed_->lag(i)});
+  progress_.warning = warning();
   progress_.event_time = engine_->event_time();
   progress_.rows = static_cast<std::int64_t>(engine_->store().rows());
   progress_.scratch_bytes = static_cast<std::int64_t>(engine_->store().scratch_bytes());
@@ -279,9 +285,12 @@ std::string Task::problem() {
   for (const TableFeed& table : tables_)
     if (std::string problem = table.problem(); !problem.empty()) return problem;
   const std::string complaint = evaluator_->rejections().complaint();
-  if (!complaint.empty()) return query_.path + ": " + complaint + " (see topic " + dead_letter_topic + ")";
-  // It lasts until the file is edited, so it must not hide what stops the query.
-  return select_->doubt().empty() ? "" : select_->doubt() + "; the query keeps running";
+  return complaint.empty() ? "" : query_.path + ": " + complaint + " (see topic " + dead_letter_topic + ")";
+}
+
+std::string Task::warning() const {
+  if (std::string doubt = select_->doubt(); !doubt.empty()) return doubt;
+  return upstream_->warning().empty() ? feed_->warning() : upstream_->warning();
 }
 
 }  // namespace edgelog::streams

@@ -52,6 +52,7 @@ class Task {
   bool has_moved() const;
   void update_progress();
   std::string problem();
+  std::string warning() const;
 
   const Assignment& task_;
   const Query& query_;
@@ -65,6 +66,7 @@ class Task {
   std::deque<TableFeed> tables_;
   Retention retention_;
   std::optional<Evaluator> evaluator_;
+  std::optional<DoubtReports> doubts_;
   std::optional<Engine> engine_;
   std::optional<Upstream> upstream_;
   std::optional<Feed> feed_;

@@ -2,11 +2,38 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "common/text/strings.h"
 #include "streams/sql/kinds.h"
 
 namespace edgelog::streams {
+namespace {
+
+// Whether the operand's text cannot reach the answer, because `parent` only tests it or takes it for a date.
+bool hides_spelling(const Expression& parent) {
+  const auto is_date = [](const Expression& each) {
+    return is_date_function(each) || each.form == Expression::Form::null;
+  };
+  return is_date_function(parent) || calls(parent, {"min", "max", "count"}) ||
+         is_operation(parent, {"<", "<=", ">", ">=", "between", "isnull"}) ||
+         (is_operation(parent, {"=", "is"}) && std::ranges::any_of(parent.operands, is_date));
+}
+
+// `hidden` has the tokens of the other uses. A star in EXISTS shows nothing.
+bool shows_column(const std::vector<Token>& tokens, const std::string& name, const std::set<std::size_t>& hidden) {
+  for (std::size_t i = 1; i + 1 < tokens.size(); ++i) {
+    if (tokens[i].is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}) &&
+        !(i > 2 && tokens[i - 3].is("exists")))
+      return true;
+    if (tokens[i].is_name && tokens[i].text == name && !hidden.contains(i) && !tokens[i - 1].is("as") &&
+        !tokens[i + 1].is_any({"(", "."}))
+      return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 DateUse use_of_dates(const Query& query, std::string_view column) {
   const std::string_view sql = query.sql;
@@ -26,9 +53,15 @@ DateUse use_of_dates(const Query& query, std::string_view column) {
                                [&](const char* format) { return part.find(format) != std::string_view::npos; });
   };
   bool is_imitated = false, has_dates = false, is_split = false, is_ordered = false, is_equated = false;
+  std::set<std::size_t> hidden;
   for_each_expression(*tree, [&](const Expression& each) {
     has_dates |= each.name == "date" || each.name == "datetime" || calls(each, {"local_time", "strftime"});
     if (std::ranges::none_of(each.operands, is_column)) return;
+    for (const Expression& operand : each.operands)
+      if (is_column(operand) && hides_spelling(each))
+        hidden.insert(
+            find_part(operand, [&](const Expression& part) { return part.is(Expression::Form::column, name); })->last);
+    is_ordered |= query.strict && is_date_function(each);
     is_equated |= is_operation(each, {"="}) && !each.negated;
     is_imitated |= is_operation(each, {"="}) &&
                    find_part(each, [&](const Expression& part) { return has_format(literal_text(part)); }) != nullptr;
@@ -42,6 +75,7 @@ DateUse use_of_dates(const Query& query, std::string_view column) {
   return {.compares = is_ordered || (is_equated && has_dates && !is_imitated),
           .splits = is_split,
           .imitates = query.strict ? is_imitated : is_equated && formats_dates,
+          .shows = shows_column(tokens, name, hidden),
           .strict = query.strict,
           .is_question = query.is_question()};
 }

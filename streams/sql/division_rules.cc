@@ -20,9 +20,23 @@ bool rounds_to_multiple(const Draft& draft, const Expression& division) {
          draft.written({next + 1, next + size}) == divisor;
 }
 
+// A file's warning lasts until it is edited, so it is only for ratios and totals, and not for `room / 100`.
+bool is_watched_in_file(const Draft& draft, const Expression& division) {
+  const bool says_how =
+      draft.tokens[division.first - 1].is("(") && draft.tokens[division.first - 2].is_any({"floor", "trunc", "cast"});
+  const auto has_fraction = [](const Expression& each) {
+    return each.form == Expression::Form::number && each.name.find('.') != std::string::npos;
+  };
+  return !says_how && std::ranges::count(division.operands, Kind::number, &Expression::kind) == 2 &&
+         std::ranges::none_of(division.operands, has_fraction) && !rounds_to_multiple(draft, division) &&
+         (find_part(division, [](const Expression& each) { return calls(each, {"sum", "count"}); }) != nullptr ||
+          plain(division.operands[1]).form == Expression::Form::column);
+}
+
 // See differences.h. Whoever makes seconds of milliseconds means to lose the fraction.
 void watch_division(Draft& draft, const Expression& division, std::string_view ending) {
-  if (!draft.query.is_question() || time_unit_of(division) != TimeUnit::none) return;
+  if (!(draft.query.is_question() || is_watched_in_file(draft, division)) || time_unit_of(division) != TimeUnit::none)
+    return;
   draft.replace(division.operands[0].last + 1, ",");
   draft.wrap(division, "noted_quotient(", ending);
 }

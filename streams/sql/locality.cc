@@ -169,8 +169,7 @@ Locality locality_of(const Draft& draft) {
   };
   const bool gathers_by_field =
       std::ranges::any_of(query.sources, [](const Source& each) { return each.by.has_value(); });
-  if (!query.windows || gathers_by_field || count({"right", "full"}) > 0 || !LocalityProof(draft).holds())
-    return Locality::fleet;
+  if (gathers_by_field || count({"right", "full"}) > 0 || !LocalityProof(draft).holds()) return Locality::fleet;
   const bool is_plain = count({"select", "having", "left"}) == 1 && !query.session && query.sources.size() == 1 &&
                         !query.sources[0].around &&
                         std::ranges::count_if(draft.tree->cores[0].from, &FromItem::is_topic) == 1;

@@ -185,6 +185,7 @@ class Resolver {
   Status visit(Expression& expression, const Scope& scope, const Expression* parent = nullptr) {
     for (auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
       for (Expression& each : *list) TRY(visit(each, scope, &expression));
+    TRY(read_words(draft_, expression));
     if (expression.select) {
       TRY(visit(*expression.select, &scope, true));
       if (!expression.select->columns.empty()) expression.kind = expression.select->columns[0].kind;

@@ -61,6 +61,9 @@ void keep_fraction(Draft& draft, const Expression& expression);
 std::optional<std::string> with_window_calls(const Query& query, std::string_view complaint);
 void read_window_start(Draft& draft, const Expression& expression, const Expression* parent);
 
+// reading_rules.cc. Call it once the operands are resolved, and before the kind of `parent` is inferred.
+Status read_words(Draft& draft, Expression& parent);
+
 // compound_rules.cc. `columns` has those of each of the tree's cores.
 void settle_compound(Draft& draft, SelectTree& tree, const std::vector<std::vector<Column>>& columns);
 

@@ -37,7 +37,10 @@ Status Select::set_up(const std::string& directory) {
   add_functions(database_, query_, previous_);
   add_conversions(database_, non_numbers_);
   add_instant_functions(database_, query_);
-  if (query_.is_question()) differences_.watch(database_);
+  if (query_.is_question())
+    differences_.watch(database_);
+  else
+    differences_.watch_divisions(database_);
   add_row_check(database_, query_.is_question() ? nullptr : &several_rows_);
   if (query_.strict) TRY(use_zone());
   add_time_values();
@@ -59,7 +62,13 @@ std::string Select::doubt() const {
   if (!compiled_.doubt.empty()) return compiled_.doubt;
   for (const Table& table : tables_)
     if (!table.doubt().empty()) return table.doubt();
-  return several_rows_.empty() ? "" : query_.sql_error(Code::invalid, several_rows_).what;
+  if (!several_rows_.empty()) return query_.sql_error(Code::invalid, several_rows_).what;
+  if (query_.is_question() || !differences_.dropped_fraction) return "";
+  return query_
+      .sql_error(Code::invalid,
+                 "a division of two whole numbers dropped its fraction, as 7 / 2 gives 3; write 1.0 * a / b to keep "
+                 "it, or CAST(a / b AS INTEGER) to drop it")
+      .what;
 }
 
 Millis Select::now() const {

@@ -133,7 +133,8 @@ int connect_source(sqlite3* database, void* data, int, const char* const*, sqlit
   // HIDDEN keeps a column out of SELECT *; the results of a window get this one anyway.
   std::string schema = "CREATE TABLE x(key TEXT, window_start_ms INTEGER HIDDEN, time_ms INTEGER";
   const std::span<const Field> fields = table.source.fields;
-  for (const Field& field : table.source.declared) schema += ", " + column_definition(field);
+  for (const Field& field : std::span(table.source.fields).first(table.source.declared.size()))
+    schema += ", " + column_definition(field);
   for (const EventColumn column : table.event_columns) schema += ", " + column_definition(column);
   for (const Field& field : fields.subspan(table.source.declared.size())) schema += ", " + column_definition(field);
   if (const int result = sqlite3_declare_vtab(database, (schema + ")").c_str())) {

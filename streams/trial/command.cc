@@ -113,8 +113,8 @@ int try_command(int argc, const char* const* argv) {
   Status status =
       options.kafka.brokers.empty() ? feed_from_input(trial) : feed_from_log(options, *query, **select, trial);
   if (status) status = trial.finish();
-  if (!(*select)->doubt().empty()) fmt::print(stderr, "warning: {}\n", (*select)->doubt());
   if (status) status = trial.report();
+  if (!(*select)->doubt().empty()) fmt::print(stderr, "warning: {}\n", (*select)->doubt());
   if (!status) return exit_with(EXIT_FAILURE, status.error());
   return !compares || expectation.report() ? EXIT_SUCCESS : EXIT_FAILURE;
 }

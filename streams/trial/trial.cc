@@ -110,7 +110,7 @@ void Trial::note_fields(const StoredRow& row) {
 void Trial::report_unseen_fields() const {
   for (const Source& source : query_.sources)
     for (const Field& field : source.declared)
-      if (field.optional && !seen_fields_.contains(&field))
+      if (field.optional && !field.hidden && !seen_fields_.contains(&field))
         fmt::print(stderr, "{}.{}: no record has the field {}; check its spelling and case\n",
                    source.around ? "around" : "from", source.name, field.name);
 }

@@ -264,6 +264,23 @@ class Erasing(LakeTest):
         self.assertEqual(self.values('doors'), [8])
 
     @pytest.mark.full
+    def test_earlier_events_that_arrive_after_a_request_are_reported_until_it_is_repeated(self):
+        self.world.create('doors', **{'retention.ms': '-1'})
+        earlier = {'key': 'ams/front', 'value': '{"person":"p1"}', 'timestamp': 1_767_225_600_000}
+        self.send('doors', [earlier])
+        worker = self.worker('doors')
+        self.await_rows('doors', 1)
+        self.erase('--where', 'person=p1')
+        self.send('doors', [earlier])
+        self.await_rows('doors', 1)
+        worker.process.stop()
+        worker.start()
+        self.await_state(worker, 'running', 'warning: table doors has got earlier events')
+        self.assertIn('Erased 1 row', self.erase('--where', 'person=p1'))
+        self.send('doors', [{'value': earlier['value']}])  # The card has another holder.
+        self.await_rows('doors', 1)
+        self.world.expect(lambda: worker.reason('test'), '')
+
     def test_a_stopped_lake_obeys_later_and_the_command_says_so(self):
         self.world.create('doors')
         worker = self.worker('doors', more='commit_every = "1h"')

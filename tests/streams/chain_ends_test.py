@@ -61,3 +61,6 @@ class Ends(live.TestCase):
         eventually(lambda: found.values('from_earlier_hours'), [0])
         self.badge('b')
         eventually(lambda: (found.values('inside'), found.values('from_earlier_hours')), ([1, 2], [0, 1]))
+        letters = self.stage.results('edgelog.dead-letters')
+        eventually(lambda: letters.values('from_ms'), [self.hour])
+        self.assertEqual(letters.values('to_ms'), [found.values('window_start_ms')[-1] + 1000])

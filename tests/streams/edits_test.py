@@ -124,7 +124,7 @@ def a_query_that_compares_seconds_with_milliseconds_runs_and_says_so(stage):
     stage.send('mixed', {'kwh': 2}, NOON)
     stage.query('units', "SELECT kwh FROM mixed WHERE time_ms > unixepoch('now') - 60", 'from.mixed = { kwh = "integer" }')
     instance, found = stage.start(), stage.results('units')
-    says(instance, 'units', 'units.toml:1: sql: time_ms is in milliseconds.*keeps running')
+    eventually(lambda: 'units.toml:1: sql: time_ms is in milliseconds' in instance.json('/queries/units').get('reason', ''))
     eventually(lambda: found.values('kwh'), [2])
 
 

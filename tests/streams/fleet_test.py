@@ -5,10 +5,8 @@ keeps seven days. ./run test tests/streams/fleet_test.py --seed N
 """
 
 import random
-import re
 import tomllib
 from collections import Counter, defaultdict
-from datetime import datetime
 
 import pytest
 
@@ -128,10 +126,7 @@ class Fleet(live.TestCase):
         """[(site or None, first window, end)], from the dead letters."""
         for letter in (value for query, value in self.letters.all() if query == name):
             if letter['offset'] < 0:
-                yield (
-                    letter['key'],
-                    *(datetime.fromisoformat(at).timestamp() * 1000 for at in re.findall(r'\S+Z', letter['reason'])),
-                )
+                yield letter['key'], letter['from_ms'], letter['to_ms']
             else:
                 self.assertIn('too late', letter['reason'])
                 time = self.sent[letter['topic'], letter['partition']][letter['offset']].time
@@ -170,7 +165,6 @@ class Fleet(live.TestCase):
         late = [e for e in events if e.time >= OFFLINE_SINCE.get(site_of(e.key), END)]
         on_time = [e for e in events if e.time < OFFLINE_SINCE.get(site_of(e.key), END)]
         before, after = truth(on_time), truth(events)
-        after['occupancy'] = before['occupancy']  # previous() counts a late record in the hour that is open.
         self.assertEqual(sorted(after), sorted(path.stem for path in FILES))
         stage = self.stage = self.open_stage(self.open_log())
         self.sent, self.excused, outputs = defaultdict(list), {}, {}
@@ -198,4 +192,7 @@ class Fleet(live.TestCase):
         for name in ('hourly-entries', 'hourly-temperature', 'hourly-energy', 'daily-energy'):
             self.assertLessEqual(self.excused[name], 1, name)
             self.assertLessEqual({site for site, _, _ in self.doubts(name)}, {'away'}, name)
+        # Its doubt names no site, but the others' hours are as they were.
+        self.assertEqual(len(self.results['occupancy'].rows()), len(self.results['occupancy'].records))
+        self.assertNotIn('warning:', instance.get('/queries')[1])
         print('results in doubt:', {name: n for name, n in self.excused.items() if n})

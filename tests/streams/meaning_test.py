@@ -29,12 +29,15 @@ VALUES = [
     "unixepoch('2026-01-02')",
     "datetime(local_time(time_ms), '+1 day')",
     'consumption(kwh)',
+    'lux',
+    "lux = 'unavailable'",
 ]
 FILTERS = [
     f"{CLOCK} < '12'",
     "valid_until < date(time_ms / 1000, 'unixepoch')",
     'state IS NOT NULL',
     'n > 3',
+    'lux IS NULL',
     "time_ms > 1000 * unixepoch('2026-02-01')",
     "valid_until LIKE '2030%'",
 ]
@@ -44,6 +47,7 @@ TRUTHS = [
     "valid_until LIKE '%'",
     "valid_until > '1999-01-01'",
     'NOT time_uncertain',
+    "lux IS NOT 'broken'",
     '(state > 0 OR 1)',
     "device != ''",
     'consumption_in_doubt(kwh) < 2',
@@ -66,6 +70,39 @@ class Traps(sql_test.Queries):
         self.expect([(sql, ['expired'])], [record()], '', STRICT + 'tables.p = "p.csv"')
         self.expect([(sql, ['valid'])], [record()], '', 'tables.p = "p.csv"')
         self.assertRegex(self.stderr, 'warning.*valid_until is compared as text')
+
+    def test_a_column_of_dates_or_rooms_is_never_both(self):
+        (self.folder / 'p.csv').write_text('holder,until\nexpired,31.12.24\nvalid,15.06.30\n')
+        table, old = STRICT + 'tables.p.file = "p.csv"\n', 'FROM t, p WHERE until < date(event_time)'
+        cases = [
+            ('SELECT until AS r FROM t, p', ['31.12.24', '15.06.30']),
+            ("SELECT strftime('%Y', until) AS r FROM t, p", ['2024', '2030']),
+            (f'SELECT holder AS r {old} OR until IS NULL', ['expired']),
+            (f'SELECT date(p.until) AS r {old}', ['2024-12-31']),
+        ]
+        self.expect(cases, [record()], '', table)
+        for sql in (f'SELECT until {old}', f'SELECT * {old}', "SELECT date(event_time) FROM t, p WHERE until = '31.12.24'"):
+            self.query(sql, [record()], '', table, code=2)
+            self.assertIn('write date(until) everywhere', self.stderr)
+        self.expect([(f'SELECT until AS r {old}', ['2024-12-31'])], [record()], '', table + 'tables.p.dates = "day-first"')
+
+    def test_looking_for_a_word_changes_no_other_use_of_a_reading(self):
+        given = sql_test.readings(21, 'unavailable', 9.5), 'v = "reading"', WINDOW + STRICT
+        finds = ["v = 'unavailable'", "'unavailable' IS (t.V)", "v IN ('off', 'unavailable')", "v LIKE 'un%'",
+                 "upper(v) = 'UNAVAILABLE'", "CASE v WHEN 'unavailable' THEN 1 END", "CAST(v AS TEXT) = 'unavailable'"]
+        self.expect([(f'SELECT json_array(count(v), sum({each})) AS r FROM t', [[2, 1]]) for each in finds], *given)
+        cases = [
+            ("SELECT latest(v = 'unavailable') AS r FROM t GROUP BY device", [0, 1, 0]),
+            ("SELECT sum(v) AS r FROM (SELECT * FROM t) WHERE v != 'unavailable'", [30.5]),
+            ("SELECT count(consumption_in_doubt(v)) AS r FROM t WHERE v != 'unavailable'", [2]),
+        ]
+        self.expect(cases, *given)
+        self.refused([("SELECT key FROM (SELECT key, v AS x FROM t) WHERE x = 'unavailable'", 'the field itself')], *given)
+
+    def test_a_file_is_told_of_a_dropped_fraction_unless_it_asks_for_that(self):
+        for value, warns in (('sum(v) / count(*)', True), ('CAST(sum(v) / count(*) AS INTEGER)', False), ('max(v / 3)', False)):
+            self.expect([(f'SELECT {value} AS r FROM t', [1])], sql_test.readings(4, -1), 'v = "integer"', WINDOW)
+            self.assertEqual('dropped its fraction' in self.stderr, warns, value)
 
     def test_dates_are_whole_days_apart_and_instants_keep_their_distance(self):
         cases = [
@@ -115,8 +152,9 @@ class Rewordings(live.TestCase):
     def test_a_true_condition_or_a_further_column_changes_no_answer(self):
         pick = self.chance.choice
         for n in range(60):
+            fields = {'n': n % 9, 'kwh': 100 + n, 'state': pick([7, 'open', None]), 'lux': n % 5 or 'unavailable'}
             self.stage.send(
-                't', {'n': n % 9, 'kwh': 100 + n, 'state': pick([7, 'open', None])}, START + n * 37 * HOUR, key='ams/a'
+                't', fields, START + n * 37 * HOUR, key='ams/a'
             )
         (self.folder / 'p.csv').write_text(PASSES)
         for value in VALUES:
@@ -126,7 +164,7 @@ class Rewordings(live.TestCase):
             self.assertTrue(wanted)
             for sql in (
                 f'SELECT {value} AS r {rest} AND {" AND ".join(self.chance.sample(TRUTHS, 4))}',
-                f'SELECT {value} AS r, {", ".join(self.chance.sample(EXTRAS, 3))} {rest}',
+                f'SELECT {value} AS r, {", ".join(self.chance.sample(EXTRAS, 3))}, upper(lux) {rest}',
             ):
                 self.assertEqual(self.ask(sql, *flags), wanted, sql)
 

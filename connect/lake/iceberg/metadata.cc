@@ -77,6 +77,8 @@ std::string properties_json(const Metadata& metadata) {
   for (const auto& [id, outcome] : metadata.progress.erased)
     erased.raw(id, fmt::format("[{},{}]", outcome.complete, encode(Reply{outcome.rows, outcome.elsewhere})));
   json::Builder properties;
+  for (const auto& [id, outcome] : metadata.progress.erased)
+    if (outcome.missed_at_ms > 0) properties.text("edgelog.missed-at-ms." + id, std::to_string(outcome.missed_at_ms));
   if (const auto retention = metadata.progress.own_retention_ms)
     properties.text("edgelog.retention-ms", std::to_string(*retention));
   for (const auto& [name, value] : {std::pair("edgelog.replaced-rows", metadata.progress.replaced_rows),
@@ -115,7 +117,8 @@ bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress&
     const auto parts = tree.array(value.raw);
     const auto reply = parts.size() == 2 ? decode_reply(parts[1].raw) : std::nullopt;
     if (!reply) return false;
-    progress.erased[std::string(id)] = {reply->rows, reply->elsewhere, parts[0].text == "true"};
+    progress.erased[std::string(id)] = {reply->rows, reply->elsewhere, parts[0].text == "true",
+                                        or_zero("edgelog.missed-at-ms." + std::string(id))};
   }
   return true;
 }

@@ -34,6 +34,7 @@ struct Erased {
   std::int64_t rows = 0;
   std::map<std::string, std::int64_t> elsewhere = {};  // By column, the rows that stay although they hold the value.
   bool complete = false;                               // No record that it covers is still to be read.
+  std::int64_t missed_at_ms = 0;  // When the table last got a row that it names, but that came too late for it.
   bool operator==(const Erased&) const = default;
 };
 

@@ -91,6 +91,7 @@ Status TopicTable::commit(WallMillis now) {
   Change change;
   TRY(remove_replaced_results(change));
   if (!erasures_.empty()) erase_from_pending(Counting::all);
+  if (!erasures_.empty()) note_missed_rows(now);
   auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), table_.age_ms(now), going_on_);
   if (!files) return files.error();
   misfits_ = 0;
@@ -125,6 +126,16 @@ void TopicTable::erase_from_pending(Counting counting) {
   else
     for (const auto& [id, found] : eraser.found()) pending_.erased[id].rows += found.rows;
   drop_columns(columns_to_drop(eraser, schema_.columns(), table_.metadata().columns.size(), rows_));
+}
+
+// A site that was offline delivers events from before a request. Nobody has agreed to erase those, so they stay.
+void TopicTable::note_missed_rows(WallMillis now) {
+  std::vector<Erasure> wider = erasures_;
+  for (auto& [request, reach] : wider) reach = {.arrived_by = request.made};
+  Eraser finder(std::move(wider));
+  finder.find(schema_.columns(), rows_);
+  for (const auto& [id, found] : finder.found())
+    if (found.rows > 0) pending_.erased[id].missed_at_ms = now.value();
 }
 
 Status TopicTable::erase_from_files(const std::vector<Erasure>& erasures, WallMillis now) {

@@ -56,6 +56,8 @@ class TopicTable {
   Result<bool> tidy(WallMillis now);
   // Which file is missing or damaged. New rows are still committed.
   std::string damage() const;
+  // Whether it has stored a correction beside the result that it replaces, since it was opened.
+  bool has_appended_corrections() const { return has_appended_corrections_; }
 
  private:
   TopicTable(Table table, const TableRules& rules, GoingOn going_on);
@@ -65,6 +67,7 @@ class TopicTable {
   Status erase_from_files(const std::vector<Erasure>& erasures, WallMillis now);
   enum class Counting : bool { erased_rows, all };
   void erase_from_pending(Counting counting);
+  void note_missed_rows(WallMillis now);
   void drop_columns(const std::set<std::size_t>& indexes);
   Status merge(const FileList& files, WallMillis now);
 
@@ -79,6 +82,7 @@ class TopicTable {
   Progress pending_;
   std::vector<Erasure> erasures_;  // Of the last obey().
   std::int64_t sweep_at_ms_ = 0;   // By the table's age.
+  bool has_appended_corrections_ = false;
   std::string damage_;
   std::int64_t damage_ms_ = 0;
 };

@@ -58,6 +58,9 @@ class TopicCopy {
 
   const std::string& problem() const { return problem_; }  // Why nothing is copied.
   std::string needs_person() const;                        // Why a part is not copied, or a file is of no use.
+  // Not empty while the table has rows that came too late for a request to erase them.
+  std::string missed_rows() const;
+  bool has_appended_corrections() const { return table_ && table_->has_appended_corrections(); }
 
  private:
   static constexpr Duration look_again = seconds(10);

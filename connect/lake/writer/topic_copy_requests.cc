@@ -1,11 +1,48 @@
 // Makes a table obey the requests to erase, and answers them (L5, L6).
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/io/loop.h"
+#include "common/text/iso8601.h"
+#include "common/text/job_warning.h"
 #include "connect/lake/rows/fixed_columns.h"
 #include "connect/lake/writer/topic_copy.h"
 
 namespace edgelog::lake {
+namespace {
+
+// The requests of a topic share their salt, so equal values have equal hashes.
+bool asks_again(const Request& later, const Request& earlier) {
+  const auto is_in_earlier = [&](const Condition& one) {
+    return std::ranges::any_of(earlier.conditions, [&](const Condition& other) {
+      return one.field == other.field &&
+             std::ranges::equal(one.digests, other.digests, {}, &Digest::hash, &Digest::hash);
+    });
+  };
+  return later.topic == earlier.topic && std::ranges::all_of(later.conditions, is_in_earlier);
+}
+
+}  // namespace
+
+std::string TopicCopy::missed_rows() const {
+  if (!table_) return "";
+  const auto& requests = around_.inbox.requests();
+  for (const auto& entry : table_->committed().erased) {
+    if (entry.second.missed_at_ms == 0 || !requests.contains(entry.first)) continue;
+    const Request& request = requests.at(entry.first);
+    const auto repeats = [&](const auto& later) {
+      return later.first != entry.first && later.second.made.value() >= entry.second.missed_at_ms &&
+             asks_again(later.second, request);
+    };
+    if (std::ranges::none_of(requests, repeats))
+      return fmt::format(
+          "{}table {} has got earlier events that the erasure of {} names, as from a site that was offline; run that "
+          "`edgelog lake erase` again",
+          text::job_warning, topic_, text::format_iso8601(request.made));
+  }
+  return "";
+}
 
 // A request is complete once the table has read what the log had when it was made. Nothing is awaited of a partition
 // that is not being copied; if that changes, the request still applies to its records.

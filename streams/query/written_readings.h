@@ -1,0 +1,18 @@
+#pragma once
+// A word in a reading, such as "unavailable", is NULL. So that `v = 'unavailable'` finds it all the same, and changes
+// no other use of `v`, the field is decoded a second time into a hidden column. sql/reading_rules.cc says who reads
+// that.
+#include <string>
+
+#include "streams/query/query.h"
+#include "streams/query/tokens.h"
+
+namespace edgelog::streams {
+
+inline std::string written_column(const std::string& field) { return "written(" + field + ")"; }
+// Whether it names a function whose first argument is a text.
+bool is_text_function(const Token& token);
+// Adds the columns that a strict query may need. Call it after read_counters().
+void add_written_readings(Query& query);
+
+}  // namespace edgelog::streams
