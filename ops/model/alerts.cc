@@ -5,6 +5,7 @@
 #include <cctype>
 #include <set>
 
+#include "common/text/job_warning.h"
 #include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
 #include "ops/model/format.h"
@@ -116,13 +117,16 @@ constexpr Rule warning_rules[] = {
     {"leaving", "{} being removed", "broker", "",
      "`edgelog broker remove` shows the progress; `edgelog broker readmit` cancels it."},
     {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
-     "Start or add consumers. `edgelog group delete` removes an unused group."},
+     "Start or add consumers; a group without any loses its offsets, by default after 7 days. "
+     "`edgelog group delete` removes an unused group."},
     {"unheard", "{} could not hear for 15 min or more in the last 24 h", "agent", "sites",
      "What devices sent then may be missing. `edgelog losses --site SITE` names each period."},
     {"dead_letters", "Dead letters in the last 24 h", "", "losses?show=dead_letters",
      "Follow each reason: correct the device, mapping, destination or retention. The dead-letter topic has details."},
     {"connector", "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
     {"query", "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
+    {"connector_warning", "{} running with a warning", "connector", "connectors", "Follow its advice."},
+    {"query_warning", "{} running with a warning", "query", "queries", "Follow its advice; its results may mislead."},
     {"corrections", "Corrected results count twice in {}", "sink", "connectors",
      "Give the sink a new name and a new table, or accept the further rows with rows = \"all\"."},
     {"worker", "No status from {}", "worker", "connectors",
@@ -294,6 +298,11 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
     if (job.appended_corrections > 0) findings.push_back({"corrections", job.name, job.output});
   for (const Job& job : snapshot.queries)
     if (job.has_problem()) findings.push_back(finding_by_reason("query", job.name, job.reason, job.since_ms));
+  for (const auto* jobs : {&snapshot.connectors, &snapshot.queries})
+    for (const Job& job : *jobs)
+      if (!job.has_problem() && job.reason.starts_with(text::job_warning))
+        findings.push_back(finding_by_reason(jobs == &snapshot.queries ? "query_warning" : "connector_warning",
+                                             job.name, job.reason.substr(text::job_warning.size())));
   for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"
     std::string_view reason = line;
     const std::string address(text::take_until(reason, ' '));

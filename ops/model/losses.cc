@@ -34,7 +34,8 @@ std::int64_t gap_size(const Object& gap) {
 // The reasons that queries and connectors give may quote the record, so they are left in their topic.
 LossCause cause_in_value(const std::string& topic, const Object& told) {
   if (!told.text("query").empty())
-    return {topic, "query", told.text("query"), told.text("topic"), "rejected by the query"};
+    return {topic, "query", told.text("query"), told.text("topic"),
+            told.has("from_ms") ? "results are in doubt" : "rejected by the query"};
   const bool of_input = told.text("stream").empty() || (told.text("stream") == "*" && told.has("input"));
   return {topic, "agent", told.text("agent"), told.text(of_input ? "input" : "stream"), told.text("reason")};
 }

@@ -88,6 +88,8 @@ class Corrections(LakeTest):
         query = f'SELECT kwh FROM ({view.replace("lake.topics.hourly", "{table}")}) WHERE kwh NOTNULL ORDER BY 1'
         self.assertEqual([row['kwh'] for row in lake_readers.duckdb_rows(self.place('hourly'), query)], current)
         self.assertEqual((self.total('hourly'), self.metadata('hourly')['properties']['edgelog.format']), (19, '1'))
+        self.result('c', 3)
+        self.await_state(worker, 'running', 'corrections as further rows')
 
 
 class WithQueries(LakeTest):

@@ -192,7 +192,7 @@ class Fleet(live.TestCase):
         for name in ('hourly-entries', 'hourly-temperature', 'hourly-energy', 'daily-energy'):
             self.assertLessEqual(self.excused[name], 1, name)
             self.assertLessEqual({site for site, _, _ in self.doubts(name)}, {'away'}, name)
-        # Its doubt names no site, but the others' hours are as they were.
+        # previous() overwrites no hour.
         self.assertEqual(len(self.results['occupancy'].rows()), len(self.results['occupancy'].records))
         self.assertNotIn('warning:', instance.get('/queries')[1])
         print('results in doubt:', {name: n for name, n in self.excused.items() if n})

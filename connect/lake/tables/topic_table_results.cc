@@ -9,7 +9,8 @@ void TopicTable::add(const Event& event) {
   std::optional<QueryResult> result = result_in(event);
   if (result && result->window_ms && !keeps_current_results())
     for (const auto& [name, value] : event.headers)
-      has_appended_corrections_ |= name == (result->relayed ? "edgelog.correction" : "edgelog.replaces");
+      has_appended_corrections_ |=
+          result->retracted || name == (result->relayed ? "edgelog.correction" : "edgelog.replaces");
   if (result && result->relayed && !keeps_current_results()) result->window_ms.reset();
   if (result && result->window_ms) {
     if (!keeps_current_results()) return append_result(event);
