@@ -45,7 +45,7 @@ class Resumption {
     const auto first = offsets_from(reader_, task_.inputs, no_time);
     if (!first) return first.error();
     first_ = *first;
-    TRY(stored.empty() ? start_without_offsets() : start_from(stored));
+    TRY(stored.empty() ? start_without_offsets(stop) : start_from(stored));
     TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
@@ -101,14 +101,16 @@ class Resumption {
   }
 
   // Results without offsets mean that the offsets have expired.
-  Status start_without_offsets() {
+  Status start_without_offsets(const std::atomic<bool>& stop) {
     if (newest_result_ == no_time || newest_result_ < query_.start)
       return start_at(query_.start_latest ? end_of_time : query_.start);
     const Millis next = query_.windows ? query_.windows.next(newest_result_) : newest_result_ + 1;
     const auto replaced = edits_.has_replaced_inputs();
     if (!replaced) return replaced.error();
     if (!query_.windows || select_.uses_previous()) return start_in_new_topics(next, *replaced);
-    if (*replaced) return start_with_other_inputs(next);
+    const auto recreated = has_recreated_inputs(next, stop);
+    if (!recreated) return recreated.error();
+    if (*replaced || *recreated) return start_with_other_inputs(next);
     LOG(warning, "{}: no committed offsets; checking the results in topic {}, and continuing after them", task_.name(),
         query_.to);
     TRY(start_at(next));
@@ -140,8 +142,8 @@ class Resumption {
 
   // The windows before `next` cannot be computed again from the new topics, so their results stay.
   Status start_with_other_inputs(Millis next) {
-    LOG(warning, "{}: the query reads other topics now; its results before {} stay as they are", task_.name(),
-        text::format_iso8601(WallMillis{next}));
+    LOG(warning, "{}: the query reads other or recreated topics now; its results before {} stay as they are",
+        task_.name(), text::format_iso8601(WallMillis{next}));
     TRY(start_at(next));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.open = checkpoint.newest = checkpoint.frozen = next;
     return Ok{};
@@ -221,21 +223,44 @@ class Resumption {
     return Ok{};
   }
 
-  // The results are in doubt from where the query had come, until the oldest record among the offsets that are `left`.
-  Status doubt_deleted(const Place& place, Range left, const Checkpoint& checkpoint, Outbox& outbox,
-                       const std::atomic<bool>& stop) {
-    constexpr std::int64_t offsets_max = 16;  // Some may be the markers of transactions.
-    Millis oldest = io::wall_now().value();
-    auto scan = Scan::between(reader_, {{place, left.from}}, {{place, std::min(left.to, left.from + offsets_max)}});
+  // The time of the first record that the partition still has; end_of_time if there is none.
+  Result<Millis> first_time(const Place& place, const std::atomic<bool>& stop) {
+    const auto end = offsets_from(reader_, {place}, end_of_time);
+    if (!end) return end.error();
+    auto scan = Scan::between(reader_, {{place, first_.at(place)}}, *end);
     if (!scan) return scan.error();
-    bool is_first = true;
+    std::optional<Millis> time;
     const auto take = [&](const Record& record) -> Status {
-      if (std::exchange(is_first, false)) oldest = std::min(oldest, record.at_ms);
+      if (!time && record.value) time = event_of(query_, reader_, record).time;
       return Ok{};
     };
-    TRY(scan->finish(take, stop));
-    const Millis from = std::max<Millis>(checkpoint.done, 0);
-    outbox.doubts.push_back({{from, needs_nothing_before(query_, place.topic, std::max(from, oldest) + 1)}});
+    while (!time && !scan->done()) {
+      if (stop) return Error{Code::closed, "stopped"};
+      TRY(scan->step(take, milliseconds(100)));
+    }
+    TRY(reader_.read_from({}));
+    return time.value_or(end_of_time);
+  }
+
+  // Topics that have lost no record, and yet begin after all results, are not those that gave the results.
+  Result<bool> has_recreated_inputs(Millis next, const std::atomic<bool>& stop) {
+    for (const Place& place : task_.inputs) {
+      if (first_.at(place) > 0) return false;
+      const auto time = first_time(place, stop);
+      if (!time) return time.error();
+      if (*time < next) return false;
+    }
+    return true;
+  }
+
+  // The results are in doubt from where the query had come, until the oldest record that is left.
+  Status doubt_deleted(const Place& place, const Checkpoint& checkpoint, Outbox& outbox,
+                       const std::atomic<bool>& stop) {
+    const auto oldest = first_time(place, stop);
+    if (!oldest) return oldest.error();
+    const Millis from = std::max<Millis>(checkpoint.done, 0),
+                 to = std::max(from, std::min(*oldest, io::wall_now().value())) + 1;
+    outbox.doubts.push_back({{from, needs_nothing_before(query_, place.topic, to)}});
     return Ok{};
   }
 
@@ -258,7 +283,7 @@ class Resumption {
                       checkpoint.from, first - 1);
       LOG(warning, "{}: {}-{}: {}", task_.name(), place.topic, place.partition, reason);
       outbox.dead_letters.push_back(dead_letter_json(query_, {reason, place.topic, place.partition, checkpoint.from}));
-      TRY(doubt_deleted(place, {first, ends->at(place)}, checkpoint, outbox, stop));
+      TRY(doubt_deleted(place, checkpoint, outbox, stop));
       checkpoint.from = first;
       checkpoint.offset = std::max(checkpoint.offset, first);
     }

@@ -27,8 +27,8 @@ bool may_read_as_text(const std::vector<Token>& tokens, const std::string& name)
 }  // namespace
 
 bool is_text_function(const Token& token) {
-  return token.is_any({"typeof", "json_type", "json_extract", "lower", "upper", "trim", "replace", "instr", "substr",
-                       "substring", "split_part", "length"});
+  return token.is_any({"json_type", "json_extract", "lower", "upper", "trim", "replace", "instr", "substr", "substring",
+                       "split_part", "length"});
 }
 
 void add_written_readings(Query& query) {

@@ -60,6 +60,18 @@ bool use_written_column(Draft& draft, Expression& value) {
   return true;
 }
 
+// A field of mixed values is JSON, in which a text has its quotes, so LIKE 'op%' would not find "open".
+void drop_quotes(Draft& draft, Expression& value) {
+  if (value.kind != Kind::json) return;
+  if (value.form == Expression::Form::list && value.operands.size() == 1) {
+    drop_quotes(draft, value.operands[0]);
+    value.kind = value.operands[0].kind;
+  } else if (value.column != nullptr && value.column->origin == Column::Origin::topic) {
+    draft.replace(value, fmt::format(R"( iif({0} GLOB '"*', {0} ->> '$', {0}) )", draft.text(value)));
+    value.kind = Kind::text;
+  }
+}
+
 }  // namespace
 
 Status read_words(Draft& draft, Expression& parent) {
@@ -74,6 +86,10 @@ Status read_words(Draft& draft, Expression& parent) {
                         "that reads the topic, as in latest(v = 'unavailable')",
                         draft.written(parent));
   }
+  const bool wants_text =
+      is_operation(parent, {"like", "glob"}) ||
+      (takes_text(draft, parent) && !is_operation(parent, {"->", "->>"}) && !parent.name.starts_with("json"));
+  if (draft.query.strict && wants_text && !parent.operands.empty()) drop_quotes(draft, parent.operands[0]);
   return Ok{};
 }
 

@@ -75,8 +75,8 @@ class Traps(sql_test.Queries):
         (self.folder / 'p.csv').write_text('holder,until\nexpired,31.12.24\nvalid,15.06.30\n')
         table, old = STRICT + 'tables.p.file = "p.csv"\n', 'FROM t, p WHERE until < date(event_time)'
         cases = [
-            ('SELECT until AS r FROM t, p', ['31.12.24', '15.06.30']),
-            ("SELECT strftime('%Y', until) AS r FROM t, p", ['2024', '2030']),
+            ('SELECT until AS r FROM t, p WHERE length(holder) > 5', ['31.12.24']),
+            ("SELECT strftime('%Y', until) AS r FROM t, p WHERE holder = 'valid'", ['2030']),
             (f'SELECT holder AS r {old} OR until IS NULL', ['expired']),
             (f'SELECT date(p.until) AS r {old}', ['2024-12-31']),
         ]
@@ -98,6 +98,11 @@ class Traps(sql_test.Queries):
         ]
         self.expect(cases, *given)
         self.refused([("SELECT key FROM (SELECT key, v AS x FROM t) WHERE x = 'unavailable'", 'the field itself')], *given)
+
+    def test_a_text_among_other_values_has_no_quotes(self):
+        given = sql_test.readings(7, 'open', True), 'v = "json"', STRICT
+        self.expect([('SELECT upper(v) AS r FROM t', ['7', 'OPEN', 'TRUE'])], *given)
+        self.expect([("SELECT key AS r FROM t WHERE v LIKE 'op%'", ['k1'])], *given)
 
     def test_a_file_is_told_of_a_dropped_fraction_unless_it_asks_for_that(self):
         for value, warns in (('sum(v) / count(*)', True), ('CAST(sum(v) / count(*) AS INTEGER)', False), ('max(v / 3)', False)):

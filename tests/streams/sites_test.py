@@ -83,6 +83,20 @@ class Sites(live.TestCase):
             ['away', 'other', 'other'],
         )
 
+    def test_a_recreated_topic_shrinks_no_result(self):
+        self.send('ams/a', 3, 3)
+        self.run_query(*COUNT)
+        self.expect('ams/a', {3: 2})
+        self.assertEqual(self.instance.stop(), 0)
+        self.stage.admin.delete_topics(['t'], operation_timeout=30)['t'].result(60)
+        self.stage = self.open_stage(self.stage.log, 'again')  # Its producer knows nothing of the old topic.
+        self.stage.topic('t', 2)
+        self.send('ams/a', 1, 3)
+        self.instance.start()
+        letters = self.stage.results('edgelog.dead-letters')
+        eventually(lambda: {each['offset'] < 0 or 'too late' in each['reason'] for _, each in letters.all()}, {True})
+        self.expect('ams/a', {3: 2, 1: 1})
+
     def test_a_result_that_rests_on_silence_says_until_when(self):
         self.send('ams/a', 2)
         self.run_query(*COUNT, 'around.later = { topic = "t", after = "2m" }')
