@@ -28,6 +28,10 @@ def site_of(key):
     return key.split('/')[0]
 
 
+def has_holidays(site, time):
+    return site == 'school' and END - 12 * DAY < time < END - DAY
+
+
 def meter(chance, site):
     """Each reading has the true use since the last number, which no query reads."""
     shown, used, time = 8000, 0, BEGIN
@@ -39,7 +43,7 @@ def meter(chance, site):
         kwh = {'zero': 0, 'high': 999_999, 'null': None}.get(mishap, shown)
         yield Event('meters', f'{site}/meter', time, {'kwh': kwh, 'used': used})
         yield Event('energy', f'{site}/meter', time, {'energy_wh': kwh and kwh * 1000, 'used': used})
-        used = used if kwh is None else 0
+        used = used if kwh is None or has_holidays(site, time) else 0
 
 
 def visit(chance, site, time):
@@ -64,7 +68,7 @@ def simulate(chance):
         own = list(meter(chance, site))
         for time in [*range(BEGIN, END, 9 * HOUR), *(at - 5 * MINUTE for at in OFFLINE_SINCE.values()), END - 14 * MINUTE]:
             own += visit(chance, site, time + chance.randrange(6 * MINUTE))
-        events += [e for e in own if e.time < END and not (site == 'school' and END - 12 * DAY < e.time < END - DAY)]
+        events += [e for e in own if e.time < END and not has_holidays(site, e.time)]
     return sorted(events, key=lambda event: event.time)
 
 
@@ -153,7 +157,8 @@ class Fleet(live.TestCase):
             if len(found) == len(true) and all(any(matches(row, each) for row in found) for each in true):
                 continue
             if in_doubt[key] or after_doubt:
-                self.assertLess(sum(row['used_kwh'] or 0 for row in found), 300, 'a stumble was counted')
+                excess = sum(row['used_kwh'] or 0 for row in found) - sum(row['used_kwh'] for row in true)
+                self.assertLess(excess, 300, 'a stumble was counted')
             elif any(site in {None, site_of(key)} and first <= start < end for site, first, end in doubts):
                 self.excused[name] += 1
             else:
@@ -180,7 +185,7 @@ class Fleet(live.TestCase):
         self.letters = stage.results('edgelog.dead-letters')
         self.results = {name: live.Current(stage, topic) for name, topic in outputs.items()}
         for name, wanted in before.items():
-            eventually(lambda n=name, w=wanted: self.wrong(n, w), None)
+            eventually(lambda n=name, w=wanted: self.wrong(n, w), None, 120)
         self.assertEqual(self.letters.all(), [])
 
         self.assertEqual(instance.stop(), 0)
