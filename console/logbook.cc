@@ -6,8 +6,8 @@
 #include "console/routes.h"
 #include "ops/adapters/zones.h"
 #include "ops/devices/logbook_answers.h"
+#include "ops/kafka/coverage.h"
 #include "ops/kafka/readings.h"
-#include "ops/kafka/topics.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::console {
@@ -63,49 +63,12 @@ std::string paused_name(const Visit& visit, const LogbookSubject& subject, const
   return document([&](Document& out) { out.put_texts("", parts); });
 }
 
-// Returns whether a row has pointed to an event beyond the end of its topic.
-Result<bool> drop_replaced_events(Cluster& cluster, std::vector<DeviceRow>& rows) {
-  std::map<std::string, Offsets> ends;
-  bool dropped = false;
-  for (DeviceRow& row : rows) {
-    for (std::size_t i = row.sources.size(); i-- > 0;) {
-      const Source source = row.sources[i];
-      if (!find_partition(cluster.topics(), source.topic, source.partition)) continue;
-      Offsets& of_topic = ends[source.topic];
-      if (of_topic.empty()) {
-        const auto found = offsets_at(cluster, source.topic, at_end);
-        TRY(found);
-        of_topic = *found;
-      }
-      const auto at = static_cast<std::size_t>(source.partition.value());
-      if (at >= of_topic.size() || of_topic[at] < 0 || row.device.latest[i].offset < of_topic[at]) continue;
-      const auto index = static_cast<std::ptrdiff_t>(i);
-      row.sources.erase(row.sources.begin() + index);
-      row.keys.erase(row.keys.begin() + index);
-      row.device.latest.erase(row.device.latest.begin() + index);
-      dropped = true;
-    }
-  }
-  return dropped;
-}
-
-// A topic that was created again has lost the latest values of quiet devices. A logbook must not wait for those.
-Status fetch_remaining_readings(Cluster& cluster, std::vector<DeviceRow>& rows) {
-  const Instant deadline = io::boottime_now() + seconds(20);
-  Status read = fetch_readings(cluster, rows, deadline);
-  if (read || read.error().code != Code::io) return read;
-  const auto dropped = drop_replaced_events(cluster, rows);
-  if (!dropped || !*dropped) return read;
-  for (DeviceRow& row : rows) row.readings.clear();
-  return fetch_readings(cluster, rows, deadline);
-}
-
 Result<std::unique_ptr<LogbookReading>> begin_reading(Visit& visit, Cluster& cluster, const LogbookSubject& subject) {
   const DeviceQuery query{{}, subject.site, Registry::site_devices_max, subject.door, visit.view()};
   auto devices = visit.console.devices.page(visit.snapshot.sites, query, 0);
   TRY(devices);
   if (!devices->problem.empty()) return Error{Code::timeout, devices->problem};
-  TRY(fetch_remaining_readings(cluster, devices->rows));
+  TRY(fetch_readings(cluster, devices->rows, io::boottime_now() + seconds(20)));
   auto reading = std::make_unique<LogbookReading>(subject);
   TRY(reading->plan(cluster, devices->rows, visit.is_viewer() ? visit.snapshot.topics : cluster.topics()));
   return reading;
@@ -122,13 +85,17 @@ Status read_logbook_step(Visit& visit, const LogbookSubject& subject, std::uniqu
   });
 }
 
-// An empty logbook must not pass for a quiet building, so each answer says what it could not see.
-void put_logbook_reach(Document& out, const Visit& visit, const LogbookReading& reading) {
+std::int64_t logbook_kept_from(const Visit& visit, const LogbookReading& reading) {
   std::int64_t kept_from_ms = unknown;
   for (const std::string& name : reading.topics())
     if (const Topic* topic = find_named(visit.snapshot.topics, name); topic && topic->retention_ms >= 0)
       kept_from_ms = std::max(kept_from_ms, io::wall_now().value() - topic->retention_ms);
-  out.put("kept_from_ms", kept_from_ms);
+  return kept_from_ms;
+}
+
+// An empty logbook must not pass for a quiet building, so each answer says what it could not see.
+void put_logbook_reach(Document& out, const Visit& visit, const LogbookReading& reading) {
+  out.put("kept_from_ms", logbook_kept_from(visit, reading));
   out.put("lacks_rights", reading.lacks_rights());
   out.put_texts("topics", {reading.topics().begin(), reading.topics().end()});
 }
@@ -145,8 +112,26 @@ struct LogbookFindings {
   const LogbookSubject& subject;
   const Logbook::Timeline& timeline;
   const LogbookAnswer& answer;
-  bool finished;
+  const LogbookReading& reading;
 };
+
+std::vector<LogbookCaveat> find_caveats(Visit& visit, const LogbookFindings& found) {
+  constexpr std::int64_t hour_ms = 3'600'000;
+  const TimeSpan asked{found.subject.from_ms, std::min(found.subject.to_ms, visit.snapshot.at_ms)};
+  std::vector<LogbookCaveat> caveats;
+  const Status read = visit.with_fleet_topics([&](Cluster& cluster) -> Status {
+    if (asked.from_ms >= asked.to_ms) return Ok{};
+    const auto coverage = read_coverage(cluster, *find_named(visit.snapshot.buildings, visit.name), asked);
+    TRY(coverage);
+    caveats = caveats_of(*coverage);
+    return Ok{};
+  });
+  if (!read) caveats.push_back({unknown, "It is not known whether the site lost events: " + read.error().what});
+  if (found.reading.lacks_rights()) caveats.push_back({unknown, "This login may not read the events of every door"});
+  if (const std::int64_t kept_ms = logbook_kept_from(visit, found.reading); kept_ms - hour_ms > asked.from_ms)
+    caveats.push_back({kept_ms, "Events that arrived before this time may have been deleted"});
+  return caveats;
+}
 
 Status answer_logbook(Document& out, Visit& visit, const std::function<Status(const LogbookFindings&)>& write) {
   const Building* const site = find_named(visit.snapshot.buildings, visit.name);
@@ -168,7 +153,7 @@ Status answer_logbook(Document& out, Visit& visit, const std::function<Status(co
   visit.topics_read = reading->topics();
   const Logbook::Timeline timeline = reading->book().timeline(io::wall_now().value());
   const LogbookAnswer answer = answer_from(timeline, *question);
-  TRY(write({*subject, timeline, answer, reading->finished()}));
+  TRY(write({*subject, timeline, answer, *reading}));
   put_logbook_reach(out, visit, *reading);
   out.put("matching", std::ssize(answer.rows));
   out.put("next", reading->finished() ? "" : cursor);
@@ -219,9 +204,9 @@ Status write_logbook_csv(Document& out, Visit& visit) {
     if (std::ssize(found.answer.rows) > rows_max)
       return Error{Code::invalid,
                    fmt::format("A download holds at most {} lines. Choose fewer days.", count_text(rows_max))};
-    if (!found.finished) return Ok{};
+    if (!found.reading.finished()) return Ok{};
     csv::Writer sheet(separator_of(visit.request));
-    write_logbook_sheet(sheet, found.answer.rows, time_writer(visit.request));
+    write_logbook_sheet(sheet, found.answer.rows, find_caveats(visit, found), time_writer(visit.request));
     out.put("csv", csv::byte_order_mark + sheet.take());
     return Ok{};
   });

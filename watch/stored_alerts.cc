@@ -108,11 +108,14 @@ Status StoredAlerts::read_commands() {
 
 Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences& sites) {
   const std::uint64_t hash = fnv1a(fmt::format("{}/{}/{}", *lane.topic, lane.place->id, lane.range.partition.value()));
-  return [this, &sites, old_end = lane.old_end(), seen = lane.seen, now = alerts_now(),
-          origin = Alarms::Origin{*lane.topic, static_cast<std::int64_t>(hash >> 17)}](const EventView& event) mutable {
+  const auto place = static_cast<std::int64_t>(hash >> 17);
+  return [this, &sites, place, old_end = lane.old_end(), seen = lane.seen, now = alerts_now(),
+          origin = Alarms::Origin{*lane.topic}](const EventView& event) mutable {
     const bool predates = event.offset < old_end && event.time_ms < since_ms_ &&
                           !record::find_header(event.record, text::uncertain_header);
     origin.old = predates || seen.contains(event.offset);
+    // Later offsets have overtaken what waited for the bucket, as if they were in another partition.
+    origin.place = event.from_agent && event.offset < seen.from ? place ^ 1 : place;
     if (is_dead_letter_topic(origin.topic))
       alarms_->add_dead_letter(event, origin, sites, now);
     else

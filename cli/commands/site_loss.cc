@@ -24,9 +24,13 @@ Result<std::set<std::string>> keys_of_watcher(Cluster& cluster) {
   return keys;
 }
 
-Consequences consequences_of_rebuild(const SiteRegister& rebuilt) {
+Consequences consequences_of_rebuild(const SiteRegister& rebuilt, const Notices& alarms) {
+  const std::vector<Building> buildings = rebuilt.buildings();
+  std::set<std::string> unserved;
+  for (const auto& alarm : alarms)
+    if (alarm->open && !alarm->site.empty() && !find_named(buildings, alarm->site)) unserved.insert(alarm->site);
   std::vector<std::string> shared;
-  for (const Building& building : rebuilt.buildings())
+  for (const Building& building : buildings)
     if (const auto agents = building.agent_names(false); agents.size() > 1)
       shared.push_back(fmt::format("{}: {}", building.name, joined(agents)));
   Consequences consequences;
@@ -35,6 +39,10 @@ Consequences consequences_of_rebuild(const SiteRegister& rebuilt) {
       "reports a wrong site, give it the right one first with `edgelog agent move`.");
   if (!shared.empty()) consequences.tell("Several agents report each of these sites:");
   consequences.list(shared);
+  if (!unserved.empty())
+    consequences.tell(
+        "No agent reports these sites, so only `edgelog alert list` and administrators see their open alarms:");
+  consequences.list(std::vector<std::string>(unserved.begin(), unserved.end()));
   return consequences;
 }
 
@@ -68,7 +76,7 @@ Status site_rebuild(Call& call) {
     return Error{Code::exists, "the record of the agents' sites is not lost; `edgelog agent move` changes it"};
   change->sites().rebuild(before->agents, before->at_ms);
   change->tell_effects();
-  const auto agreed = consequences_of_rebuild(change->sites()).agreed(call, "rebuild");
+  const auto agreed = consequences_of_rebuild(change->sites(), before->alarms).agreed(call, "rebuild");
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   TRY(change->store("edgelog site rebuild"));
   const std::int64_t sites = std::ssize(change->sites().buildings());

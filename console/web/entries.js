@@ -14,7 +14,7 @@ addEventListener('hashchange', () => (search = null));
 export async function load({ name, query }, api, device) {
   const id = JSON.stringify([name, query]);
   if (search?.id !== id) {
-    const filter = { key: device ?? query.key, with_parts: device && 1, text: query.text, ...periodOf(query) };
+    const filter = { key: device ?? query.key, with_parts: device && 1, text: query.text, by: 'event_time', ...periodOf(query) };
     search = { id, device, filter, next: query.cursor, messages: [], scanned: 0, running: true };
   }
   const s = search;

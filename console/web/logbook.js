@@ -5,7 +5,7 @@ import { download } from './download.js';
 import { periodOf, periodTools, picker } from './period.js';
 import { choices, count, field, h, link, menu, plural, status, time, timeNote, zoneName } from './ui.js';
 
-const page = 100, refreshMs = 5000, lossesRefreshMs = 300_000;
+const page = 100, refreshMs = 5000, lossesRefreshMs = 300_000, usualDelayMs = 900_000;
 // For each question: its button, and what an empty answer says.
 const questions = {
   all: ['All', 'Nothing was reported'],
@@ -92,13 +92,14 @@ function days(rows, withDoor, query) {
 }
 
 function missedText({ periods }) {
-  const sentence = (state, text) => {
-    const found = periods.filter((period) => period.state === state);
+  const sentence = (state, text, shortestMs = 0) => {
+    const found = periods.filter((period) => period.state === state && period.to_ms - period.from_ms > shortestMs);
     if (found.length === 0) return '';
     const from = Math.min(...found.map((period) => period.from_ms)), to = Math.max(...found.map((period) => period.to_ms));
     return `${text} between ${time.moment(from)} and ${time.moment(to)}, so entries may be missing here.`;
   };
-  return [sentence('lost', 'This site lost events'), sentence('unheard', 'At times this site could not hear its devices')];
+  return [sentence('lost', 'This site lost events'), sentence('unheard', 'At times this site could not hear its devices'),
+    sentence('pending', 'This site has yet to confirm its events', usualDelayMs)];
 }
 
 // It asks once the lines are on the page, so that they do not wait for it.

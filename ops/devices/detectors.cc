@@ -35,15 +35,43 @@ void visit_detector_numbers(auto& detector, auto number) {
   number("began_ms", detector.stopwatch.began_ms);
   number("began_arrival_ms", detector.stopwatch.began_arrival_ms);
   number("elapsed_ms", detector.stopwatch.elapsed_ms);
+  number("quiet_ms", detector.quiet_ms);
+  number("unquiet_until_ms", detector.unquiet_until_ms);
+  number("alarms_counted", detector.alarms_counted);
+  number("released_ms", detector.released_ms);
 }
 
-Detector decode_detector(const Object& told) {
+void visit_partition_numbers(auto& other, auto number) {
+  number("place", other.place);
+  number("last_offset", other.last_offset);
+  number("last_ms", other.last_ms);
+  number("alarming_until_ms", other.alarming_until_ms);
+  number("at_ms", other.onset.at_ms);
+  if (other.onset.at_ms < 0) return;
+  number("for_ms", other.onset.for_ms);
+  number("partition", other.onset.partition);
+  number("offset", other.onset.offset);
+  number("event_ms", other.onset.event_ms);
+  number("sender", other.onset.sender);
+}
+
+OtherPartition decode_other_partition(const Object& told) {
+  OtherPartition other;
+  visit_partition_numbers(other, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
+  other.onset.topic = told.text("topic");
+  return other;
+}
+
+Detector decode_detector(json::Reader& reader, const Object& told) {
   Detector detector{told.text("field"), told.text("title", 512)};
   const auto* const state = std::ranges::find(detector_states, told.value("state").text);
   if (state != std::end(detector_states)) detector.state = static_cast<Detector::State>(state - detector_states);
   detector.reading = told.is_true("reading");
   detector.unusable = told.is_true("unusable");
+  detector.open = told.is_true("open");
   detector.topic = told.text("topic");
+  for (const json::Value& other : told.array("others", Detector::others_max))
+    detector.others.push_back(decode_other_partition(Object(reader, other.raw)));
   visit_detector_numbers(detector, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
   if (detector.order.newest_ms < 0) detector.order.newest_ms = mark_of_arrival(detector.since_ms);
   Stopwatch& stopwatch = detector.stopwatch;
@@ -55,6 +83,10 @@ Detector decode_detector(const Object& told) {
 }
 
 }  // namespace
+
+bool Detector::has_overtaken_wait() const {
+  return std::ranges::any_of(others, [](const OtherPartition& other) { return other.onset.for_ms > 0; });
+}
 
 std::string_view Detector::state_name() const {
   return unusable && state != State::on ? "unusable" : detector_states[static_cast<std::size_t>(state)];
@@ -78,11 +110,14 @@ void DetectorTable::read(json::Reader& reader, const EventView& record) {
   if (by_key.size() >= keys_max) return;
   const Object told = Object::parse(reader, record.value());
   for (const json::Value& one : told.array("detectors", key_detectors_max))
-    by_key[key].push_back(decode_detector(Object(reader, one.raw)));
+    by_key[key].push_back(decode_detector(reader, Object(reader, one.raw)));
 }
 
 std::string detectors_row(const std::vector<Detector>& detectors) {
   return document([&](Document& out) {
+    const auto put_known = [&out](std::string_view name, std::int64_t number) {
+      if (number >= 0) out.put(name, number);
+    };
     out.put("v", 1);
     out.put_rows("detectors", detectors, [&](const Detector& detector) {
       out.put("field", detector.field);
@@ -90,11 +125,15 @@ std::string detectors_row(const std::vector<Detector>& detectors) {
       out.put("state", detector_states[static_cast<std::size_t>(detector.state)]);
       if (detector.reading) out.put("reading", true);
       if (detector.unusable) out.put("unusable", true);
+      if (detector.open) out.put("open", true);
       out.put("topic", detector.topic);
       if (const std::int64_t behind_ms = detector.stopwatch.behind_ms; behind_ms != 0)
         out.put(behind_ms > 0 ? "behind_ms" : "ahead_ms", std::abs(behind_ms));
-      visit_detector_numbers(detector, [&](std::string_view name, std::int64_t number) {
-        if (number >= 0) out.put(name, number);
+      visit_detector_numbers(detector, put_known);
+      if (detector.others.empty()) return;
+      out.put_rows("others", detector.others, [&](const OtherPartition& other) {
+        visit_partition_numbers(other, put_known);
+        if (other.onset.at_ms >= 0) out.put("topic", other.onset.topic);
       });
     });
   });

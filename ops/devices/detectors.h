@@ -1,6 +1,6 @@
 #pragma once
 // What `edgelog watch` remembers of each field that raises alarms, or looks as if it should. It keeps these beside the
-// rules in edgelog.devices (docs/internals/formats.md, "Watch"). They name devices, but hold no value of an event.
+// rules in edgelog.devices (docs/internals/formats.md, "Watch"). They name devices, but hold no reading and no person.
 #include "ops/devices/reading_order.h"
 #include "ops/devices/rules.h"
 #include "ops/devices/stopwatch.h"
@@ -10,8 +10,26 @@ namespace edgelog::ops {
 
 inline constexpr std::string_view detectors_prefix = "/detectors/";
 
+// What a detector knows of a partition other than that of its newest event.
+struct OtherPartition {
+  // An alarming reading there that a later event has overtaken, and whose end is not known yet.
+  struct Onset {
+    std::int64_t at_ms = unknown, for_ms = 0;
+    std::int64_t partition = 0, offset = unknown, event_ms = unknown, sender = 0;
+    std::string topic = {};
+  };
+
+  std::int64_t place = 0, last_offset = unknown, last_ms = unknown;
+  std::int64_t alarming_until_ms = unknown;  // Until then, its alarming readings only repeat a known state.
+  Onset onset = {};
+};
+
 // One field of one key, as one rule or the event model reads it.
 struct Detector {
+  static constexpr std::size_t others_max = 4;
+  // The field of an unlisted detector, in which the rules for entries keep the state of a door.
+  static constexpr const char* door_field = "(door)";
+
   enum class State : std::uint8_t {
     none,  // It has had no value that could be used.
     quiet,
@@ -25,7 +43,7 @@ struct Detector {
   bool reading = false;   // It has held a number other than 0 and 1, so its numbers are no flags.
   bool unusable = false;  // It has held a value that may have been an alarm, and raised none.
   std::int64_t went_off_ms = unknown;
-  std::int64_t near_ms = unknown;  // since when a limit that is on has had values just within it
+  std::int64_t near_ms = unknown;  // since when a limit that is on has had values just within it, or a density was 0
 
   // The event that changed its state last.
   std::string topic = {};
@@ -39,6 +57,15 @@ struct Detector {
   AlarmOrder order = {};
   AlarmOrder::Effect effect = AlarmOrder::Effect::applies;  // of the newest event; it is not stored
 
+  std::vector<OtherPartition> others = {};
+  std::int64_t quiet_ms = unknown;          // of its newest all-clear
+  std::int64_t unquiet_until_ms = unknown;  // of the last all-clear that had none before it for its rule's time
+  std::int64_t alarms_counted = unknown;    // by a device that only counts them
+  std::int64_t released_ms = unknown;       // of a door, until an opening has used that release
+  bool open = false;                        // of a door
+
+  // Whether its rule's time may have elapsed for an overtaken reading.
+  bool has_overtaken_wait() const;
   // A gas meter is remembered, but is no detector.
   bool is_listed() const { return state != State::none || unusable; }
   // "quiet", "waiting", "on", or "unusable" unless it is on.

@@ -109,12 +109,12 @@ void describe(Document& out, const LogbookRow& row) {
   out.put("closed_ms", told.closed_ms);
 }
 
-void write_logbook_sheet(csv::Writer& out, std::span<const LogbookRow> rows,
+void write_logbook_sheet(csv::Writer& out, std::span<const LogbookRow> rows, std::span<const LogbookCaveat> caveats,
                          const std::function<std::string(std::int64_t ms)>& time_text) {
-  for (const char* name :
-       {"event_time", "door", "room", "sentence", "event", "result", "person_name", "person", "card", "method",
-        "direction", "open_seconds", "closed_time", "arrival_time", "time_uncertain", "key"})
-    out.text(name);
+  constexpr const char* columns[] = {
+      "event_time", "door",   "room",      "sentence",     "event",       "result",       "person_name",    "person",
+      "card",       "method", "direction", "open_seconds", "closed_time", "arrival_time", "time_uncertain", "key"};
+  for (const char* name : columns) out.text(name);
   out.end_row();
   for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
     const ToldRow told = tell_row(*row);
@@ -125,6 +125,12 @@ void write_logbook_sheet(csv::Writer& out, std::span<const LogbookRow> rows,
     out.number(told.open_ms < 0 ? "" : std::to_string(told.open_ms / 1000));
     out.text(told.closed_ms < 0 ? "" : time_text(told.closed_ms));
     out.text(time_text(told.time.arrival_ms)).text(told.time.uncertain ? "true" : "").text(told.door.key).end_row();
+  }
+  for (const LogbookCaveat& caveat : caveats) {
+    const std::array<std::string, std::size(columns)> cells{caveat.from_ms > 0 ? time_text(caveat.from_ms) : "", "", "",
+                                                            "Lines may be missing. " + caveat.sentence, "incomplete"};
+    for (const std::string& cell : cells) out.text(cell);
+    out.end_row();
   }
 }
 

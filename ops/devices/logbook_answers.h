@@ -5,6 +5,7 @@
 #include "common/csv/writer.h"
 #include "ops/devices/hours.h"
 #include "ops/devices/logbook.h"
+#include "ops/devices/logbook_caveats.h"
 #include "ops/model/document.h"
 
 namespace edgelog::ops {
@@ -34,8 +35,8 @@ struct LogbookAnswer {
 LogbookAnswer answer_from(const Logbook::Timeline& timeline, const LogbookQuestion& question);
 
 void describe(Document& out, const LogbookRow& row);
-// Writes a header and the rows, oldest first.
-void write_logbook_sheet(csv::Writer& out, std::span<const LogbookRow> rows,
+// Writes a header and the rows, oldest first. The caveats follow as rows with the event "incomplete".
+void write_logbook_sheet(csv::Writer& out, std::span<const LogbookRow> rows, std::span<const LogbookCaveat> caveats,
                          const std::function<std::string(std::int64_t ms)>& time_text);
 
 // A part of the bar of one door. The door was closed wherever there is none.

@@ -24,7 +24,7 @@ struct DeviceRule {
     unusable
   };
   static constexpr std::string_view no_alarm = "none";
-  // The fields of the two rules for doors. No event has the second: door_entries.h says what an entry is.
+  // The fields of the two rules for doors. No event has the second: sensing_doors.cc says what an entry is.
   static constexpr const char *open_field = "open", *entry_field = "entry";
 
   std::string devices;  // SITE/DEVICE, in which * stands for any text. It covers the keys below it too.

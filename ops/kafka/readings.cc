@@ -1,12 +1,26 @@
 #include "ops/kafka/readings.h"
 
+#include "common/wire/list_offsets.h"
 #include "ops/kafka/reader.h"
+#include "ops/kafka/topics.h"
 
 namespace edgelog::ops {
 namespace {
 
 // By offset. Nothing: it has not been read. An event without a key: the log no longer has it.
 using WantedEvents = std::map<std::int64_t, std::optional<Event>>;
+
+// It asks once. A new leader refuses to answer until its end is as high as that of the one before.
+std::optional<std::int64_t> end_of(Cluster& cluster, const Source& source) {
+  wire::ListOffsetsRequest request;
+  request.timeout_ms = cluster.timeout_ms();
+  request.topics.push_back({source.topic, {{source.partition, LeaderEpoch{-1}, at_end}}});
+  const auto response = cluster.ask<wire::ListOffsetsResponse>(cluster.leader(source.topic, source.partition), request);
+  if (!response || response->topics.empty() || response->topics[0].partitions.empty()) return std::nullopt;
+  const auto& told = response->topics[0].partitions[0];
+  if (told.error_code != wire::ErrorCode::none || told.offset.value() < 0) return std::nullopt;
+  return told.offset.value();
+}
 
 class ValueFetcher {
  public:
@@ -39,16 +53,30 @@ class ValueFetcher {
       }
       if (io::boottime_now() > deadline_)
         return last_error_.value_or(Error{Code::timeout, "the log is too slow to fetch all values"});
-      Range range{source.partition, next->first, wanted.rbegin()->first + 1};
+      const auto last = std::find_if(wanted.rbegin(), wanted.rend(), [](const auto& one) { return !one.second; });
+      Range range{source.partition, next->first, last->first + 1};
       const Status read = read_some(source, range, keep);
       for (; next != wanted.end() && next->first < range.from; ++next)
         if (!next->second) next->second.emplace();
-      if (read) continue;
+      if (read || give_up_beyond_end(source, wanted)) continue;
       last_error_ = (status = read).error();
       if (!reader_.bucket_end()) break;
       next = wanted.lower_bound(*reader_.bucket_end());
     }
     return status;
+  }
+
+  // A topic that was created again or restored may end before some events. Returns whether there were any.
+  bool give_up_beyond_end(const Source& source, WantedEvents& wanted) {
+    if (reader_.bucket_end() || io::boottime_now() > deadline_) return false;
+    const auto end = end_of(cluster_, source);
+    bool any = false;
+    for (auto at = end ? wanted.lower_bound(*end) : wanted.end(); at != wanted.end(); ++at) {
+      if (at->second) continue;
+      at->second.emplace();
+      any = true;
+    }
+    return any;
   }
 
   // After one wait in vain, it waits no more.

@@ -28,6 +28,7 @@ struct Assignment {
   std::shared_ptr<const fleet::Labels> labels = {};  // the agent's, or those that it had at the end
   std::int64_t labels_ms = unknown;                  // when it left them
   std::vector<std::string> other_sites = {};         // that the agent serves or has served; not stored
+  bool rebuilt = false;  // The register was lost, so nobody knows which site the agent served before `since_ms`.
 };
 
 struct Building {

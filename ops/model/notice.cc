@@ -167,7 +167,9 @@ std::vector<std::string> doubts_of(const Notice& alarm) {
   const AlarmFacts& facts = alarm.alarm;
   std::vector<std::string> doubts;
   if (facts.undated) doubts.emplace_back("It is of unknown age, and may have begun earlier.");
-  if (facts.possible_repeat)
+  if (facts.possible_repeat && facts.offset >= 0)
+    doubts.emplace_back("It is a possible repeat, and may be over: later events of its device were read before it.");
+  else if (facts.possible_repeat)
     doubts.emplace_back("It is a possible repeat: its site could not tell whether it had delivered this event before.");
   const std::int64_t delay_ms = std::min(facts.event_ms, facts.raised_ms) - alarm.since_ms;
   if (alarm.open && alarm.is_urgent() && !facts.possible_repeat && delay_ms > late_ms)

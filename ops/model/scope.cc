@@ -19,6 +19,8 @@ void add_buildings(View& view, const Snapshot& all, const Scope& scope) {
       hides_one = hides_one || (!seen && !one.ended);
       if (!seen) continue;
       own.agents.push_back(one);
+      // It may have moved, so its earlier losses may be those of a site that has no name here.
+      if (one.rebuilt) own.agents.back().other_sites.emplace_back();
       view.senders[sender_named(one.agent)][building.name] = true;
     }
     if (own.agents.empty()) continue;
@@ -78,6 +80,19 @@ std::shared_ptr<const Notice> with_labels_of(const Building& building, const std
   return copy;
 }
 
+// The fault about an agent's losses follows the agent to its next site.
+bool is_loss_of_former_site(const Notice& fault, const Snapshot& own) {
+  if (fault.kind != "lost_events" && fault.kind != "dead_letters") return false;
+  const auto came_later = [&](const Assignment& one) {
+    return one.agent == fault.subject && !one.other_sites.empty() && one.since_ms > fault.since_ms;
+  };
+  const auto goes_on = [&](const Loss& loss) {
+    return loss.name == fault.subject && loss.explanation() + '/' + loss.subject == fault.cause;
+  };
+  return std::ranges::any_of(find_named(own.buildings, fault.site)->agents, came_later) &&
+         std::ranges::none_of(own.losses, goes_on);
+}
+
 // An alarm that no agent sent, such as a query's, belongs to its site alone. A fault belongs to the agent that is its
 // subject, unless it concerns the devices of a site.
 Notices own_notices(const Notices& all, const View& view) {
@@ -87,7 +102,7 @@ Notices own_notices(const Notices& all, const View& view) {
     if (notice.kind == "site_silent" || notice.kind == "hub" || notice.kind == "devices" || notice.kind == muted_kind ||
         notice.kind == unusable_kind)
       return view.whole_sites.contains(notice.site);
-    return view.has(notice.site, sender_named(notice.subject));
+    return view.has(notice.site, sender_named(notice.subject)) && !is_loss_of_former_site(notice, view.snapshot);
   };
   Notices own;
   for (const auto& notice : all)

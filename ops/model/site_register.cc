@@ -25,6 +25,7 @@ std::string encode_assignment(const Assignment& assignment) {
     out.put("since_ms", assignment.since_ms);
     out.put("ended", assignment.ended);
     out.put("apart", assignment.apart);
+    if (assignment.rebuilt) out.put("rebuilt", true);
     out.put("report_ms", assignment.report_ms);
     if (assignment.labels || assignment.ended) out.put("labels_ms", assignment.labels_ms);
     if (!assignment.labels) return;
@@ -87,6 +88,7 @@ void SiteRegister::add(json::Reader& reader, const EventView& record) {
     if (auto labels = fleet::decode_labels(record.value()))
       assignment.labels = std::make_shared<const fleet::Labels>(std::move(*labels));
   assignment.labels_ms = told.count("labels_ms");
+  assignment.rebuilt = told.is_true("rebuilt");
   put(std::move(assignment));
 }
 
@@ -102,6 +104,7 @@ void SiteRegister::put(Assignment assignment) {
 // An assumption is not stored while it lasts, so that the agent's first report still counts after its upgrade.
 // At a shared site it must be stored, because no later survey would make it again.
 void SiteRegister::change(Assignment assignment) {
+  assignment.rebuilt = assignment.rebuilt || is_lost();
   if (const auto known = by_agent_.find(assignment.agent); known != by_agent_.end() && !assignment.labels)
     for (const Assignment& old : known->second)
       if (old.site == assignment.site)  // The site keeps them if the agent returns.
@@ -137,7 +140,11 @@ bool SiteRegister::may_take_report(const Agent& agent) const {
 }
 
 void SiteRegister::take_reports(const std::vector<Agent>& agents, std::int64_t now_ms) {
-  if (is_lost()) return;
+  if (!is_lost()) rebuild(agents, now_ms);
+}
+
+// On a register that is not lost, this only adds the agents that it lacks.
+void SiteRegister::rebuild(const std::vector<Agent>& agents, std::int64_t now_ms) {
   std::vector<const Agent*> waiting;
   for (const Agent& agent : agents)
     if (may_take_report(agent)) waiting.push_back(&agent);
@@ -160,11 +167,6 @@ void SiteRegister::take_reports(const std::vector<Agent>& agents, std::int64_t n
     change({agent->name, agent->reported_site(), origin, now_ms, false, shared});
   }
   if (!std::exchange(taken_over_, true)) changes_.emplace_back(mark_key, mark_value);
-}
-
-void SiteRegister::rebuild(const std::vector<Agent>& agents, std::int64_t now_ms) {
-  trace_ = Trace::none;
-  take_reports(agents, now_ms);
 }
 
 void SiteRegister::end_assignments(const std::string& agent, std::optional<std::int64_t> report_ms,

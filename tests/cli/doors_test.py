@@ -73,6 +73,21 @@ def test_the_download_is_in_order_of_time_and_has_no_formula():
     estate.await_entry(user='office', action='download', topic='doors', site='school', detail='showing entries')
 
 
+def test_the_download_says_what_it_may_lack():
+    def caveats(user='office', **period):
+        text = logbook(user, 'logbook-csv', zone=school.ZONE.key, **period)['csv']
+        rows = csv.DictReader(io.StringIO(text.removeprefix('\ufeff')))
+        return [(row['event_time'][11:16], row['sentence']) for row in rows if row['event'] == 'incomplete']
+
+    gap = {'agent': 'school', 'reason': 'overflow', 'stream': 'doors', 'count': 3, 'first_ts': ms('14:00'), 'last_ts': ms('15:00')}
+    estate.run('topic', 'create', 'edgelog.gaps')
+    estate.edgelog('produce', 'edgelog.gaps', '--key', 'school', lines=json.dumps(gap) + '\n')
+    assert caveats(**THE_DAY) == [('14:00', 'Lines may be missing. The site lost events during the next 1 h, in doors')]
+    assert caveats(from_ms=ms('16:00'), to_ms=ms('17:00')) == []
+    assert 'may not read' in caveats('fitter', **THE_DAY)[-1][1]
+    assert 'may have been deleted' in caveats()[-1][1]
+
+
 @pytest.mark.full
 def test_a_long_logbook_is_whole_and_its_cursor_serves_nobody_else():
     count, now = 20_000, now_ms()
@@ -125,9 +140,15 @@ def test_tables_and_downloads_go_by_when_things_happened():
     def times(**query):
         return [one['event_ms'] for step in steps('topics/doors/messages', text='Cleaner', **query) for one in step['messages']]
     night = {'from_ms': ms('01:00'), 'to_ms': ms('04:00')}
-    assert times(**night) == times(key=FRONT, with_parts=1) == times(from_ms=ms('23:59'), by='timestamp') == [ms('03:13')]
-    assert times(from_ms=ms('23:59')) == times(key='school/fro', with_parts=1) == []
-    assert sum(step['events'] for step in steps('topics/doors/csv', **night)) == 3
+    assert times(**night, by='event_time') == times(**night, order='newest') == times(key=FRONT, with_parts=1) == [ms('03:13')]
+    assert times(from_ms=ms('23:59'), by='event_time') == times(key='school/fro', with_parts=1) == []
+    assert sum(step['events'] for step in steps('topics/doors/csv', **night, by='event_time')) == 3
+
+
+def test_a_script_that_asks_for_what_came_since_a_time_gets_late_uploads():
+    since = {'text': 'Cleaner', 'from_ms': ms('23:59')}
+    assert sum(len(step['messages']) for step in steps('topics/doors/messages', **since)) == 1
+    assert sum(step['events'] for step in steps('topics/doors/csv', **since)) == 1
 
 
 def test_an_uncertain_time_is_marked():
@@ -188,11 +209,17 @@ def test_an_entry_that_another_topic_has_overtaken_raises_its_alarm():
     until(lambda: ms('01:10') in onsets(), 'the earlier entry raises an alarm too')
 
 
-def test_a_logbook_opens_after_a_topic_of_its_site_was_created_again():
+def test_logbooks_and_alarms_are_readable_after_a_topic_of_its_site_was_created_again():
     estate.edgelog('topic', 'create', 'meters', '--partitions', '1')
-    produce('meters', 'school/meter', [{'energy_kwh': n} for n in range(5)], [now_ms()] * 5, [(b'edgelog.origin', bytes(16))])
+    produce('meters', 'school/meter', [{'energy_kwh': n, 'tamper': n == 4} for n in range(5)], [now_ms()] * 5,
+            [(b'edgelog.origin', bytes(16))])
     until(lambda: 'energy_kwh' in json.dumps(estate.api('devices', 'admin', key='school/meter', values=1)), 'the meter is listed')
+    until(lambda: 'school/meter' in estate.edgelog('alert', 'list'), 'its alarm is listed')
     estate.edgelog('topic', 'delete', 'meters', '--yes')
     estate.edgelog('topic', 'create', 'meters', '--partitions', '1')
     assert told(user='admin', show='forced') == [('Back door', 'The door was forced open')]
+    listed = estate.run('alert', 'list')
+    assert (listed.returncode, 'school/meter' in listed.stdout) == (0, True), listed
+    assert 'unreadable' not in (listed.stdout + listed.stderr).lower()
+    assert not estate.api('alarms', 'admin', values=1)['values_error']
     estate.edgelog('topic', 'delete', 'meters', '--yes')

@@ -50,14 +50,6 @@ bool was_self_test(const Notice& alarm, const EventView& event) {
          alarm.ended_ms - alarm.since_ms < Sensing::self_test_ms;
 }
 
-// Whether an onset, which a later event of another topic has overtaken, is part of this alarm or was read before it.
-bool accounts_for(const Notice* alarm, const EventView& onset, const Origin& origin) {
-  if (!alarm) return false;
-  if (alarm->open && alarm->alarm.ends_itself) return true;
-  return onset.time_ms <= alarm->alarm.last_ms &&
-         (alarm->topic == origin.topic || onset.time_ms >= alarm->alarm.event_ms);
-}
-
 std::string_view source_key_of(const EventView& event, const Signal& signal) {
   return signal.key.empty() ? event.key() : signal.key;
 }
@@ -159,18 +151,13 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
   }
   if ((off && !sources_.contains(name)) || (origin.old && !off && !signal.ends_itself)) return;
   Source& source = sources_[name];
+  if (signal.overtaken) return take_overtaken(source, step);
   if (was_seen(event, origin, {source.place, source.offset, source.time_ms})) {
-    if (off || source.place == origin.place || origin.old || origin.possible_repeat || signal.from_query ||
-        signal.was_on || accounts_for(journal_.find(source.newest), event, origin))
-      return;
-    // Its all-clear may have been read already, so it is a happening, on a channel of its partition.
-    Signal overtaken = signal;
-    overtaken.says = Signal::Says::happened;
-    overtaken.ends_itself = false;
-    overtaken.channel ^= origin.place;
-    Origin doubted = origin;
-    doubted.possible_repeat = true;
-    return take({event, doubted, overtaken, sites, now}, key_hash);
+    // No detector has told it from a repeat. Only a crash brings back an event that has changed an alarm.
+    if (source.place != origin.place && event.time_ms < source.time_ms && !origin.old && !origin.possible_repeat &&
+        !signal.from_query && (signal.says != Signal::Says::on || !open_alarm(source)))
+      take_overtaken(source, step);
+    return;
   }
   source.place = origin.place;
   source.offset = event.offset;
@@ -183,6 +170,37 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
     if (off && ordered.effect == AlarmOrder::Effect::stale) return;
   }
   follow(source, {event, origin, ordered, sites, now});
+}
+
+// Its all-clear may have been read already, so an overtaken onset is a happening, unless an open state can count it.
+// An overtaken all-clear ends only such a happening.
+void Alarms::take_overtaken(Source& source, const Step& step) {
+  Notice* const alarm = open_alarm(source);
+  const bool is_on = alarm != nullptr && alarm->alarm.ends_itself;
+  if (step.signal.says == Signal::Says::off) {
+    if (alarm && !is_on && alarm->alarm.possible_repeat && step.event.time_ms >= alarm->alarm.event_ms)
+      switch_off(source, step);
+    return;
+  }
+  Signal signal = step.signal;
+  signal.says = Signal::Says::happened;
+  signal.ends_itself = signal.was_on = false;
+  signal.overtaken = true;
+  const Step happening{step.event, step.origin, signal, step.sites, step.now};
+  Notice onset = new_alarm(happening);
+  if (journal_.find(std::string(alarm_prefix) + onset.cause)) return;
+  if (source.offset < 0) {
+    source.place = step.origin.place;
+    source.offset = step.event.offset;
+    source.time_ms = std::min(step.event.time_ms, step.now.wall_ms);
+  }
+  const Notice* const newest = journal_.find(source.newest);
+  if (!alarm && !(newest && !newest->alarm.ends_itself)) return raise(source, happening, std::move(onset));
+  if (!is_on) return switch_on(source, happening);
+  const std::int64_t off_ms = alarm->alarm.off_ms;
+  count_onset(source, happening, onset);
+  if (off_ms >= 0) Life(*alarm).calm(off_ms);
+  store(source);
 }
 
 void Alarms::follow(Source& source, const Step& step) {

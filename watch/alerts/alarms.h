@@ -72,6 +72,7 @@ class Alarms {
   Sensing::Emit taker(const Presences& sites, Now now);
   std::string own_title(const SourceName& plain, const Step& step);
   void take(const Step& step, std::int64_t key_hash);
+  void take_overtaken(Source& source, const Step& step);
   void follow(Source& source, const Step& step);
   void end_claimed(const SourceName& name, const Step& step);
   void stop_expecting_end(Source& source);

@@ -73,7 +73,7 @@ Notice Alarms::new_alarm(const Step& step) const {
   AlarmFacts& facts = alarm.alarm;
   facts.channel = signal.channel;
   facts.stranger = origin.stranger;
-  facts.possible_repeat = origin.possible_repeat;
+  facts.possible_repeat = origin.possible_repeat || signal.overtaken;
   if (!signal.key.empty() && signal.key != event.key()) facts.detector_hash = alarm_key_hash(signal.key);
   note_doubts(alarm, event, sites, now);
   facts.test_until_ms = signal.test_until_ms;

@@ -1,4 +1,4 @@
-// What Sensing remembers. sensing_names.cc and sensing_rules.cc read the events.
+// What Sensing remembers. The files sensing_*.cc read the events.
 #include "watch/alerts/sensing.h"
 
 #include <fmt/core.h>
@@ -17,6 +17,8 @@ bool has_rule_for(const RuleMatches& rules, std::string_view key, std::string_vi
 
 bool is_superseded(const RuleMatches& rules, std::string_view key, const Detector& detector) {
   if (detector.rule != 0) return std::ranges::count(rules, detector.rule, &Rules::Entry::id) == 0;
+  // Without a rule, nothing would see the door close.
+  if (detector.open) return std::ranges::none_of(rules, is_for_entries);
   return std::ranges::any_of(rules, [&](const Rules::Entry* entry) {
     const DeviceRule& rule = entry->rule;
     if (rule.of_caretaker() || rule.field_in(key) != detector.field) return false;
@@ -35,15 +37,6 @@ Signal signal_of(std::string_view key, const Detector& detector, Signal::Says sa
   return signal;
 }
 
-bool take_if_newer(Detector& detector, const EventView& event, const Origin& origin, Now now) {
-  detector.effect = AlarmOrder::Effect::applies;
-  if (was_seen(event, origin, {detector.last_place, detector.last_offset, detector.last_ms})) return false;
-  detector.last_place = origin.place;
-  detector.last_offset = event.offset;
-  detector.last_ms = std::min(event.time_ms, now.wall_ms);
-  return true;
-}
-
 void Sensing::load(const EventView& record) {
   stale_ = {""};
   if (!record.key().starts_with(detectors_prefix)) return follow(record);
@@ -58,6 +51,9 @@ void Sensing::follow(const EventView& record) {
   const std::string key(detector_key(record.key()));
   for (const std::string& forgotten : {key, std::string(record.key())})
     if (table_.by_key.erase(forgotten) > 0) note_change(forgotten);
+  const auto door = table_.by_key.find(door_key_of(record.key()));
+  if (door != table_.by_key.end() && door->second.size() == 1 && door->second[0].field == Detector::door_field)
+    note_change(table_.by_key.extract(door).key());
 }
 
 void Sensing::apply_changed_rules(const Retired& retired) {
@@ -85,8 +81,9 @@ void Sensing::apply_changed_rules(const Retired& retired) {
 void Sensing::read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit) {
   RuleMatches rules = table_.rules.matching(event.key(), read_from.topic);
   const bool named = may_name_an_alarm(event.value()) || may_name_an_alarm(event.key());
-  // An exit button may release a door whose rule does not cover the button's key.
-  if (rules.empty() && !named && !event.key().ends_with("/button")) return;
+  // A reader or an exit button may release a door whose rule does not cover its key.
+  const bool may_release = !table_.rules.all().empty() && door_key_of(event.key()) != event.key();
+  if (rules.empty() && !named && !may_release) return;
   fields_.clear();
   reader_.clear(event.value().size(), 1);
   if (!reader_.read(event.value(), fields_)) return;
@@ -99,8 +96,8 @@ void Sensing::read(const EventView& event, const Origin& read_from, const Presen
   const Sighting seen{event, origin, now, emit};
   if (named) read_names(seen, rules);
   for (const Rules::Entry* entry : rules)
-    if (entry->rule.test != DeviceRule::Test::entry) apply(seen, *entry);
-  apply_entry_rules(seen, rules, sites);
+    if (!is_for_entries(entry)) apply(seen, *entry);
+  if (!rules.empty() || may_release) apply_entry_rules(seen, rules, sites);
 }
 
 // Without room, a detector still raises and ends alarms, as far as one event can tell.
@@ -159,7 +156,7 @@ void Sensing::index(const std::string& key) {
     unusable_.insert(key);
   else
     unusable_.erase(key);
-  if (any([](const Detector& one) { return one.state == Detector::State::waiting; }))
+  if (any([](const Detector& one) { return one.state == Detector::State::waiting || one.has_overtaken_wait(); }))
     waiting_.try_emplace(key);
   else
     waiting_.erase(key);

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "ops/devices/detectors.h"
-#include "ops/devices/door_entries.h"
+#include "ops/devices/door_event.h"
 #include "ops/devices/flags.h"
 #include "ops/model/alerts.h"
 #include "watch/alerts/journal.h"
@@ -62,7 +62,7 @@ class Sensing {
     Now now;
     const Emit& emit;
   };
-  // Of a key that has a detector in the state `waiting`.
+  // Of a key that has a detector in the state `waiting`, or with an overtaken wait.
   struct Wait {
     // By rule and field: the JSON that a message shows. A restart loses it.
     std::map<std::pair<std::int64_t, std::string>, std::string> values;
@@ -75,12 +75,18 @@ class Sensing {
   void read_flag(const Sighting& seen, const json::Field& field, const AlarmKind& kind, bool has_rule);
   void follow_flag(const Sighting& seen, std::string_view key, Detector& detector, const json::Value& value,
                    const AlarmKind& kind);
+  void read_alarm_counter(const Sighting& seen, const RuleMatches& rules);
+  // Sets the detector's `effect` if its density shows a new onset.
+  void follow_density(const Sighting& seen, std::string_view key, Detector& detector);
   bool says_self_test();
   void suspect(const Sighting& seen, const std::string& field, const json::Value& value, const AlarmKind& kind);
   bool has_working(std::string_view key, const AlarmKind& kind) const;
   void withdraw_suspicion_of_channel(std::string_view key);
   void apply(const Sighting& seen, const Rules::Entry& entry);
   void apply_entry_rules(const Sighting& seen, const RuleMatches& rules, const Presences& sites);
+  // Takes each event of a door, and returns whether it is an entry.
+  bool follow_door(const Sighting& seen, const DoorEvent& event, std::int64_t at_ms);
+  bool use_release(const Sighting& seen, std::int64_t at_ms);
   int minute_at_site(const Presence* site, const DeviceRule& rule, std::int64_t at_ms) const;
   std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
                                              bool alarming);
@@ -90,9 +96,16 @@ class Sensing {
   void raise_waiting(const std::string& key, Detector& detector, std::int64_t began_ms, bool old, const Emit& emit);
   std::vector<Detector*> overdue(const std::string& key, const Presences& sites, Now now);
 
+  static void note_all_clear(const Sighting& seen, Detector& detector, std::int64_t for_ms);
+  void follow_overtaken(const Sighting& seen, Detector& detector, Signal signal, std::int64_t for_ms);
+  // Judges the overtaken readings for which no all-clear has followed in their own partition.
+  void settle_overtaken(const std::string& key, Detector& detector, const Emit& emit);
+
   // Of an object, or the first elements of a list under the names "0", "1" and so on.
   std::vector<json::Field> members_of(const json::Value& nested);
   std::optional<json::Value> find_value(const std::vector<json::Field>& fields, std::string_view path);
+  // The number with this name in the event or its `extra`.
+  std::optional<double> find_amount(std::string_view name);
   Detector& detector_of(const Sighting& seen, std::string_view key, const Detector& fresh);
   void change_state(const Sighting& seen, std::string_view key, Detector& detector, Detector::State state);
   // Sets the detector's `effect`. Returns false for an all-clear that is older than what the detector knows.
@@ -102,7 +115,6 @@ class Sensing {
   void index(const std::string& key);
 
   DetectorTable table_;
-  DoorEntries entries_;
   Zones zones_;
   std::set<std::string> changed_, unusable_;  // keys
   std::map<std::string, Wait, std::less<>> waiting_;
@@ -120,7 +132,12 @@ bool has_rule_for(const RuleMatches& rules, std::string_view key, std::string_vi
 bool is_superseded(const RuleMatches& rules, std::string_view key, const Detector& detector);
 // The signal of a detector that is on or off.
 Signal signal_of(std::string_view key, const Detector& detector, Signal::Says says);
-// Notes the event in the detector, unless that has seen it or a later one.
-bool take_if_newer(Detector& detector, const EventView& event, const Origin& origin, Now now);
+
+enum class Novelty : std::uint8_t { newest, overtaken, seen };
+// Notes the event's position in the detector.
+Novelty note_event(Detector& detector, const EventView& event, const Origin& origin, Now now);
+// Adds the partition if it is new, perhaps in place of the one that has been unused for longest.
+OtherPartition& other_partition(Detector& detector, std::int64_t place);
+inline bool is_for_entries(const Rules::Entry* entry) { return entry->rule.test == DeviceRule::Test::entry; }
 
 }  // namespace edgelog::ops::watch

@@ -1,4 +1,5 @@
-// The rules that raise an alarm for any entry during certain hours.
+// The rules that raise an alarm for any entry during certain hours. An entry is that somebody is let in, or that the
+// door opens without a reader or an exit button having just released it. So a card and its opening are one entry.
 #include "ops/model/building.h"
 #include "ops/model/happened.h"
 #include "watch/alerts/sensing.h"
@@ -7,12 +8,15 @@ namespace edgelog::ops::watch {
 namespace {
 
 // An Axis controller does not say which door a reader or button belongs to, so it releases any one of its doors.
-std::string_view released_key(std::string_view key, const std::vector<json::Field>& fields) {
+bool releases_any_door(const std::vector<json::Field>& fields) {
   const auto extra = std::ranges::find(fields, std::string_view("extra"), &json::Field::name);
   const auto has = [&](std::string_view text) { return extra->value.raw.find(text) != std::string_view::npos; };
-  if (extra == fields.end() || !(has("AccessControl/AccessGranted") || has("Door/State/"))) return key;
-  const std::string_view part = door_key_of(key);
-  return part.substr(0, part.rfind('/'));
+  return extra != fields.end() && (has("AccessControl/AccessGranted") || has("Door/State/"));
+}
+
+bool is_exit(const DoorEvent& event) {
+  return event.kind == DoorEvent::Kind::exit_button ||
+         (event.kind == DoorEvent::Kind::badge && event.direction == "out");
 }
 
 }  // namespace
@@ -24,17 +28,69 @@ int Sensing::minute_at_site(const Presence* site, const DeviceRule& rule, std::i
   return static_cast<int>(at_ms / 60'000 % 1440);
 }
 
+// Each reader or button has at most one release, and the oldest is used first.
+bool Sensing::use_release(const Sighting& seen, std::int64_t at_ms) {
+  constexpr std::int64_t release_ms = 30'000;
+  const std::string_view door = door_key_of(seen.event.key());
+  const bool any_door = releases_any_door(fields_) && std::ranges::count(door, '/') > 1;
+  const std::string_view first = any_door ? door.substr(0, door.rfind('/') + 1) : door;
+  Detector* oldest = nullptr;
+  std::string_view oldest_key;
+  for (auto at = table_.by_key.lower_bound(first);
+       at != table_.by_key.end() && (any_door ? at->first.starts_with(first) : at->first == door); ++at) {
+    for (Detector& one : at->second) {
+      if (one.released_ms < 0 || std::abs(at_ms - one.released_ms) > release_ms) continue;
+      if (oldest && oldest->released_ms <= one.released_ms) continue;
+      oldest = &one;
+      oldest_key = at->first;
+    }
+  }
+  if (!oldest) return false;
+  oldest->released_ms = unknown;
+  note_change(oldest_key);
+  return true;
+}
+
+// A door of which nothing is known counts as closed and not released, so it errs towards an alarm.
+bool Sensing::follow_door(const Sighting& seen, const DoorEvent& event, std::int64_t at_ms) {
+  using Kind = DoorEvent::Kind;
+  const bool is_request = event.kind == Kind::badge || event.kind == Kind::exit_button;
+  if (is_request ? event.result == "denied" : !event.open) return false;
+  const std::string_view key = door_key_of(seen.event.key());
+  Detector& door = detector_of(seen, key, {Detector::door_field, ""});
+  const Novelty novelty = note_event(door, seen.event, seen.origin, seen.now);
+  if (novelty == Novelty::seen) return false;
+  if (is_request) {
+    door.released_ms = at_ms;
+    note_change(key, door);
+    return !is_exit(event);
+  }
+  bool was_open = door.open;
+  if (novelty == Novelty::overtaken) {
+    std::int64_t& open_until_ms = other_partition(door, seen.origin.place).alarming_until_ms;
+    was_open = seen.event.time_ms <= std::exchange(open_until_ms, *event.open ? door.last_ms : unknown);
+  }
+  // A request says nothing about the contact, so the contact's newest event sets the state even behind one.
+  if (novelty == Novelty::newest || seen.event.time_ms >= door.since_ms) {
+    was_open = std::exchange(door.open, *event.open);
+    door.since_ms = std::min(seen.event.time_ms, seen.now.wall_ms);
+    door.topic = seen.origin.topic;
+  }
+  if (was_open == *event.open && event.kind != Kind::opened) return false;
+  note_change(key, door);
+  // A forced door and one that is held open have alarms of their own.
+  if (!*event.open || event.kind == Kind::forced || event.kind == Kind::held_open) return false;
+  return &door == &unremembered_ || !use_release(seen, at_ms);
+}
+
 void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, const Presences& sites) {
-  const auto is_for_entries = [](const Rules::Entry* entry) { return entry->rule.test == DeviceRule::Test::entry; };
   const bool has_rule = std::ranges::any_of(rules, is_for_entries);
-  if (!has_rule && !seen.event.key().ends_with("/button")) return;
+  if (!has_rule && !releases_any_door(fields_)) return;
   const DoorEvent event = read_door_event(fields_);
-  const std::string_view key = seen.event.key(), released = released_key(key, fields_);
-  if (has_rule ? !event.proves_door() : (event.kind != DoorEvent::Kind::exit_button || released == key)) return;
+  if (has_rule ? !event.proves_door() : !is_exit(event)) return;
+  const std::string_view key = seen.event.key();
   const Happened time = when_happened(seen.event);
-  // A stranger's exit button must not excuse the opening of the site's own door.
-  DoorEntries of_stranger;
-  const bool entered = (seen.origin.stranger ? of_stranger : entries_).take(released, event, time.at_ms);
+  const bool entered = follow_door(seen, event, time.at_ms);
   const auto found = sites.find(known_site_of(sites, key));
   const Presence* const site = found == sites.end() ? nullptr : &found->second;
   for (const Rules::Entry* entry : rules) {
@@ -43,23 +99,11 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
     Detector& detector = detector_of(seen, key, {rule.field, rule.title(), entry->id});
     // An entry at an uncertain time may have been at night.
     const bool alarming = entered && (time.uncertain || rule.hours().contains(minute_at_site(site, rule, time.at_ms)));
-    if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
-      // An event of another topic has overtaken it. Only a request at a reader is an entry whatever came before it.
-      if (alarming && event.kind == DoorEvent::Kind::badge && detector.last_place != seen.origin.place)
-        seen.emit(seen.event, seen.origin, signal_of(key, detector, Signal::Says::happened));
-      continue;
-    }
     change_state(seen, key, detector, Detector::State::quiet);
-    // The stopwatch runs while a contact is open. It is stored, so a repeated "open" is no entry after a restart.
-    const bool was_open = detector.stopwatch.began_ms >= 0;
-    if (event.open && *event.open != was_open) {
-      detector.stopwatch.began_ms = *event.open ? detector.last_ms : unknown;
-      note_change(key, detector);
-    }
-    if (was_open && event.kind >= DoorEvent::Kind::contact) continue;
     if (!alarming) continue;
     Signal signal = signal_of(key, detector, Signal::Says::happened);
-    signal.since_ms = detector.went_off_ms = time.at_ms;
+    signal.since_ms = time.at_ms;
+    detector.went_off_ms = std::max(detector.went_off_ms, time.at_ms);
     seen.emit(seen.event, seen.origin, signal);
     note_change(key, detector);
   }

@@ -68,6 +68,7 @@ void Sensing::read_names(const Sighting& seen, const RuleMatches& rules) {
     if (!is_superseded(rules, key, {std::string(field.name), std::string(kind->title)}))
       read_flag(seen, field, *kind, has_rule_for(rules, key, field.name));
   }
+  read_alarm_counter(seen, rules);
   read_similar(seen, rules, fields_, "");
 }
 
@@ -126,12 +127,21 @@ void Sensing::follow_flag(const Sighting& seen, std::string_view key, Detector& 
   const bool testing = has_self_test(kind) && !pulse && &detector != &unremembered_ && says_self_test();
   const Signal::Says says = pulse ? Signal::Says::happened : on ? Signal::Says::on : Signal::Says::off;
   const ReadingTime time = reading_time_of(seen.event, seen.now.wall_ms);
-  if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
+  const Novelty novelty = note_event(detector, seen.event, seen.origin, seen.now);
+  if (novelty == Novelty::overtaken) {
+    Signal overtaken = signal_of(key, detector, says);
+    if (testing) overtaken.test_until_ms = seen.event.time_ms + self_test_ms;
+    return follow_overtaken(seen, detector, std::move(overtaken), 0);
+  }
+  if (novelty == Novelty::seen) {
+    if (seen.origin.place != detector.last_place) return;
     const bool was_stale = detector.state == State::on && time.is_own && time.at_ms < detector.order.newest_ms;
     if (on ? !testing : !was_stale) seen.emit(seen.event, seen.origin, signal_of(key, detector, says));
     return;
   }
   if (!put_in_order(seen, key, detector, on)) return;
+  if (!on) note_all_clear(seen, detector, 0);
+  if (on && !testing) follow_density(seen, key, detector);
   if (testing != (detector.test_ms >= 0)) {
     detector.test_ms = testing ? detector.last_ms : unknown;
     note_change(key, detector);
@@ -142,6 +152,7 @@ void Sensing::follow_flag(const Sighting& seen, std::string_view key, Detector& 
   seen.emit(seen.event, seen.origin, signal);
   if (on && detector.state != State::on) detector.went_off_ms = std::max(detector.went_off_ms, time.at_ms);
   change_state(seen, key, detector, on ? State::on : State::quiet);
+  if (on && !signal.was_on) follow_density(seen, key, detector);
   if (pulse) change_state(seen, key, detector, State::quiet);
 }
 

@@ -75,13 +75,13 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
     return;
   Detector& detector = detector_of(seen, key, {std::string(field), rule.title(), entry.id});
   if (verdict == Verdict::nothing) return;
-  if (!take_if_newer(detector, seen.event, seen.origin, seen.now)) {
-    // An event of another topic has overtaken it. Alarms knows whether it was told.
-    if (verdict == Verdict::alarming && rule.for_ms == 0 && detector.last_place != seen.origin.place &&
-        !seen.origin.old)
-      seen.emit(seen.event, seen.origin, signal_of(key, detector, Signal::Says::on));
-    return;
+  const Novelty novelty = note_event(detector, seen.event, seen.origin, seen.now);
+  if (novelty == Novelty::overtaken && verdict != Verdict::unusable &&
+      (verdict != Verdict::near || detector.state != Detector::State::on)) {
+    const Signal::Says says = verdict == Verdict::alarming ? Signal::Says::on : Signal::Says::off;
+    follow_overtaken(seen, detector, signal_of(key, detector, says), rule.for_ms);
   }
+  if (novelty != Novelty::newest) return;
   // A sensor that says "error" once has still got a limit that works. A flag's other word may be its alarm.
   const bool is_limit = rule.test != DeviceRule::Test::when;
   const bool unusable = verdict == Verdict::unusable ? !is_limit || detector.state == Detector::State::none
@@ -150,6 +150,7 @@ void Sensing::follow_verdict(const Sighting& seen, Detector& detector, const Dev
     }
     if (detector.last_ms - detector.near_ms < near_limit_ms) return;
   }
+  note_all_clear(seen, detector, rule.for_ms);
   Signal signal = signal_of(key, detector, Signal::Says::off);
   signal.since_ms = lap->at_ms;
   seen.emit(seen.event, seen.origin, signal);
@@ -179,6 +180,7 @@ std::vector<Detector*> Sensing::overdue(const std::string& key, const Presences&
   const bool delivers = site != sites.end() && site->second.present;
   std::vector<Detector*> all;
   for (Detector& detector : table_.by_key.at(key)) {
+    if (delivers && detector.has_overtaken_wait()) all.push_back(&detector);
     if (detector.state != Detector::State::waiting) continue;
     if (detector.rule == 0 && now.wall_ms - detector.test_ms >= self_test_ms) all.push_back(&detector);
     if (detector.rule == 0 || !delivers) continue;
@@ -201,9 +203,11 @@ void Sensing::pass(const Presences& sites, Now now, const Emit& emit) {
     else if (now.steady_ms - wait.due_since_ms >= last_events_wait_ms)
       due.push_back(key);
   }
-  for (const std::string& key : due)
+  for (const std::string& key : due) {
+    for (Detector* detector : overdue(key, sites, now)) settle_overtaken(key, *detector, emit);
     for (Detector* detector : overdue(key, sites, now))
       raise_waiting(key, *detector, start_of_wait(*detector), false, emit);
+  }
 }
 
 }  // namespace edgelog::ops::watch

@@ -41,6 +41,7 @@ struct Signal {
   AlarmOrder::Effect effect = AlarmOrder::Effect::applies;
   bool was_on = false;                   // Its detector was on before, so this is no onset.
   std::int64_t test_until_ms = unknown;  // see AlarmFacts
+  bool overtaken = false;                // It is new, but a later event of another partition was read before it.
 };
 
 class SignalReader {

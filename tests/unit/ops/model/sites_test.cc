@@ -132,6 +132,23 @@ TEST_F(Sites, ALostRegisterShowsNothingUntilItIsRebuilt) {
   EXPECT_TRUE(sees(scope("farm"), "a4", "farm/gate"));
 }
 
+TEST_F(Sites, ARebuildShowsNoLossOfAFormerSite) {
+  const std::int64_t before_ms = now_ms;
+  connect("a1", "mill");
+  move("a1", "mill");
+  watched.clear();
+  rebuild();
+  for (const std::int64_t last_ms : {before_ms, now_ms}) {
+    Snapshot all = survey();
+    all.losses = {{{"edgelog.dead-letters", "agent", "a1", "doors", "malformed"}, {1, 1, last_ms, last_ms}}};
+    all.notices = {
+        std::make_shared<const Notice>(Notice{"dead_letters", "a1", "", last_ms, "Malformed/doors", "mill"})};
+    const Snapshot own = view_of(all, scope("mill")).snapshot;
+    EXPECT_EQ(own.losses.empty(), last_ms == before_ms);
+    EXPECT_EQ(own.notices.empty(), last_ms == before_ms);
+  }
+}
+
 TEST_F(Sites, AViewerLearnsThatAlarmsArePaused) {
   Snapshot all = survey();
   EXPECT_FALSE(view_of(all, scope("clinic")).snapshot.watch.misses_alarms(all.at_ms));

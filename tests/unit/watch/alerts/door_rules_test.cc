@@ -71,6 +71,28 @@ TEST_F(DoorRulesTest, AnAxisButtonReleasesOneOpeningOfItsOwnController) {
   EXPECT_EQ(say("ams/a1/door", opened), 2);
 }
 
+TEST_F(DoorRulesTest, AReleaseOutlivesARestartAndIsUsedOnce) {
+  say("ams/front/button", R"({"event":"exit_button"})");
+  EXPECT_EQ(say("ams/side", let_in), 1);
+  for (const int alarms_then : {1, 2}) {
+    restart();
+    know_zones();
+    EXPECT_EQ(say("ams/front", R"({"event":"opened"})"), alarms_then);
+  }
+}
+
+TEST_F(DoorRulesTest, TwoAxisExitsAtOnceAreNoEntriesEvenIfTheRuleCoversOnlyTheDoors) {
+  const std::string opened = R"({"open":true,"extra":{"topic":"onvif:Door/State/DoorPhysicalState"}})";
+  const std::string granted = R"("extra":{"topic":"onvif:AccessControl/AccessGranted/Anonymous"}})";
+  write_device_record(rule_key({"*", DeviceRule::entry_field, DeviceRule::Test::entry}), std::nullopt);
+  set({"ams/a1/door*", DeviceRule::entry_field, DeviceRule::Test::entry, "22:00-06:00"});
+  for (int presses = 0; presses < 2; ++presses) say("ams/a1/p1/button", R"({"event":"exit_button",)" + granted);
+  say("ams/a1/p2/access", R"({"event":"badge","direction":"out",)" + granted);
+  EXPECT_EQ(say("ams/a1/door1", opened), 0);
+  EXPECT_EQ(say("ams/a1/door2", opened), 0);
+  EXPECT_EQ(say("ams/a1/door3", opened), 1);
+}
+
 TEST_F(DoorRulesTest, OnlyAPersonalDestinationHearsWhatUnifiCallsADoor) {
   listeners.push_back({{"guard"}});
   listeners.back().audience.personal = true;

@@ -128,6 +128,42 @@ TEST_F(Lives, AStuckDetectorCanBeEndedAndMuted) {
   EXPECT_THAT(titles(), ElementsAre(raised, "Acknowledged: " + raised));
 }
 
+TEST_F(Lives, ARisingDensityIsANewFireAtAStuckDetector) {
+  const auto density = [&](int value) { say(fmt::format(R"("smoke":true,"extra":{{"smoke_density":{}}})", value)); };
+  for (const int value : {0, 7, 0}) density(value);
+  take();
+  pass(10 * minute);
+  restart();
+  EXPECT_THAT(titles(1), ElementsAre(raised));
+  for (const int value : {9, 12}) density(value);
+  EXPECT_THAT(titles(1), ElementsAre(raised, raised));
+  EXPECT_EQ(open().at(0).alarm.taken_by, "");
+}
+
+TEST_F(Lives, ADetectorThatOnlyCountsItsAlarmsRaisesOneWhenItsCountRises) {
+  const auto count = [&](int value, std::int64_t age_ms = 0) {
+    say(fmt::format(R"("medium":"smoke detector","extra":{{"alarm_counter":{}}})", value), age_ms);
+  };
+  count(3);
+  count(1, year);
+  count(3);
+  EXPECT_THAT(titles(), IsEmpty());
+  restart();
+  count(4);
+  count(4);
+  EXPECT_THAT(titles(), ElementsAre(raised));
+  EXPECT_EQ(alarms->sensing().unusable_devices(), 0);
+  take();
+  EXPECT_THAT(open(), IsEmpty());
+}
+
+TEST_F(Lives, AnOnsetCountsAfterAnAllClearFromAClockThatWasWrongForAMoment) {
+  smoke(true, 0);
+  smoke(false, hour);
+  smoke(true, 0);
+  EXPECT_EQ(open().at(0).alarm.count, 2);
+}
+
 TEST_F(Lives, ATestHidesNeitherThePastNorDuressNorAForcedDoor) {
   mute(drill());
   publish("ams/a", R"({"smoke":true})", hour);

@@ -1,5 +1,5 @@
-// Detectors that know the truth, with mutes, tests, backlogs, imports, wrong clocks, failing destinations and changes
-// of leader. The checks read only the messages. EDGELOG_SEEDS=1000 runs more seeds.
+// Detectors that know the truth, with mutes, tests, backlogs, imports, wrong clocks, a partition that lags, failing
+// destinations and changes of leader. The checks read only the messages. EDGELOG_SEEDS=1000 runs more seeds.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -35,12 +35,12 @@ class RandomLives : public Watchtower {
   struct Sensor {
     std::string key, field, title;
     bool on = false, must_be_told = false, was_told = false;
-    std::int64_t behind_ms = 0, muted_until_ms = 0, onsets = 0;
+    std::int64_t behind_ms = 0, muted_until_ms = 0, onsets = 0, place = 1;
     std::array<Heard, 2> heard = {};
   };
   struct Waiting {
     std::string key, value;
-    std::int64_t own_ms, arrival_ms;
+    std::int64_t own_ms, arrival_ms, place;
   };
 
   void stir() {
@@ -66,6 +66,8 @@ class RandomLives : public Watchtower {
     if (dice == 22)
       for (const Notice& alarm : alarm_journal->open_for({}))
         alarms->acknowledge(alarm.cause, {"ada", "", true, true}, {now_ms, now_ms});
+    if ((dice == 23 || dice == 24) && !sensor.on) sensor.place = 3 - sensor.place;
+    if (dice == 25) lags_ = !lags_;
     trace_ += fmt::format(" {}:{}", sensor.key.back(), dice);
     step(random_.chance(1, 20));
   }
@@ -80,13 +82,18 @@ class RandomLives : public Watchtower {
   }
   void report(const Sensor& sensor) { send(sensor, sensor.on, now_ms - sensor.behind_ms); }
   void send(const Sensor& sensor, bool on, std::int64_t own_ms) {
-    backlog_.push_back({sensor.key, fmt::format(R"({{"{}":{}}})", sensor.field, on), own_ms, now_ms});
+    backlog_.push_back({sensor.key, fmt::format(R"({{"{}":{}}})", sensor.field, on), own_ms, now_ms, sensor.place});
   }
 
   // A leader that dies has sent its messages, but has stored neither that nor its detectors.
   void step(bool leader_dies) {
     if (is_linked_)
       for (const Waiting& event : std::exchange(backlog_, {})) {
+        if (lags_ && event.place == 2) {
+          backlog_.push_back(event);
+          continue;
+        }
+        place = event.place;
         device_ms = event.own_ms;
         publish(event.key, event.value, now_ms - event.arrival_ms);
       }
@@ -95,7 +102,7 @@ class RandomLives : public Watchtower {
     turn(step_ms - 1000);
     for (std::size_t i = 0; i < listeners.size(); ++i) {
       for (const Message& message : std::exchange(listeners[i].messages, {})) hear(i, message.news);
-      if (is_linked_ && listeners[i].reachable) expect_no_false_all_clear(i);
+      if (is_linked_ && backlog_.empty() && listeners[i].reachable) expect_no_false_all_clear(i);
     }
   }
 
@@ -124,6 +131,7 @@ class RandomLives : public Watchtower {
   // All faults heal, and then all detectors clear.
   void settle() {
     is_linked_ = true;
+    lags_ = false;
     for (Listener& listener : listeners) listener.reachable = true;
     for (int i = 0; i < 40; ++i) {
       for (Sensor& sensor : sensors_) {
@@ -148,7 +156,7 @@ class RandomLives : public Watchtower {
   std::vector<Sensor> sensors_{
       {"ams/s", "smoke", "Smoke"}, {"ams/w", "water_leak", "Water leak"}, {"ams/d", "duress", "Duress"}};
   std::vector<Waiting> backlog_;
-  bool is_linked_ = true;
+  bool is_linked_ = true, lags_ = false;
   std::int64_t tested_until_ms_ = 0, imported_ms_ = first_ms - 2000 * day_ms;
   std::string trace_;  // the sensor and the dice of each step in this round
 };

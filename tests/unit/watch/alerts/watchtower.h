@@ -33,8 +33,8 @@ class Watchtower {
     for (const auto& [name, text] : more_headers) headers.push_back({name, as_bytes(text)});
     record::BatchBuilder builder;
     builder.append(now_ms - age_ms, as_bytes(key), as_bytes(value), headers);
-    events_.push_back(
-        {builder.finish({}, compressor_), now_ms - age_ms, query.empty(), query.empty() ? producer : ProducerId{-1}});
+    events_.push_back({builder.finish({}, compressor_), now_ms - age_ms, query.empty(),
+                       query.empty() ? producer : ProducerId{-1}, place});
   }
   void mute(const std::string& site, std::int64_t time_ms, bool with_alarms) {
     mute({site, "work", "me", now_ms + time_ms, with_alarms});
@@ -108,6 +108,7 @@ class Watchtower {
   std::int64_t now_ms = first_ms;
   ProducerId producer{-1};                // of the next events
   std::optional<std::int64_t> device_ms;  // their own time
+  std::int64_t place = 1;                 // their partition
   std::map<std::string, std::string> more_headers;
   std::vector<Listener> listeners{{{"ops"}}};
   Presences sites{{"ams", {.labels = std::make_shared<fleet::Labels>(fleet::Labels{{"region", "north"}})}},
@@ -124,6 +125,7 @@ class Watchtower {
     std::int64_t time_ms;
     bool from_agent;
     ProducerId producer;
+    std::int64_t place;
   };
 
   void store_device_record(const std::string& key, const std::optional<std::string>& value) {
@@ -149,7 +151,7 @@ class Watchtower {
     EventView event{
         .offset = offset, .time_ms = stored.time_ms, .from_agent = stored.from_agent, .producer = stored.producer};
     ASSERT(opened->next(event.record));
-    alarms->add(event, {"events", 1, offset < old_end_}, sites, now);
+    alarms->add(event, {"events", stored.place, offset < old_end_}, sites, now);
   }
   void tell(Listener& listener, Journal& journal, bool marks) {
     News news = journal.news_for(listener.audience);
