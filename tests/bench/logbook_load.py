@@ -1,5 +1,6 @@
 """How long a caretaker waits for a week's logbook of a busy building, until the last step has answered."""
 import hashlib
+import itertools
 import json
 import statistics
 import time
@@ -30,13 +31,25 @@ def week(site: str, events: int, from_ms: int) -> Iterator[bytes]:
                     headers=[(b'edgelog.time', str(time_ms).encode()), (b'edgelog.clock', b'ok')])
 
 
+def load(batches: Iterator[bytes]) -> None:
+    """Many requests are in flight, so that they share the broker's flushes."""
+    began = time.monotonic()
+    with estate.log.connect('admin') as client:
+        while some := list(itertools.islice(batches, 500)):
+            topics = ({'name': 'doors', 'partitions': [{'index': 0, 'records': one}]} for one in some)
+            for sent in [client.send('Produce', 7, acks=-1, topics=[topic]) for topic in topics]:
+                assert client.receive('Produce', 7, sent)['topics'][0]['partitions'][0]['error'] == 0
+    print(f'Writing the events took {time.monotonic() - began:.0f} s.', flush=True)
+
+
 def measure(title: str, rounds: int, **query: object) -> None:
     times = []
     for _ in range(rounds):
         began = time.monotonic()
         lines = school.logbook(**query)['matching']
         times.append(1000 * (time.monotonic() - began))
-    print(f'{title:10} {lines:7,} lines, median {statistics.median(times):5.0f} ms, slowest {max(times):5.0f} ms; goal: 1000')
+    print(f'{title:10} {lines:7,} lines, median {statistics.median(times):5.0f} ms, slowest {max(times):5.0f} ms; goal: 1000',
+          flush=True)
 
 
 if __name__ == '__main__':
@@ -48,10 +61,7 @@ if __name__ == '__main__':
     with school.opened(args.bin):
         since = now_ms() - WEEK_MS
         sites = ['school', *(f'neighbour-{n}' for n in range(args.neighbours))]
-        with estate.log.connect('admin') as client:
-            for batches in zip(*(week(site, args.events, since) for site in sites), strict=True):
-                for one in batches:
-                    assert client.produce('doors', one)['error'] == 0
+        load(itertools.chain.from_iterable(zip(*(week(site, args.events, since) for site in sites), strict=True)))
         until(lambda: estate.api('devices', 'office', text='gate-')['matching'] == DOORS, 'the doors are listed')
         assert school.logbook(text='gate-', from_ms=since)['matching'] == args.events
         for show in ('all', 'entries', 'open', 'forced', 'night'):

@@ -364,6 +364,7 @@ class Bucket(Probes):
 
         self.furnish('', 1)
         self.produce('doors', [event(key, now_ms(), gas=True, note=MARK) for key in ('ams/boiler', 'ams/kitchen')])
+        self.produce('doors', [event('ams/back', now_ms(), event='forced', note=MARK)])
         self.leave_to_the_bucket('doors', 'edgelog.gaps', 'edgelog.outcomes')
         self.store.dead = True
         self.empty_the_cache()
@@ -380,7 +381,8 @@ class Bucket(Probes):
         self.watch.start()
         until(lambda: ('Gas', 'ams/boiler') in told('opened') and ('Gas', 'ams/kitchen') in told('resolved'),
               lambda: f'the alarms in the bucket are told, not only {told("opened")}')
-        self.assertEqual([told('opened').count(one) for one in told('opened')[:2]], [1, 1])
+        until(lambda: told('opened').count(('Door forced', 'ams/back')) > 1, 'the door that was forced twice is told twice')
+        self.assertEqual([told('opened').count(one) for one in told('opened')[:2]], [2, 1])
 
 
 class Leaderless(Probes):
