@@ -117,10 +117,11 @@ export function zoneOffset(ms) {
 // The moment at which the page's zone has this date and time, which are given as if they were UTC.
 export const fromLocal = (ms) => ms + zoneOffset(ms + zoneOffset(ms));
 
+const yearOf = formatter({ year: 'numeric' });
 // With the year, unless it is this one.
 const dated = (options) => {
   const day = { ...options, day: 'numeric', month: 'short' }, recent = formatter(day), other = formatter({ ...day, year: 'numeric' });
-  return (ms) => (new Date(ms).getFullYear() === new Date().getFullYear() ? recent : other)(ms);
+  return (ms) => (yearOf(ms) === yearOf(Date.now()) ? recent : other)(ms);
 };
 const minute = { hour: '2-digit', minute: '2-digit' }, second = { ...minute, second: '2-digit' };
 export const time = {
