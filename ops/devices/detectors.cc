@@ -46,19 +46,38 @@ void visit_partition_numbers(auto& other, auto number) {
   number("last_offset", other.last_offset);
   number("last_ms", other.last_ms);
   number("alarming_until_ms", other.alarming_until_ms);
-  number("at_ms", other.onset.at_ms);
-  if (other.onset.at_ms < 0) return;
-  number("for_ms", other.onset.for_ms);
-  number("partition", other.onset.partition);
-  number("offset", other.onset.offset);
-  number("event_ms", other.onset.event_ms);
-  number("sender", other.onset.sender);
 }
 
-OtherPartition decode_other_partition(const Object& told) {
+void visit_onset_numbers(auto& onset, auto number) {
+  number("at_ms", onset.at_ms);
+  number("for_ms", onset.for_ms);
+  number("partition", onset.partition);
+  number("offset", onset.offset);
+  number("event_ms", onset.event_ms);
+  number("sender", onset.sender);
+}
+
+OtherPartition::Onset decode_onset(json::Reader& reader, std::string_view text) {
+  if (text.empty()) return {};
+  const Object told(reader, text);
+  OtherPartition::Onset onset{.topic = told.text("topic")};
+  visit_onset_numbers(onset, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
+  return onset;
+}
+
+void put_onset(Document& out, std::string_view member, const OtherPartition::Onset& onset) {
+  if (onset.at_ms < 0) return;
+  out.put_object(member, [&] {
+    out.put("topic", onset.topic);
+    visit_onset_numbers(onset, [&](std::string_view name, std::int64_t number) { out.put(name, number); });
+  });
+}
+
+OtherPartition decode_other_partition(json::Reader& reader, const Object& told) {
   OtherPartition other;
   visit_partition_numbers(other, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
-  other.onset.topic = told.text("topic");
+  other.onset = decode_onset(reader, told.value("onset").raw);
+  other.repeat = decode_onset(reader, told.value("repeat").raw);
   return other;
 }
 
@@ -71,7 +90,7 @@ Detector decode_detector(json::Reader& reader, const Object& told) {
   detector.open = told.is_true("open");
   detector.topic = told.text("topic");
   for (const json::Value& other : told.array("others", Detector::others_max))
-    detector.others.push_back(decode_other_partition(Object(reader, other.raw)));
+    detector.others.push_back(decode_other_partition(reader, Object(reader, other.raw)));
   visit_detector_numbers(detector, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
   if (detector.order.newest_ms < 0) detector.order.newest_ms = mark_of_arrival(detector.since_ms);
   Stopwatch& stopwatch = detector.stopwatch;
@@ -133,7 +152,8 @@ std::string detectors_row(const std::vector<Detector>& detectors) {
       if (detector.others.empty()) return;
       out.put_rows("others", detector.others, [&](const OtherPartition& other) {
         visit_partition_numbers(other, put_known);
-        if (other.onset.at_ms >= 0) out.put("topic", other.onset.topic);
+        put_onset(out, "onset", other.onset);
+        put_onset(out, "repeat", other.repeat);
       });
     });
   });

@@ -12,7 +12,7 @@ inline constexpr std::string_view detectors_prefix = "/detectors/";
 
 // What a detector knows of a partition other than that of its newest event.
 struct OtherPartition {
-  // An alarming reading there that a later event has overtaken, and whose end is not known yet.
+  // An alarming reading that may yet turn out to have begun an alarm.
   struct Onset {
     std::int64_t at_ms = unknown, for_ms = 0;
     std::int64_t partition = 0, offset = unknown, event_ms = unknown, sender = 0;
@@ -21,7 +21,8 @@ struct OtherPartition {
 
   std::int64_t place = 0, last_offset = unknown, last_ms = unknown;
   std::int64_t alarming_until_ms = unknown;  // Until then, its alarming readings only repeat a known state.
-  Onset onset = {};
+  Onset onset = {};                          // A later event has overtaken it, and its end is not known yet.
+  Onset repeat = {};  // It is elsewhere, and seemed to continue an alarm that may have ended here.
 };
 
 // One field of one key, as one rule or the event model reads it.

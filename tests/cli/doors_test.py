@@ -79,7 +79,8 @@ def test_the_download_says_what_it_may_lack():
         rows = csv.DictReader(io.StringIO(text.removeprefix('\ufeff')))
         return [(row['event_time'][11:16], row['sentence']) for row in rows if row['event'] == 'incomplete']
 
-    gap = {'agent': 'school', 'reason': 'overflow', 'stream': 'doors', 'count': 3, 'first_ts': ms('14:00'), 'last_ts': ms('15:00')}
+    gap = {'agent': 'school', 'reason': 'overflow', 'stream': 'doors', 'count': 3, 'first_ts': ms('14:00'),
+           'last_ts': ms('15:00')}
     estate.run('topic', 'create', 'edgelog.gaps')
     estate.edgelog('produce', 'edgelog.gaps', '--key', 'school', lines=json.dumps(gap) + '\n')
     assert caveats(**THE_DAY) == [('14:00', 'Lines may be missing. The site lost events during the next 1 h, in doors')]
@@ -204,7 +205,8 @@ def test_an_entry_that_another_topic_has_overtaken_raises_its_alarm():
     def onsets():
         return [one['since_ms'] for one in estate.api('alarms', 'admin')['alarms'] if '01:00 and 02:00' in one['title']]
 
-    until(lambda: enter('climate', ms('01:30')) or onsets(), 'the rule applies')
+    enter('climate', ms('01:30'))
+    until(onsets, 'the later entry raises an alarm')
     enter('doors', ms('01:10'))
     until(lambda: ms('01:10') in onsets(), 'the earlier entry raises an alarm too')
 

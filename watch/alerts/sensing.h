@@ -97,6 +97,7 @@ class Sensing {
   std::vector<Detector*> overdue(const std::string& key, const Presences& sites, Now now);
 
   static void note_all_clear(const Sighting& seen, Detector& detector, std::int64_t for_ms);
+  void note_alarming(const Sighting& seen, std::string_view key, Detector& detector);
   void follow_overtaken(const Sighting& seen, Detector& detector, Signal signal, std::int64_t for_ms);
   // Judges the overtaken readings for which no all-clear has followed in their own partition.
   void settle_overtaken(const std::string& key, Detector& detector, const Emit& emit);
@@ -104,8 +105,8 @@ class Sensing {
   // Of an object, or the first elements of a list under the names "0", "1" and so on.
   std::vector<json::Field> members_of(const json::Value& nested);
   std::optional<json::Value> find_value(const std::vector<json::Field>& fields, std::string_view path);
-  // The number with this name in the event or its `extra`.
-  std::optional<double> find_amount(std::string_view name);
+  // The number with this name in the event or its `extra`, unless it is negative.
+  std::optional<json::Value> find_amount(std::string_view name);
   Detector& detector_of(const Sighting& seen, std::string_view key, const Detector& fresh);
   void change_state(const Sighting& seen, std::string_view key, Detector& detector, Detector::State state);
   // Sets the detector's `effect`. Returns false for an all-clear that is older than what the detector knows.

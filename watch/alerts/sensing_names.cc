@@ -142,6 +142,7 @@ void Sensing::follow_flag(const Sighting& seen, std::string_view key, Detector& 
   if (!put_in_order(seen, key, detector, on)) return;
   if (!on) note_all_clear(seen, detector, 0);
   if (on && !testing) follow_density(seen, key, detector);
+  if (on && !pulse) note_alarming(seen, key, detector);
   if (testing != (detector.test_ms >= 0)) {
     detector.test_ms = testing ? detector.last_ms : unknown;
     note_change(key, detector);

@@ -24,16 +24,14 @@ void begin_wait_at(Detector& detector, std::int64_t at_ms) {
   stopwatch.held_ms = 0;
 }
 
-// Without an all-clear in its own partition, `ended_ms` is INT64_MAX.
-void settle_onset(std::string_view key, Detector& detector, OtherPartition& other, std::int64_t ended_ms,
-                  const Sensing::Emit& emit) {
-  const OtherPartition::Onset onset = std::exchange(other.onset, {});
-  if (onset.at_ms < 0) return;
-  if (ended_ms == INT64_MAX && is_part_of_present(detector, onset.at_ms)) {
-    if (onset.at_ms + detector.stopwatch.behind_ms < detector.stopwatch.began_ms) begin_wait_at(detector, onset.at_ms);
-    return;
-  }
-  if (!may_have_lasted(detector, onset, ended_ms)) return;
+OtherPartition::Onset onset_in(const EventView& event, const Origin& origin, Now now, std::int64_t for_ms) {
+  const std::int64_t at_ms = reading_time_of(event, now.wall_ms).at_ms;
+  const std::int64_t sender = std::max<std::int64_t>(0, event.producer.value() >> 32);
+  return {at_ms, for_ms, event.partition.value(), event.offset, event.time_ms, sender, origin.topic};
+}
+
+void emit_onset(std::string_view key, const Detector& detector, const OtherPartition::Onset& onset, std::int64_t place,
+                const Sensing::Emit& emit) {
   const EventView cause{PartitionIndex{static_cast<std::int32_t>(onset.partition)},
                         onset.offset,
                         onset.event_ms,
@@ -43,7 +41,19 @@ void settle_onset(std::string_view key, Detector& detector, OtherPartition& othe
   Signal signal = signal_of(key, detector, Signal::Says::happened);
   signal.since_ms = onset.at_ms;
   signal.overtaken = true;
-  emit(cause, {onset.topic, other.place}, signal);
+  emit(cause, {onset.topic, place}, signal);
+}
+
+// Without an all-clear in its own partition, `ended_ms` is INT64_MAX.
+void settle_onset(std::string_view key, Detector& detector, OtherPartition& other, std::int64_t ended_ms,
+                  const Sensing::Emit& emit) {
+  const OtherPartition::Onset onset = std::exchange(other.onset, {});
+  if (onset.at_ms < 0) return;
+  if (ended_ms == INT64_MAX && is_part_of_present(detector, onset.at_ms)) {
+    if (onset.at_ms + detector.stopwatch.behind_ms < detector.stopwatch.began_ms) begin_wait_at(detector, onset.at_ms);
+    return;
+  }
+  if (may_have_lasted(detector, onset, ended_ms)) emit_onset(key, detector, onset, other.place, emit);
 }
 
 void remember_quiet(Detector& detector, std::int64_t at_ms, std::int64_t for_ms) {
@@ -80,6 +90,7 @@ Novelty note_event(Detector& detector, const EventView& event, const Origin& ori
     OtherPartition& left = other_partition(detector, detector.last_place);
     left.last_offset = detector.last_offset;
     left.last_ms = detector.last_ms;
+    left.repeat = {};
     left.alarming_until_ms = detector.state >= Detector::State::waiting || detector.open ? time_ms : unknown;
   }
   detector.last_place = origin.place;
@@ -92,6 +103,18 @@ void Sensing::note_all_clear(const Sighting& seen, Detector& detector, std::int6
   for (OtherPartition& other : detector.others)
     if (detector.state == Detector::State::on && is_part_of_present(detector, other.onset.at_ms)) other.onset = {};
   remember_quiet(detector, reading_time_of(seen.event, seen.now.wall_ms).at_ms, for_ms);
+}
+
+void Sensing::note_alarming(const Sighting& seen, std::string_view key, Detector& detector) {
+  if (detector.state != Detector::State::on || detector.effect == AlarmOrder::Effect::anew ||
+      detector.effect == AlarmOrder::Effect::again)
+    return;
+  for (OtherPartition& other : detector.others) {
+    if (other.place == seen.origin.place || other.alarming_until_ms < detector.since_ms || other.repeat.at_ms >= 0)
+      continue;
+    other.repeat = onset_in(seen.event, seen.origin, seen.now, 0);
+    note_change(key, detector);
+  }
 }
 
 void Sensing::follow_overtaken(const Sighting& seen, Detector& detector, Signal signal, std::int64_t for_ms) {
@@ -109,6 +132,8 @@ void Sensing::follow_overtaken(const Sighting& seen, Detector& detector, Signal 
         at_ms + detector.stopwatch.behind_ms > detector.stopwatch.began_ms)
       begin_wait_at(detector, detector.last_ms);
     seen.emit(event, seen.origin, signal);
+    if (event.time_ms < own.repeat.event_ms)
+      emit_onset(signal.key, detector, std::exchange(own.repeat, {}), own.place, seen.emit);
     if (changes) note_change(signal.key, detector);
     return;
   }
@@ -121,8 +146,7 @@ void Sensing::follow_overtaken(const Sighting& seen, Detector& detector, Signal 
     detector.went_off_ms =
         detector.state == Detector::State::on ? detector.went_off_ms : std::max(detector.went_off_ms, at_ms);
   } else if (own.onset.at_ms < 0) {
-    const std::int64_t sender = std::max<std::int64_t>(0, event.producer.value() >> 32);
-    own.onset = {at_ms, for_ms, event.partition.value(), event.offset, event.time_ms, sender, seen.origin.topic};
+    own.onset = onset_in(event, seen.origin, seen.now, for_ms);
   }
   note_change(signal.key, detector);
 }

@@ -132,6 +132,7 @@ void Sensing::follow_verdict(const Sighting& seen, Detector& detector, const Dev
   const bool alarming = verdict == DeviceRule::Verdict::alarming;
   const auto lap = time_reading(seen, detector, rule, alarming);
   if (!lap) return;
+  if (alarming && rule.for_ms == 0) note_alarming(seen, key, detector);
   if (alarming && detector.state < State::waiting) change_state(seen, key, detector, State::waiting);
   const bool elapsed = detector.state == State::waiting && lap->elapsed;
   if (elapsed && !alarming) raise_waiting(std::string(key), detector, lap->began_ms, seen.origin.old, seen.emit);

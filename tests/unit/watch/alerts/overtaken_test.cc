@@ -64,6 +64,15 @@ TEST_F(Overtaken, ARepeatOfAKnownStateIsNoOnset) {
   expect_no_repeat();
 }
 
+TEST_F(Overtaken, AnAllClearShowsThatARepeatWasAnOnset) {
+  say(1, 30, on);
+  say(2, 10, on);
+  restart();
+  say(1, 20, off);
+  ASSERT_THAT(open(), SizeIs(1));
+  EXPECT_EQ(open()[0].alarm.count, 2);
+}
+
 TEST_F(Overtaken, EachForcedDoorIsTold) {
   say(1, 30, R"("event":"forced")");
   say(1, 10, R"("event":"forced")");
