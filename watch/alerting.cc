@@ -173,6 +173,7 @@ class Alerting {
         named.push_back(entry.first);
     out.put("uncovered_count", count);
     out.put_texts("uncovered", named);
+    out.put("imports", true);
     out.put("pipeline_uncovered", !is_covered(""));
   }
 

@@ -23,15 +23,15 @@ struct RecordedCommand {
 };
 
 constexpr RecordedCommand recorded_commands[] = {
-    {"agent invite", "invite", RecordedWords::site},      {"agent revoke", "revoke", RecordedWords::site},
-    {"agent forget", "forget", RecordedWords::site},      {"agent logs", "ask-site", RecordedWords::site},
-    {"agent settings", "ask-site", RecordedWords::site},  {"agent try", "ask-site", RecordedWords::site},
-    {"fleet apply", "order", RecordedWords::left_out},    {"lake erase", "erase", RecordedWords::topics},
-    {"device forget", "forget", RecordedWords::keys},     {"backup", "backup", RecordedWords::left_out},
-    {"device set", "change-device", RecordedWords::keys}, {"alert mute", "mute", RecordedWords::site},
-    {"alert unmute", "unmute", RecordedWords::site},      {"alert ack", "acknowledge", RecordedWords::keys},
-    {"agent move", "change-site", RecordedWords::site},   {"send", "send-command", RecordedWords::keys},
-    {"fleet upgrade", "upgrade", RecordedWords::left_out}};
+    {"agent invite", "invite", RecordedWords::site},       {"agent revoke", "revoke", RecordedWords::site},
+    {"agent forget", "forget", RecordedWords::site},       {"agent logs", "ask-site", RecordedWords::site},
+    {"agent settings", "ask-site", RecordedWords::site},   {"agent try", "ask-site", RecordedWords::site},
+    {"fleet apply", "order", RecordedWords::left_out},     {"lake erase", "erase", RecordedWords::topics},
+    {"device forget", "forget", RecordedWords::keys},      {"backup", "backup", RecordedWords::left_out},
+    {"device set", "change-device", RecordedWords::keys},  {"alert mute", "mute", RecordedWords::site},
+    {"alert unmute", "unmute", RecordedWords::site},       {"alert ack", "acknowledge", RecordedWords::keys},
+    {"agent move", "change-site", RecordedWords::site},    {"send", "send-command", RecordedWords::keys},
+    {"fleet upgrade", "upgrade", RecordedWords::left_out}, {"import", "import", RecordedWords::left_out}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);
@@ -65,6 +65,7 @@ void name_sites(const RecordedCommand& kind, Call& call, audit::Entry& entry) {
 std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, Call& call) {
   audit::Entry entry{.action = call.has("dry-run") ? "dry-run" : kind.action};
   entry.site = joined(call.texts("label"));
+  if (kind.name == "import") std::tie(entry.site, entry.topic) = std::pair(call.text("site"), call.text("topic"));
   if (kind.words == RecordedWords::site || kind.words == RecordedWords::keys) name_sites(kind, call, entry);
   if (kind.words != RecordedWords::topics) return {entry};
   std::vector<audit::Entry> entries;

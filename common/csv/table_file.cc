@@ -13,10 +13,15 @@ namespace edgelog::csv {
 TableFile::TableFile(Source source, LineReader reader) : source_(std::move(source)), reader_(std::move(reader)) {}
 
 Result<TableFile> TableFile::open(Source source, const Form& form, text::Encoding* encoding) {
+  const auto by_form = [&form](auto lines, bool spreadsheet) { return find_layout(lines, form, spreadsheet); };
+  return open_with(std::move(source), by_form, encoding);
+}
+
+Result<TableFile> TableFile::open_with(Source source, const Finder& finder, text::Encoding* encoding) {
   auto reader = source.data ? LineReader::over(source.data, encoding) : LineReader::open(source.name, encoding);
   if (!reader) return std::move(reader).error();
   TableFile file(std::move(source), std::move(*reader));
-  TRY(file.find_table(form));
+  TRY(file.find_table(finder));
   return file;
 }
 
@@ -26,7 +31,7 @@ Error TableFile::refuse(std::size_t line, const std::string& why) const {
 
 std::string TableFile::place() const { return fmt::format("{}:{}", source_.name, row_line_); }
 
-Status TableFile::find_table(const Form& form) {
+Status TableFile::find_table(const Finder& finder) {
   std::vector<std::string> lines;
   for (std::size_t bytes = 0; lines.size() < sample_lines && bytes < sample_bytes; bytes += row_->line.text.size()) {
     const auto got = reader_.next(row_->line);
@@ -36,7 +41,7 @@ Status TableFile::find_table(const Form& form) {
     sample_.push_back({std::string(line.text), line.fault, line.number, line.column});
     lines.emplace_back(line.text);
   }
-  Layout layout = find_layout(lines, form, reader_.is_utf16());
+  Layout layout = finder(lines, reader_.is_utf16());
   const auto fault = std::find_if(sample_.begin(), sample_.end(), [](const Sampled& s) { return !s.fault.empty(); });
   const auto above = static_cast<std::ptrdiff_t>(layout.problem.empty() ? layout.first_row : lines.size());
   // A header that cannot be read is why there is none.

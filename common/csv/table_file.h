@@ -2,6 +2,7 @@
 // One delimited file, row by row: finds its table (layout.h), joins quoted cells with line breaks, and refuses
 // rows that do not fit. Blank rows and repeated headers are skipped.
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -24,6 +25,9 @@ class TableFile {
  public:
   // `form` and `encoding` (may be null) outlive this object.
   static Result<TableFile> open(Source source, const Form& form, text::Encoding* encoding);
+  // For a caller that finds the table by other signs. It gets the arguments of find_layout().
+  using Finder = std::function<Layout(std::span<const std::string> lines, bool spreadsheet)>;
+  static Result<TableFile> open_with(Source source, const Finder& finder, text::Encoding* encoding);
 
   // False at the end. Code::invalid: this row cannot be read, the next one may be; anything else ends the file.
   Result<bool> next();
@@ -45,7 +49,7 @@ class TableFile {
     Sampled sampled;
   };
   TableFile(Source source, LineReader reader);
-  Status find_table(const Form& form);
+  Status find_table(const Finder& finder);
   Result<bool> next_line(std::string_view& line);
   Result<bool> next_row(std::string_view& row);
   Status check_row(std::string_view row) const;

@@ -4,6 +4,7 @@
 #include <unordered_map>
 
 #include "common/text/event_columns.h"
+#include "common/text/history.h"
 #include "connect/core/event_columns.h"
 #include "connect/sink/results.h"
 
@@ -85,6 +86,7 @@ void Batch::read_latest(std::span<const Record* const> records, const std::vecto
   };
   std::unordered_map<std::string_view, Key> keys(records.size());
   for (std::size_t i = records.size(); i-- > 0;) {
+    if (text::is_history(reader_, *records[i])) continue;
     const Text key = opened(records[i]->key);
     if (!key) {
       bad_.emplace_back(records[i], "the record has no key, and rows = \"latest\" needs one");

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "ops/adapters/local_times.h"
+
 namespace edgelog::ops {
 namespace {
 
@@ -23,6 +25,16 @@ MinuteOfDay minutes_in_zone(const std::string& zone) {
   return [loaded](std::int64_t ms) {
     const cctz::civil_second local = cctz::convert(std::chrono::sys_seconds(std::chrono::seconds(ms / 1000)), loaded);
     return local.hour() * 60 + local.minute();
+  };
+}
+
+MomentsOfLocal moments_in_zone(const std::string& zone) {
+  cctz::time_zone loaded;
+  if (!load_zone(zone, loaded)) return {};
+  return [loaded](std::int64_t local_ms) {
+    const auto found = loaded.lookup(cctz::civil_second(1970, 1, 1, 0, 0, local_ms / 1000));
+    return LocalMoments{found.pre.time_since_epoch().count() * 1000 + local_ms % 1000,
+                        found.post.time_since_epoch().count() * 1000 + local_ms % 1000};
   };
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/client/aborted_transactions.h"
 #include "common/record/check.h"
+#include "common/uplink/imported.h"
 #include "common/uplink/names.h"
 #include "common/wire/fetch.h"
 #include "common/wire/list_offsets.h"
@@ -103,6 +104,7 @@ Result<Reader::Fetched> Reader::fetch_conclusive(const std::string& topic, const
 }
 
 bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) const {
+  if (skips_copies_ && uplink::is_import_producer_id(batch.producer_id)) return true;
   if (skips_copies_ && batch.producer_epoch == copy_epoch && !batch.transactional()) return true;
   const auto& shows = cluster_.options().shows;
   return shows && !shows(topic, batch.producer_id, std::nullopt);

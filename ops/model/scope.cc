@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/text/wildcard.h"
+#include "common/uplink/imported.h"
 #include "common/uplink/names.h"
 #include "ops/model/alerts.h"
 
@@ -30,6 +31,18 @@ void add_buildings(View& view, const Snapshot& all, const Scope& scope) {
           fmt::format("the devices of {} are hidden, because this login may not see all of its agents", building.name));
     else
       view.whole_sites.insert(building.name);
+  }
+}
+
+// An import counts like a former agent of its site, so a scope that names only agents does not show it.
+void add_imports(View& view, const Snapshot& all, const Scope& scope) {
+  if (!all.site_register) return;
+  const Sight sight(scope);
+  for (const std::string& site : all.site_register->imported_sites()) {
+    const Building unserved{site, {}};
+    const Building* const building = find_named(all.buildings, site);
+    if (sight.sees(building ? *building : unserved, {.agent = "", .site = site, .ended = true}))
+      view.senders[sender_of(uplink::import_producer_id(site, 0))][site] = true;
   }
 }
 
@@ -186,6 +199,7 @@ View view_of(const Snapshot& all, const Scope& scope) {
 
   add_buildings(view, all, scope);
   hide_other_senders(view, all);
+  add_imports(view, all, scope);
   add_agents(view, all);
   for (const SiteDevices& site : all.sites)
     if (view.whole_sites.contains(site.name)) own.sites.push_back(site);

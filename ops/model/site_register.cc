@@ -6,6 +6,7 @@
 
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "common/uplink/imported.h"
 #include "common/uplink/names.h"
 #include "ops/model/document.h"
 #include "ops/model/object.h"
@@ -69,10 +70,15 @@ Building building_of(std::string_view site, std::vector<Assignment> assignments,
 
 }  // namespace
 
-bool SiteRegister::has_key(std::string_view key) { return key == mark_key || key.starts_with(assignment_prefix); }
+bool SiteRegister::has_key(std::string_view key) {
+  return key == mark_key || key.starts_with(assignment_prefix) || key.starts_with(uplink::import_key_prefix);
+}
 
 void SiteRegister::add(json::Reader& reader, const EventView& record) {
   if (record.key() == mark_key) taken_over_ = record.record.value.has_value();
+  if (record.key().starts_with(uplink::import_key_prefix) && imported_sites_.size() < assignments_max)
+    if (std::string name = Object::parse(reader, record.value()).text("site"); !name.empty())
+      imported_sites_.insert(std::move(name));
   if (!record.key().starts_with(assignment_prefix)) return;
   std::string_view site = record.key().substr(assignment_prefix.size());
   const std::string_view agent = text::take_until(site, '/');

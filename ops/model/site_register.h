@@ -6,6 +6,8 @@
 // because nobody knows who has served which site.
 //
 // A copy can be changed to see what would happen. changes() then has the records that make it so.
+#include <set>
+
 #include "common/base/result.h"
 #include "ops/model/building.h"
 
@@ -49,6 +51,8 @@ class SiteRegister {
   const std::map<std::string, std::shared_ptr<const fleet::Labels>, std::less<>>& labels() const { return labels_; }
   // By name.
   std::vector<Building> buildings() const;
+  // The sites for which `edgelog import` has recorded a history. No agent need ever have served them.
+  const std::set<std::string>& imported_sites() const { return imported_sites_; }
 
  private:
   void put(Assignment assignment);
@@ -58,6 +62,7 @@ class SiteRegister {
 
   std::map<std::string, std::vector<Assignment>, std::less<>> by_agent_;
   std::map<std::string, std::shared_ptr<const fleet::Labels>, std::less<>> labels_;  // by agent
+  std::set<std::string> imported_sites_;
   std::size_t size_ = 0;
   bool taken_over_ = false;
   Trace trace_ = Trace::none;

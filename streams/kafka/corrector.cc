@@ -4,6 +4,7 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/text/history.h"
 #include "common/text/iso8601.h"
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
@@ -127,6 +128,7 @@ Status Corrector::start_input() {
 
 Status Corrector::take(const Record& record) {
   if (phase_ == Phase::input) {
+    if (text::is_history(*reader_, record)) return Ok{};
     const Input& input = inputs_.at(reader_->place(record.place));
     const Event event = event_of(query_, *reader_, record);
     correction_->note(event, record.offset >= input.late_from,

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/io/loop.h"
+#include "common/text/history.h"
 
 namespace edgelog::streams {
 namespace {
@@ -77,6 +78,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
   // become a command. The queries before and behind this one may be in any directory.
   const bool passes_on = !task_.query.windows;
   for (const Record& record : records_) {
+    if (text::is_history(reader_, record)) continue;
     while (inputs_.size() <= record.place)
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];

@@ -9,6 +9,7 @@
 
 #include "common/config/settings.h"
 #include "common/io/loop.h"
+#include "common/text/history.h"
 #include "streams/kafka/table_feed.h"
 #include "streams/query/reach.h"
 #include "streams/trial/expectation.h"
@@ -72,7 +73,9 @@ Status feed_from_log(const TrialOptions& options, const Query& query, Select& se
   auto scan = Scan::since(**reader, *places, needed);
   if (!scan) return scan.error();
   trial.start_at(since);
-  const auto take = [&](const Record& record) { return trial.take(event_of(query, **reader, record)); };
+  const auto take = [&](const Record& record) {
+    return text::is_history(**reader, record) ? Ok{} : trial.take(event_of(query, **reader, record));
+  };
   return scan->finish(take, trial_stop);
 }
 

@@ -182,6 +182,7 @@ std::string encode(const Description& description) {
       .text("url", description.url)
       .array("tables", all_quoted(description.tables))
       .raw("problems", problems.json())
+      .boolean("imports", true)
       .json();
 }
 
