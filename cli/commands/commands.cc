@@ -4,6 +4,7 @@
 
 #include "cli/commands/alert.h"
 #include "cli/commands/device.h"
+#include "cli/commands/import.h"
 #include "cli/commands/query.h"
 #include "cli/commands/send.h"
 #include "ops/kafka/roles.h"
@@ -286,7 +287,7 @@ const std::vector<Command>& commands() {
     std::vector<Command> all;
     for (const auto& family :
          {fleet_commands(), alert_commands(), device_commands(), send_commands(), log_commands(), lake_commands(),
-          query_commands(), broker_commands(), user_commands(), quota_commands(), backup_commands()})
+          query_commands(), import_commands(), broker_commands(), user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "common/csv/blank_tail.h"
+#include "common/csv/sampled_rows.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::csv {
@@ -15,10 +16,7 @@ namespace {
 constexpr std::string_view delimiters = ";\t|,";
 constexpr std::string_view digits_and_signs = "0123456789.,;:+-/ ";
 
-struct Row {
-  std::size_t line = 0, behind = 0;  // indexes: of its first line, and of the line after it
-  std::vector<std::string> cells;
-};
+using Row = SampledRow;
 
 // Rows that are not blank.
 std::vector<Row> rows_of(std::span<const std::string> lines, Dialect dialect) {
@@ -171,6 +169,10 @@ Layout without_header(std::span<const std::string> lines, const Form& form, cons
 }
 
 }  // namespace
+
+std::vector<SampledRow> sampled_rows(std::span<const std::string> lines, Dialect dialect) {
+  return rows_of(lines, dialect);
+}
 
 std::optional<std::size_t> find_column(std::span<const std::string> columns, std::string_view name) {
   const auto place = [&](auto found) { return static_cast<std::size_t>(found - columns.begin()); };

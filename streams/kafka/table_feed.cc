@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "common/base/log.h"
+#include "common/text/history.h"
 
 namespace edgelog::streams {
 namespace {
@@ -33,6 +34,7 @@ Status TableFeed::step() {
 
 // A bad row is no dead letter, because every start of every task would repeat it.
 Status TableFeed::apply(const Record& record) {
+  if (text::is_history(*reader_, record)) return Ok{};
   Status status = table_.apply(record.key.value_or(""), record.value);
   const std::hash<std::string_view> hash;
   const std::size_t row = hash(record.key.value_or(""));

@@ -1,0 +1,50 @@
+#include "cli/import/earlier.h"
+
+#include "common/text/history.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "ops/model/building.h"
+#include "ops/model/happened.h"
+
+namespace edgelog::ops::importing {
+
+void Earlier::add(const EventView& event) {
+  const std::string_view key = event.key();
+  if (key.size() <= own_.site.size() || !is_key_of(own_.site, key)) return;
+  const std::string_view id = event.header(text::import_header);
+  if (id == own_.id && event.producer == producer_) {
+    partition_ = event.partition;
+    if (std::string_view mark = event.header(progress_header); !mark.empty())
+      progress_ = {text::number_in<std::int64_t>(text::take_until(mark, ',')), text::number_in<std::int64_t>(mark)};
+    return;
+  }
+  const auto device = file_.devices.find(key.substr(own_.site.size() + 1));
+  if (device == file_.devices.end()) return;
+  Sources& sources = devices_[device->first];
+  const auto known = sources.find(id);
+  Source& source = known == sources.end() ? sources[std::string(id)] : known->second;
+  const std::int64_t at_ms = when_happened(event).at_ms;
+  source.period.add(at_ms);
+  if (device->second.period.has(at_ms) && !std::exchange(source.meets_file, true)) ++meetings_;
+}
+
+void Earlier::add_expired(const ImportRecord& other) {
+  for (const auto& [name, device] : file_.devices) {
+    auto found = other.periods.find(device_hash(name));
+    if (found == other.periods.end()) found = other.periods.find(ImportRecord::any_device);
+    if (found == other.periods.end()) continue;
+    const Period& period = found->second;
+    if (period.first_ms > device.period.last_ms || period.last_ms < device.period.first_ms) continue;
+    devices_[name][other.id] = {period, true};
+    ++meetings_;
+  }
+}
+
+bool Earlier::overlaps(const FileEvent& event) const {
+  const auto sources = devices_.find(event.device);
+  return sources != devices_.end() && std::ranges::any_of(sources->second, [&](const auto& source) {
+           return source.second.meets_file && source.second.period.has(event.time_ms);
+         });
+}
+
+}  // namespace edgelog::ops::importing

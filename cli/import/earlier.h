@@ -1,0 +1,46 @@
+#pragma once
+// What a topic has already: how far this import has come, and the periods in which its devices have other events.
+#include "cli/import/records.h"
+#include "ops/model/event.h"
+
+namespace edgelog::ops::importing {
+
+struct ImportProgress {
+  std::int64_t passed = 0, stored = 0;  // events of the file; the difference was skipped
+};
+
+class Earlier {
+ public:
+  // Both outlive it.
+  Earlier(const ImportRecord& own, const Findings& file) : own_(own), file_(file) {}
+
+  // In the order of their partition.
+  void add(const EventView& event);
+  // Sinks and the lake may keep an import that retention has taken from the log.
+  void add_expired(const ImportRecord& other);
+
+  ImportProgress progress() const { return progress_; }
+  std::optional<PartitionIndex> partition() const { return partition_; }
+  bool overlaps(const FileEvent& event) const;
+  // How many pairs of a device and a source of events meet the file. Without any, nothing overlaps.
+  std::int64_t meetings() const { return meetings_; }
+
+ private:
+  // Each import is a source, and all live events together are one. A source that has no event within the device's
+  // period in the file does not count, so a file can fill an outage, or the month between two other files.
+  struct Source {
+    Period period;
+    bool meets_file = false;
+  };
+  using Sources = std::map<std::string, Source, std::less<>>;
+
+  const ImportRecord& own_;
+  const Findings& file_;
+  const ProducerId producer_ = own_.producer();
+  ImportProgress progress_;
+  std::optional<PartitionIndex> partition_;
+  std::map<std::string_view, Sources> devices_;
+  std::int64_t meetings_ = 0;
+};
+
+}  // namespace edgelog::ops::importing

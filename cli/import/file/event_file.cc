@@ -1,0 +1,137 @@
+// The passes over a file.
+#include "cli/import/file/event_file.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+#include "common/csv/advice.h"
+#include "common/text/iso8601.h"
+
+namespace edgelog::ops::importing {
+namespace {
+
+Error with_own_advice(const Error& error) {
+  if (!error.what.ends_with(csv::encoding_advice)) return csv::without(csv::bad_rows_advice, error);
+  return {error.code,
+          csv::without(csv::encoding_advice, error).what + ", or name its --encoding, such as windows-1252"};
+}
+
+}  // namespace
+
+Status EventFile::read_bound(const std::string& given, std::string_view flag, std::int64_t& bound) const {
+  if (given.empty()) return Ok{};
+  const auto time = text::parse_iso8601(given);
+  if (!time || (!time->offset_minutes && !zone_))
+    return Error{Code::invalid,
+                 fmt::format(R"(--{}: expected a time such as 2026-03-01T08:30Z, or with --zone 2026-03-01, got "{}")",
+                             flag, given)};
+  bound = time->offset_minutes ? time->wall().value() : zone_(time->wall().value()).before_ms;
+  return Ok{};
+}
+
+Status EventFile::read_flags() {
+  zone_ = moments_in_zone(options_.zone);
+  if (!options_.zone.empty() && !zone_)
+    return Error{Code::invalid,
+                 fmt::format(R"(--zone: expected a name such as Europe/Amsterdam or UTC, got "{}")", options_.zone)};
+  TRY(read_bound(options_.from, "from", from_ms_));
+  TRY(read_bound(options_.to, "to", to_ms_));
+  if (options_.dates == "day-first" || options_.dates == "month-first")
+    times_ =
+        TimeReader(options_.dates == "day-first" ? firmware::DayOrder::day_first : firmware::DayOrder::month_first);
+  else if (!options_.dates.empty())
+    return Error{Code::invalid, fmt::format(R"(--dates: expected day-first or month-first, got "{}")", options_.dates)};
+  if (!options_.encoding.empty()) {
+    auto named = text::Encoding::named(options_.encoding);
+    if (!named) return Error{Code::invalid, "--encoding: " + named.error().what};
+    encoding_.emplace(std::move(*named));
+  }
+  return columns_.read_flags();
+}
+
+// Another encoding would cost every row with an accent, so it stops the import.
+Status EventFile::note_fault(const Error& error) {
+  if (error.code != Code::invalid) return error;
+  if (!encoding_ && error.what.ends_with(csv::encoding_advice)) return with_own_advice(error);
+  ++found_.unusable;
+  if (found_.faults.size() < Findings::faults_shown_max) found_.faults.push_back(with_own_advice(error).what);
+  return Ok{};
+}
+
+Status EventFile::pass(const Take& take, const Progress& progress, std::int64_t rows_max) {
+  auto rows = open_rows(options_, encoding_ ? &*encoding_ : nullptr);
+  TRY(rows);
+  rows_ = std::move(*rows);
+  for (found_ = {}; found_.rows < rows_max; ++found_.rows) {
+    const auto got = rows_->next();
+    if (got && !*got) break;
+    if (const Status taken = got ? take_row(take) : got.error(); !taken) TRY(note_fault(taken.error()));
+    if (progress && found_.rows % 1024 == 0) progress(found_.rows);
+  }
+  return Ok{};
+}
+
+// Returns whether another pass would give the same events. A column that proves no decimal sign takes the one on which
+// the other columns agree.
+Result<bool> EventFile::settle(bool is_whole) {
+  const std::string date = std::exchange(undecided_date_, {});
+  if (is_whole && !date.empty() && day_order() == firmware::DayOrder::unknown)
+    return Error{Code::invalid,
+                 date + " does not show which number is the day; add --dates day-first or --dates month-first"};
+  bool is_settled = date.empty();
+  std::set<csv::Decimal> signs;
+  for (Column* column : columns_.all())
+    if (column->field) signs.insert(column->field->numbers().decimal());
+  signs.erase(csv::Decimal::unknown);
+  for (Column* column : columns_.all()) {
+    if (column->field && column->field->take_change()) is_settled = false;
+    const std::string number = std::exchange(column->undecided, {});
+    if (number.empty()) continue;
+    is_settled = false;
+    if (!is_whole || column->field->numbers().decimal() != csv::Decimal::unknown) continue;
+    const bool has_plain_point = signs.empty() && shape_.has_commas && number[number.find_last_of(".,")] == '.';
+    if (signs.size() != 1 && !has_plain_point)
+      return Error{Code::invalid, number + " may have decimals or thousands; add --decimal point or --decimal comma"};
+    column->field->numbers().decide(has_plain_point ? csv::Decimal::point : *signs.begin());
+  }
+  return is_settled;
+}
+
+Status EventFile::survey(const Progress& progress) {
+  constexpr std::int64_t first_rows = 2'000;  // They teach most files' ways, which saves a whole pass.
+  TRY(read_flags());
+  std::error_code error;
+  modified_ = std::filesystem::last_write_time(options_.path, error);
+  if (error && options_.path != "-") return Error{Code::io, fmt::format("open {}: {}", options_.path, error.message())};
+  if (!std::filesystem::is_regular_file(options_.path, error))
+    return Error{Code::invalid,
+                 options_.path + " is no regular file; the command reads its file twice, so save it first"};
+  auto rows = open_rows(options_, encoding_ ? &*encoding_ : nullptr);
+  auto roles = rows ? find_roles(**rows, options_) : rows.error();
+  if (!roles) return with_own_advice(roles.error());
+  shape_ = (*rows)->shape();
+  roles_ = std::move(*roles);
+  // It ends, because each column learns each thing only once.
+  for (bool is_whole = false;; is_whole = true) {
+    TRY(pass({}, progress, is_whole ? INT64_MAX : first_rows));
+    const auto is_settled = settle(is_whole);
+    TRY(is_settled);
+    if (is_whole && *is_settled) break;
+  }
+  surveyed_ = std::exchange(found_, {});
+  return columns_.check();
+}
+
+Status EventFile::read(const Take& take) {
+  const auto changed = [this] {
+    return Error{Code::io, options_.path + " has changed since it was checked; run the command again on a copy of it"};
+  };
+  std::error_code error;
+  if (std::filesystem::last_write_time(options_.path, error) != modified_) return changed();
+  TRY(pass(take, {}, surveyed_.rows));
+  if (found_.fingerprint != surveyed_.fingerprint) return changed();
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::importing

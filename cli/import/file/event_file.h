@@ -1,0 +1,113 @@
+#pragma once
+// A file as events. It keeps a few numbers for each device and column, and nothing for a row. One thread.
+#include <filesystem>
+#include <functional>
+
+#include "cli/import/file/columns.h"
+#include "cli/import/file/times.h"
+
+namespace edgelog::ops::importing {
+
+// Both ends belong to it.
+struct Period {
+  std::int64_t first_ms = INT64_MAX, last_ms = INT64_MIN;
+
+  void add(std::int64_t ms) { *this = {std::min(first_ms, ms), std::max(last_ms, ms)}; }
+  bool has(std::int64_t ms) const { return ms >= first_ms && ms <= last_ms; }
+};
+
+// Valid during the call that gets it.
+struct FileEvent {
+  std::string_view device;
+  std::int64_t time_ms = 0;
+  std::string_view value;
+};
+
+// What one pass over the file has found.
+struct Findings {
+  static constexpr std::size_t devices_max = 100'000, faults_shown_max = 40;
+  struct Device {
+    Period period;
+    RepeatedHour hour;
+  };
+  struct Example {
+    std::string device;
+    std::int64_t time_ms = 0;
+    std::string value;
+  };
+
+  std::int64_t rows = 0, events = 0, unusable = 0;
+  std::int64_t left_out = 0;       // rows, by --where, --from and --to
+  std::int64_t set_aside = 0;      // cells that are in `state` or `extra`
+  std::int64_t clock_changes = 0;  // events in an hour that their zone repeats or skips
+  bool has_local_times = false;
+  Period period;
+  std::map<std::string, Device, std::less<>> devices;
+  std::vector<std::string> faults;
+  std::vector<Example> examples;
+  std::uint64_t fingerprint = 0;  // of the events in their order, however the file spells them
+  std::size_t event_bytes_max = 0;
+};
+
+class EventFile {
+ public:
+  using Take = std::function<Status(const FileEvent&)>;
+  using Progress = std::function<void(std::int64_t rows)>;
+
+  // Rows after `now_ms` are unusable.
+  EventFile(FileOptions options, std::int64_t now_ms) : options_(std::move(options)), now_ms_(now_ms) {}
+  EventFile(const EventFile&) = delete;
+
+  // Reads the whole file, and again if a late row has changed how the earlier ones are read. An error names its flag.
+  Status survey(const Progress& progress);
+  // Gives the events that survey() has found, or fails because the file has changed.
+  Status read(const Take& take);
+
+  const FileOptions& options() const { return options_; }
+  const Findings& findings() const { return surveyed_; }
+  const Roles& roles() const { return roles_; }
+  const Columns& columns() const { return columns_; }
+  const std::string& format() const { return shape_.format; }
+  firmware::DayOrder day_order() const { return times_.order(); }
+
+ private:
+  Status read_flags();
+  Status read_bound(const std::string& given, std::string_view flag, std::int64_t& bound) const;
+  Status pass(const Take& take, const Progress& progress, std::int64_t rows_max);
+  Result<bool> settle(bool is_whole);
+  Status note_fault(const Error& error);
+
+  // These are in event_rows.cc. Code::invalid makes only the row unusable.
+  Status take_row(const Take& take);
+  Result<bool> sort_cells();
+  Status read_time();
+  Status append_cell(Column& column, const Cell& cell);
+  Status give_event(const Take& take);
+  Error refuse(Code code, std::string_view why) const;
+
+  const FileOptions options_;
+  const std::int64_t now_ms_;
+  std::optional<text::Encoding> encoding_;
+  MomentsOfLocal zone_;
+  std::int64_t from_ms_ = INT64_MIN, to_ms_ = INT64_MAX;
+  std::filesystem::file_time_type modified_;
+  Rows::Shape shape_;
+  Roles roles_;
+  Columns columns_{options_, roles_};
+  TimeReader times_{firmware::DayOrder::unknown};
+  Findings surveyed_;
+
+  // Of the present pass.
+  std::unique_ptr<Rows> rows_;
+  Findings found_;
+  std::string undecided_date_;
+  // Of the present row.
+  std::vector<std::string_view> time_cells_, device_cells_;
+  std::vector<std::pair<Column*, const Cell*>> values_;
+  std::int64_t local_ms_ = 0;
+  LocalMoments moments_;
+  std::string device_;
+  EventMembers members_;
+};
+
+}  // namespace edgelog::ops::importing

@@ -1,0 +1,123 @@
+#include "cli/import/file/field.h"
+
+#include <fmt/core.h>
+
+#include <cmath>
+
+#include "common/json/writer.h"
+#include "common/text/readings.h"
+
+namespace edgelog::ops::importing {
+namespace {
+
+// A reader that took 0012, 4E123456 or twenty digits for a number would change them.
+bool is_identifier(std::string_view cell) {
+  constexpr std::size_t exact_digits_max = 15;
+  if (cell.size() < 2 || !text::is_digit(cell[0])) return false;
+  bool has_letter = false;
+  for (const char c : cell) {
+    if (!text::is_digit(c) && c != 'E' && c != 'e') return false;
+    has_letter = has_letter || !text::is_digit(c);
+  }
+  return has_letter ? cell.size() > 5 : cell[0] == '0' || cell.size() > exact_digits_max;
+}
+
+std::optional<bool> truth_of(std::string_view cell) {
+  constexpr std::string_view on[] = {"true", "1", "1.0", "on", "yes", "open", "active", "wet", "detected", "online"},
+                             off[] = {"false",  "0",        "0.0", "off",   "no",
+                                      "closed", "inactive", "dry", "clear", "offline"};
+  const std::string word = text::lower_case(cell);
+  if (std::ranges::count(on, word) > 0) return true;
+  return std::ranges::count(off, word) > 0 ? std::optional(false) : std::nullopt;
+}
+
+}  // namespace
+
+Result<FieldRule> parse_field_rule(std::string_view given) {
+  std::string_view rest = given;
+  const std::string_view column = text::take_until(rest, '=');
+  std::string_view factor = text::take_until(rest, ':');
+  FieldRule rule{std::string(column), std::string(text::take_until(factor, '*'))};
+  if (!factor.empty()) rule.factor = text::to_number<double>(factor).value_or(0);
+  bool is_valid = !column.empty() && !rule.field.empty() && std::isnormal(rule.factor);
+  while (!rest.empty()) {
+    std::string_view value = text::take_until(rest, ':');
+    const std::string_view cell = text::take_until(value, '=');
+    rule.words.emplace(cell, value);
+    is_valid = is_valid && !value.empty();
+  }
+  if (is_valid) return rule;
+  return Error{Code::invalid, fmt::format("--field: expected a form such as Temp=temperature_c, kWh=energy_wh*1000 or "
+                                          "Status=direction:0=in:1=out, got \"{}\"",
+                                          given)};
+}
+
+Field::Field(FieldRule rule, FieldType type, bool is_reading, csv::Decimal decimal)
+    : rule_(std::move(rule)),
+      type_(type),
+      is_reading_(is_reading),
+      numbers_(decimal),
+      opening_(fmt::format(",{}:", json::quoted(rule_.field))) {}
+
+csv::Reading Field::append(const Cell& given, EventMembers& members) {
+  Cell cell = given;
+  if (const auto word = rule_.words.find(cell.text); word != rule_.words.end()) cell = {cell.name, word->second};
+  if (cell.type == Cell::Type::untold && is_identifier(cell.text)) {
+    if (rule_.field == "value" && is_reading_) return set_aside(cell.text, members);
+    if (type_ == FieldType::any) {
+      type_ = FieldType::text;
+      has_changed_ = true;
+    }
+  }
+  if (type_ == FieldType::boolean) {
+    const auto truth = truth_of(cell.text);
+    if (!truth) return set_aside(cell.text, members);
+    members.fields.append(opening_).append(*truth ? "true" : "false");
+  } else if (type_ == FieldType::text) {
+    json::append_string(members.fields.append(opening_), cell.text);
+  } else if (type_ == FieldType::any && cell.type == Cell::Type::json) {
+    members.fields.append(opening_).append(cell.text);
+  } else if (type_ == FieldType::any && cell.type == Cell::Type::text) {
+    return append_word(cell.text, members);
+  } else {
+    return append_number(cell, members);
+  }
+  return csv::Reading::good;
+}
+
+csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
+  if (cell.type == Cell::Type::number) number_ = cell.text;
+  const csv::Reading reading = cell.type == Cell::Type::number ? csv::Reading::good : numbers_.read(cell.text, number_);
+  if (reading == csv::Reading::undecided || reading == csv::Reading::opposed) return reading;
+  if (reading != csv::Reading::good) {
+    if (type_ == FieldType::number) return set_aside(cell.text, members);
+    const std::string word = text::lower_case(cell.text.substr(0, 6));
+    if (word != "true" && word != "false") return append_word(cell.text, members);
+    members.fields.append(opening_).append(word);
+    return csv::Reading::good;
+  }
+  if (rule_.factor != 1) {
+    const double product = text::to_number<double>(number_).value_or(HUGE_VAL) * rule_.factor;
+    if (!std::isfinite(product)) return set_aside(cell.text, members);
+    number_ = fmt::format("{:.15g}", product);
+  }
+  if (!std::exchange(has_numbers_, true) && has_written_word_) has_changed_ = true;
+  members.fields.append(opening_).append(number_);
+  return csv::Reading::good;
+}
+
+// Among numbers, "unavailable" would spoil every maximum and the type of a table's column.
+csv::Reading Field::append_word(std::string_view word, EventMembers& members) {
+  if (has_numbers_ && (word == "NA" || word.starts_with('#') || text::stands_for_no_reading("", word)))
+    return set_aside(word, members);
+  has_written_word_ = true;
+  json::append_string(members.fields.append(opening_), word);
+  return csv::Reading::good;
+}
+
+csv::Reading Field::set_aside(std::string_view word, EventMembers& members) const {
+  json::append_string(is_reading_ ? members.fields.append(R"(,"state":)") : members.extra.append(opening_), word);
+  return csv::Reading::other;
+}
+
+}  // namespace edgelog::ops::importing

@@ -1,0 +1,156 @@
+#include "cli/import/file/roles.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cli/import/file/names.h"
+#include "cli/import/file/times.h"
+#include "common/text/personal.h"
+#include "common/text/readings.h"
+#include "common/text/wildcard.h"
+
+namespace edgelog::ops::importing {
+namespace {
+
+struct Profile {
+  std::string name, example = {};
+  std::size_t filled = 0, numbers = 0;
+  std::array<std::size_t, 5> times = {};  // by TimeKind
+
+  std::size_t count(TimeKind kind) const { return times.at(static_cast<std::size_t>(kind)); }
+  // A spreadsheet leaves the time of day out at midnight.
+  TimeKind kind() const {
+    if (2 * count(TimeKind::none) > filled || filled == 0) return TimeKind::none;
+    if (count(TimeKind::date_and_clock) > 0) return TimeKind::date_and_clock;
+    return static_cast<TimeKind>(std::max_element(times.begin() + 1, times.end()) - times.begin());
+  }
+};
+using Profiles = std::vector<Profile>;
+
+void add_to_profile(Profile& profile, std::string_view cell) {
+  if (cell.empty() || text::stands_for_no_reading("", cell)) return;
+  if (profile.filled++ == 0) profile.example = cell.substr(0, 40);
+  std::string number;
+  profile.numbers += csv::NumberColumn().read(cell, number) != csv::Reading::other;
+  ++profile.times.at(static_cast<std::size_t>(time_kind_of(cell)));
+}
+
+Result<Profiles> profile_columns(Rows& rows, const std::string& path) {
+  constexpr std::size_t rows_max = 500, profiles_max = 20'000;
+  Profiles all;
+  std::optional<Error> first_error;
+  for (std::size_t row = 0; row < rows_max && all.size() < profiles_max; ++row) {
+    const auto got = rows.next();
+    if (!got && got.error().code != Code::invalid) return got.error();
+    if (!got && !first_error) first_error = got.error();
+    if (!got) continue;
+    if (!*got) break;
+    for (std::size_t at = 0; const Cell& cell : rows.cells()) {
+      if (at >= all.size() || all[at].name != cell.name)
+        at = static_cast<std::size_t>(std::ranges::find(all, cell.name, &Profile::name) - all.begin());
+      if (at == all.size()) all.push_back({std::string(cell.name)});
+      add_to_profile(all[at++], cell.text);
+    }
+  }
+  if (!all.empty()) return all;
+  return first_error.value_or(Error{Code::invalid, path + " has no rows"});
+}
+
+std::string columns_text(const Profiles& all) {
+  std::vector<std::string> shown;
+  for (const Profile& one : all)
+    if (shown.size() < 30) shown.push_back(fmt::format(R"("{}" ({}))", one.name, one.example));
+  return fmt::format("the columns are {}", fmt::join(shown, ", "));
+}
+
+Status resolve(const Profiles& all, std::string_view flag, std::string& column) {
+  auto found = std::ranges::find(all, column, &Profile::name);
+  if (found == all.end())
+    found = std::ranges::find_if(all, [&](const Profile& one) { return means_column(column, one.name); });
+  if (found == all.end())
+    return Error{Code::invalid, fmt::format(R"(--{}: there is no column "{}"; {})", flag, column, columns_text(all))};
+  column = found->name;
+  return Ok{};
+}
+
+// A counter or a card's number may look like seconds since 1970, so under a header these need the name of a time.
+std::vector<std::string> guess_time(const Profiles& all) {
+  const auto rank = [](const Profile& one) {
+    const bool is_named = is_time_name(one.name), is_written = one.kind() > TimeKind::number;
+    const bool fits = is_written || (one.kind() == TimeKind::number && (is_named || one.name.starts_with("column_")));
+    const std::string name = plain_name(one.name);
+    return std::tuple(fits, name == "time" || name == "timestamp" || name == "event_time", is_named,
+                      is_named ? one.kind() != TimeKind::date : is_written, one.kind());
+  };
+  const Profile& best = *std::ranges::max_element(all, {}, rank);
+  if (!std::get<0>(rank(best))) return {};
+  const auto clock = std::ranges::find(all, TimeKind::clock, &Profile::kind);
+  const bool is_day = best.kind() == TimeKind::date || best.example.size() == 8 || plain_name(best.name) == "date";
+  if (is_day && clock != all.end()) return {best.name, clock->name};
+  return {best.name};
+}
+
+// In a door's list, the column `name` is a person's.
+void guess_devices(const Profiles& all, bool has_header, Roles& roles) {
+  const bool has_people = std::ranges::any_of(
+      all, [](const Profile& one) { return text::is_personal_name(one.name) && plain_name(one.name) != "name"; });
+  const auto rank = [&](const Profile& one) -> std::size_t {
+    if (one.name == series_column) return SIZE_MAX;
+    return one.filled == 0 || (has_people && plain_name(one.name) == "name") ? 0 : device_rank(one.name);
+  };
+  if (const Profile& best = *std::ranges::max_element(all, {}, rank); rank(best) > 0) {
+    roles.device = {best.name};
+    return;
+  }
+  std::size_t meters = 0;
+  for (const Profile& one : all) {
+    if (std::ranges::count(roles.time, one.name) > 0 || one.filled == 0 || one.name == row_label_column) continue;
+    if (2 * one.numbers <= one.filled || is_quantity_name(one.name) || type_of_field(one.name) == FieldType::text)
+      return;
+    ++meters;
+  }
+  roles.wide = has_header && meters > 1;
+}
+
+std::string stem_of(std::string_view path) {
+  path.remove_prefix(path.rfind('/') + 1);
+  if (path.ends_with(".gz") || path.ends_with(".zst")) path = path.substr(0, path.rfind('.'));
+  return std::string(path.substr(0, path.rfind('.')));
+}
+
+}  // namespace
+
+bool means_column(std::string_view given, std::string_view column) {
+  if (given.find('*') != given.npos) return text::matches_wildcards(text::lower_case(given), text::lower_case(column));
+  return given == column || (!plain_name(given).empty() && plain_name(given) == plain_name(column));
+}
+
+Result<Roles> find_roles(Rows& rows, const FileOptions& options) {
+  auto all = profile_columns(rows, options.path);
+  TRY(all);
+  Roles roles{options.time, options.device, options.name, options.wide, options.field_from};
+  for (std::string& column : roles.time) TRY(resolve(*all, "time", column));
+  for (std::string& column : roles.device) TRY(resolve(*all, "device", column));
+  if (roles.field_from.empty() && std::ranges::count(*all, "_field", &Profile::name) > 0) roles.field_from = "_field";
+  if (!roles.field_from.empty()) TRY(resolve(*all, "field-from", roles.field_from));
+  const auto is_reading = [](const Profile& one) {
+    return means_column("state", one.name) || means_column("value", one.name);
+  };
+  roles.has_one_reading = std::ranges::count_if(*all, is_reading) < 2;
+  if (roles.time.empty()) roles.time = guess_time(*all);
+  if (roles.time.empty())
+    return Error{Code::invalid,
+                 fmt::format("{}: found no column with times such as 2026-03-01 08:30; name it with --time; {}",
+                             options.path, columns_text(*all))};
+  if (!roles.device.empty() || !roles.name.empty() || roles.wide) return roles;
+  for (Profile& one : *all)
+    if (std::ranges::any_of(options.drop, [&](const auto& given) { return means_column(given, one.name); }))
+      one.filled = 0;
+  guess_devices(*all, rows.shape().has_header, roles);
+  if (roles.device.empty() && !roles.wide) roles.name = stem_of(options.path);
+  return roles;
+}
+
+}  // namespace edgelog::ops::importing

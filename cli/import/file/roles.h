@@ -1,0 +1,22 @@
+#pragma once
+// Which columns have the time and the device: what the flags say, or else what the first rows suggest.
+#include "cli/import/file/rows.h"
+
+namespace edgelog::ops::importing {
+
+// Columns are spelled as in the file.
+struct Roles {
+  std::vector<std::string> time, device;
+  std::string name;             // the one device of the file, or what the names of its devices begin with
+  bool wide = false;            // Each other column is a device.
+  std::string field_from;       // Its cell names the field of the row's `value`.
+  bool has_one_reading = true;  // The file does not have both of the columns `state` and `value`.
+};
+
+// Reads some of the rows. An error names the flag that helps.
+Result<Roles> find_roles(Rows& rows, const FileOptions& options);
+
+// Whether the column of a flag, which may have *, means this column of the file.
+bool means_column(std::string_view given, std::string_view column);
+
+}  // namespace edgelog::ops::importing

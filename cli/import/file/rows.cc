@@ -1,0 +1,101 @@
+#include "cli/import/file/rows.h"
+
+#include <fmt/core.h>
+
+#include "common/csv/advice.h"
+#include "common/csv/layout.h"
+#include "common/json/reader.h"
+#include "common/text/utf8.h"
+
+namespace edgelog::ops::importing {
+namespace {
+
+// It also takes an array that has one object on each line.
+class JsonRows final : public LineRows {
+ public:
+  JsonRows(const std::string& path, csv::LineReader reader) : LineRows(path, std::move(reader)) {
+    shape_.format = "JSON lines";
+  }
+
+  Result<bool> next() override {
+    std::string_view line;
+    while (line.empty() || line == "[" || line == "]") {
+      if (auto got = next_line(line); !got || !*got) return got;
+      line = text::trim(line);
+    }
+    if (line.starts_with('[')) line.remove_prefix(1);
+    if (line.ends_with(',') || line.ends_with(']')) line.remove_suffix(1);
+    fields_.clear();
+    json_.clear(line.size(), 1);
+    if (const Status read = json_.read(line, fields_); !read)
+      return refuse(
+          fmt::format("expected one JSON object on each line, as `jq -c` writes them: {}", read.error().what));
+    cells_.clear();
+    for (const auto& [name, value] : fields_) {
+      const Cell::Type type = value.kind == json::Kind::string   ? Cell::Type::text
+                              : value.kind == json::Kind::number ? Cell::Type::number
+                                                                 : Cell::Type::json;
+      cells_.push_back({name, value.kind == json::Kind::null ? "" : value.text, type});
+    }
+    return true;
+  }
+
+ private:
+  json::Reader json_;
+  std::vector<json::Field> fields_;
+};
+
+bool is_line_protocol(std::string_view line) {
+  const auto rows = line_protocol_rows("", csv::LineReader::over(std::make_shared<const std::string>(line)));
+  const auto got = rows->next();
+  return got && *got;
+}
+
+Result<std::string> find_format(const std::string& path, text::Encoding* encoding) {
+  auto reader = csv::LineReader::open(path, encoding);
+  TRY(reader);
+  text::Line read;
+  for (std::size_t others = 0; read.number < csv::sample_lines && others < 3;) {
+    const auto got = reader->next(read);
+    TRY(got);
+    if (!*got) break;
+    const std::string_view line = text::trim(read.text);
+    if (line.starts_with("#datatype,") || line.starts_with(",result,table,")) return std::string("influx-csv");
+    if (line.empty() || line.starts_with('#')) continue;
+    if (line == "[" || line == "{" || line.starts_with("[{") ||
+        (line.starts_with('{') && line.find("\":") != line.npos))
+      return std::string("json");
+    if (is_line_protocol(line)) return std::string("line-protocol");
+    ++others;
+  }
+  return std::string("csv");
+}
+
+}  // namespace
+
+std::string LineRows::place() const { return fmt::format("{}:{}", path_, line_.number); }
+
+Error LineRows::refuse(std::string_view why) const { return {Code::invalid, fmt::format("{}: {}", place(), why)}; }
+
+Result<bool> LineRows::next_line(std::string_view& line) {
+  if (auto got = reader_.next(line_); !got || !*got) return got;
+  line = line_.text;
+  if (line_.fault.empty()) return true;
+  if (line_.column == 0) return refuse(line_.fault);
+  return refuse(fmt::format("{}; save the file as UTF-8{}", line_.fault, csv::encoding_advice));
+}
+
+Result<std::unique_ptr<Rows>> open_rows(const FileOptions& options, text::Encoding* encoding) {
+  const auto format = options.format.empty() ? find_format(options.path, encoding) : options.format;
+  TRY(format);
+  if (*format == "csv") return open_table(options, encoding);
+  auto reader = csv::LineReader::open(options.path, encoding);
+  TRY(reader);
+  if (*format == "influx-csv") return annotated_rows(options.path, std::move(*reader));
+  if (*format == "line-protocol") return line_protocol_rows(options.path, std::move(*reader));
+  if (*format == "json") return std::unique_ptr<Rows>(std::make_unique<JsonRows>(options.path, std::move(*reader)));
+  return Error{Code::invalid,
+               fmt::format(R"(--format: expected csv, influx-csv, line-protocol or json, got "{}")", *format)};
+}
+
+}  // namespace edgelog::ops::importing

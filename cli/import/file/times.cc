@@ -1,0 +1,106 @@
+#include "cli/import/file/times.h"
+
+#include <cstdlib>
+
+#include "common/csv/written_time.h"
+#include "common/text/numbers.h"
+
+namespace edgelog::ops::importing {
+namespace {
+
+// The length tells the unit, from 1973 to 2286. 20240301 and 20240301120000 have none of these lengths, and
+// 202403011200 and 2024030112 would be 1976 and 2034, so the shorter form of each unit begins in 1992.
+std::optional<std::int64_t> time_in_digits(std::string_view cell) {
+  std::size_t digits = 0;
+  while (digits < cell.size() && text::is_digit(cell[digits])) ++digits;
+  if (digits < 9 || digits > 19 || digits % 3 == 2 || cell[0] < (digits % 3 == 0 ? '7' : '1')) return std::nullopt;
+  std::string_view fraction = cell.substr(digits);
+  if (fraction.starts_with('.') || fraction.starts_with(',')) fraction.remove_prefix(1);
+  if (fraction.find_first_not_of("0123456789") != fraction.npos) return std::nullopt;
+  auto ms = text::number_in<std::int64_t>(cell.substr(0, 12 + digits % 3));
+  for (std::size_t i = 0; digits < 12 && i < 3; ++i) ms = ms * 10 + (i < fraction.size() ? fraction[i] - '0' : 0);
+  return ms;
+}
+
+// Meters and terminals write 20240301, 202403011200 and 20240301T120000Z. Returns nothing for any other cell.
+std::string with_separators(std::string_view cell) {
+  if (!cell.starts_with("20")) return {};
+  std::string time(cell);
+  if (time.size() > 8 && (time[8] == 'T' || time[8] == ' ')) time.erase(8, 1);
+  const std::size_t digits = std::min(time.find_first_not_of("0123456789"), time.size());
+  if (digits != 8 && digits != 12 && digits != 14) return {};
+  for (std::size_t at = digits - 2; at >= 4; at -= 2) time.insert(at, 1, at > 8 ? ':' : at == 8 ? ' ' : '-');
+  return text::parse_iso8601(time) ? time : std::string();
+}
+
+}  // namespace
+
+TimeKind time_kind_of(std::string_view cell) {
+  if (time_in_digits(cell) || !with_separators(cell).empty()) return TimeKind::number;
+  const auto written = csv::read_written_time(cell);
+  if (!written) return TimeKind::none;
+  if (!written->date) return TimeKind::clock;
+  if (!text::exists(written->date->date) && !text::exists(written->date->month_first())) return TimeKind::none;
+  return written->clock ? TimeKind::date_and_clock : TimeKind::date;
+}
+
+csv::Reading TimeReader::read_written(std::string_view cell, firmware::Moment& moment) {
+  const csv::Reading reading = column_.read(cell, moment);
+  if (reading != csv::Reading::other) return reading;
+  if (const std::string spelled = with_separators(cell); !spelled.empty()) return column_.read(spelled, moment);
+  const auto written = csv::read_written_time(cell);
+  if (!written) return reading;
+  if (written->date && written->date->short_year && written->date->either_order && !written->date->dots &&
+      order() == firmware::DayOrder::unknown)
+    return csv::Reading::undecided;
+  if (!written->clock || written->clock->hour != 24) return reading;
+  // Meters end their day at 24:00.
+  const csv::Reading of_day = column_.read(std::string(cell).replace(cell.find(':') - 2, 2, 2, '0'), moment);
+  moment.second = 86'400;
+  return of_day;
+}
+
+csv::Reading TimeReader::read(std::span<const std::string_view> cells, RowTime& time) {
+  if (cells.size() == 1) {
+    if (const auto ms = time_in_digits(cells[0])) {
+      time = {*ms, false};
+      return csv::Reading::good;
+    }
+    if (const auto iso = text::parse_iso8601(cells[0])) {
+      time = {iso->wall().value(), !iso->offset_minutes};
+      return csv::Reading::good;
+    }
+  }
+  firmware::Moment whole;
+  for (const std::string_view cell : cells) {
+    firmware::Moment part;
+    if (const csv::Reading reading = read_written(cell, part); reading != csv::Reading::good) return reading;
+    whole.join(part);
+  }
+  if (!whole.day) return csv::Reading::other;
+  time = {whole.wall()->value(), !whole.offset_minutes};
+  return csv::Reading::good;
+}
+
+// The clock has turned where a row steps against the direction of the file. Hourly rows show no such step, but have
+// one time twice as often as the time before it.
+std::int64_t RepeatedHour::choose(std::int64_t local_ms, LocalMoments moments) {
+  const std::int64_t step_ms = local_ms - std::exchange(last_ms_, local_ms),
+                     hour_ms = moments.after_ms - moments.before_ms;
+  if (step_ms != 0) {
+    step_ms_ = step_ms;
+    rows_before_ = std::exchange(rows_, 0);
+  }
+  ++rows_;
+  const bool was_inside = std::exchange(is_inside_, hour_ms > 0);
+  if (!is_inside_) return moments.before_ms;
+  if (!was_inside || std::abs(step_ms) > hour_ms) {
+    descends_ = step_ms < 0;
+    has_turned_ = false;
+  } else if (step_ms == 0 ? std::abs(step_ms_) == hour_ms && rows_ > rows_before_ : descends_ != (step_ms < 0)) {
+    has_turned_ = true;
+  }
+  return has_turned_ != descends_ ? moments.after_ms : moments.before_ms;
+}
+
+}  // namespace edgelog::ops::importing

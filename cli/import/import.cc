@@ -1,0 +1,247 @@
+#include "cli/import/import.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/import/preview.h"
+#include "cli/import/sender.h"
+#include "common/text/base64.h"
+#include "common/uplink/names.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/scan.h"
+#include "ops/model/format.h"
+#include "ops/model/happened.h"
+#include "ops/model/losses.h"
+#include "ops/model/site_register.h"
+
+namespace edgelog::ops::importing {
+
+struct Import::Run {
+  Run(ImportOptions given, Say teller) : options(std::move(given)), say(std::move(teller)) {}
+
+  Status check_topic(Cluster& cluster);
+  Status read_log(Cluster& cluster);
+  Status read_earlier_imports(Cluster& cluster);
+  Status count_overlap();
+  Status place(Cluster& cluster);
+  Status send(Cluster& cluster);
+  // Gives the events that no earlier run has dealt with, and their numbers.
+  Status read_rest(const char* activity, const auto& take);
+
+  const ImportOptions options;
+  const Say say;
+  EventFile file{options.file, io::wall_now().value()};
+  ImportRecord record;  // Its `topic_id` is empty until it has a place in the log.
+  std::optional<Earlier> earlier;
+  Target target;
+  Offsets read_to;
+  std::string read_topic_id;
+  ImportCounts counts;
+};
+
+Status Import::Run::read_rest(const char* activity, const auto& take) {
+  std::int64_t next = 0;
+  return file.read([&](const FileEvent& event) -> Status {
+    const std::int64_t number = next++;
+    if (number % 4096 == 0)
+      show_progress(fmt::format("{}: {} of {} ({} %)", activity, count_text(number), plural(counts.events, "event"),
+                                100 * number / counts.events));
+    return number < counts.present ? Ok{} : take(event, number);
+  });
+}
+
+Status Import::Run::check_topic(Cluster& cluster) {
+  constexpr std::int64_t framing_bytes_max = 400;
+  auto checked = check_target(cluster, options.topic);
+  TRY(checked);
+  target = std::move(*checked);
+  const std::int64_t needed = 2 * (static_cast<std::int64_t>(file.findings().event_bytes_max) + framing_bytes_max);
+  if (needed <= target.message_bytes_max) return Ok{};
+  return Error{Code::full,
+               fmt::format("the largest event needs more room; run: edgelog topic set {} max.message.bytes={}",
+                           options.topic, needed)};
+}
+
+// Each call reads on where the last one ended. An open transaction hides what is behind it, which may be this import's
+// own events, so the reader waits for it.
+Status Import::Run::read_log(Cluster& cluster) {
+  const auto ranges = ranges_since(cluster, options.topic,
+                                   std::max<std::int64_t>(0, file.findings().period.first_ms - device_lead_ms_max));
+  TRY(ranges);
+  const auto topic = cluster.topic(options.topic);
+  TRY(topic);
+  if (std::exchange(read_topic_id, text::base64url(topic->id)) != text::base64url(topic->id) && !read_to.empty())
+    return Error{Code::io, fmt::format("the topic {} was replaced meanwhile; run the command again", options.topic)};
+  std::vector<Topic> ends{*topic};
+  add_offsets(cluster, ends);
+  read_to.resize(ranges->size());
+  Reader reader(cluster);
+  const Reader::Visit visit = [this](const EventView& event) {
+    earlier->add(event);
+    return true;
+  };
+  for (Range range : *ranges) {
+    std::int64_t& next = read_to.at(static_cast<std::size_t>(range.partition.value()));
+    if (const Partition* partition = find_partition(ends, options.topic, range.partition))
+      range.to = std::max(range.to, partition->end);
+    for (range.from = std::max(range.from, next); range.size() > 0;) {
+      show_progress(fmt::format("Looking for these devices in partition {}: {} left", range.partition.value(),
+                                plural(range.size(), "event")));
+      TRY(reader.read_retrying(options.topic, range, visit));
+    }
+    next = range.to;
+  }
+  counts.present = std::min(earlier->progress().passed, counts.events);
+  return Ok{};
+}
+
+// The log says how far an import has come (I2). Its record speaks only for what retention has deleted.
+Status Import::Run::read_earlier_imports(Cluster& cluster) {
+  const auto records = read_records(cluster, record);
+  TRY(records);
+  const auto starts = offsets_at(cluster, options.topic, at_start);
+  TRY(starts);
+  for (const auto& [id, other] : *records) {
+    if (id == record.id) record.round = std::max<std::int64_t>(0, other.round);
+    const auto index = static_cast<std::size_t>(other.partition.value());
+    if (other.topic_id != read_topic_id || index >= starts->size()) continue;
+    const bool has_expired = (*starts)[index] > other.offset;
+    if (id != record.id) {
+      if (has_expired && other.events > 0 && !options.again) earlier->add_expired(other);
+    } else if (!has_expired || counts.present > 0) {
+      record = other;
+    } else if (options.again) {
+      ++record.round;
+    } else {
+      return Error{
+          Code::exists,
+          fmt::format("this file was imported before{}, and retention has deleted its events from the log since. "
+                      "Sinks and the lake may still have them; --again writes them a second time",
+                      other.events < 0 ? ", at least in part" : "")};
+    }
+  }
+  return Ok{};
+}
+
+Status Import::Run::count_overlap() {
+  if (earlier->meetings() == 0 || counts.wanted() == 0) return Ok{};
+  std::int64_t events = 0;
+  Period period;
+  std::set<std::string, std::less<>> devices;
+  const auto count = [&](const FileEvent& event, std::int64_t) -> Status {
+    if (!earlier->overlaps(event)) return Ok{};
+    ++events;
+    period.add(event.time_ms);
+    if (!devices.contains(event.device)) devices.emplace(event.device);
+    return Ok{};
+  };
+  TRY(read_rest("Comparing", count));
+  const std::string overlap = events == 0
+                                  ? "other events of these devices, between two rows of the file"
+                                  : fmt::format("events of {}, such as {}, from {}, where the file has {}",
+                                                plural(std::ssize(devices), "device"), *devices.begin(),
+                                                period_text(period, options.file.zone), plural(events, "event"));
+  if (options.overlap.empty())
+    return Error{Code::exists,
+                 fmt::format("{} has already received {}; add --overlap skip to leave out that period of each device, "
+                             "or --overlap add to keep both",
+                             options.topic, overlap)};
+  if (options.overlap == "skip") counts.skipped = events;
+  say(fmt::format("{} has already received {}. {}", options.topic, overlap,
+                  options.overlap == "skip" ? "That period is skipped." : "Both are kept."));
+  return Ok{};
+}
+
+// The user may have taken hours to answer, so everything is checked again.
+Status Import::Run::place(Cluster& cluster) {
+  const bool is_new = !target.exists;
+  if (is_new)
+    if (const Status created = create_topic(cluster, {options.topic, -1, -1, {}});
+        !created && created.error().code != Code::exists)
+      return created.error();
+  TRY(check_topic(cluster));
+  if (is_new) say(describe_target(target, options.topic, io::wall_now().value()).front());
+  const std::int64_t meetings = earlier->meetings();
+  TRY(read_log(cluster));
+  if (earlier->meetings() != meetings && options.overlap != "add")
+    return Error{Code::exists, "these devices have got events of the same period meanwhile; run the command again"};
+  if (record.topic_id.empty()) {
+    record.topic_id = read_topic_id;
+    record.partition =
+        earlier->partition().value_or(uplink::partition_of(options.site, static_cast<std::int32_t>(read_to.size())));
+    record.offset = read_to.at(static_cast<std::size_t>(record.partition.value()));
+  }
+  record.events = unknown;
+  return write_record(cluster, record);  // I3
+}
+
+Status Import::Run::send(Cluster& cluster) {
+  const auto batch_bytes = static_cast<std::size_t>(std::min<std::int64_t>(500'000, target.message_bytes_max / 2));
+  Sender sender(cluster, record, earlier->progress(), batch_bytes);
+  const bool skips = std::exchange(counts.skipped, 0) > 0;
+  Status sent = read_rest("Importing", [&](const FileEvent& event, std::int64_t number) -> Status {
+    if (!skips || !earlier->overlaps(event)) return sender.add(event, number);
+    ++counts.skipped;
+    return Ok{};
+  });
+  if (sent) sent = sender.finish(counts.events);
+  counts.written = sender.stored() - earlier->progress().stored;
+  record.events = sender.stored();
+  if (sent) sent = write_record(cluster, record);
+  if (sent) return Ok{};
+  return Error{Code::io, fmt::format("{}. The import stopped after {}; the same command continues it",
+                                     sent.error().what, plural(sender.stored(), "event"))};
+}
+
+Import::Import(ImportOptions options, Say say) : run_(std::make_unique<Run>(std::move(options), std::move(say))) {}
+Import::~Import() = default;
+
+const ImportCounts& Import::counts() const { return run_->counts; }
+
+Status Import::look_at_file() {
+  const ImportOptions& options = run_->options;
+  if (options.site.empty() || options.topic.empty())
+    return Error{Code::invalid, "import needs the building and the topic, such as --site ams --topic climate"};
+  TRY(check_site_name(options.site));
+  if (!uplink::valid_event_topic(options.topic) || is_dead_letter_topic(options.topic))
+    return Error{Code::invalid,
+                 fmt::format(R"(--topic: expected a topic for events, such as climate, got "{}")", options.topic)};
+  if (!options.overlap.empty() && options.overlap != "skip" && options.overlap != "add")
+    return Error{Code::invalid, fmt::format(R"(--overlap: expected skip or add, got "{}")", options.overlap)};
+  TRY(run_->file.survey([](std::int64_t rows) { show_progress(fmt::format("Checking: {}", plural(rows, "row"))); }));
+  const Findings& found = run_->file.findings();
+  for (const std::string& line : describe_file(run_->file, options.site)) run_->say(line);
+  if (found.events == 0)
+    return Error{Code::io, fmt::format("no row gives an event{}{}", found.faults.empty() ? "" : "; ",
+                                       found.faults.empty() ? "" : found.faults[0])};
+  run_->counts = {found.rows, found.unusable, found.events};
+  run_->record = record_for(options.site, options.topic, found);
+  run_->earlier.emplace(run_->record, found);
+  return Ok{};
+}
+
+Status Import::look_at_log(Cluster& cluster) {
+  Run& run = *run_;
+  TRY(run.check_topic(cluster));
+  if (run.target.exists) {
+    TRY(run.read_log(cluster));
+    TRY(run.read_earlier_imports(cluster));
+    TRY(run.count_overlap());
+  }
+  if (run.counts.present > 0)
+    run.say(fmt::format("An earlier run has dealt with {} of this file.", plural(run.counts.present, "event")));
+  if (run.counts.wanted() > 0)
+    for (const std::string& line : describe_target(run.target, run.options.topic, io::wall_now().value()))
+      run.say(line);
+  return Ok{};
+}
+
+// With nothing to write, it may still have to complete the record: after a late kill, or the loss of edgelog.watch.
+Status Import::write(Cluster& cluster) {
+  if (counts().wanted() == 0 && (counts().present == 0 || run_->record.events >= 0)) return Ok{};
+  TRY(run_->place(cluster));
+  return run_->send(cluster);
+}
+
+}  // namespace edgelog::ops::importing

@@ -1,0 +1,118 @@
+#include "cli/import/preview.h"
+
+#include <fmt/format.h>
+
+#include "ops/adapters/terminal.h"
+#include "ops/adapters/zones.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::importing {
+namespace {
+
+std::string moment_text(std::int64_t ms, const std::string& zone) {
+  return times_in_zone(zone.empty() ? "UTC" : zone, "%Y-%m-%d %H:%M:%E*S%Ez")(ms);
+}
+
+std::string first_of(std::vector<std::string> names, std::size_t shown_max) {
+  const std::int64_t more = std::ssize(names) - static_cast<std::int64_t>(shown_max);
+  if (more <= 0) return names.empty() ? "none" : joined(names);
+  names.resize(shown_max);
+  return fmt::format("{} and {} more", joined(names), count_text(more));
+}
+
+std::string time_role_text(const EventFile& file) {
+  std::string text = fmt::format("\"{}\"", fmt::join(file.roles().time, "\" and \""));
+  if (file.day_order() != firmware::DayOrder::unknown)
+    text += file.day_order() == firmware::DayOrder::day_first ? ", day first" : ", month first";
+  return file.findings().has_local_times ? fmt::format("{}, in {}", text, file.options().zone) : text;
+}
+
+std::string device_role_text(const EventFile& file) {
+  const Roles& roles = file.roles();
+  if (roles.wide) return "each other column";
+  if (roles.device.empty()) return file.options().name.empty() ? "one, named after the file" : "one";
+  if (roles.device[0] == series_column) return "the measurement and its tags";
+  return fmt::format("\"{}\"", fmt::join(roles.device, "\" and \""));
+}
+
+void add_doubts(std::vector<std::string>& lines, const EventFile& file) {
+  const Findings& found = file.findings();
+  for (const Column* column : file.columns().all())
+    if (column->is_secret)
+      lines.push_back(fmt::format(R"(The column "{}" looks like a secret, and is left out unless --field names it.)",
+                                  column->name));
+  if (found.left_out > 0) lines.push_back(fmt::format("The flags leave out {}.", plural(found.left_out, "row")));
+  if (found.set_aside > 0)
+    lines.push_back(fmt::format("`state` or `extra` keeps the text of {} whose field has another type.",
+                                plural(found.set_aside, "cell")));
+  if (found.clock_changes > 0)
+    lines.push_back(
+        fmt::format("A change of the clocks repeats or skips the hour of {}; the order of the rows decides their time.",
+                    plural(found.clock_changes, "event")));
+  if (found.unusable == 0) return;
+  lines.push_back(fmt::format("{} cannot be used:", plural(found.unusable, "row")));
+  for (const std::string& fault : found.faults) lines.push_back("  " + fault);
+  if (found.unusable > std::ssize(found.faults))
+    lines.push_back(fmt::format("  and {} more", count_text(found.unusable - std::ssize(found.faults))));
+}
+
+}  // namespace
+
+std::string period_text(Period period, const std::string& zone) {
+  return fmt::format("{} to {}", moment_text(period.first_ms, zone), moment_text(period.last_ms, zone));
+}
+
+std::vector<std::string> describe_file(const EventFile& file, const std::string& site) {
+  const Findings& found = file.findings();
+  const std::string& zone = file.options().zone;
+  std::vector<std::string> fields, devices;
+  for (const Column* column : file.columns().all())
+    if (column->field && !column->has_named_value)
+      fields.push_back(column->field->name() == column->name
+                           ? column->name
+                           : fmt::format(R"("{}" as {})", column->name, column->field->name()));
+  for (const auto& device : found.devices) devices.push_back(device.first);
+  std::vector<std::string> lines{fmt::format("{} is {}.", file.options().path, file.format()),
+                                 fmt::format("  Time:    {} (--time)", time_role_text(file)),
+                                 fmt::format("  Device:  {} (--device, --name, --wide)", device_role_text(file)),
+                                 fmt::format("  Fields:  {} (--field, --drop)", first_of(std::move(fields), 20))};
+  if (found.events > 0) lines.push_back(fmt::format("  Period:  {}", period_text(found.period, zone)));
+  lines.push_back(fmt::format("  Counts:  {}, {}, {}: {}", plural(found.rows, "row"), plural(found.events, "event"),
+                              plural(std::ssize(found.devices), "device"), first_of(std::move(devices), 5)));
+  if (found.events > 0) lines.emplace_back("It begins with:");
+  for (const auto& [device, time_ms, value] : found.examples)
+    lines.push_back(fmt::format("  {}  {}/{}  {:.400}", moment_text(time_ms, zone), site, device, value));
+  add_doubts(lines, file);
+  return lines;
+}
+
+std::vector<std::string> describe_target(const Target& target, const std::string& topic, std::int64_t now_ms) {
+  constexpr std::int64_t century_ms = 36'500 * 86'400'000LL;
+  std::vector<std::string> lines;
+  if (!target.exists)
+    lines.push_back(fmt::format(
+        "The topic {} will be created with the broker's default retention, which is usually 7 days from the import.",
+        topic));
+  else if (target.retention_ms >= 0 && target.retention_ms < century_ms)
+    lines.push_back(fmt::format("Retention deletes these events {} after their import, from {} on.",
+                                duration_text(target.retention_ms),
+                                local_time_text(now_ms + target.retention_ms).substr(0, 16)));
+  if (lines.empty())
+    lines.push_back(fmt::format("The topic {} keeps these events without a limit in time.", topic));
+  else
+    lines.push_back(fmt::format(
+        "To keep them, let a lake or a sink copy the topic, or run: edgelog topic set {} --retention forever", topic));
+  if (target.retention_bytes >= 0)
+    lines.push_back(
+        fmt::format("A partition keeps only {}, so the import may push out live events and its own; `edgelog topic set "
+                    "{} retention.bytes=-1` prevents that.",
+                    size_text(target.retention_bytes), topic));
+  if (!target.queries.empty())
+    lines.push_back(
+        fmt::format("Running queries skip history, which `edgelog query` reads: {}.", first_of(target.queries, 10)));
+  if (!target.other_groups.empty())
+    lines.push_back(fmt::format("These consumer groups will read the events: {}.", first_of(target.other_groups, 10)));
+  return lines;
+}
+
+}  // namespace edgelog::ops::importing

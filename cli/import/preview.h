@@ -1,0 +1,13 @@
+#pragma once
+// What the command shows before it asks, as lines.
+#include "cli/import/file/event_file.h"
+#include "cli/import/target.h"
+
+namespace edgelog::ops::importing {
+
+std::vector<std::string> describe_file(const EventFile& file, const std::string& site);
+std::vector<std::string> describe_target(const Target& target, const std::string& topic, std::int64_t now_ms);
+// An empty zone is UTC.
+std::string period_text(Period period, const std::string& zone);
+
+}  // namespace edgelog::ops::importing

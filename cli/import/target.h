@@ -1,0 +1,17 @@
+#pragma once
+// Whether a topic may take history, and who reads it.
+#include "ops/kafka/topics.h"
+
+namespace edgelog::ops::importing {
+
+struct Target {
+  bool exists = false;
+  std::int64_t retention_ms = -1, retention_bytes = -1;  // -1: unlimited
+  std::int64_t message_bytes_max = 1'000'000;
+  std::vector<std::string> queries = {}, other_groups = {};
+};
+
+// Fails, with the remedy, if history in this topic would be lost or taken for news. The cluster knows all topics.
+Result<Target> check_target(Cluster& cluster, const std::string& topic);
+
+}  // namespace edgelog::ops::importing
