@@ -15,6 +15,7 @@
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench tiered               cold reads, latency and start time of a topic whose history is in a bucket
   ./run bench console              the console with 10,000 agents and 1,000 topics
+  ./run bench import               speed and memory of `edgelog import` with 10 million rows
   ./run bench logbook              a week's logbook of a building with 50,000 door events
   ./run bench viewer               a viewer's lists of 10,000 sites
   ./run bench orders               how long the last wave of a rollout takes to reach 10,000 sites
@@ -294,7 +295,7 @@ SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'bu
            'connect': 'connect.bench', 'streams': 'streams.bench', 'transactions': 'bench.transactions',
            'orders': 'bench.orders', 'commands': 'bench.commands',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
-           'stalls': 'bench.stalls', 'against': 'bench.against',
+           'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}
 
 

@@ -1,0 +1,27 @@
+"""Who sees an import, and what the audit trail says about it."""
+
+from procs import write_text
+
+from tests.cli.estate import Estate
+from tests.cli.world import until
+from tests.support import harness
+
+
+def test_only_the_viewers_of_its_site_see_an_import():
+    with Estate().opened(harness.options.bin, harness.options.log) as estate:
+        estate.edgelog('audit', '--enable')
+        estate.add_user('keeper', 'viewer', '--sites', 'ams', '--topics', 'climate')
+        file = write_text(estate.folder / 'old.csv', 'time,room,temperature_c\n2005-07-24T00:00Z,hall,21.5\n')
+        for site, topic in (('rtm', 'climate'), ('ams/annex', 'climate'), ('ams', 'doors'), ('ams', 'climate')):
+            estate.edgelog('import', file, '--site', site, '--topic', topic, '--yes')
+        estate.edgelog('produce', 'climate', '--key', 'ams/other', '--header', 'edgelog.import=1', lines='{}\n')
+
+        def keys(user):
+            return [message['key'] for message in estate.api('topics/climate/messages', user)['messages']]
+
+        assert until(lambda: keys('keeper'), 'the console knows the import') == ['ams/hall']
+        assert keys('caretaker') == []
+        estate.api('topics/doors/messages', 'keeper', 404)
+        (point,) = estate.api('topics/climate/series', 'keeper', key='ams/hall', field='temperature_c')['points']
+        assert (point['last_ms'], point['mean']) == (1_122_163_200_000, 21.5)
+        estate.await_entry(action='import', user='admin', site='ams', topic='climate', detail='finished; 1 event')
