@@ -23,7 +23,8 @@ export function merged(points, stepMs) {
 
 // With `device`, the chart stays with that one.
 export async function load({ name, query }, api, device) {
-  const id = JSON.stringify([name, query, device]), period = start(query.from ?? '1d');
+  // "All" names no offset, which a viewer may not do.
+  const id = JSON.stringify([name, query, device]), period = query.from === '0' ? {} : start(query.from ?? '1d');
   if (series?.id !== id) {
     const keys = device ? [device] : [...new Set((await api('messages', { limit: 200 })).messages.map((m) => m.key).filter(Boolean))].sort();
     series = { id, keys, fixed: !!device, key: device ?? query.key ?? keys[0], field: query.field, fields: [], points: [], step_ms: 1, scanned: 0 };

@@ -13,6 +13,7 @@ from procs import write_text
 
 from tests.cli.building import Sites, event
 from tests.cli.world import BASE, SECONDS, now_ms, until, world
+from tests.compat.raw import Connection
 from tests.support import harness, lake_readers
 
 pytestmark = [
@@ -84,7 +85,8 @@ class Repeating(harness.TestCase):
     def test_an_import_is_remembered_after_retention(self):
         world.run('topic', 'create', 'brief', '--partitions', 1, '--retention', '2d')
         self.assertRegex(world.run(*export('brief', range(5))).stderr, 'Retention deletes these events 2 d.*\n.*--retention unlimited')
-        DELETE
+        with Connection(world.port) as client:
+            client.call('DeleteRecords', 1, topics=[{'name': 'brief', 'partitions': [{'index': 0, 'offset': 5}]}], timeout_ms=50_000)
         self.assertIn('--overlap', world.run(*export('brief', range(9)), code=1).stderr)
         self.assertIn('--again', world.run(*export('brief', range(5)), code=1).stderr)
         for _ in range(2):
