@@ -101,7 +101,8 @@ std::vector<std::string> describe_target(const Target& target, const std::string
     lines.push_back(fmt::format("The topic {} keeps these events without a limit in time.", topic));
   else
     lines.push_back(fmt::format(
-        "To keep them, let a lake or a sink copy the topic, or run: edgelog topic set {} --retention unlimited", topic));
+        "To keep them, let a lake or a sink copy the topic, or run: edgelog topic set {} --retention unlimited",
+        topic));
   if (target.retention_bytes >= 0)
     lines.push_back(
         fmt::format("A partition keeps only {}, so the import may push out live events and its own; `edgelog topic set "

@@ -29,7 +29,9 @@ def run(content, *flags, topic='unused', code=0):
 def events(content, *flags):
     topic = next(TOPICS)
     run(content, *flags, '--yes', topic=topic)
-    return [(key.removeprefix('ams/'), int(headers['edgelog.time']), json.loads(value)) for key, value, headers in world.read(topic)]
+    return [
+        (key.removeprefix('ams/'), int(headers['edgelog.time']), json.loads(value)) for key, value, headers in world.read(topic)
+    ]
 
 
 PLAIN = 'time,room,temperature_c\n2024-03-01 09:00,café,21.125\n2024-03-13 13:30,hall,-3.5\n'
@@ -76,7 +78,8 @@ def test_each_column_of_a_wide_table_is_a_meter():
 
 
 def test_a_door_list_keeps_its_cards_and_names_its_broken_rows():
-    file = f'Name,Card No,Time,Status,Password\nx,12\nx,0012,{EIGHT},0,1\nx,7,never,0,1\nx,7,2999-01-01T00:00Z,0,1\ny,77,{EIGHT},1,1\n'
+    file = 'Name,Card No,Time,Status,Password\n'
+    file += f'x,12\nx,0012,{EIGHT},0,1\nx,7,never,0,1\nx,7,2999-01-01T00:00Z,0,1\ny,77,{EIGHT},1,1\n'
     flags = '--name', 'front', '--field', 'card no=card', '--field', 'Status=direction:0=in:1=out', '--set', 'event=badge'
     shown = run(file, *flags, '--dry-run').stdout
     for words in (':2: 2 cells, expected 5\n', ':4: "never" is no time', 'in the future', '5 rows, 2 events', 'a secret'):

@@ -23,7 +23,9 @@ def compare(file, topic, zone, flags, select):
     import duckdb
 
     print(world.run('import', file, '--site', 'old', '--topic', topic, '--zone', zone, *flags, '--yes').stderr)
-    ours = world.rows('query', f'SELECT device, date(event_time) AS day, count(*) AS n FROM {topic} GROUP BY 1, 2', '--zone', zone)
+    ours = world.rows(
+        'query', f'SELECT device, date(event_time) AS day, count(*) AS n FROM {topic} GROUP BY 1, 2', '--zone', zone
+    )
     with duckdb.connect() as session:
         session.execute(f"SET autoinstall_known_extensions = false; SET TimeZone = '{zone}'")
         counts = f'SELECT d::TEXT, t::DATE::TEXT, count(*) FROM ({select}) AS one(d, t) GROUP BY ALL'

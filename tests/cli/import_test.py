@@ -84,9 +84,13 @@ class Repeating(harness.TestCase):
 
     def test_an_import_is_remembered_after_retention(self):
         world.run('topic', 'create', 'brief', '--partitions', 1, '--retention', '2d')
-        self.assertRegex(world.run(*export('brief', range(5))).stderr, 'Retention deletes these events 2 d.*\n.*--retention unlimited')
+        self.assertRegex(
+            world.run(*export('brief', range(5))).stderr, 'Retention deletes these events 2 d.*\n.*--retention unlimited'
+        )
         with Connection(world.port) as client:
-            client.call('DeleteRecords', 1, topics=[{'name': 'brief', 'partitions': [{'index': 0, 'offset': 5}]}], timeout_ms=50_000)
+            client.call(
+                'DeleteRecords', 1, topics=[{'name': 'brief', 'partitions': [{'index': 0, 'offset': 5}]}], timeout_ms=50_000
+            )
         self.assertIn('--overlap', world.run(*export('brief', range(9)), code=1).stderr)
         self.assertIn('--again', world.run(*export('brief', range(5)), code=1).stderr)
         for _ in range(2):
@@ -115,10 +119,15 @@ class NoNews(harness.TestCase):
         world.topic('water')
         self.enterContext(Sites('ams'))
         self.start('watch', world.bin / 'edgelog', 'watch', '--brokers', world.brokers, '--admin', f'127.0.0.1:{BASE + 801}')
-        query = write_text(self.folder / 'copy.toml', 'sql = "SELECT key, n FROM water"\nto = "copy"\nfrom.water = { n = "number" }\n')
+        query = write_text(
+            self.folder / 'copy.toml', 'sql = "SELECT key, n FROM water"\nto = "copy"\nfrom.water = { n = "number" }\n'
+        )
         self.start('streams', world.bin / 'edgelog-streams', '--brokers', world.brokers, '--queries', query,
                    '--data', self.folder / 'streams', '--admin', f'127.0.0.1:{BASE + 811}')  # fmt: skip
-        until(lambda: {'copy', 'edgelog.alerts'} <= set(world.run('topic', 'list', '--show', 'all', '--names').stdout.split()), 'both run')
+        until(
+            lambda: {'copy', 'edgelog.alerts'} <= set(world.run('topic', 'list', '--show', 'all', '--names').stdout.split()),
+            'both run',
+        )
         until(lambda: any(key == 'read/water' for key, *_ in world.read('edgelog.alerts')), 'watch reads the topic')
         world.produce('water', [event('ams/cellar', now_ms(), water_leak=True, n=-1)])
         until(lambda: alarms() == [('Water leak', True)] and numbers('copy'), alarms)
@@ -135,7 +144,9 @@ class NoNews(harness.TestCase):
         devices = {key: json.loads(value) for key, value, _ in world.read('edgelog.devices') if key.startswith('ams/')}
         self.assertNotIn('ams/gone', devices)
         self.assertEqual([one['offset'] for one in devices['ams/cellar']['latest'] if one['topic'] == 'water'], [0])
-        answer = world.rows('query', 'SELECT n, date(event_time) AS day FROM water ORDER BY n', '--to', '2006-01-01', '--zone', 'UTC')
+        answer = world.rows(
+            'query', 'SELECT n, date(event_time) AS day FROM water ORDER BY n', '--to', '2006-01-01', '--zone', 'UTC'
+        )
         self.assertEqual(answer, [{'n': n, 'day': '2005-07-24'} for n in (1, 3)])
 
     def table(self, sink):

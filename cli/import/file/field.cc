@@ -62,7 +62,7 @@ Field::Field(FieldRule rule, FieldType type, bool is_reading, csv::Decimal decim
 csv::Reading Field::append(const Cell& given, EventMembers& members) {
   Cell cell = given;
   if (const auto word = rule_.words.find(cell.text); word != rule_.words.end()) cell = {cell.name, word->second};
-  if (cell.type == Cell::Type::untold && is_identifier(cell.text)) {
+  if (cell.type != Cell::Type::number && is_identifier(cell.text)) {
     if (rule_.field == "value" && is_reading_) return set_aside(cell.text, members);
     if (type_ == FieldType::any) {
       type_ = FieldType::text;

@@ -14,7 +14,7 @@ namespace {
 class JsonRows final : public LineRows {
  public:
   JsonRows(const std::string& path, csv::LineReader reader) : LineRows(path, std::move(reader)) {
-    shape_.format = "JSON lines";
+    shape_ = {"JSON lines", false, true};
   }
 
   Result<bool> next() override {
