@@ -90,6 +90,12 @@ def test_a_door_list_keeps_its_cards_and_names_its_broken_rows():
     ]
 
 
+def test_a_column_can_say_what_each_row_measures():
+    file = f'time,name,level,attribute,value\n{EIGHT},lamp,1st,level,80\n{EIGHT},lamp,1st,motion,active\n'
+    found = events(file, '--field-from', 'attribute', '--field', 'motion=occupied')
+    assert [value for *_, value in found] == [{'level': '1st', 'level_value': 80}, {'level': '1st', 'occupied': True}]
+
+
 def test_the_last_row_decides_how_the_first_is_read():
     file = 'time;device;tag;level;rain\n' + '01/03/2024 09:00;a;12;1,500;unknown\n' * 2_100 + '13/03/2024 09:00;a;012;1,5;2\n'
     assert events(file, *AMSTERDAM)[0] == ('a', ms(EIGHT), {'tag': '12', 'level': 1.5, 'extra': {'rain': 'unknown'}})

@@ -36,7 +36,7 @@ def compare(file, topic, zone, flags, select):
 def test_the_long_table_of_a_hub(tmp_path):
     file = tmp_path / 'hub.tsv'
     file.write_bytes(gzip.decompress(recording('nordwijk/smartthings.20230331.tsv.gz').read_bytes()))
-    select = "SELECT name, epoch::TIMESTAMPTZ FROM read_csv(?, delim = '\t', quote = '', all_varchar = true)"
+    select = "SELECT name, epoch::TIMESTAMPTZ FROM read_csv(?, delim = '\t', quote = '', header = true, all_varchar = true)"
     compare(file, 'hub', 'Europe/Amsterdam', ['--field-from', 'attribute'], select)
 
 

@@ -83,9 +83,9 @@ class Repeating(harness.TestCase):
         self.assertEqual(sorted(numbers('outage')), list(range(6)))
 
     def test_an_import_is_remembered_after_retention(self):
-        world.run('topic', 'create', 'brief', '--partitions', 1, '--retention', '2d')
+        world.run('topic', 'create', 'brief', '--partitions', 1, '--retention', '9d')
         self.assertRegex(
-            world.run(*export('brief', range(5))).stderr, 'Retention deletes these events 2 d.*\n.*--retention unlimited'
+            world.run(*export('brief', range(5))).stderr, 'Retention deletes these events 9 d.*\n.*--retention unlimited'
         )
         with Connection(world.port) as client:
             client.call(

@@ -88,6 +88,11 @@ void Columns::give_field(Column& column, bool is_named_value) {
   if (is_reading && !given) rule.field = is_text ? "state" : "value";
   FieldType type = is_text ? FieldType::text : rule.factor != 1 ? FieldType::number : type_of_field(rule.field);
   if (!given && type == FieldType::boolean) type = FieldType::any;
+  // A lamp's `level` may stand beside a column with the level of the building.
+  const auto has_same_field = [&](const auto& other) {
+    return other.second.field && !other.second.has_named_value && other.second.field->name() == rule.field;
+  };
+  if (is_named_value && std::ranges::any_of(columns_, has_same_field)) rule.field += "_value";
   column.field.emplace(std::move(rule), type, is_reading, decimal_);
 }
 

@@ -85,19 +85,24 @@ Result<Reach> TopicCopy::reach_of(const Request& request) {
 }
 
 Status TopicCopy::obey_requests() {
+  const auto earliest_ms = [&rows = table_->waiting_rows()](std::size_t column) {
+    return rows.uses(column) ? std::ranges::min(rows.columns[column].values) / 1000 : INT64_MAX;
+  };
   std::optional<std::int64_t> first_arrival_ms;
+  std::int64_t first_event_ms = INT64_MAX;
   std::vector<Erasure> erasures;
   for (const auto& [id, request] : around_.inbox.requests()) {
     if (request.topic != topic_) continue;
-    if (const Rows& rows = table_->waiting_rows(); !first_arrival_ms)
-      first_arrival_ms = rows.uses(fixed::arrival_time)
-                             ? std::ranges::min(rows.columns[fixed::arrival_time].values) / 1000
-                             : INT64_MAX;
+    if (!first_arrival_ms) {
+      first_arrival_ms = earliest_ms(fixed::arrival_time);
+      first_event_ms = earliest_ms(fixed::event_time);
+    }
     const bool is_new = !table_->committed().erased.contains(id);
     const bool has_rows = table_->table().metadata().totals().rows > 0;
     const bool needs_reach =
         may_reach_waiting_rows(request, *first_arrival_ms) || (is_new && request.repeated && has_rows);
-    if (!is_new && !needs_reach) continue;
+    const bool may_name_import = first_event_ms <= request.made.value();
+    if (!is_new && !needs_reach && !may_name_import) continue;
     const auto reach = needs_reach ? reach_of(request) : Result<Reach>(Reach{});
     if (!reach) return reach.error();
     if (!around_.going_on()) return stopping();
