@@ -25,7 +25,7 @@ constexpr std::array<HelpSection, 8> help_sections{{
     {"Set up and back up", "setup,agent invite,user add,backup,restore"},
     {"Sites and their agents", "site,agent,fleet,losses"},
     {"Devices and alerts", "device,send,alert"},
-    {"Topics and consumers", "topic,produce,group"},
+    {"Topics and consumers", "topic,produce,import,group"},
     {"The lake", "lake"},
     {"Users and their rights", "user,audit,quota"},
     {"Servers and services", ""},
