@@ -54,6 +54,8 @@ Status Import::Run::read_rest(const char* activity, const auto& take) {
 Status Import::Run::check_topic(Cluster& cluster) {
   constexpr std::int64_t framing_bytes_max = 400;
   auto checked = check_target(cluster, options.topic);
+  if (!checked && checked.error().code != Code::locked)
+    return Error{Code::io, fmt::format("cannot check {} and its readers: {}", options.topic, checked.error().what)};
   TRY(checked);
   target = std::move(*checked);
   const std::int64_t needed = 2 * (static_cast<std::int64_t>(file.findings().event_bytes_max) + framing_bytes_max);

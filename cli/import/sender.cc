@@ -20,7 +20,7 @@ Status Sender::release(std::int64_t passed, bool is_last) {
   if (batch_.empty())
     timestamp_ms_ = io::wall_now().value() / text::import_timestamp_step * text::import_timestamp_step;
   const bool ends_batch = is_last || batch_.plain_bytes() + key_.size() + value_.size() >= batch_bytes_;
-  const ImportProgress after{passed, progress_.stored + batch_.count() + 1};
+  const ImportProgress after{passed, sequence_ + batch_.count() + 1};
   const fmt::format_int time(time_ms_);
   const std::string mark = ends_batch ? fmt::format("{},{}", after.passed, after.stored) : std::string();
   const record::HeaderView headers[] = {
@@ -30,18 +30,34 @@ Status Sender::release(std::int64_t passed, bool is_last) {
       {progress_header, as_bytes(mark)}};
   batch_.append(timestamp_ms_, as_bytes(key_), as_bytes(value_), std::span(headers).first(ends_batch ? 4 : 3));
   if (!ends_batch) return Ok{};
+  TRY(await_batch());
+  std::swap(batch_, in_flight_);
+  batch_.reset();
+  sequence_ = after.stored;
+  sending_ = std::async(std::launch::async, [this] { return send_batch(); });
+  return Ok{};
+}
 
+Status Sender::finish(std::int64_t events) {
+  if (!key_.empty()) TRY(release(events, true));
+  return await_batch();
+}
+
+Status Sender::await_batch() {
+  if (sending_.valid()) TRY(sending_.get());
+  stored_ = sequence_;
+  return Ok{};
+}
+
+Status Sender::send_batch() {
   record::BatchBuilder::Finish how;
   how.codec = record::Codec::zstd;
   how.level = 1;
   how.producer_id = record_.producer();
   how.producer_epoch = ProducerEpoch{static_cast<std::int16_t>(record_.round)};
-  how.base_sequence = Sequence{static_cast<std::int32_t>(progress_.stored & INT32_MAX)};
-  const Buffer batch = batch_.finish(how, compressor_);
-  TRY(cluster_.retrying([&] { return produce(batch); }));
-  batch_.reset();
-  progress_ = after;
-  return Ok{};
+  how.base_sequence = Sequence{static_cast<std::int32_t>(stored_ & INT32_MAX)};
+  const Buffer batch = in_flight_.finish(how, compressor_);
+  return cluster_.retrying([&] { return produce(batch); });
 }
 
 Status Sender::produce(Bytes batch) {

@@ -23,5 +23,5 @@ def test_only_the_viewers_of_its_site_see_an_import():
         assert keys('caretaker') == []
         estate.api('topics/doors/messages', 'keeper', 404)
         (point,) = estate.api('topics/climate/series', 'keeper', key='ams/hall', field='temperature_c')['points']
-        assert (point['last_ms'], point['mean']) == (1_122_163_200_000, 21.5)
+        assert (point['at_ms'], point['mean']) == (1_122_163_200_000, 21.5)
         estate.await_entry(action='import', user='admin', site='ams', topic='climate', detail='finished; 1 event')

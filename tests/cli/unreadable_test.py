@@ -76,6 +76,7 @@ COMMANDS = [
     ('group list --json', lambda out: [(row['lag'], (row['lag_ms'] or 0) > 0) for row in rows(out)], [(EVENTS + 1, True)]),
     ('group describe billing --json', lambda out: (rows(out)[0]['lag_ms'] or 0) > 0, True),
     ('group seek billing --to 2h --dry-run --json', lambda out: rows(out)[0]['skipped'], 0),
+    ('import {history} --site ams --topic doors --overlap skip --dry-run --json', lambda out: rows(out)[0]['skipped'], 1),
 ]
 AUDIT = 'audit --action create-topic --topic doors --json', lambda out: len(rows(out)), 1
 # It notes the topic's first and last event in its request. No lake runs, so it fails in any case.
@@ -152,7 +153,8 @@ class Probes(harness.TestCase):
     address = bucket_flags = ''
 
     def edgelog(self, words, timeout='60s'):
-        words = words.format(file=self.folder / 'backup', root=self.folder / 'root', url=self.bucket_flags)
+        words = words.format(file=self.folder / 'backup', root=self.folder / 'root', url=self.bucket_flags,
+                             history=self.folder / 'front.csv')
         return self.call('edgelog', *shlex.split(words), '--brokers', self.address, '--timeout', timeout)
 
     def must(self, words):
@@ -179,6 +181,7 @@ class Probes(harness.TestCase):
         self.produce('edgelog.outcomes', [{'key': 'ams/front', 'value': json.dumps(outcome | {'offset': n}),
                                            'partition': n % partitions} for n in range(3)])
         hour_ago = now_ms() - 3_600_000
+        (self.folder / 'front.csv').write_text(f'time,n\n{hour_ago + 7},7\n')
         self.produce('doors', [event('ams/front', hour_ago + n, n=n, note=MARK, event='doorbell') | {'partition': n % partitions}
                                for n in range(EVENTS)] + [event('ams/hall', hour_ago, smoke=True, note=MARK)])
         consumer = Consumer({'bootstrap.servers': self.address, 'group.id': 'billing', 'log_level': 0})
@@ -191,7 +194,8 @@ class Probes(harness.TestCase):
         self.addCleanup(self.watch.stop)
         until(lambda: self.hook.posts and len(self.edgelog('device list --names').stdout.split()) == 2, 'watch knows all')
         self.watch.stop()  # It would fill the broker's cache. This record keeps its lists from counting as old.
-        self.produce('edgelog.watch', [{'key': 'state', 'value': '{"v":1,"destinations":1}', 'timestamp': now_ms() + 3_000_000}])
+        state = '{"v":1,"destinations":1,"imports":true}'
+        self.produce('edgelog.watch', [{'key': 'state', 'value': state, 'timestamp': now_ms() + 3_000_000}])
 
     def start_console(self, timeout):
         self.console = Console(self.bin, self.address, harness.free_port(), self.folder,

@@ -101,6 +101,8 @@ class EventFile {
   std::unique_ptr<Rows> rows_;
   Findings found_;
   std::string undecided_date_;
+  // Many exports are sorted by device. It is valid once the pass has an event.
+  decltype(Findings::devices)::iterator last_device_;
   // Of the present row.
   std::vector<std::string_view> time_cells_, device_cells_;
   std::vector<std::pair<Column*, const Cell*>> values_;

@@ -87,7 +87,7 @@ Status EventFile::give_event(const Take& take) {
   value[0] = '{';
   value += '}';
   if (value.size() > value_bytes_max) return refuse(Code::invalid, "its event would be larger than 256 KiB");
-  auto device = found_.devices.find(device_);
+  auto device = found_.events > 0 && last_device_->first == device_ ? last_device_ : found_.devices.find(device_);
   if (device == found_.devices.end()) {
     if (device_.empty() || device_.size() > device_bytes_max)
       return refuse(Code::invalid,
@@ -97,6 +97,7 @@ Status EventFile::give_event(const Take& take) {
                     fmt::format("more than {} devices; name the right column with --device", Findings::devices_max));
     device = found_.devices.try_emplace(device_).first;
   }
+  last_device_ = device;
   const std::int64_t time_ms = device->second.hour.choose(local_ms_, moments_);
   device->second.period.add(time_ms);
   found_.period.add(time_ms);
