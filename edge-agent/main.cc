@@ -180,6 +180,7 @@ class AgentProcess {
     inputs_->tend();
     if (commands_) {
       commands_->tick();
+      board_->show_waiting_commands(commands_->held_up());
       board_->show_commands(commands_->problem());
     }
     if (renewal_) tend_renewal();

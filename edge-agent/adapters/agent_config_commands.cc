@@ -108,6 +108,7 @@ Status choose_command_input(commands::Rule& rule, const std::vector<InputConfig>
     return Error{Code::invalid, fmt::format("input: expected the name of the MQTT input that reaches these devices: {}",
                                             fmt::join(names, " or "))};
   const InputConfig& chosen = *std::ranges::find(inputs, rule.input, &InputConfig::name);
+  rule.online_is_assumed = rule.online.empty();
   if (rule.online.empty()) rule.online = status_of_bridge(rule, chosen.mapping);
   const bool has_no_server = chosen.answers_itself;
   if (has_no_server && rule.logins.empty())

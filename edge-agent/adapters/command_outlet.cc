@@ -33,6 +33,7 @@ class ServerOutlet final : public CommandOutlet {
   ServerOutlet(io::Loop& loop, OutletServer server, Handlers handlers)
       : handlers_(std::move(handlers)),
         own_subscription_(std::move(server.own_subscription)),
+        has_spoken_(std::move(server.has_spoken)),
         link_(loop, watchful(std::move(server.options)), session_options(), link_handlers()) {
     for (const std::string& topic : server.status_topics) receivers_.follow(topic);
     link_.start();
@@ -43,7 +44,8 @@ class ServerOutlet final : public CommandOutlet {
     const OwnSubscription own = own_subscription_(publication.topic);
     if (own == OwnSubscription::ending) return "the agent was looking at the topics of the site's MQTT server";
     if (!publication.online.empty())
-      if (std::string why = receivers_.obstacle(publication.online, own == OwnSubscription::lasting); !why.empty())
+      if (std::string why = receivers_.obstacle(publication.online, own == OwnSubscription::lasting);
+          !why.empty() && has_status(publication))
         return why;
     return session_.places() == 0 ? "the site's MQTT server was busy" : "";
   }
@@ -52,7 +54,7 @@ class ServerOutlet final : public CommandOutlet {
     const auto sent =
         session_.publish(publication.topic, as_bytes(publication.payload), false, with_message_expiry(time_left));
     ASSERT(sent);  // obstacle() has just found a place
-    const bool in_doubt = publication.online.empty() && own_subscription_(publication.topic) != OwnSubscription::none;
+    const bool in_doubt = !has_status(publication) && own_subscription_(publication.topic) != OwnSubscription::none;
     unanswered_.emplace(*sent, Unanswered{ticket, in_doubt});
   }
 
@@ -63,6 +65,12 @@ class ServerOutlet final : public CommandOutlet {
     std::uint64_t ticket = 0;
     bool in_doubt = false;  // an acknowledgement may be for the agent's own subscription alone
   };
+
+  // Other programs than Zigbee2MQTT take commands below its base topic too.
+  bool has_status(const commands::Publication& publication) const {
+    const std::string& topic = publication.online;
+    return !topic.empty() && (!publication.rule->online_is_assumed || !receivers_.is_mute(topic) || has_spoken_(topic));
+  }
 
   // A server starts a message's expiry when it reads it, so one that has stalled must be noticed soon.
   static io::MqttOptions watchful(io::MqttOptions server) {
@@ -116,6 +124,7 @@ class ServerOutlet final : public CommandOutlet {
 
   const Handlers handlers_;
   const std::function<OwnSubscription(std::string_view)> own_subscription_;
+  const std::function<bool(std::string_view)> has_spoken_;
   std::string problem_ = "not connected to the site's MQTT server yet";
   std::map<std::uint64_t, Unanswered> unanswered_;  // by the session's ticket
   io::SessionLink link_;

@@ -38,6 +38,7 @@ struct OutletServer {
   io::MqttOptions options;
   std::vector<std::string> status_topics;  // of receivers, as far as they are known before the first command
   std::function<OwnSubscription(std::string_view topic)> own_subscription;
+  std::function<bool(std::string_view status_topic)> has_spoken = {};  // to an input, also before this start
 };
 
 // It connects at once, as a client of its own. It needs MQTT 5, since 3.1.1 has no expiry for a message.

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t followed_receivers_max = 2 * commands::Dispatcher::pending_max;
 constexpr int questions_refused_max = 2;
-constexpr Duration question_pause = seconds(3);
+constexpr Duration question_pause = seconds(3), mute_after = seconds(10);
 
 // Zigbee2MQTT, "MQTT Topics and Messages". The versions that publish their info also answer requests.
 constexpr std::string_view bridge_state = "/bridge/state", bridge_info = "/bridge/info",
@@ -52,6 +52,7 @@ std::string CommandReceivers::obstacle(const std::string& status_topic, bool nee
   const Instant now = io::boottime_now();
   Followed& one = find(status_topic);
   one.needed_at = now;
+  one.mute_at = std::min(one.mute_at, now + mute_after);
   const std::string question = with_other_ending(status_topic, bridge_state, bridge_question);
   const bool may_ask = !question.empty() && questions_refused_ < questions_refused_max;
   const bool needs_answer = needs_proof || one.receiver.is_offline();
@@ -63,6 +64,11 @@ std::string CommandReceivers::obstacle(const std::string& status_topic, bool nee
   return why.empty() ? "" : fmt::format("its receiver {} ({})", why, status_topic);
 }
 
+bool CommandReceivers::is_mute(const std::string& status_topic) const {
+  const auto one = followed_.find(status_topic);
+  return one != followed_.end() && !one->second.has_spoken && one->second.needed_at >= one->second.mute_at;
+}
+
 // A server may send snapshots before its last SUBACK, so what has come already stays.
 void CommandReceivers::connected() {
   for (auto& [topic, one] : followed_) one.receiver.subscribed(io::boottime_now());
@@ -71,13 +77,19 @@ void CommandReceivers::connected() {
 // Some servers refuse a publish by ending the connection.
 void CommandReceivers::disconnected() {
   if (std::exchange(question_, 0) != 0) ++questions_refused_;
-  for (auto& [topic, one] : followed_) one.receiver = commands::Receiver(io::boottime_now());
+  for (auto& [topic, one] : followed_) {
+    one.receiver = commands::Receiver(io::boottime_now());
+    one.mute_at = never;
+  }
 }
 
 void CommandReceivers::message(const mqtt::Publish& packet) {
   const auto bridge = [&](std::string_view ending) {
     return followed_.find(with_other_ending(packet.topic, ending, bridge_state));
   };
+  for (const std::string_view ending : {bridge_state, bridge_info, bridge_answer})
+    if (const auto one = bridge(ending); one != followed_.end() && !packet.payload.empty())
+      one->second.has_spoken = true;
   if (const auto one = bridge(bridge_info); one != followed_.end()) one->second.receiver.can_answer();
   if (const auto one = bridge(bridge_answer); one != followed_.end() && !packet.retain) one->second.receiver.answered();
   const auto known = followed_.find(packet.topic);

@@ -16,6 +16,8 @@ class CommandReceivers {
   void follow(const std::string& status_topic) { find(status_topic); }
   // Why a command has to wait for this receiver; empty: it need not. `needs_proof` is that of commands::Receiver.
   std::string obstacle(const std::string& status_topic, bool needs_proof);
+  // Whether nothing has ever come from this receiver, although a command has waited for it for a while.
+  bool is_mute(const std::string& status_topic) const;
 
   // What happens to the session.
   void connected();
@@ -27,6 +29,8 @@ class CommandReceivers {
   struct Followed {
     commands::Receiver receiver;
     Instant needed_at{}, ask_at{};
+    Instant mute_at = never;
+    bool has_spoken = false;  // on any connection
   };
   Followed& find(const std::string& status_topic);
 

@@ -16,6 +16,20 @@ std::vector<std::string> unread_entities(const Intake& intake) {
   return intake.mapping().entities.used() ? intake.entities().unread() : std::vector<std::string>();
 }
 
+void note_mute_detectors(const Intake& intake, std::vector<std::string>& notes) {
+  if (const auto& mute = intake.translator().device_classes().mute(); intake.mapping().device_classes && !mute.empty())
+    notes.push_back(
+        fmt::format("these detectors raise no alarm, for their class, template or number; the mapping "
+                    "homeassistant-3 reads more: {}",
+                    fmt::join(mute, ", ")));
+  if (const std::string& list = intake.mapping().models.list_topic;
+      !list.empty() && intake.translator().device_models().is_cut_off())
+    notes.push_back(
+        fmt::format("{} is too long or damaged, so a detector that is known only by its model may raise no "
+                    "alarm; raise message_bytes_max",
+                    list));
+}
+
 }  // namespace
 
 void mention_successor(std::string_view input, const Mapping& mapping) {
@@ -29,6 +43,7 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
   constexpr std::size_t named_max = 5;
   std::vector<std::string> notes;
   if (!intake.mapping().missed_alarms.empty()) notes.push_back(intake.mapping().outdated());
+  note_mute_detectors(intake, notes);
   if (!intake.follows_all_retained())
     notes.push_back(
         fmt::format("the input follows its limit of {} retained topics; on further ones, it misses a state "

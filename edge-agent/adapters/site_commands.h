@@ -31,6 +31,7 @@ class SiteCommands final : private Inlet {
   bool idle() const { return dispatcher_.idle(); }
   // Why commands cannot be carried out; empty: they can.
   std::string problem() const;
+  std::string held_up() const { return dispatcher_.held_up(); }
   MetricList metrics() const;
 
  private:

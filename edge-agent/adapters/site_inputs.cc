@@ -60,6 +60,12 @@ SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& ident
   input.filters = std::move(filters);
   input.server = server_name_of(config);
   input.mapping_source = config.mapping_source;
+  input.intake.overlook([this, &input](std::string_view topic) {
+    return std::ranges::any_of(inputs_, [&](const Input& other) {
+      const bool reads = other.mqtt ? other.mqtt->subscribes_to(topic) : other.proxy != nullptr;
+      return reads && other.server == input.server && other.intake.knows(topic);
+    });
+  });
   if (config.kind == "mqtt") {
     open_subscriber(input, config);
   } else if (config.kind == "mqtt-proxy") {
@@ -121,6 +127,10 @@ std::unique_ptr<CommandOutlet> SiteInputs::open_outlet(const std::string& name, 
   OutletServer server{
       server_of(*input, *config), {}, std::bind_front(&SiteInputs::own_subscription, this, server_name_of(*config))};
   server.options.client_id += ".commands";
+  server.has_spoken = [this, address = input->server](std::string_view topic) {
+    return std::ranges::any_of(
+        inputs_, [&](const Input& one) { return one.server == address && one.intake.hub_has_spoken(topic); });
+  };
   for (const commands::Rule& rule : config_.command_rules)
     if (rule.input == name && !rule.online.empty() &&
         rule.online.find(commands::device_placeholder) == std::string::npos)

@@ -39,6 +39,9 @@ class StatusBoard {
   // Why the site does not run what was ordered, and why it has ignored an order.
   void show_orders(const std::string& trouble, const std::string& ignored);
   void show_commands(const std::string& trouble) { ready_.report("commands", trouble); }
+  void show_waiting_commands(const std::string& note) {
+    ready_.note("receiver", note.empty() ? std::vector<std::string>{} : std::vector{note});
+  }
 
  private:
   struct Figure {

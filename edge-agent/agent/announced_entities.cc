@@ -6,6 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/json/object.h"
+#include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "edge-agent/agent/announcement.h"
 #include "edge-agent/agent/entity_privacy.h"
@@ -14,13 +15,22 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr char announcement_note = 'A', heard_note = 'T';
+constexpr char announcement_note = 'A', heard_note = 'T', expired_note = 'E';
+constexpr std::size_t expired_at_once_max = 2'000;
+constexpr double expire_after_s_max = 1e9;
 constexpr std::string_view private_entity = "it may be a secret, a picture or a position";
 
 std::optional<bool> on_or_off(const Attributes& words, std::string_view said) {
   const std::string word = text::lower_case(said);
   if (word == text::lower_case(words.get("on"))) return true;
   return word == text::lower_case(words.get("off")) ? std::optional(false) : std::nullopt;
+}
+
+std::optional<bool> says_available(std::string_view encoded_words, std::string_view payload) {
+  const Attributes words = Attributes::decode(encoded_words);
+  const auto form = ValueTemplate::parse(words.get("template"));
+  const auto said = form ? form->read(payload) : std::nullopt;
+  return said ? on_or_off(words, *said) : std::nullopt;
 }
 
 std::string heard_entry(std::string_view topic, std::string_view word) {
@@ -79,6 +89,7 @@ std::string_view AnnouncedEntities::announce(std::string_view path, std::string_
   step.notes += InputNotes::entry(fmt::format("{}{}", announcement_note, path), encoded);
   for (const Known& entity : before.entities) {
     step.notes += heard_entry(entity.topic(), {});
+    if (expired_.contains(entity.key())) step.notes += InputNotes::entry(expired_note + entity.key(), {});
     for (const auto& one : entity.availability.values) step.notes += heard_entry(one.first, {});
   }
   return {};
@@ -96,6 +107,7 @@ void AnnouncedEntities::index(const Known& entity, bool add) {
   change(by_name_, entity.attributes.get("id"));
   change(by_name_, entity.attributes.get("name"));
   change(by_name_, fmt::format("/{}", entity.attributes.get("device")));
+  quiet_since_.erase(&entity);
   count_ = add ? count_ + 1 : count_ - 1;
 }
 
@@ -103,6 +115,11 @@ void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
   if (text::skip(key, heard_note)) {
     heard_.erase(std::string(key));
     if (!value.empty()) heard_.emplace(key, value);
+    return;
+  }
+  if (text::skip(key, expired_note)) {
+    expired_.erase(std::string(key));
+    if (!value.empty()) expired_.emplace(key);
     return;
   }
   if (!text::skip(key, announcement_note)) return;
@@ -118,6 +135,9 @@ void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
     Known& entity = source.entities.emplace_back(Known{Attributes::decode(encoded), {}});
     entity.availability = Attributes::decode(entity.attributes.get("availability"));
     entity.attributes.values.erase("availability");
+    if (const double time_s = text::to_number<double>(entity.attributes.get("expire_after")).value_or(0);
+        time_s >= 1 && entity.attributes.get("domain").ends_with("sensor") && !entity.attributes.has("part"))
+      entity.expire_after = seconds(static_cast<std::int64_t>(std::min(time_s, expire_after_s_max)));
     check(entity);
     index(entity, true);
   }
@@ -171,12 +191,11 @@ std::string AnnouncedEntities::hub_at(std::string_view availability_topic) const
                                               : "";
 }
 
-void AnnouncedEntities::read(std::string_view topic, std::string_view payload, EntityStep& step) const {
+void AnnouncedEntities::read(std::string_view topic, std::string_view payload, bool old, EntityStep& step) {
   const auto found = by_topic_.find(topic);
   if (found == by_topic_.end()) return;
-  std::set<std::string_view> devices;
   for (const Known* entity : found->second) {
-    if (!is_ours(*entity)) continue;
+    if (entity->topic() != topic || payload.empty() || !is_ours(*entity)) continue;
     // Hubs announce a thermostat's temperature as a sensor too.
     const auto reads_the_same = [&](const Known* other) {
       return !other->attributes.has("part") && other->fault.empty() && other->topic() == topic &&
@@ -184,25 +203,26 @@ void AnnouncedEntities::read(std::string_view topic, std::string_view payload, E
              other->form.path == entity->form.path;
     };
     const bool is_double = entity->attributes.has("part") && std::ranges::any_of(found->second, reads_the_same);
-    if (entity->topic() == topic && !payload.empty() && !is_double) read_state(*entity, payload, step);
-    if (entity->availability.has(topic) && !step.status && devices.insert(entity->attributes.get("device")).second)
-      read_availability(*entity, topic, payload, step);
+    if (is_double || !read_state(*entity, payload, step) || old || entity->expire_after == Duration{0}) continue;
+    quiet_since_.erase(entity);
+    if (expired_.contains(entity->key())) step.notes += InputNotes::entry(expired_note + entity->key(), {});
   }
+  if (!step.events.empty() && !heard_.contains(topic)) step.notes += heard_entry(topic, "1");
+  read_availability(topic, payload, step);
   if (step.events.empty()) return;
-  if (step.notes.empty() && !heard_.contains(topic)) step.notes = heard_entry(topic, "1");
   if (const auto object = payload.starts_with('{') ? json::Object::parse(payload) : std::nullopt)
     for (EntityEvent& event : step.events)
       event.time = object->value(object->has("last_seen") ? "last_seen" : "time").text;
 }
 
-void AnnouncedEntities::read_state(const Known& entity, std::string_view payload, EntityStep& step) const {
+bool AnnouncedEntities::read_state(const Known& entity, std::string_view payload, EntityStep& step) const {
   auto state = entity.form.read(payload);
-  if (!state) return;
-  Attributes all = entity.attributes;
+  if (!state) return false;
+  const Attributes& all = entity.attributes;
   const std::string_view domain = entity.attributes.get("domain");
   if (domain == "binary_sensor") {
     const auto on = on_or_off(all, *state);
-    if (!on && *state != "unavailable") return;  // Several sensors of a radio bridge share one topic.
+    if (!on && *state != "unavailable") return false;  // Several sensors of a radio bridge share one topic.
     if (on) state = *on ? "on" : "off";
   } else if (domain == "sensor" && is_measured_class(all.get("device_class")) && !is_json_number(*state) &&
              *state != "unavailable") {
@@ -210,32 +230,69 @@ void AnnouncedEntities::read_state(const Known& entity, std::string_view payload
   } else if (const std::string_view meant = all.get(fmt::format("={}", text::lower_case(*state))); !meant.empty()) {
     state = std::string(meant);  // It is a cover's or a lock's own word.
   }
-  if (!is_plain_state(*state)) return;
-  all.set("state", *state);
-  if (domain == "event") all.set("event_type", *state);
+  if (!is_plain_state(*state)) return false;
+  add_state(entity, *state, step);
+  return true;
+}
+
+void AnnouncedEntities::add_state(const Known& entity, std::string_view state, EntityStep& step) const {
+  Attributes all = entity.attributes;
+  all.set("state", state);
+  if (all.get("domain") == "event") all.set("event_type", state);
   EntityEvent event{std::string(all.get("device")), std::string(all.get("sensor"))};
-  describe_entity(domain, all, event);
+  describe_entity(all.get("domain"), all, event);
   for (const auto& one : entity.availability.values)
-    if (event.hub.empty()) event.hub = hub_at(one.first);
+    if (event.hub.empty() && !entity.needs_any()) event.hub = hub_at(one.first);
   step.events.push_back(std::move(event));
 }
 
-void AnnouncedEntities::read_availability(const Known& entity, std::string_view topic, std::string_view payload,
-                                          EntityStep& step) const {
-  const Attributes words = Attributes::decode(entity.availability.get(topic));
-  const auto form = ValueTemplate::parse(words.get("template"));
-  const auto said = form ? form->read(payload) : std::nullopt;
-  const auto online = said ? on_or_off(words, *said) : std::nullopt;
-  if (std::string hub = hub_at(topic); !hub.empty()) {
-    if (online || payload.empty()) step.status = EntityStep::HubStatus{std::move(hub), online.value_or(true)};
-    return;
+void AnnouncedEntities::expire(Instant now, EntityStep& step) {
+  for (const auto& [path, source] : sources_)
+    for (const Known& entity : source.entities) {
+      if (entity.expire_after == Duration{0}) continue;
+      if (now - quiet_since_.try_emplace(&entity, now).first->second <= entity.expire_after) continue;
+      if (expired_.contains(entity.key()) || !is_ours(entity) || step.events.size() >= expired_at_once_max) continue;
+      add_state(entity, "unavailable", step);
+      step.notes += InputNotes::entry(expired_note + entity.key(), "1");
+    }
+}
+
+// Home Assistant's `availability_mode`. A topic that has said nothing proves no absence, since snapshots come in any
+// order.
+bool AnnouncedEntities::changes_availability(const Known& entity, std::string_view topic, bool online) const {
+  const auto has_said = [&](std::string_view name, bool word) {
+    const auto found = heard_.find(name);
+    return found != heard_.end() && found->second == (word ? "true" : "false");
+  };
+  const auto others_saying = [&](bool word) {
+    return std::ranges::count_if(entity.availability.values, [&](const auto& one) {
+      return one.first != topic && has_said(one.first, word) && (entity.needs_any() || hub_at(one.first).empty());
+    });
+  };
+  const bool is_new = !has_said(topic, online);
+  if (entity.needs_any()) return is_new && others_saying(false) + 1 == std::ssize(entity.availability.values);
+  if (entity.attributes.get("availability_mode") == "all") return is_new && others_saying(false) == 0;
+  return is_new || others_saying(!online) > 0;
+}
+
+void AnnouncedEntities::read_availability(std::string_view topic, std::string_view payload, EntityStep& step) const {
+  std::set<std::string_view> devices;
+  std::optional<std::string> hub;
+  std::string_view word;
+  for (const Known* entity : by_topic_.find(topic)->second) {
+    const std::string_view device = entity->attributes.get("device");
+    if (!entity->availability.has(topic) || !is_ours(*entity) || !devices.insert(device).second) continue;
+    if (!hub) hub = hub_at(topic);
+    const auto online = says_available(entity->availability.get(topic), payload);
+    if (!hub->empty() && !step.status && (online || payload.empty())) step.status = EntityStep::HubStatus{*hub, online};
+    if (!online || (!hub->empty() && !entity->needs_any())) continue;
+    word = *online ? "true" : "false";
+    if (changes_availability(*entity, topic, *online))
+      step.events.push_back(
+          {std::string(device), "online", std::string(entities_stream), fmt::format(R"({{"online":{}}})", word)});
   }
-  if (!online) return;
-  const std::string word = *online ? "true" : "false";
-  if (const auto before = heard_.find(topic); before != heard_.end() && before->second == word) return;
-  step.notes = heard_entry(topic, word);
-  step.events.push_back({std::string(entity.attributes.get("device")), "online", std::string(entities_stream),
-                         fmt::format(R"({{"online":{}}})", word)});
+  const auto before = heard_.find(topic);
+  if (!word.empty() && (before == heard_.end() || before->second != word)) step.notes += heard_entry(topic, word);
 }
 
 }  // namespace edgelog::agent

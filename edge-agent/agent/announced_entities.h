@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/time.h"
 #include "edge-agent/agent/entity_model.h"
 #include "edge-agent/agent/value_template.h"
 
@@ -28,7 +29,11 @@ class AnnouncedEntities {
 
   // `path`: as in read_announcement(). An empty payload removes its entities. Returns what is wrong with it.
   std::string_view announce(std::string_view path, std::string_view payload, EntityStep& step) const;
-  void read(std::string_view topic, std::string_view payload, EntityStep& step) const;
+  // `old`: a snapshot that is no news.
+  void read(std::string_view topic, std::string_view payload, bool old, EntityStep& step);
+  // An entity becomes `unavailable` once it has sent no state for its `expire_after`. A start of the agent begins that
+  // time again.
+  void expire(Instant now, EntityStep& step);
   void apply(std::string_view key, std::string_view value);
 
   bool names(std::string_view topic) const { return by_topic_.contains(topic); }
@@ -46,8 +51,14 @@ class AnnouncedEntities {
     Attributes attributes, availability;
     ValueTemplate form = {};
     std::string_view fault = {};  // static text
+    Duration expire_after{0};     // 0: never
 
     std::string_view topic() const { return attributes.get("topic"); }
+    std::string key() const {
+      return std::string(attributes.get("device")).append("/").append(attributes.get("sensor"));
+    }
+    // Each of its several availability topics is enough, so it depends on no single hub.
+    bool needs_any() const { return attributes.get("availability_mode") == "any" && availability.values.size() > 1; }
   };
   struct Source {
     std::uint64_t digest = 0;
@@ -60,14 +71,19 @@ class AnnouncedEntities {
   void index(const Known& entity, bool add);
   bool is_ours(const Known& entity) const { return entity.fault.empty() && !is_taken_(entity.topic()); }
   std::string hub_at(std::string_view availability_topic) const;
-  void read_state(const Known& entity, std::string_view payload, EntityStep& step) const;
-  void read_availability(const Known& entity, std::string_view topic, std::string_view payload, EntityStep& step) const;
+  // False: the payload has no state of it.
+  bool read_state(const Known& entity, std::string_view payload, EntityStep& step) const;
+  void add_state(const Known& entity, std::string_view state, EntityStep& step) const;
+  void read_availability(std::string_view topic, std::string_view payload, EntityStep& step) const;
+  bool changes_availability(const Known& entity, std::string_view topic, bool online) const;
 
   std::vector<std::string> secrets_;
   IsTaken is_taken_ = [](std::string_view) { return false; };
   std::map<std::string, Source, std::less<>> sources_;  // by path
   Index by_topic_, by_name_;
-  InputNotes::Values heard_;  // by topic: a mark, or for availability the last word
+  InputNotes::Values heard_;                     // by topic: a mark, or for availability the last word
+  std::map<const Known*, Instant> quiet_since_;  // expire() sets it, and a state removes it
+  Topics expired_;                               // keys of entities
   std::size_t count_ = 0, bytes_ = 0;
   std::uint64_t version_ = 1;
 };

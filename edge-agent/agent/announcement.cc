@@ -148,6 +148,9 @@ void add_entity(const AnnouncedSettings& settings, std::string_view component, A
   for (const SettingName name : {SettingName{"device_class", "dev_cla"},
                                  {"unit_of_measurement", "unit_of_meas"},
                                  {"entity_category", "ent_cat"},
+                                 {"state_class", "stat_cla"},
+                                 {"expire_after", "exp_aft"},
+                                 {"availability_mode", "avty_mode"},
                                  {"off_delay", "off_dly"}})
     if (const std::string value = settings.get(name); !value.empty()) entity.set(name.full, value);
   name_entity(settings, component, entity);

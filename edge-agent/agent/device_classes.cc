@@ -14,6 +14,7 @@ namespace {
 
 constexpr char class_note = 'd';
 constexpr std::size_t class_sources_max = 5'000, class_source_bytes_max = 16 << 10;
+constexpr std::size_t mute_sources_max = 20;
 constexpr std::size_t unclassified_max = 5'000, unclassified_bytes_max = 16;
 constexpr std::string_view binary_sensor_level = "/binary_sensor/", attribute_name = "device_class";
 
@@ -79,12 +80,14 @@ void each_detector(std::string_view encoded, Use use) {
         Detector{std::string(alarm), std::string(field), std::string(on), std::string(off), !manner.empty()});
 }
 
-std::string encode_entity(std::string_view topic, const Entity& entity) {
+std::string encode_entity(std::string_view topic, const Entity& entity, bool& has_mute) {
+  has_mute = has_mute || entity.setting("device_class", "dev_cla") == "heat";
   const std::string_view alarm = alarm_of_class(entity.setting("device_class", "dev_cla"));
   const std::string state_topic = entity.state_topic();
   if (alarm.empty() || state_topic.empty()) return {};
   const auto field = selected_field(entity.setting("value_template", "val_tpl"));
   if (!field) {
+    has_mute = true;
     LOG(warning,
         "{} announces a detector whose value_template the agent cannot follow; see `edgelog device set --help`", topic);
     return {};
@@ -96,13 +99,13 @@ std::string encode_entity(std::string_view topic, const Entity& entity) {
 }
 
 // A message for a whole device has its entities in `components`.
-std::string encode_discovery(std::string_view topic, const JsonObject& payload) {
-  if (topic.find(binary_sensor_level) != std::string_view::npos) return encode_entity(topic, {payload, ""});
+std::string encode_discovery(std::string_view topic, const JsonObject& payload, bool& has_mute) {
+  if (topic.find(binary_sensor_level) != std::string_view::npos) return encode_entity(topic, {payload, ""}, has_mute);
   std::string encoded;
   for (const JsonField& field : payload.fields) {
     if (field.depth != 2 || !(field.name.starts_with("cmps.") || field.name.starts_with("components."))) continue;
     const Entity entity{payload, fmt::format("{}.", field.name)};
-    if (entity.setting("platform", "p") == "binary_sensor") encoded += encode_entity(topic, entity);
+    if (entity.setting("platform", "p") == "binary_sensor") encoded += encode_entity(topic, entity, has_mute);
     if (encoded.size() > class_source_bytes_max) break;
   }
   return encoded;
@@ -131,11 +134,16 @@ bool DeviceClasses::is_attribute(std::string_view topic) {
 }
 
 void DeviceClasses::learn(std::string_view topic, const JsonObject& payload) {
-  std::string encoded = is_attribute(topic) ? encode_attribute(topic, payload) : encode_discovery(topic, payload);
+  bool has_mute = payload.bare && payload.fields.front().text == "heat";
+  std::string encoded =
+      is_attribute(topic) ? encode_attribute(topic, payload) : encode_discovery(topic, payload, has_mute);
   const auto known = by_source_.find(topic);
+  const bool exceeds = encoded.size() > class_source_bytes_max ||
+                       (!encoded.empty() && known == by_source_.end() && by_source_.size() >= class_sources_max);
+  mute_.erase(std::string(topic));
+  if ((has_mute || exceeds) && mute_.size() < mute_sources_max) mute_.emplace(topic);
   if (known == by_source_.end() ? encoded.empty() : known->second == encoded) return;
-  if (encoded.size() > class_source_bytes_max ||
-      (known == by_source_.end() && by_source_.size() >= class_sources_max)) {
+  if (exceeds) {
     LOG(warning, "{} announces detectors beyond the limits of an input ({} messages of {} bytes); they raise no alarm",
         topic, class_sources_max, class_source_bytes_max);
     return;

@@ -4,6 +4,7 @@
 // Binary Sensor". One thread.
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,6 +27,8 @@ class DeviceClasses {
   void learn(std::string_view topic, const JsonObject& payload);
   // The detectors that report on this topic.
   std::span<const Detector> find(std::string_view state_topic) const;
+  // The first of the topics that have announced a detector which raises no alarm.
+  const std::set<std::string>& mute() const { return mute_; }
 
   // Statestream sends a state before its attributes, so the class of a sensor may come after its first alarm.
   // remember() takes each new state, and missed_alarm() gives the topic and the payload of one that has turned out to
@@ -45,6 +48,7 @@ class DeviceClasses {
   std::map<std::string, std::vector<Detector>, std::less<>> by_state_topic_;
   std::map<std::string, std::string, std::less<>> unclassified_;  // the last state of other binary sensors
   std::optional<std::pair<std::string, std::string>> missed_;
+  std::set<std::string> mute_;
   std::string changes_;
 };
 

@@ -31,6 +31,7 @@ void DeviceModels::learn(const ModelsRule& rule, std::string_view list, const Pa
     const std::string_view model = short_text_in(*entry, rule.list_model, model_bytes_max);
     if (!device.empty() && !model.empty()) listed_now.emplace(device, model);
   }
+  cut_off_ = !whole;
   if (!whole)
     LOG(warning, "{} is too long or damaged, so only the models of {} devices are read from it", rule.list_topic,
         listed_now.size());

@@ -21,6 +21,7 @@ class DeviceModels {
   void learn(const ModelsRule& rule, std::string_view list, const ParseElement& parse);
   std::string_view find(std::string_view device) const;  // empty: it is not known
   bool empty() const { return by_device_.empty(); }
+  bool is_cut_off() const { return cut_off_; }  // the last list
 
   // As entries of InputNotes: the server sends the states that waited for the agent before the list.
   std::string take_changes() { return std::exchange(changes_, {}); }
@@ -31,6 +32,7 @@ class DeviceModels {
 
   InputNotes::Values by_device_;
   std::string changes_;
+  bool cut_off_ = false;
 };
 
 }  // namespace edgelog::agent

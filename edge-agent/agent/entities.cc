@@ -55,7 +55,7 @@ void Entities::read(const Mapping& mapping, std::string_view topic, std::string_
     // What it publishes after its return belongs to none of the changes that its end has cut off.
     if (!old && says_online(payload) == false) complete(mapping, never);
   } else if (announced_.names(topic)) {
-    announced_.read(topic, payload, step_);
+    announced_.read(topic, payload, old, step_);
     for (EntityEvent& event : step_.events) event.old = old;
   } else if (Statestream::Message message = streamed_at(mapping, topic); !message.attribute.empty()) {
     message.payload = payload;
@@ -70,6 +70,11 @@ void Entities::complete(const Mapping& mapping, Instant now) {
   discard();
   stream_.complete(now, step_);
   for (EntityEvent& event : step_.events) event.hub = mapping.hub.name;
+}
+
+void Entities::expire(const Mapping& mapping, Instant now) {
+  discard();
+  if (mapping.entities.used()) announced_.expire(now, step_);
 }
 
 std::string Entities::commit() {

@@ -21,9 +21,10 @@ class Entities {
   // Whether a state on this topic may be stored.
   bool is_state(const Mapping& mapping, std::string_view topic) const;
 
-  // These three replace step(). `old`: a snapshot that is no news.
+  // These four replace step(). `old`: a snapshot that is no news.
   void read(const Mapping& mapping, std::string_view topic, std::string_view payload, bool old);
   void complete(const Mapping& mapping, Instant now);  // as in Statestream
+  void expire(const Mapping& mapping, Instant now);    // as in AnnouncedEntities
   void discard() { step_ = {}; }
   const EntityStep& step() const { return step_; }
   // Returns the entries for the input's notes.

@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "common/json/builder.h"
+#include "edge-agent/agent/entity_privacy.h"
 #include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"
 
@@ -89,13 +90,20 @@ class EntityWriter {
     return other(known->stream);
   }
 
-  std::string_view sensor() {
+  std::string_view sensor(std::string_view name) {
+    const std::string_view unit = entity_.get("unit_of_measurement");
+    const bool is_described =
+        entity_.has("device_class") || (unit != "°" && (!unit.empty() || entity_.has("state_class")));
+    if (!is_described && looks_private(name, state_)) {
+      value_.text("state", "hidden");
+      return entities_stream;
+    }
     const EntityClass* const known = find_class(measured_classes, entity_.get("device_class"));
     if (known == nullptr) return other();
     const bool is_of_device = entity_.get("entity_category") == "diagnostic";  // its processor, or its battery
     const std::string_view stream = is_of_device ? entities_stream : known->stream;
     const std::string_view field = is_of_device && known->name == "temperature" ? "device_temperature_c" : known->field;
-    return measurement(field, "state", entity_.get("unit_of_measurement")) ? stream : other(stream);
+    return measurement(field, "state", unit) ? stream : other(stream);
   }
 
   std::string_view climate() {
@@ -172,7 +180,7 @@ void describe_entity(std::string_view domain, const Attributes& entity, EntityEv
   if (domain == "binary_sensor")
     event.stream = writer.binary(event.sensor.empty() ? event.device : '.' + event.sensor);
   else if (domain == "sensor")
-    event.stream = writer.sensor();
+    event.stream = writer.sensor(event.sensor.empty() ? event.device : event.sensor);
   else if (domain == "climate")
     event.stream = writer.climate();
   else if (domain == "cover")

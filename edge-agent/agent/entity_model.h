@@ -35,7 +35,7 @@ struct EntityEvent {
 struct EntityStep {
   struct HubStatus {
     std::string hub;
-    bool online = false;
+    std::optional<bool> online;  // nothing: somebody has cleared its status
   };
   std::vector<EntityEvent> events;
   std::string notes;  // entries of InputNotes

@@ -19,6 +19,8 @@ constexpr std::string_view private_words[] = {
     "gps",      "location", "coordinates", "geohash",     "owntracks", "passcode",  "passphrase", "passkey", "pwd",
     "pincode",  "apikey",   "credential",  "credentials", "otp",       "totp"};
 constexpr std::string_view harmless_codes[] = {"error", "fault", "status"};
+constexpr std::string_view harmless_figures[] = {"error", "fault",  "count",   "counter",
+                                                 "total", "uptime", "version", "firmware"};
 
 // wifiPassword and pin2 have two words each.
 std::string with_words_apart(std::string_view name) {
@@ -52,6 +54,20 @@ bool is_private_name(const std::vector<std::string>& secrets, std::string_view n
   const auto has = [&](std::string_view word) { return std::ranges::count(words, word) > 0; };
   return std::ranges::any_of(private_words, has) || (has("code") && std::ranges::none_of(harmless_codes, has)) ||
          any_is_secret(secrets, {std::string(name), slug}) || names_a_secret(secrets, name);
+}
+
+bool looks_private(std::string_view name, std::string_view state) {
+  constexpr std::size_t pin_digits_min = 4, password_bytes_min = 7;
+  for (const std::string& word : text::split(entity_slug(with_words_apart(name)), '_'))
+    if (std::ranges::count(harmless_figures, word) > 0) return false;
+  if (state.find_first_not_of("0123456789*#") == std::string_view::npos) return state.size() >= pin_digits_min;
+  if (text::is_json_number(state)) return fits_any({"*.#####*"}, state);
+  const auto is_mixed = [](const std::string& word) {
+    const auto digits = std::ranges::count_if(word, [](char c) { return text::is_digit(c); });
+    return word.size() >= password_bytes_min && digits > 0 && digits < std::ssize(word);
+  };
+  return std::ranges::any_of(text::split(entity_slug(state), '_'), is_mixed) || state.starts_with("WIFI:") ||
+         (fits_any({"*=*", "*:*", "*####*"}, state) && is_private_name({}, state));
 }
 
 bool is_plain_state(std::string_view state) {

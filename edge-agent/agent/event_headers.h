@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "common/text/uncertain_time.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/run.h"
 
@@ -17,11 +18,12 @@ inline constexpr std::string_view header_number = "edgelog.number";
 
 class EventHeaders {
  public:
-  // Valid until the next call, while `message` is unchanged.
-  std::span<const EventHeader> of(const Mapped& message) {
+  // Valid until the next call, while `message` is unchanged. `was_retained`: it was published at an unknown time.
+  std::span<const EventHeader> of(const Mapped& message, bool was_retained = false) {
     headers_.clear();
     if (message.time.at) headers_.push_back({header_time, time_ = std::to_string(message.time.at->value())});
     if (message.time.trust != ClockTrust::none) headers_.push_back({header_clock, name_of(message.time.trust)});
+    if (was_retained && message.time.trust != ClockTrust::ok) headers_.push_back({text::uncertain_header, "retained"});
     if (!message.numbered) return headers_;
     if (!message.source.incarnation.empty()) headers_.push_back({header_boot, message.source.incarnation});
     headers_.push_back({header_number, number_ = std::to_string(message.source.number)});

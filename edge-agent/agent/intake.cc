@@ -79,7 +79,9 @@ Outcome Intake::deliver_subscribed(std::string_view topic, const Payload& payloa
   if ((snapshot || !verdict.entry.empty()) && !translator_.may_make_events(topic)) verdict = {snapshot, {}};
   taken_.notes = verdict.entry;
   first_snapshot_ = verdict.first && !mapping().snapshots;
+  is_changed_snapshot_ = snapshot && !verdict.old;
   const Outcome outcome = deliver(topic, payload.bytes, verdict.old, payload.whole_bytes);
+  is_changed_snapshot_ = false;
   const bool stored_with_events = std::exchange(taken_.notes, {}) != verdict.entry;
   if (stored_with_events) {
     notes_.apply(verdict.entry);
@@ -142,17 +144,16 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
   const Moment now = driver_.now();
   if (now.now >= trial_until_) trial_.reset();
   const WallMillis time = driver_.core().best_time(now);
-  const auto messages = std::exchange(first_snapshot_, false) ? translator_.translate_first(topic, payloads, time)
-                        : trial_                              ? trial_->translate(topic, payloads, retained, time)
-                                                              : translator_.translate(topic, payloads, retained, time);
+  const bool is_first = std::exchange(first_snapshot_, false);
+  // Zigbee2MQTT's devices do not announce themselves here, so only a state shows which are detectors.
+  const bool finds_detectors = retained && !mapping().snapshots && !mapping().hub.name.empty() &&
+                               !mapping().device_classes && !mapping().entities.used() &&
+                               translator_.may_make_events(topic);
+  const auto messages = is_first || finds_detectors ? translator_.translate_snapshot(topic, payloads, is_first, time)
+                        : trial_                    ? trial_->translate(topic, payloads, retained, time)
+                                                    : translator_.translate(topic, payloads, retained, time);
   if (trial_) republished_.use(mapping().republished);
-  // Snapshots and discovery messages do not show whether the mapping fits the devices that send now.
-  const bool telling = !messages.front().snapshot && !(mapping().device_classes && DeviceClasses::is_discovery(topic));
-  if (telling && (messages.front().reason == reason_no_rule || topic_.empty())) {
-    note_unmatched(topic);
-  } else if (telling) {
-    topics_.matched();
-  }
+  note_fit(topic, messages.front());
   for (BirthRow& row : translator_.sparkplug().births().take_changes()) {
     row.input = options_.identity;
     driver_.keep_birth(std::move(row));
@@ -160,6 +161,18 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
   keep_notes(translator_.device_classes().take_changes());
   keep_notes(translator_.device_models().take_changes());
   return messages;
+}
+
+// Snapshots and discovery messages do not show whether the mapping fits the devices that send now. Those of a hub do,
+// since its devices may be quiet for hours, and its death is a fault of its own.
+void Intake::note_fit(std::string_view topic, const Translated& message) {
+  if (message.snapshot) {
+    if ((topic == mapping().hub.topic && mapping().hub.retained) || entities().is_state(mapping(), topic))
+      topics_.matched();
+  } else if (!mapping().device_classes || !DeviceClasses::is_discovery(topic)) {
+    if (message.reason == reason_no_rule || topic_.empty()) return note_unmatched(topic);
+    topics_.matched();
+  }
 }
 
 void Intake::note_unmatched(std::string_view topic) {
@@ -279,9 +292,13 @@ bool Intake::wants(std::string_view topic) {
   return rule != nullptr && (!rule->ignore || !rule->bare.empty());
 }
 
+bool Intake::knows(std::string_view topic) const {
+  Captures captures;
+  return mapping().match(topic, captures, true) != nullptr || entities().concerns(mapping(), topic);
+}
+
 void Intake::seen(std::string_view topic) {
-  if (mapping().match(topic, captures_, true) == nullptr && !entities().concerns(mapping(), topic))
-    topics_.unmatched(topic);
+  if (!knows(topic) && !is_anothers_(topic)) topics_.unmatched(topic);
 }
 
 bool Intake::wants_topics() const { return !topics_.full() && topics_.none_for_a_minute(started_, driver_.now().now); }
@@ -322,7 +339,7 @@ bool Intake::was_stored(const Mapped& message) const {
 }
 
 Outcome Intake::take_events(Translated& message) {
-  const auto headers = headers_.of(message);
+  const auto headers = headers_.of(message, is_changed_snapshot_);
   contents_.clear();
   for (std::size_t i = 0; i < message.count; ++i)
     contents_.push_back({message.events[i].stream, message.events[i].key, message.events[i].value, headers});

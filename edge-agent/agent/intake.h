@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/log.h"
@@ -95,12 +96,17 @@ class Intake {
   bool wants_topics() const;
   // A topic that was seen at the input's server, where the mapping's own filters may fit nothing.
   void seen(std::string_view topic);
+  bool knows(std::string_view topic) const;
+  // Topics that another input reads say nothing against this one's mapping.
+  void overlook(std::function<bool(std::string_view topic)> is_anothers) { is_anothers_ = std::move(is_anothers); }
 
   // About once a second. Stores the events that time alone brings: a hub's death, and changes that stayed incomplete.
   void tend();
   // From a hub's `offline` until its return, also during a short restart.
   std::optional<Instant> hub_down_since() const { return hubs_.away_since(); }
   const std::string& hub_heard() const { return hubs_.last_heard(); }
+  bool hub_has_spoken(std::string_view status_topic) const { return hubs_.has_spoken(status_topic); }
+  const Translator& translator() const { return translator_; }
   Entities& entities() { return translator_.entities(); }
   const Entities& entities() const { return translator_.entities(); }
 
@@ -122,6 +128,7 @@ class Intake {
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained);
   void keep_notes(std::string entries);
   void compact_notes();
+  void note_fit(std::string_view topic, const Translated& message);
   void note_unmatched(std::string_view topic);
   void finish(std::span<const Payload> payloads, Outcome outcome);
   std::string_view objection_to(std::span<const Translated> messages);
@@ -140,6 +147,7 @@ class Intake {
   void complain(std::string_view text);
   // intake_hubs.cc
   void note_hubs(std::span<const Translated> messages, Bytes payload);
+  void take_if_room(std::span<const EntityEvent> events, const std::function<void(std::span<Translated>)>& note);
   void take_unprompted(std::span<const EntityEvent> events, const std::function<void(std::span<Translated>)>& note);
 
   IntakeOptions options_;
@@ -151,6 +159,7 @@ class Intake {
   Instant trial_until_ = never;  // after its end, it still takes what was on its way
   RecentMessages recent_{options_.recent_bytes};
   SeenTopics topics_;
+  std::function<bool(std::string_view)> is_anothers_ = [](std::string_view) { return false; };
   UnmatchedTopics unmatched_;
   InputNotes notes_;
   HubWatch hubs_{notes_};
@@ -160,7 +169,7 @@ class Intake {
   std::uint64_t line_ = 0;
   // Of the delivery at hand.
   std::string_view topic_;
-  bool first_snapshot_ = false;
+  bool first_snapshot_ = false, is_changed_snapshot_ = false;
   Tally tally_;
   std::string refusal_;
   Captures captures_;

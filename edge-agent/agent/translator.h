@@ -55,8 +55,10 @@ class Translator {
   // The messages of payloads that came together; at least one for each. Valid until the next call or release().
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
                                   WallMillis now);
-  // For the first snapshot of a topic. Only an alarm that is still on makes an event: see standing_alarms.h.
-  std::span<Translated> translate_first(std::string_view topic, std::span<const Payload> payloads, WallMillis now);
+  // For a snapshot that is no news, but shows whether its device is a detector. Only an alarm that is on in a topic's
+  // first one makes an event: see standing_alarms.h.
+  std::span<Translated> translate_snapshot(std::string_view topic, std::span<const Payload> payloads, bool is_first,
+                                           WallMillis now);
   // The messages of events that no delivery has brought.
   std::span<Translated> translate_events(std::span<const EntityEvent> events, WallMillis now);
   // Gives back the memory that a large delivery took.
@@ -70,7 +72,9 @@ class Translator {
   Sparkplug& sparkplug() { return sparkplug_; }
   // The caller has it forget a missed alarm once the delivery that has revealed it is taken.
   DeviceClasses& device_classes() { return classes_; }
+  const DeviceClasses& device_classes() const { return classes_; }
   DeviceModels& device_models() { return models_; }
+  const DeviceModels& device_models() const { return models_; }
   // The caller commits their step once the delivery is taken.
   Entities& entities() { return *entities_; }
   const Entities& entities() const { return *entities_; }

@@ -10,18 +10,18 @@
 
 namespace edgelog::agent {
 
-std::span<Translated> Translator::translate_first(std::string_view topic, std::span<const Payload> payloads,
-                                                  WallMillis now) {
+std::span<Translated> Translator::translate_snapshot(std::string_view topic, std::span<const Payload> payloads,
+                                                     bool is_first, WallMillis now) {
   const TopicRule* const rule = mapping_->match(topic, captures_, true);
   const bool is_read = rule != nullptr && !rule->sparkplug;  // An old birth must not replace the one that we know.
-  first_ = true;
+  first_ = is_first;
   const std::span<Translated> messages = translate(topic, payloads, !is_read, now);
   first_ = false;
   if (!is_read) return messages;
   for (Translated& message : messages) {
     std::size_t kept = 0;
     for (MappedEvent& event : std::span(message.events).first(message.count))
-      if (mark_standing_alarm(event.value)) std::swap(event, message.events[kept++]);
+      if (is_first && mark_standing_alarm(event.value)) std::swap(event, message.events[kept++]);
     message.count = kept;
     message.verdict = kept > 0 ? Mapped::Verdict::events : Mapped::Verdict::ignored;
     message.snapshot = true;

@@ -110,6 +110,10 @@ bool Dispatcher::replace_older(Pending& pending) {
     if (is_of_device(one)) pending.newest_sent = std::max(pending.newest_sent, one.newest_sent);
   if (uplink::is_outdated(sent, pending.newest_sent)) return false;
   if (sent < pending.newest_sent && ledger_.is_replay(pending.received)) return false;
+  const auto newest = std::find_if(pending_.rbegin(), pending_.rend(), is_of_device);
+  if (newest != pending_.rend() && uplink::copy_is_replay(sent, newest->received.command.timestamp) &&
+      ledger_.has_copy(pending.received))
+    return false;
   finish_waiting(is_of_device, Fate::replaced, is_replaced);
   return true;
 }
@@ -306,6 +310,16 @@ std::string Dispatcher::problem() const {
   for (const auto& [topic, poller] : pollers_)
     if (std::string text = poller.problem(topic); !text.empty()) return text;
   return {};
+}
+
+std::string Dispatcher::held_up() const {
+  const auto is_held = [](const Pending& one) { return !one.obstacle.empty() || one.unheard > 0; };
+  const auto first = std::ranges::find_if(pending_, is_held);
+  if (first == pending_.end()) return {};
+  return fmt::format(
+      "a command of {} for {} waits, because {}{}", first->received.topic, first->received.command.device,
+      first->obstacle.empty() ? "it has reached nobody" : first->obstacle,
+      std::any_of(std::next(first), pending_.end(), is_held) ? "; those for other devices wait too" : "");
 }
 
 }  // namespace edgelog::commands

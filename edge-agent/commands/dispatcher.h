@@ -82,6 +82,8 @@ class Dispatcher {
   const std::vector<Rule>& rules() const { return settings_.rules; }
   // Why the site can get no commands; empty: it can.
   std::string problem() const;
+  // Describes the commands that wait for their receivers; empty: none does.
+  std::string held_up() const;
 
  private:
   enum class Stage : std::uint8_t { waiting, noting, publishing };

@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "common/base/hash.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "common/uplink/command_order.h"
 #include "common/wire/codec.h"
 
@@ -17,6 +19,12 @@ std::string key_of(const Received& received) {
   const uplink::Command& command = received.command;
   return fmt::format("{} {} {} {}", received.topic, command.position.epoch.value(), command.position.offset.value(),
                      command.timestamp.value());
+}
+
+std::int64_t offset_in_key(std::string_view key) {
+  std::string_view word;
+  for (int i = 0; i < 3; ++i) word = text::take_until(key, ' ');
+  return text::to_number<std::int64_t>(word).value_or(-1);
 }
 
 }  // namespace
@@ -78,23 +86,40 @@ std::vector<Received> Ledger::interrupted() const {
   return all;
 }
 
+bool Ledger::are_copies(const Row& a, const Row& b) {
+  return a.device_hash == b.device_hash && a.timestamp == b.timestamp && a.value_hash == b.value_hash;
+}
+
+bool Ledger::has_copy(const Received& received) const {
+  const Row own = row_of(received);
+  const std::string own_key = key_of(received);
+  return std::ranges::any_of(rows_,
+                             [&](const auto& one) { return are_copies(one.second, own) && one.first != own_key; });
+}
+
 // A timestamp that lies ahead of the server's clock by now was wrong, and must not block the device until then.
 bool Ledger::is_replay(const Received& received) const {
   const Row own = row_of(received);
   const std::string own_key = key_of(received);
   const WallMillis believed_until{(own.timestamp + uplink::command_ahead_max).value() + own.age_ms};
   const Row* last = nullptr;
-  bool has_copy = false;
+  bool had_copy = false;
   for (const auto& [key, row] : rows_) {
     if (row.mark == Mark::dropped || row.device_hash != own.device_hash || key == own_key) continue;
     if (row.timestamp <= believed_until && uplink::is_outdated(own.timestamp, row.timestamp)) return true;
-    has_copy = has_copy || (row.timestamp == own.timestamp && row.value_hash == own.value_hash);
+    had_copy = had_copy || are_copies(row, own);
     if (last == nullptr || row.number > last->number) last = &row;
   }
-  if (last == nullptr || !has_copy) return false;
+  if (last == nullptr) return false;
+  const auto gave_way_to_last = [&](const auto& one) {
+    return are_copies(one.second, own) && one.second.number < last->number &&
+           offset_in_key(one.first) < offset_in_key(keys_.at(last->number));
+  };
+  if (uplink::copy_is_replay(own.timestamp, last->timestamp))
+    return had_copy || std::ranges::any_of(rows_, gave_way_to_last);
   // A burst reaches the log together, whereas its replay comes after the site has got all of it.
   const bool came_together = last->superseded || own.age_ms - last->age_ms <= to_millis(uplink::command_ahead_max);
-  return !came_together || last->timestamp != own.timestamp || last->value_hash == own.value_hash;
+  return had_copy && (!came_together || last->value_hash == own.value_hash);
 }
 
 }  // namespace edgelog::commands

@@ -45,6 +45,8 @@ class Ledger {
   // beginning writes its old commands under new offsets, and so does a producer that retries. The third of ON, OFF,
   // ON within one millisecond is no copy.
   bool is_replay(const Received& received) const;
+  // Whether the site has got a copy of it, whatever became of that.
+  bool has_copy(const Received& received) const;
 
  private:
   struct Row {
@@ -71,6 +73,7 @@ class Ledger {
     }
   };
   static Row row_of(const Received& received);
+  static bool are_copies(const Row& a, const Row& b);
 
   std::map<std::string, Row> rows_;           // by the note's key
   std::map<std::int64_t, std::string> keys_;  // by Row::number

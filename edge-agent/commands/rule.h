@@ -36,7 +36,8 @@ struct Rule {
   std::vector<std::string> logins = {};      // of an input without a server; they may hold the placeholder too
   std::optional<PayloadShape> payload = {};  // without one, the fields go out as one flat object
   bool slashes = false;                      // a device's name may have several levels
-  std::string online = {};  // where the receiver says whether it is connected; it may hold the placeholder
+  std::string online = {};         // where the receiver says whether it is connected; it may hold the placeholder
+  bool online_is_assumed = false;  // The table names none, so its receiver may have no status at all.
 };
 
 // A command as it goes to the device.

@@ -285,7 +285,8 @@ std::vector<StreamStatus> Agent::status() const {
                    flight,
                    stream->row.partition,
                    stream->row.leader_epoch,
-                   stream->settings.bytes_max});
+                   stream->settings.bytes_max,
+                   stream->evicted_before});
   }
   return all;
 }

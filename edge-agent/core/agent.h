@@ -37,6 +37,7 @@ struct StreamStatus {
   PartitionIndex partition{-1};
   LeaderEpoch leader_epoch{-1};  // under which the partition was checked last
   std::int64_t bytes_max = 0;    // the limit of state.bytes
+  EventIndex evicted_before{0};  // No limit has dropped a later event since the start.
 };
 
 class Agent {

@@ -24,6 +24,7 @@ struct Drop {
             std::int64_t bytes) {
     first_time = corrected(lane, first, first_time);
     last_time = corrected(lane, last, last_time);
+    stream.evicted_before = std::max(stream.evicted_before, last + 1);
     freed += bytes;
     account(stream, -bytes);
     state.counts.events_dropped += static_cast<std::uint64_t>(last - first + 1);

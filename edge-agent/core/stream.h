@@ -131,6 +131,7 @@ struct Stream {
   bool lacks_topic = false;       // it has events, and the gateways do not list its partition
   std::string waits_for;          // nothing is sent, and why
   std::set<std::uint64_t> leaving;  // its publishes that the MQTT server has not taken yet
+  EventIndex evicted_before{0};     // as in StreamStatus
   Instant next_age_check{};
   struct Mark {
     Instant at;

@@ -31,6 +31,9 @@ Duration age_of(WallMillis timestamp, WallMillis wall) {
   return wall - std::clamp(timestamp, WallMillis{wall.value() - century_ms}, WallMillis{wall.value() + century_ms});
 }
 
+// No site publishes the others.
+bool may_be_newest(const CommandLog::Open& open) { return !open.history && !open.age_when_ahead; }
+
 }  // namespace
 
 CommandLog::CommandLog(CommandLimits limits, const CommandTopics& topics) : limits_(limits) {
@@ -78,7 +81,7 @@ void CommandLog::supersede(Channel& line, Open& open) {
 }
 
 // Of a new command and its device's newest that waits, one supersedes the other.
-void CommandLog::put_in_order(const CommandChannel& channel, Open& open) {
+void CommandLog::put_in_order(const CommandChannel& channel, Open& open, bool is_copy) {
   open.newest_sent = open.logged.id.sent;
   const auto found = channels_.find(channel);
   if (found == channels_.end()) return;
@@ -86,7 +89,8 @@ void CommandLog::put_in_order(const CommandChannel& channel, Open& open) {
   const auto newest = line.newest.find(open.logged.key);
   if (newest == line.newest.end()) return;
   Open& earlier = open_.at({channel.topic, newest->second});
-  open.superseded = uplink::is_outdated(open.logged.id.sent, earlier.newest_sent);
+  open.superseded = uplink::is_outdated(open.logged.id.sent, earlier.newest_sent) ||
+                    (is_copy && uplink::copy_is_replay(open.logged.id.sent, earlier.logged.id.sent));
   if (open.superseded) return;
   open.newest_sent = std::max(open.newest_sent, earlier.newest_sent);
   supersede(line, earlier);
@@ -118,8 +122,7 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
   if (age.value() < -uplink::command_ahead_max.value()) open.age_when_ahead = age;
 
   const CommandChannel channel{id.topic, open.site};
-  const bool counts = !open.history && !open.age_when_ahead;  // No site publishes the others.
-  if (counts) put_in_order(channel, open);
+  if (may_be_newest(open)) put_in_order(channel, open, !recent_.add(id, open.logged.key, open.logged.value));
   if (had_early_outcome(topic, id)) return channel;
 
   if (!open.refusal.empty()) {
@@ -127,17 +130,56 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
     if (open.logged.value.size() > uplink::command_bytes_max) open.logged.value.clear();
     open.deadline = WallMillis{0};
   }
-  const Place place{id.topic, id.offset};
+  start_waiting(open);
+  held_bytes_ += bytes_held_by(open.logged);
+  open_.emplace(Place{id.topic, id.offset}, std::move(open));
+  return channel;
+}
+
+// Each command ends up where a gateway that starts now would put it.
+void CommandLog::add(SiteAssignment assignment) {
+  const std::string site = assignment.site, prefix = site + '/';
+  const bool is_new = !sites_.has(site);
+  sites_.add(std::move(assignment));
+  if (!is_new) return;
+  std::vector<Open*> moving;
+  for (const auto& [channel, line] : channels_) {
+    if (!channel.site.starts_with(prefix) && !site.starts_with(channel.site)) continue;
+    for (const Offset offset : line.waiting) {
+      Open& open = open_.at({channel.topic, offset});
+      if (open.refusal.empty() && open.site != site && refusal_of(open.logged).empty() &&
+          sites_.sites_of(open.logged.key).front() == site)
+        moving.push_back(&open);
+    }
+  }
+  for (Open* open : moving) {
+    if (holder_of(*open)) open->may_lack_handover = true;
+    stop_waiting(*open);
+    open->site = site;
+    start_waiting(*open);
+  }
+}
+
+std::vector<std::string> CommandLog::sites_within(const CommandChannel& channel) const {
+  std::vector<std::string> names;
+  if (sites_.has(channel.site)) return names;
+  const CommandChannel first{channel.topic, channel.site + '/'};
+  for (auto at = channels_.lower_bound(first);
+       at != channels_.end() && at->first.topic == first.topic && at->first.site.starts_with(first.site); ++at)
+    if (!at->second.waiting.empty() && !sites_.has(at->first.site)) names.push_back(at->first.site);
+  return names;
+}
+
+void CommandLog::start_waiting(Open& open) {
+  const fleet::CommandId& id = open.logged.id;
+  const CommandChannel channel{id.topic, open.site};
   Channel& line = channels_[channel];
   line.waiting.insert(id.offset);
   if (open.superseded) supersede(line, open);
-  if (counts && !open.superseded) line.newest[open.logged.key] = id.offset;
+  if (may_be_newest(open) && !open.superseded) line.newest[open.logged.key] = id.offset;
   if (line.waiting.size() > limits_.channel_commands_max) crowded_.insert(channel);
-  waiting_.emplace(open.deadline, place);
+  waiting_.emplace(open.deadline, Place{id.topic, id.offset});
   waiting_bytes_ += bytes_held_by(open.logged);
-  held_bytes_ += bytes_held_by(open.logged);
-  open_.emplace(place, std::move(open));
-  return channel;
 }
 
 void CommandLog::stop_waiting(const Open& open) {

@@ -14,6 +14,7 @@
 #include "common/fleet/bookmark.h"
 #include "common/fleet/outcome.h"
 #include "common/uplink/commands.h"
+#include "gateway/core/recent_commands.h"
 #include "gateway/core/site_agents.h"
 
 namespace edgelog::gateway {
@@ -93,8 +94,8 @@ class CommandLog {
   std::optional<CommandChannel> add(WallMillis wall, LoggedCommand command);
   std::optional<CommandChannel> add(const LoggedOutcome& outcome);
   std::optional<CommandChannel> add(const Handover& handover);
-  // The register is read before the first command.
-  void add(SiteAssignment assignment) { sites_.add(std::move(assignment)); }
+  // The register is read before the first command. A site that is recorded later gets the commands that wait for it.
+  void add(SiteAssignment assignment);
   // The topic is read from this bookmark on, so earlier commands need no outcome.
   void begin_at(const std::string& topic, fleet::LogPosition position) { topics_.at(topic).begin = position; }
   // Handovers that should have been read are deleted. The driver says so before it reads the first command.
@@ -112,6 +113,8 @@ class CommandLog {
 
   Selection select(WallMillis wall, const CommandChannel& channel, const CommandHolder& asker,
                    uplink::CommandPosition taken) const;
+  // The sites that would give waiting commands to this one if it were recorded, since their names read as its devices.
+  std::vector<std::string> sites_within(const CommandChannel& channel) const;
   // Null unless a handover covers it.
   const CommandHolder* holder_of(const Open& open) const;
 
@@ -146,7 +149,8 @@ class CommandLog {
   std::string refusal_of(const LoggedCommand& command) const;
   uplink::Command to_offer(WallMillis wall, const Open& open) const;
   bool had_early_outcome(Topic& topic, const fleet::CommandId& id);
-  void put_in_order(const CommandChannel& channel, Open& open);
+  void put_in_order(const CommandChannel& channel, Open& open, bool is_copy);
+  void start_waiting(Open& open);
   void supersede(Channel& line, Open& open);
   Place next_to_evict() const;
   void stop_waiting(const Open& open);
@@ -155,6 +159,7 @@ class CommandLog {
 
   CommandLimits limits_;
   SiteAgents sites_;
+  RecentCommands recent_;
   std::map<std::string, Topic> topics_;
   std::optional<Instant> outcomes_until_, handovers_until_;
   std::map<Place, Open> open_;

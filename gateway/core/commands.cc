@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t polls_in_a_turn = 200;  // Then the answers to events have theirs.
 constexpr Duration offer_repeat_first = seconds(5), offer_repeat_max = seconds(160);
 constexpr Duration handover_repeat = seconds(2), outcome_repeat = seconds(30), others_outcome_wait = seconds(5);
+constexpr Duration site_record_wait = seconds(30);
 constexpr Duration lag_pause = milliseconds(250), no_room_pause = milliseconds(100);
 
 std::string minutes_text(Duration time) {
@@ -147,6 +148,14 @@ uplink::OfferState Commands::state_of(const PollKey& key, const Poll& poll) cons
   return uplink::OfferState::open;
 }
 
+// A run takes nothing behind its last command. So the others wait while `edgelog watch` records a new site, which only
+// then gets those for devices with a slash.
+bool Commands::awaits_record(Instant now, const Poll& poll) const {
+  const auto is_unclaimed = [&](const std::string& site) { return !agents_.contains({poll.asked.topic, site}); };
+  return now < poll.run_came + site_record_wait &&
+         std::ranges::any_of(log_.sites_within({poll.asked.topic, poll.asked.site}), is_unclaimed);
+}
+
 void Commands::hand_over(Instant now, const PollKey& key, Poll& poll, const CommandLog::Selection& selection) {
   if (*selection.first > poll.handed_through || now >= poll.hand_again_at) {
     handovers_[key] = {{key.second, poll.asked.site}, {key.first, poll.asked.run}, selection.last};
@@ -186,7 +195,7 @@ std::optional<uplink::CommandOffer> Commands::next_offer(Instant now, WallMillis
     const bool is_stale =
         *known_until < poll.run_came && std::ranges::any_of(selection.commands, &uplink::Command::handed_before);
     if (selection.commands.empty()) poll.offers = 0;
-    if (selection.lags || is_stale) {
+    if (selection.lags || is_stale || (selection.first && awaits_record(now, poll))) {
       set_due(key, poll, now + lag_pause);
     } else if (selection.first) {
       hand_over(now, key, poll, selection);
@@ -244,8 +253,11 @@ std::string Commands::why_not_handed(WallMillis wall, const CommandChannel& chan
   const auto agents = agents_.find(channel);
   if (agents == agents_.end())
     return fmt::format(
-        "no agent of site {} has asked for it: the site is offline, or has no [[command]] for this topic",
-        channel.site);
+        "no agent of site {} has asked for it: the site is offline, or has no [[command]] for this topic{}",
+        channel.site,
+        channel.site.find('/') == std::string::npos || log_.sites().has(channel.site)
+            ? ""
+            : ". If the slash belongs to the device's name, record its site with `edgelog agent move`");
   std::string offline, stranger;
   for (const std::string& agent : agents->second) {
     const auto& [key, poll] = *polls_.find({agent, channel.topic});

@@ -92,6 +92,7 @@ class Commands {
   void review_agent(const std::string& agent);
   void leave_channel(const PollKey& key, const Poll& poll);
   uplink::OfferState state_of(const PollKey& key, const Poll& poll) const;
+  bool awaits_record(Instant now, const Poll& poll) const;
   // Returns the offer to send now, if any, and sets when to look again.
   std::optional<uplink::CommandOffer> next_offer(Instant now, WallMillis wall, const PollKey& key, Poll& poll);
   void hand_over(Instant now, const PollKey& key, Poll& poll, const CommandLog::Selection& selection);

@@ -21,6 +21,7 @@ struct SiteAssignment {
 class SiteAgents {
  public:
   void add(SiteAssignment assignment);
+  bool has(std::string_view site) const { return by_site_.contains(site); }
   // An agent serves the site that is recorded for it. Without one, it serves the site that it names, unless another
   // agent has served that, or the name reads as a device of a recorded site.
   bool serves(const std::string& agent, const std::string& site) const;

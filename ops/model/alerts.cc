@@ -101,6 +101,8 @@ constexpr Rule warning_rules[] = {
      "Set up NTP at the site. Without it, events between two power cuts offline get uncertain times."},
     {"server_clock", "Wrong clock on {}", "server", "agents?show=clock",
      "Set that server's clock, and do not expire topics meanwhile. If it is right, check the sites' NTP server."},
+    {"receiver", "Commands wait at {}", "agent", "agents",
+     "Start the hub or device that takes them, or correct the site's [[command]] table. They wait until they expire."},
     {"in_memory", "Events wait in memory at {}", "agent", "agents",
      "A power cut loses them. Mount a writable partition at the agent's data folder."},
     {"under_replicated", "{} under-replicated", "topic", "topics?show=attention",
@@ -222,8 +224,10 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
   if (agent.connected() && agent.clock_wrong() && agent.report->clock != "server")
     findings.push_back({"clock", agent.name, std::string(agent.report->clock)});
   if (agent.connected() && agent.health)
-    for (const fleet::Remark& note : agent.health->report.notes)
+    for (const fleet::Remark& note : agent.health->report.notes) {
       if (note.subject == "disk") findings.push_back({"in_memory", agent.name});
+      if (note.subject == "receiver") findings.push_back({"receiver", agent.name, note.text});
+    }
   if (agent.twin()) findings.push_back({"twin", agent.name, "", agent.health->received_ms});
   for (const std::string& problem : agent.problems())
     findings.push_back(

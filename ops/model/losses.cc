@@ -16,7 +16,7 @@ constexpr std::pair<std::string_view, std::string_view> gap_reasons[] = {
     {"erased", "Sent to a topic that was erased since"},
     {"log_went_back", "Lost by the broker after it stored them"},
     {"log_lost", "Corrupted on the agent's disk"},
-    {"source_hole", "Missing in the device's sequence: never reached the agent"},
+    {"source_hole", "Missing in the device's sequence: lost, unless it sent them later"},
     {"ring_lost", "Overwritten on the device before the agent read them"},
     {"confirmed_before", "Acknowledged to the device by a previous agent log"},
     {"queue_overflow", "Dropped by the site's MQTT server: raise its max_queued_messages"},

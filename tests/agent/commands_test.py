@@ -7,6 +7,7 @@ import struct
 import subprocess
 from pathlib import Path
 
+import pytest
 from procs import Process, metrics, ready, write_text
 from sites import agent_config
 
@@ -112,8 +113,8 @@ class ThroughMosquitto(CommandCase):
         self.assertEqual([one.payload for one in hub.settle() if one.topic.endswith('/set')], ['{"celsius":18}'])
 
     def test_a_hub_that_answers_gets_commands_although_its_status_is_missing_or_says_offline(self):
-        site = self.cloud.start_site(0, AGENT, 'zigbee2mqtt', 'ams', streams=TABLE.replace('heating', 'zigbee2mqtt'),
-                                     subscribe=True)
+        site = self.cloud.start_site(0, AGENT, 'zigbee2mqtt', 'ams', subscribe=True,
+                                     streams=TABLE.replace('heating', 'zigbee2mqtt') + 'online = "zigbee2mqtt/bridge/state"\n')
         hub = self.device(site.server_port, topic='zigbee2mqtt/bridge/request/#')
         hub.ask(hub.subscribe('zigbee2mqtt/+/set'))
         for name in ('missing', 'offline'):
@@ -125,6 +126,30 @@ class ThroughMosquitto(CommandCase):
             hub.messages.clear()
             hub.complete(Message('zigbee2mqtt/bridge/info', '{}', 1, True),
                          Message('zigbee2mqtt/bridge/state', 'offline', 1, True))
+
+    @pytest.mark.full
+    def test_a_receiver_without_any_status_gets_commands_but_one_that_had_a_status_is_awaited_in_plain_sight(self):
+        site = self.cloud.start_site(0, AGENT, 'zigbee2mqtt', 'ams', streams=TABLE.replace('heating', 'zigbee2mqtt'),
+                                     subscribe=True)
+        hub = self.device(site.server_port, topic='zigbee2mqtt/+/set')
+        self.send('mute', 'office-1', 18)
+        self.assertEqual(self.outcome('mute', hub)['outcome'], 'unknown')
+        self.assertEqual(len(hub.settle()), 1)
+
+        online = Message('zigbee2mqtt/bridge/state', 'online', 1)  # The server does not retain it.
+        hub.complete(online)
+        site.agent.stop()
+        self.await_offline()
+        self.send('waits', 'office-1', 19)
+        site.agent.start()
+
+        def status():
+            self.assertEqual(len(hub.settle()), 1)
+            return self.call('edgelog', 'status', '--brokers', self.cloud.brokers).stdout
+        harness.until(lambda: 'a command of setpoints for office-1 waits' in status(), status, 120, 2)
+        self.assertIn('Commands wait at 1 agent', status())
+        hub.complete(online)
+        self.assertEqual(self.outcome('waits', hub)['outcome'], 'published')
 
 
 class WithoutAServer(CommandCase):

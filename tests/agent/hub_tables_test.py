@@ -1,5 +1,6 @@
 """The tables of the manual at a site that `edgelog-agent subscribe` has set up, and the order of their commands."""
 import json
+import tomllib
 
 import mosquitto
 import pytest
@@ -68,6 +69,16 @@ class Tables(harness.TestCase):
                                         for word in words])
         self.assertEqual(self.outcomes('tasmota_1', 3), ['published'] * 3)
         self.assertEqual(self.got(LAMP), words)
+
+    def test_the_query_of_the_manual_fits_the_table_and_a_slash_waits_for_the_record_of_its_site(self):
+        self.say('zigbee2mqtt/office/west', '{"local_temperature":20,"occupied_heating_setpoint":26}')
+        until(lambda: self.cloud.read('climate'), 'the thermostat has reported')
+        [row] = self.cloud.rows('query', tomllib.loads(manual('commands.md', 'toml')[1])['sql'])
+        self.cloud.produce('setpoints', [(row.pop('key'), row)])
+        until(lambda: metrics(self.stack.admins()[0]).get('edgelog_gateway_commands_open') == 1, 'the gateway has read it')
+        self.cloud.run('agent', 'move', 'ams', '--site', 'ams')
+        self.assertEqual(self.outcomes('office/west', 1), ['published'])
+        self.assertEqual(self.got('zigbee2mqtt/office/west/set'), ['{"occupied_heating_setpoint":22}'])
 
     @pytest.mark.full
     def test_a_thousand_superseded_commands_do_not_evict_the_only_one_of_another_device(self):

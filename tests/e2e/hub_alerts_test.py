@@ -81,6 +81,27 @@ class HubAlerts(harness.TestCase):
         self.await_told('resolved', 'alarm', 2)
         self.assertEqual((self.values('0x01', 'water_leak'), self.values('celar', 'water_leak')), ([True, False], []))
 
+    def test_a_state_that_changed_unseen_has_an_uncertain_time_and_a_removed_hub_leaves_its_detectors_offline(self):
+        self.start_agent()
+        self.say('zigbee2mqtt/kitchen', {'smoke': False, 'battery': 90})
+        until(lambda: self.values('kitchen', 'smoke'), 'the detector is stored')
+        self.agent.stop()
+        stranger = Client(self.port)  # Its clean start ends the agent's session, so only the retained state remains.
+        stranger.ask(stranger.hello('ams-zigbee2mqtt', 'hubs'))
+        stranger.close()
+        self.say('zigbee2mqtt/kitchen', {'smoke': True})
+        self.agent.start()
+        self.await_told('opened', 'alarm')
+        self.assertRegex(str(self.hook.posts), 'Smoke at ams/kitchen.*Noticed')
+        self.say('zigbee2mqtt/kitchen', {'smoke': False})
+        self.await_told('resolved', 'alarm')
+        self.assertEqual([headers.get('edgelog.uncertain') for _, _, headers in self.cloud.read('zigbee')],
+                         [None, 'retained', None])
+        self.say(STATUS, 'offline')
+        self.say(STATUS, '')
+        self.await_offline('kitchen')
+        self.assertEqual(self.values('zigbee2mqtt/online', 'hub'), [False])
+
     @pytest.mark.full
     def test_a_death_is_one_fault_with_unheard_detectors_and_a_restart_is_none(self):
         self.start_agent()

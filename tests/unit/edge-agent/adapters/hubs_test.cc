@@ -1,4 +1,5 @@
 // Hubs, their announcements and Home Assistant's changes, down to the agent's log.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "edge-agent/adapters/mapping_remarks.h"
@@ -14,7 +15,6 @@ class Hubs : public ::testing::Test {
   void restart(const std::string& mapping = "homeassistant-3") {
     b.driver->hurry();
     b.settle();
-    Config config;
     config.agent = "edge-1";
     b.open(mapping, config);
   }
@@ -39,6 +39,7 @@ class Hubs : public ::testing::Test {
     return events;
   }
 
+  Config config;
   Bench b{"homeassistant-3"};
 };
 
@@ -192,6 +193,160 @@ TEST_F(Hubs, OnlyAnAlarmThatIsRetainedAtTheFirstStartIsToldAndOnlyOnce) {
     snapshot("zigbee2mqtt/broken", "{\"");
     EXPECT_EQ(after(), Events(first ? 1 : 0, R"(wet {"water_leak":true,"age_unknown":true})"));
   }
+}
+
+TEST_F(Hubs, TheDetectorsOfARemovedHubStayUnheardUntilItReturns) {
+  restart("zigbee2mqtt-2");
+  const std::string status = "zigbee2mqtt/bridge/state";
+  snapshot("zigbee2mqtt/hall", R"({"smoke":false})");
+  b.deliver(status, "online");
+  b.deliver(status, "");
+  EXPECT_EQ(after(60), Events{}) << "it runs";
+  for (const int dead_s : {60, 0}) {
+    b.deliver(status, "offline");
+    after(dead_s);
+    EXPECT_TRUE(b.intake->hub_has_spoken(status));
+    b.deliver(status, "");
+    EXPECT_EQ(after(), (Events{R"(zigbee2mqtt/online {"online":false,"hub":false})",
+                               R"(hall/online {"online":false,"via":"zigbee2mqtt"})"}));
+    restart("zigbee2mqtt-2");
+    EXPECT_EQ(after(60), Events{});
+    EXPECT_FALSE(b.intake->hub_down_since() || b.intake->hub_has_spoken(status));
+    b.deliver(status, "online");
+    EXPECT_THAT(after(), ::testing::Contains(R"(hall/online {"online":true,"via":"zigbee2mqtt"})"));
+  }
+}
+
+TEST_F(Hubs, WithdrawingTheAnnouncementsOfADeadHubRevivesNoDetector) {
+  announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"n/s","avty_t":"zwave/driver/status")");
+  b.deliver("n/s", "OFF");
+  b.deliver("zwave/driver/status", "offline");
+  EXPECT_THAT(after(60), ::testing::Contains(R"(n/online {"online":false,"via":"zwave"})"));
+  b.deliver("homeassistant/binary_sensor/n/s/config", "");
+  EXPECT_EQ(after(), Events{R"(zwave/online {"online":false,"hub":false})"});
+}
+
+TEST_F(Hubs, AStaleOfflineOfAHubThatGoesOnLoggingIsNoDeath) {
+  restart("zigbee2mqtt-2");
+  snapshot("zigbee2mqtt/bridge/state", "offline");
+  after(5);
+  b.deliver("zigbee2mqtt/bridge/logging", "{}");
+  EXPECT_EQ(after(60), Events{});
+}
+
+TEST_F(Hubs, ADeathOrReturnThatAFullStreamEvictsIsStoredAgain) {
+  config.streams["zigbee"].bytes_max = 16 << 10;
+  restart("zigbee2mqtt-2");
+  for (const char* word : {"offline", "online"}) {
+    b.deliver("zigbee2mqtt/bridge/state", word);
+    const Events report = after(60);
+    ASSERT_EQ(report.size(), 1U);
+    for (int i = 0; i < 400; ++i) b.deliver("zigbee2mqtt/plug", fmt::format(R"({{"state":"{}"}})", i));
+    after();
+    restart("zigbee2mqtt-2");
+    EXPECT_EQ(after(100), report);
+    EXPECT_EQ(after(100), Events{});
+  }
+}
+
+TEST_F(Hubs, ADetectorIsKnownFromAStateThatWasRetainedBeforeAnUpgrade) {
+  for (const char* mapping :
+       {"[[topic]]\npattern = 'zigbee2mqtt/{device}'\n[[topic.event]]\nstream = 'a'", "zigbee2mqtt-2"}) {
+    restart(mapping);
+    snapshot("zigbee2mqtt/hall", R"({"smoke":false})");
+  }
+  EXPECT_EQ(after(), Events{});
+  b.deliver("zigbee2mqtt/bridge/state", "offline");
+  EXPECT_THAT(after(60), ::testing::Contains(R"(hall/online {"online":false,"via":"zigbee2mqtt"})"));
+}
+
+TEST_F(Hubs, AnEntityExpiresOnceAndNoOldSnapshotRevivesIt) {
+  announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"n/s","exp_aft":"100")");
+  snapshot("n/s", "OFF");
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 3; ++i) {
+      b.deliver("n/s", "OFF");
+      EXPECT_EQ(after(60), Events{R"(n/s {"smoke":false})"});
+    }
+    EXPECT_EQ(after(60), Events{R"(n/s {"state":"unavailable","online":false})"});
+    restart();
+    snapshot("n/s", "OFF");
+    EXPECT_EQ(after(200), Events{});
+  }
+}
+
+TEST_F(Hubs, SeveralTopicsOfAvailabilityCountAsTheirModeSays) {
+  const std::pair<std::string, std::string> modes[] = {{"any", ".-+..."}, {"all", "-..+-."}, {"latest", "--++-+"}};
+  for (const auto& [mode, expected] : modes) {
+    announce("sensor/" + mode,
+             fmt::format(R"("~":"{0}","stat_t":"~/s","avty_mode":"{0}","avty":[{{"t":"~/a"}},{{"t":"~/b"}}])", mode));
+    std::string told;
+    for (const std::string_view said : {"a offline", "b offline", "a online", "b online", "a offline", "b online"}) {
+      b.deliver(mode + '/' + said[0], std::string(said.substr(2)));
+      const Events events = after();
+      told += events.empty() ? '.' : events[0].ends_with("true}") ? '+' : '-';
+    }
+    EXPECT_EQ(told, expected) << mode;
+  }
+}
+
+TEST_F(Hubs, ADetectorThatEitherOfTwoHubsHearsOutlivesOne) {
+  announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"n/s","avty_mode":"any",)"
+                                R"("avty":[{"t":"a/bridge/state"},{"t":"b/bridge/state"}])");
+  b.deliver("n/s", "OFF");
+  after();
+  b.deliver("a/bridge/state", "offline");
+  EXPECT_EQ(after(60), Events{R"(a/online {"online":false,"hub":true})"});
+  b.deliver("b/bridge/state", "offline");
+  EXPECT_THAT(after(60), ::testing::Contains(R"(n/online {"online":false})"));
+}
+
+TEST_F(Hubs, AStateThatLooksLikeASecretIsHiddenUnlessItsSensorSaysWhatItMeasures) {
+  announce("sensor/note", R"("stat_t":"x")");
+  for (const std::string state :
+       {"4711", "0815#", "hunter2", "eyJhbGciOiJIUzI1NiJ9.e30", "password=abc", "52.370216"}) {
+    b.deliver("x", state);
+    stream("sensor/memo", {"state " + state});
+    EXPECT_EQ(after(), (Events{R"(sensor.note {"state":"hidden"})", R"(sensor.memo {"state":"hidden"})"})) << state;
+  }
+  for (const char* state : {"255", "21.5625", "key pressed", "2026-01-02T03:04:05", "button_1_single"}) {
+    b.deliver("x", state);
+    EXPECT_THAT(after(), ::testing::ElementsAre(::testing::HasSubstr(state)));
+  }
+  announce("sensor/pulses", R"("stat_t":"y","stat_cla":"total_increasing")");
+  announce("sensor/fan", R"("stat_t":"y","unit_of_meas":"rpm")");
+  announce("sensor/boot_count", R"("stat_t":"y")");
+  b.deliver("y", "4711");
+  stream("sensor/visitors", {"state 4711", R"(state_class "total")"});
+  EXPECT_THAT(after(), ::testing::AllOf(::testing::SizeIs(4), ::testing::Each(::testing::HasSubstr("4711"))));
+}
+
+TEST_F(Hubs, NeitherAQuietHubNorTheTopicsOfAnotherInputShowAWrongMapping) {
+  for (const auto& [mapping, topic] :
+       {std::pair{"zigbee2mqtt-2", "zigbee2mqtt/bridge/state"}, {"homeassistant-3", "homeassistant/sensor/a/state"}}) {
+    restart(mapping);
+    b.intake->overlook([](std::string_view name) { return name.starts_with("tele/"); });
+    b.intake->seen("tele/plug/LWT");
+    after(100);
+    EXPECT_EQ(b.intake->trouble(), "");
+    b.intake->seen("other");
+    EXPECT_NE(b.intake->trouble(), "");
+    snapshot(topic, "online");
+    EXPECT_EQ(b.intake->trouble(), "");
+  }
+}
+
+TEST_F(Hubs, TheSiteReportsDetectorsThatItsMappingCannotRead) {
+  restart("esphome-2");
+  announce("binary_sensor/a", R"("dev_cla":"smoke","stat_t":"a","val_tpl":"{{ value_json.n > 0 }}")");
+  announce("binary_sensor/b", R"("dev_cla":"heat","stat_t":"b")");
+  EXPECT_THAT(mapping_notes(*b.intake),
+              ::testing::Contains(::testing::ContainsRegex("no alarm.*sensor/a/.*sensor/b/")));
+  for (const char* path : {"binary_sensor/a", "binary_sensor/b"}) announce(path, R"("dev_cla":"smoke","stat_t":"a")");
+  EXPECT_EQ(mapping_notes(*b.intake), Events{});
+  restart("zigbee2mqtt-2");
+  b.deliver("zigbee2mqtt/bridge/devices", R"([{"friendly_name":"a")");
+  EXPECT_THAT(mapping_notes(*b.intake), ::testing::Contains(::testing::HasSubstr("bridge/devices is too long")));
 }
 
 }  // namespace

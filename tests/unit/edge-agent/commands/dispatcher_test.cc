@@ -359,6 +359,47 @@ TEST_F(Dispatching, AnOutdatedStateReplacesNoneThatWaits) {
   EXPECT_THAT(outcomes, ElementsAre("1 replaced", "0 published"));
 }
 
+TEST_F(Dispatching, TheCopyOfAReplacedStateWinsNeitherWhileItsSuccessorWaitsNorAfterwards) {
+  away = {"state-1"};
+  const uplink::Command first = command("state-1");
+  const auto copy = [&] {
+    uplink::Command one = first;
+    one.position = command("state-1").position;
+    return one;
+  };
+  offer({first, command("state-1"), copy()});
+  away.clear();
+  pass(seconds(1));
+  answer();
+  start();
+  offer({copy()});
+  EXPECT_THAT(outcomes, ElementsAre("0 replaced", "2 replaced", "1 published", "3 expired"));
+}
+
+TEST_F(Dispatching, ABurstOfStatesBehindOneThatIsUnderWayEndsWithItsLast) {
+  offer({command("state-1")});
+  std::vector<uplink::Command> burst{command("state-1"), command("state-1"), command("state-1")};
+  burst[1].timestamp = burst[2].timestamp = burst[0].timestamp;
+  burst[2].value = burst[0].value;
+  offer(burst);
+  answer();
+  answer();
+  EXPECT_THAT(outcomes, ElementsAre("1 replaced", "2 replaced", "0 published", "3 published"));
+}
+
+TEST_F(Dispatching, ACommandIsNamedWhileItWaitsForItsReceiverAlsoDuringARetry) {
+  away = {"door"};
+  offer({command("door")});
+  EXPECT_EQ(dispatcher->held_up(), "a command of t for door waits, because it was away");
+  away.clear();
+  pass(seconds(1));
+  answer(Kind::unheard);
+  pass(seconds(5));
+  EXPECT_THAT(dispatcher->held_up(), HasSubstr("reached nobody"));
+  answer();
+  EXPECT_EQ(dispatcher->held_up(), "");
+}
+
 TEST(CommandReceiver, ARetainedOnlineProvesNothingOfAHubThatCanAnswer) {
   const Instant now = Instant{} + seconds(9);
   Receiver hub(Instant{});

@@ -335,6 +335,38 @@ TEST_F(CommandsTest, TheLastCommandIsTheNewestUnlessItIsOutdatedOrFromTheFuture)
   EXPECT_EQ(superseded, (std::vector<bool>{true, false, true, false}));
 }
 
+TEST_F(CommandsTest, ACopyOfAnEarlierCommandSupersedesNoNewerOne) {
+  core.logged(LoggedOutcome{command().id});
+  for (const int second : {1, 2, 2, 1, 0}) command("ams/office", wall + seconds(second));
+  poll();
+  std::vector<bool> superseded;
+  for (const uplink::Command& one : offered()) superseded.push_back(one.superseded);
+  EXPECT_EQ(superseded, (std::vector<bool>{true, true, false, true, true}));
+}
+
+TEST_F(CommandsTest, ASiteThatIsRecordedLaterGetsItsCommandsWithSlashesInOrder) {
+  for (const char* key : {"ams/office/west", "ams/annex/hall", "ams/office"}) command(key);
+  poll();
+  EXPECT_TRUE(offered().empty());
+  core.logged(SiteAssignment{"ams", "ams"});
+  core.logged(SiteAssignment{"annex", "ams/annex"});
+  command("ams/office/west");
+  const auto given = offered();
+  ASSERT_EQ(given.size(), 3U);
+  EXPECT_EQ(given[0].device, "office/west");
+  EXPECT_TRUE(given[0].superseded && !given[0].handed_before);
+  EXPECT_EQ(given[1].device, "office");
+}
+
+TEST_F(CommandsTest, ASiteThatNobodyRecordsGetsItsOtherCommandsAndTheSenderLearnsWhy) {
+  for (const char* key : {"ams/office/west", "ams/office"}) command(key);
+  poll();
+  pass(seconds(30));
+  EXPECT_EQ(offered().at(0).device, "office");
+  pass(seconds(3600));
+  EXPECT_NE(outcomes().at(0).outcome.reason.find("agent move"), std::string::npos);
+}
+
 TEST_F(CommandsTest, AKeyWithSlashesKeepsItsSiteOrFindsTheOnlyOneThatFits) {
   core.logged(SiteAssignment{"ams", "ams"});
   core.logged(SiteAssignment{"annex", "ams/annex"});
