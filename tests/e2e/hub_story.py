@@ -58,7 +58,7 @@ class HubStory(harness.TestCase):
     def play(self):
         self.act('start')
         agent = self.connect_agent()
-        self.cloud.run('agent', 'move', 'ams', '--site', 'ams')  # A name with a slash needs a recorded site.
+        self.cloud.run('agent', 'move', 'ams', '--site', 'ams')  # No watcher records the site here.
         self.expect({'nodeID_2/water_alarm': [True]}, 'age_unknown', 'alarms')
 
         self.act('readings')
