@@ -79,15 +79,16 @@ for name, topic, payload in (
 for number, message in re.findall(r'case (\d+): decode_and_back<(\w+)>', open('tests/fuzz/cluster_fuzz.cc').read()):
     for version, data in re.findall(rf'^{message}-\d+-v(\d+) (\w+)', open('tests/golden/cluster_messages.txt').read(), re.M):
         put('cluster', f'{message}-v{version}', bytes([int(number), int(version)]) + bytes.fromhex(data))
-# Sparkplug B: a birth with a name, an alias and a float, and data by alias.
-birth = bytes.fromhex('08eaf2f5a8a02b12190a0e537570706c7920566f6c74616765' '10072009' '6566664641' '1800')
-put('payload', 'discovery', b'homeassistant/device/n/config\n{"dev":{"name":"N"},"~":"n","avty":[{"t":"~/a"},{"t":"z/bridge/state"}],'
+put('payload', 'discovery',
+    b'homeassistant/device/n/config\n{"dev":{"name":"N"},"~":"n","avty":[{"t":"~/a"},{"t":"z/bridge/state"}],'
     b'"avty_mode":"any","cmps":{"s":{"p":"binary_sensor","dev_cla":"smoke","stat_t":"~/s","exp_aft":1,'
     b'"val_tpl":"{{ {2:true}[value_json.v[0]] | default(false) }}","pl_on":true},"t":{"p":"climate","temp_unit":"F",'
     b'"curr_temp_t":"~/s","curr_temp_tpl":"{{ (value_json.t | float / 10) | round(1) }}"}}}\n'
     b'n/s\n{"v":[2],"t":707,"time":1700000000}\nn/a\noffline\nz/bridge/state\noffline\nhomeassistant/device/n/config\n')
 put('payload', 'statestream', b''.join(b'homeassistant/sensor/t/%s\n' % one for one in (
     b'state\n21.5', b'device_class\n"temperature"', b'unit_of_measurement\n"K"', b'level\n3', b'friendly_name\n"T"')))
+# Sparkplug B: a birth with a name, an alias and a float, and data by alias.
+birth = bytes.fromhex('08eaf2f5a8a02b12190a0e537570706c7920566f6c74616765' '10072009' '6566664641' '1800')
 put('payload', 'sparkplug-birth', b'spBv1.0/group/NBIRTH/node\n' + birth)
 put('payload', 'sparkplug-data', b'spBv1.0/group/DDATA/node/device\n' + bytes.fromhex('12041007' + '5001' + '1802'))
 # Text and recordings as people save them; the first byte chooses chunks or the profile.
