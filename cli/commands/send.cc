@@ -144,7 +144,7 @@ std::vector<Command> send_commands() {
   return {
     {"send", "TOPIC SITE/DEVICE JSON", "Send a command to a device; exit code 0 only if its site has published it", run_send,
      {{"wait", "DURATION", "how long to wait for the outcome; default: until the topic's deadline"}},
-     {R"(setpoints ams/office-3 '{"occupied_heating_setpoint":18}')", R"(lights ams/hall '{"state":"OFF"}' --wait 10s --json)"}},
+     {R"(setpoints ams/office-3 '{"celsius":18}')", R"(lights ams/hall '{"state":"OFF"}' --wait 10s --json)"}},
   };
 }
 // clang-format on
