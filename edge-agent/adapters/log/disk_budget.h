@@ -2,6 +2,7 @@
 // How the log shares out a small disk, and when it gives space back. Pure.
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "common/base/time.h"
 
@@ -28,6 +29,7 @@ class ShrinkSchedule {
   void written() { written_ = true; }
   // Call it about once a second. `free_bytes`: what a rewrite would give back. True counts as done.
   bool is_due(Instant now, std::int64_t free_bytes) {
+    if (!std::exchange(has_started_, true)) erase_at_ = now + erase_after_start;
     if (written_) erase_at_ = std::min(erase_at_, now + erase_after);
     written_ = false;
     // While the free pages change much, the backlog is still leaving, or a busy site is using them.
@@ -44,8 +46,10 @@ class ShrinkSchedule {
  private:
   static constexpr std::int64_t worth_bytes = 2 << 20, calm_bytes = 64 << 10;
   static constexpr Duration erase_after = seconds(23 * 3600), calm_for = seconds(3), pause = seconds(600);
+  // A site that starts every night never runs for a day.
+  static constexpr Duration erase_after_start = seconds(1800);
 
-  bool written_ = false;
+  bool written_ = false, has_started_ = false;
   std::int64_t free_before_ = 0;
   Instant erase_at_ = never, give_back_at_{};
 };

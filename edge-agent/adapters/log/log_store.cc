@@ -98,9 +98,10 @@ Result<std::unique_ptr<LogStore>> LogStore::open(const LogOptions& options) {
 
 Status LogStore::initialise() {
   TRY(database_.execute(fmt::format("PRAGMA page_size = {}", log_page_bytes)));  // of a new database only
-  // Debian's SQLite overwrites what is deleted; in a log that goes round, that only doubles the writing.
+  // Debian's SQLite overwrites what is deleted; in a log that goes round, that doubles the writing. FAST does so
+  // only within pages that are written anyway.
   for (const char* pragma : {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA journal_mode = WAL",
-                             "PRAGMA synchronous = FULL", "PRAGMA cache_size = -192", "PRAGMA secure_delete = OFF",
+                             "PRAGMA synchronous = FULL", "PRAGMA cache_size = -192", "PRAGMA secure_delete = FAST",
                              "PRAGMA temp_store = MEMORY", "PRAGMA cell_size_check = ON"})
     TRY(database_.execute(pragma));
   TRY(database_.execute(fmt::format("PRAGMA journal_size_limit = {}", wal_file_limit(options_)).c_str()));

@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/record/crc32c.h"
+#include "edge-agent/adapters/log/database_file.h"
 
 namespace edgelog::agent {
 namespace {
@@ -89,7 +90,33 @@ void go_before(const char* name, Call* ours, sqlite3_syscall_ptr& system) {
   vfs->xSetSystemCall(vfs, name, call);
 }
 
+sqlite3_file* main_file_of(Database& database) {
+  sqlite3_file* file = nullptr;
+  sqlite3_file_control(database.handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+  return file;
+}
+
+Status file_outcome(int result, std::string_view operation) {
+  if (result == SQLITE_OK || result == SQLITE_IOERR_SHORT_READ) return Ok{};
+  return Error{code_of(result), fmt::format("{} the log's file: {}", operation, sqlite3_errstr(result))};
+}
+
 }  // namespace
+
+Status read_main_file(Database& database, MutableBytes into, std::int64_t at) {
+  sqlite3_file* const file = main_file_of(database);
+  return file_outcome(file->pMethods->xRead(file, into.data(), static_cast<int>(into.size()), at), "read");
+}
+
+Status write_main_file(Database& database, Bytes bytes, std::int64_t at) {
+  sqlite3_file* const file = main_file_of(database);
+  return file_outcome(file->pMethods->xWrite(file, bytes.data(), static_cast<int>(bytes.size()), at), "write");
+}
+
+Status sync_main_file(Database& database) {
+  sqlite3_file* const file = main_file_of(database);
+  return file_outcome(file->pMethods->xSync(file, SQLITE_SYNC_NORMAL), "sync");
+}
 
 void configure_sqlite() {
   // Refused (SQLITE_MISUSE) once SQLite has begun, which is harmless.

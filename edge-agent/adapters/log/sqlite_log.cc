@@ -18,6 +18,7 @@
 #include "edge-agent/adapters/log/damage_mark.h"
 #include "edge-agent/adapters/log/disk_budget.h"
 #include "edge-agent/adapters/log/disk_reserve.h"
+#include "edge-agent/adapters/log/free_pages.h"
 #include "edge-agent/adapters/log/log_apply.h"
 #include "edge-agent/adapters/log/log_check.h"
 #include "edge-agent/adapters/log/log_floor.h"
@@ -60,7 +61,7 @@ struct SqliteLog::State {
   std::atomic<std::int64_t> bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
   std::atomic<bool> short_of_space{false}, takes_alarms{false}, tending{false};
   ShrinkSchedule shrinking;
-  std::optional<Instant> first_shrink_at;  // A site that starts every night never runs for the schedule's day.
+  std::optional<std::int64_t> wipe_from;  // the next page, while free pages are being erased
   std::thread thread;
 
   void run();
@@ -116,10 +117,16 @@ void SqliteLog::State::measure() {
 
 void SqliteLog::State::shrink_if_due() {
   const Instant now{std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
-  if (!first_shrink_at) first_shrink_at = now + seconds(1800);
-  if (!shrinking.is_due(now, store->can_shrink() ? store->free_inside() : 0) && now < *first_shrink_at) return;
-  first_shrink_at = never;
-  if (auto shrunk = store->shrink(); !shrunk) fail(shrunk.error());
+  if (shrinking.is_due(now, store->can_shrink() ? store->free_inside() : 0)) {
+    if (auto shrunk = store->shrink(); !shrunk) return fail(shrunk.error());
+    if (store->free_inside() > 0) wipe_from = 1;
+  }
+  if (!wipe_from) return;
+  const auto next = wipe_free_pages(store->database(), *wipe_from);
+  Status done = next ? Status(Ok{}) : Status(next.error());
+  if (next) wipe_from = *next;
+  if (!wipe_from) done = store->shrink();  // Commits between the steps have copied remains into the WAL.
+  if (!done && done.error().code != Code::full) fail(done.error());
 }
 
 // A full disk gets the reserve once: without it nothing could be deleted either, since SQLite writes deletions too.
