@@ -229,6 +229,14 @@ replace_program() {
   ln -sf "$home/bin/edgelog-agent" "$link"
 }
 
+# A consent of 0.6, or one that a firmware upgrade has kept, lacks copies of its keys. Repeating it makes them; the
+# command refuses one that does not count.
+repeat_consent() {
+  [ -e "${config%.toml}.upgrades" ] || return 0
+  if grep -q '"on":true' "${config%.toml}.upgrades"; then word=on; else word=off; fi
+  "$home/bin/edgelog-agent" upgrades "$word" --no-start >/dev/null 2>&1 || true
+}
+
 warn_of_small_disk() {
   free=$(df -Pk "$data/" 2>/dev/null | awk 'NR == 2 { print int($4 / 1024) }')
   [ "${free:-1024}" -ge 1024 ] || grep -q '^[[:space:]]*log_bytes_max' "$config" ||
@@ -249,6 +257,7 @@ install_agent() {
   # root's is named by chown, and is no reason to leave the service stopped.
   chown -hR "$user:$user" "$data/" || true
   replace_program
+  repeat_consent
   write_service
   sync
   echo "Installed $version into $home. Its settings are in $config, and its events wait in $data."

@@ -204,6 +204,23 @@ class Launcher(harness.TestCase):
         (self.folder / 'agent.upgrades-keys').unlink()
         self.assertEqual(self.call('edgelog-agent', '--config', self.config).returncode, 1)
 
+    @pytest.mark.skipif(os.getuid() != 0, reason='only root can give files away')
+    def test_a_site_keeps_its_version_after_its_settings_were_given_away(self):
+        settings = self.folder / 'settings'
+        settings.mkdir(0o755)
+        self.config = self.config.rename(settings / 'agent.toml')
+        self.upgrades('on', '--key', self.folder / 'trusted.pub')
+        folder = self.apply()
+        self.end_probation()
+        for word in 'on', 'off':
+            self.assertEqual(self.upgrades(word).returncode, 0)
+            subprocess.run(['chown', '-R', str(USER), settings], check=True)
+            self.offer(f'touch {self.data}/ran')
+            self.assertEqual(self.run_once()['good'], folder.name)
+            self.assertRegex(self.log_of_last_run(), '(?s)cannot take upgrades.*starting version 99.0\n')
+            subprocess.run(['chown', '-R', '0', settings], check=True)
+        self.assertFalse((self.data / 'ran').exists())
+
     def test_either_folder_is_repaired_from_the_other(self):
         folder = self.apply()
         signed = (folder / 'release').read_text()

@@ -56,7 +56,14 @@ std::string encode_consent(bool on, std::span<const enrol::Key> keys) {
   return json::Builder().integer("v", 1).boolean("on", on).array("keys", entries).json();
 }
 
-// The target of this link is a copy of the keys, because no chmod makes a link writable.
+// The target of these links is a copy of the keys, because no chmod makes a link writable. The first lies outside the
+// settings' folder, where `chown -R` does not reach it.
+std::string link_above(const std::string& path) {
+  std::error_code ignored;
+  const std::filesystem::path folder = std::filesystem::canonical(folder_of(path), ignored);
+  return folder.parent_path() /
+         fmt::format(".{}-{}-keys", folder.filename().string(), std::filesystem::path(path).filename().string());
+}
 std::string link_beside(const std::string& path) { return path + "-keys"; }
 constexpr std::string_view link_prefix = "edgelog release keys ";
 constexpr std::size_t linked_keys_max = 4;  // XFS allows a target 1 KiB
@@ -93,7 +100,7 @@ Result<Consent> read_consent(const std::string& path) {
 }
 
 std::vector<enrol::Key> keys_of_root(const std::string& path) {
-  for (const std::string& place : {path, link_beside(path)})
+  for (const std::string& place : {path, link_beside(path), link_above(path)})
     if (auto consent = decode_consent(written_by_root(place), place)) return std::move(consent->keys);
   return {};
 }
@@ -101,12 +108,13 @@ std::vector<enrol::Key> keys_of_root(const std::string& path) {
 Status write_consent(const std::string& path, const Consent& consent) {
   if (!may_consent(::geteuid())) return Error{Code::invalid, "only root may decide that; use sudo"};
   TRY(check_owner(folder_of(path)));
-  std::error_code ignored;  // A file system without links only lacks the copy.
-  std::filesystem::remove(link_beside(path), ignored);
   const auto newest = std::span(consent.keys).first(std::min(consent.keys.size(), linked_keys_max));
-  if (consent.on)
-    std::filesystem::create_symlink(std::string(link_prefix) + encode_consent(false, newest), link_beside(path),
-                                    ignored);
+  for (const std::string& link : {link_above(path), link_beside(path)}) {
+    if (!check_owner(folder_of(link))) continue;
+    std::error_code ignored;  // A file system without links only lacks the copy.
+    std::filesystem::remove(link, ignored);
+    std::filesystem::create_symlink(std::string(link_prefix) + encode_consent(false, newest), link, ignored);
+  }
   return io::replace_file(path, encode_consent(consent.on, consent.keys) + '\n', 0644);
 }
 
