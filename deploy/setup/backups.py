@@ -2,6 +2,7 @@
 import argparse
 import json
 import re
+import time
 from pathlib import Path
 
 import machine
@@ -66,6 +67,16 @@ def start(*, has_changed: bool) -> None:
             run('edgelog', 'backup', '--every', '1d', '--timeout', '2m')
         except SetupError as failure:
             say(f'Warning: the backup has failed. {failure}')
+
+
+def report_restore(data: Path) -> None:
+    """Setup follows a restore with tar, which reports nothing itself. `data` is the broker's directory."""
+    started = (data / 'started').read_text(errors='replace') if (data / 'started').exists() else ''
+    restored = re.match(r'.*\n.*\n(\d+) ', started)
+    if restored and time.time() - int(restored[1]) / 1000 < 86_400:
+        print('  Restored      Users, rights, revocations and moves of sites may be as old as the copy; repeat later changes.')
+    for folder in sorted(data.glob('replaced-*')):
+        print(f'  Former log    {folder} keeps its events beyond any retention, until you delete it.')
 
 
 def report(host: str) -> None:

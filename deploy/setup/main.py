@@ -163,6 +163,7 @@ def report(place: Place) -> None:
     lake.report(place)
     if server.has_own_broker():
         backups.report(place.host)
+        backups.report_restore(ETC / machine.read_toml(ETC / 'broker.toml').get('data', server.BROKER_DATA))
     if place.cluster:
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
     console = machine.read_toml(ETC / 'console.toml')

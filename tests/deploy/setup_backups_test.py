@@ -37,6 +37,16 @@ class NightlyBackups(harness.TestCase):
             backups.report('log')
         self.assertRegex(printed.getvalue(), '(?s)outlast retention.*same disk survives only mistakes')
 
+    def test_a_recent_restore_and_the_log_that_it_replaced_are_named(self):
+        (self.folder / 'replaced-1').mkdir()
+        now = int(datetime.now().astimezone().timestamp())
+        for line, is_recent in ('', False), ('1000 1200\n', False), (f'{now}000 1200\n', True):
+            (self.folder / 'started').write_text(f'heading\n5 birthmark\n{line}')
+            with contextlib.redirect_stdout(io.StringIO()) as printed:
+                backups.report_restore(self.folder)
+            self.assertEqual('repeat later changes' in printed.getvalue(), is_recent)
+            self.assertIn('replaced-1 keeps its events', printed.getvalue())
+
     def test_another_folder_must_exist_and_keeps_the_key(self):
         backups.CONFIG.write_text('folder = "/old"\nencrypt_to = ["age1x"]\n')
         other = self.folder / 'a "new" \\1 földer'
