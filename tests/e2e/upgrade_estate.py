@@ -41,7 +41,7 @@ class ProxyLink(Link):
 class EnrolledSite:
     """Has what the tests use of sites.Site."""
 
-    def __init__(self, bin_dir: Path, folder: Path, k: int, name: str) -> None:
+    def __init__(self, bin_dir: Path, folder: Path, k: int, name: str, tables: str = '') -> None:
         ports, home = Ports(BASE_PORT), folder / name
         self.k, self.agent_id, self.link = k, name, ProxyLink(0)
         self.mqtt_port, self.server_port, self.admin = ports.proxy(k), ports.site(k), f'http://127.0.0.1:{ports.agent_admin(k)}'
@@ -56,7 +56,7 @@ kind = "mqtt-proxy"
 mapping = "plain-json"
 listen = "127.0.0.1:{self.mqtt_port}"
 server = "127.0.0.1:{self.server_port}"
-{http_input(k)}''')
+{http_input(k)}{tables}''')
         conf = mosquitto.write_site(home / 'mosquitto', self.server_port)['conf']
         self.mosquitto = Process(f'{name}-mosquitto', [find_mosquitto(), '-c', conf], folder / f'logs/{name}-mosquitto.log')
         self.agent = Process(name, [bin_dir / 'edgelog-agent', '--config', config], folder / f'logs/{name}.log')
@@ -81,6 +81,7 @@ server = "127.0.0.1:{self.server_port}"
 
 class Estate(Installation):
     names = tuple(REGIONS)
+    site_tables = ''  # further ones for each agent's file
 
     def __init__(self, bin_dir: Path, folder: Path) -> None:
         super().__init__(bin_dir, folder, history=True)
@@ -132,7 +133,7 @@ class Estate(Installation):
         return self.servers[0].run('invite', name, '--site', BUILDINGS.get(name, name), '--code-only')
 
     def make_site(self, k: int, name: str) -> EnrolledSite:
-        site = EnrolledSite(self.bin, self.folder, k, name)
+        site = EnrolledSite(self.bin, self.folder, k, name, self.site_tables)
         site.enrol(self.invite(name))
         return site
 

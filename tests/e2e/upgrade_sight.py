@@ -62,3 +62,6 @@ VIEWERS = (Audience('by-agent', ('south',), QUIET_TOPICS, 'box-2'),
            Audience('by-pattern', ('north', 'south'), ('alarms',), 'box-*'),
            Audience('by-label', ('north', 'east'), ('climate',), 'region=coast'),
            Audience('by-building', (), QUIET_TOPICS, 'north'))  # In 0.5 that word chose no building, and it must not begin to.
+VIEWERS_OF_06 = (Audience('by-building', ('south',), QUIET_TOPICS, 'south'),
+                 Audience('by-pattern', ('north',), ('alarms',), 'no*'),
+                 Audience('by-label', ('north', 'east'), ('climate',), 'region=coast'))

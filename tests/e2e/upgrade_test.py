@@ -1,8 +1,9 @@
-"""Upgrades a whole installation of 0.3, 0.4 or 0.5 under traffic, one program at a time, as docs/upgrade.md says.
+"""Upgrades a whole installation of 0.3 to 0.6 under traffic, one program at a time, as docs/upgrade.md says.
 
 Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
 lake and in the tier. One site is offline throughout, and is upgraded with its backlog. From 0.4 the sites are enrolled, open
-alarms must stay open, and each viewer and token must see the same buildings and topics as before.
+alarms must stay open, and each viewer and token must see the same buildings and topics as before. From 0.6 each
+command must reach its device once.
 
   ./run test tests/e2e/upgrade_test.py -k From05               builds the release once, into build/released
   ./run test tests/e2e/upgrade_test.py -k From03 --old DIR     takes its programs from DIR
@@ -25,9 +26,10 @@ from sites import Site
 from tests.broker.tiered_test import remote_flags, tier_metric
 from tests.broker.upgrading import build_release, stop_for_upgrade
 from tests.e2e.upgrade_estate import QUIET_TOPICS, EnrolledSite, Estate
-from tests.e2e.upgrade_sight import EVERYWHERE, PASSWORD, TOKENS, VIEWERS, Audience
+from tests.e2e.upgrade_sight import EVERYWHERE, PASSWORD, TOKENS, VIEWERS, VIEWERS_OF_06, Audience
 from tests.e2e.upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation, post
 from tests.support import buckets, harness, lake_readers
+from tests.support.thermostat import Thermostats, command_table
 
 pytestmark = [pytest.mark.full, pytest.mark.apart]
 
@@ -379,17 +381,70 @@ class EstateUpgrade(Upgrade):
             harness.until(lambda index=index: world.enrolled(index) == states, lambda index=index: world.enrolled(index), TIMEOUT)
 
 
-class From05(EstateUpgrade):
-    commit, audiences = '333ea10b', (*TOKENS, *VIEWERS)
+class ViewersUpgrade(EstateUpgrade):
+    """A release with logins and alarms."""
 
     def furnish(self) -> None:
         self.world.use_logins()
         password = write_text(self.folder / 'viewer.password', PASSWORD)
-        for viewer in VIEWERS:
+        for viewer in (each for each in self.audiences if each.sites):
             self.world.edgelog('user', 'add', viewer.name, '--role', 'viewer', '--sites', viewer.sites, '--topics',
                                ','.join(viewer.topics), '--password-file', password)
         super().furnish()
         self.await_alarms(*SMOKE)
+
+
+class From06(ViewersUpgrade):
+    """Each site gets a command before each program is replaced. Those of the offline site wait through the whole upgrade."""
+
+    commit, audiences = 'a06554df', (*TOKENS, *VIEWERS_OF_06)
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.world.site_tables = command_table(expires='12h')
+        self.world.roles['gateway'] = ('--role', 'gateway', '--topics', ','.join((TOPIC, *QUIET_TOPICS, 'setpoints')))
+        self.commanded: list[str] = []  # the keys
+        self.thermostats: dict[str, Thermostats] = {}  # by building
+
+    def command_all(self) -> None:
+        for building in EVERYWHERE:
+            self.commanded.append(key := f'{building}/room-{len(self.commanded)}')
+            done = self.world.attempt('produce', 'setpoints', '--key', key, stdin='{"setpoint":20}\n')
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+    def obeyed(self) -> list[str]:
+        return [f'{building}/{device}' for building, each in self.thermostats.items() for device, *_ in each.commands]
+
+    def await_commands(self, offline: Site | None) -> None:
+        wanted = {key for key in self.commanded if not (offline and key.startswith(f'{self.world.building(offline)}/'))}
+        harness.until(lambda: wanted <= set(self.obeyed()), lambda: f'{wanted - set(self.obeyed())} arrive', TIMEOUT)
+
+    def furnish(self) -> None:
+        self.world.edgelog('topic', 'create', 'setpoints', '--commands', '12h')
+        for site in self.world.sites:
+            self.thermostats[self.world.building(site)] = thermostats = Thermostats(site.server_port)
+            self.addCleanup(thermostats.close)
+        super().furnish()
+        self.command_all()
+        self.await_commands(None)
+
+    def upgrade(self, process: Process) -> None:
+        self.command_all()
+        super().upgrade(process)
+
+    def check_step(self, offline: Site | None) -> None:
+        super().check_step(offline)
+        self.await_commands(offline)
+
+    def test_events_alarms_commands_and_viewers_are_kept(self) -> None:
+        self.run_upgrade()
+        self.command_all()  # Commands keep their order, so a repeat would come before these.
+        self.await_commands(None)
+        self.assert_once('the thermostats', self.obeyed(), self.commanded)
+
+
+class From05(ViewersUpgrade):
+    commit, audiences = '333ea10b', (*TOKENS, *VIEWERS)
 
     def finish_servers(self) -> None:
         follow('Check `edgelog site list`')

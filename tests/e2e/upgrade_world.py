@@ -189,9 +189,10 @@ class Installation(contextlib.ExitStack):
     def processes(self) -> list[Process]:
         return [*(process for index in range(3) for process in self.services(index)), *(site.agent for site in self.sites)]
 
-    def attempt(self, *words: object) -> subprocess.CompletedProcess[str]:
+    def attempt(self, *words: object, stdin: str | None = None) -> subprocess.CompletedProcess[str]:
         login = ['--brokers', self.brokers.bootstrap, *self.security.client_flags('admin'), '--timeout', '2m']
-        return subprocess.run([self.command, *map(str, words), *login], capture_output=True, text=True, timeout=TIMEOUT)
+        return subprocess.run([self.command, *map(str, words), *login], input=stdin, capture_output=True, text=True,
+                              timeout=TIMEOUT)
 
     def edgelog(self, *words: object) -> str:
         done = self.attempt(*words)
