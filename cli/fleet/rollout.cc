@@ -159,14 +159,18 @@ class Rollout {
       if (running.digest == by_agent_.at(agent)->digest) return std::nullopt;
       return running.serial == 0 ? SiteOutcome{"reverted", "it has lost its bundle"} : SiteOutcome{"replaced"};
     };
-    WaveCheck check({sender_.trial, sender_.timeout}, check_ports(sender_.cluster, log_, left));
+    WaveCheck check({sender_.trial, sender_.timeout, false, !options_.allow_idle},
+                    check_ports(sender_.cluster, log_, left));
     const auto stop = waves_.run(wave_ports(sender_, by_agent_, check), tally_);
     TRY(stop);
     return *stop ? hold_back(**stop) : serve_offline();
   }
 
   Status hold_back(const WaveStop& stop) {
-    tally_.say(fmt::format("stopped at bundle {}: {}", stop.group, stop.why));
+    const char* const quiet =
+        "no site that runs it has stored an event meanwhile; repeat the command, or add --allow-idle";
+    tally_.say(fmt::format("stopped at bundle {}: {}", stop.group,
+                           stop.cause == WaveStop::Cause::quiet ? quiet : stop.why.c_str()));
     Outcomes held;
     for (const std::string& agent : waves_.waiting()) held[agent] = {"not sent"};
     for (const PlannedSite* site : offline_) held[site->row.agent] = {"not sent"};

@@ -4,6 +4,7 @@
 
 #include "common/enrol/signed.h"
 #include "common/fleet/order.h"
+#include "common/fleet/suspended_upgrade.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/format.h"
@@ -17,6 +18,9 @@ bool show_reading(const std::string& topic, std::int64_t left) {
 }
 
 std::optional<SentUpgrade> sent_upgrade(std::string_view signed_text) {
+  // It is for no files, so the next command replaces or withdraws it.
+  if (signed_text.starts_with(fleet::suspended_upgrade_prefix))
+    return SentUpgrade{0, fleet::short_hash(signed_text), "", "", "", ""};
   const auto order = fleet::decode_upgrade_order(enrol::unverified_document(signed_text));
   const auto named = order ? fleet::decode_release(enrol::unverified_document(order->signed_release)) : std::nullopt;
   if (!order || !named) return std::nullopt;

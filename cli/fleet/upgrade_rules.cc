@@ -104,7 +104,7 @@ std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site) {
   if (!site.upgrade) return std::nullopt;
   if (status.state == UpgradeState::trial)
     return SiteOutcome{"withdrawn",
-                       fmt::format("it ends its trial of {}, unless that is passing just now", status.version)};
+                       fmt::format("it ends its trial of {}, unless its time was already over", status.version)};
   if (has_received_upgrade(site) && status.state == UpgradeState::applied)
     return SiteOutcome{"withdrawn",
                        fmt::format("it keeps {}, but a replacement box will not get that", status.version)};

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/fleet/recent_refusals.h"
 #include "cli/fleet/upgrade_rules.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/table_writer.h"
@@ -39,6 +40,12 @@ bool UpgradeSender::is_under_way(const UpgradeSite& site) const {
 
 Status UpgradeSender::send(Sites sites) const {
   const std::string author = author_name();
+  const auto may_be_of_06 = [this](const UpgradeSite* site) {
+    const auto& record = log.site(site->agent).record;
+    return record && !record->report.upgrade.falls_back;
+  };
+  std::map<std::string, fleet::UsualRefusals> refusals;
+  if (std::ranges::any_of(sites, may_be_of_06)) refusals = recent_refusals(cluster, log);
   while (!sites.empty()) {
     std::vector<std::string> keys, documents;
     for (; !sites.empty() && keys.size() < upgrades_signed_at_once; sites = sites.subspan(1)) {
@@ -48,8 +55,9 @@ Status UpgradeSender::send(Sites sites) const {
       const std::int64_t seen =
           std::max(known.record->report.upgrade.serial, known.upgrade ? known.upgrade->serial : 0);
       keys.push_back(fleet::key_of(fleet::Kind::upgrade, site.agent));
-      documents.push_back(fleet::encode(fleet::UpgradeOrder{site.agent, serial_after(seen), author, trial,
-                                                            site.archive->signed_release, site.download}));
+      const fleet::UpgradeOrder order{site.agent, serial_after(seen),           author,
+                                      trial,      site.archive->signed_release, site.download};
+      documents.push_back(fleet::with_refusals(fleet::encode(order), refusals[site.agent]));
     }
     TRY(write_signed(cluster, signer, keys, documents));
     show_progress(fmt::format("Signing: {} left", plural(std::ssize(sites), "order")));

@@ -3,12 +3,45 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <deque>
+#include <memory>
 
 #include "cli/fleet/waves.h"
+#include "common/fleet/roll_call.h"
 #include "ops/adapters/terminal.h"
+#include "ops/kafka/table_writer.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
+namespace {
+
+// Asks the watched sites for heartbeats, in turns if they are many.
+class RollCall {
+ public:
+  void add(const std::string& agent) {
+    if (known_.insert(agent).second) turns_.push_back(agent);
+  }
+
+  Status write_if_due(Cluster& cluster) {
+    if (turns_.empty() || io::boottime_now() < due_) return Ok{};
+    due_ = io::boottime_now() + seconds(10);  // A site answers no more often.
+    std::string names;
+    for (std::size_t i = 0; i < std::min(turns_.size(), fleet::roll_call_agents_max); ++i) {
+      names += turns_.emplace_back(turns_.front()) + '\n';
+      turns_.pop_front();
+    }
+    TableWriter table(cluster, std::string(fleet::sites_topic));
+    table.put(std::string(fleet::roll_call_key), names);
+    return table.flush();
+  }
+
+ private:
+  std::set<std::string> known_;
+  std::deque<std::string> turns_;
+  Instant due_{};
+};
+
+}  // namespace
 
 WaveCheck::Verdict WaveCheck::observe(Instant now, const std::string& group, const EarlierSites& sites,
                                       GroupHealth& health) {
@@ -50,14 +83,17 @@ Result<GroupHealths> WaveCheck::run(const EarlierGroups& groups) {
 }
 
 WaveCheck::Ports check_ports(Cluster& cluster, SiteLog& log, LeftRollout left) {
-  return {[&cluster, &log]() -> Result<Instant> {
+  const auto calls = std::make_shared<RollCall>();
+  return {[&cluster, &log, calls]() -> Result<Instant> {
+            TRY(calls->write_if_due(cluster));
             cluster.pause(milliseconds(500));
             // Old figures prove no health, so a broker that restarts is awaited.
             TRY(cluster.retrying([&log] { return log.refresh_online(); }));
             TRY(log.read_on());
             return io::boottime_now();
           },
-          [&log, has_left = std::move(left)](const std::string& agent) {
+          [&log, calls, has_left = std::move(left)](const std::string& agent) {
+            calls->add(agent);
             SiteSigns signs = signs_of(log.site(agent), find_named(log.snapshot().agents, agent));
             signs.left = log.site(agent).record ? has_left(agent) : SiteOutcome{"forgotten"};
             return signs;

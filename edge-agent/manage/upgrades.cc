@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/enrol/signed.h"
+#include "common/uplink/last_question.h"
 #include "edge-agent/upgrade/adapters/download_file.h"
 #include "edge-agent/upgrade/adapters/program.h"
 
@@ -13,6 +15,9 @@ namespace {
 // A busy site often has a batch waiting for a moment. That is no backlog.
 constexpr Duration backlog_after = seconds(2);
 constexpr Duration outage_after = seconds(15);  // from the end of a trial; half of the launcher's grace
+
+// The launcher times a trial from the start of this process, and opening a long log may take minutes of that.
+const Instant process_start = io::boottime_now();
 
 // Without dead letters, gaps and the agent's other own streams.
 std::int64_t acknowledged_events(const Agent& core) {
@@ -26,6 +31,11 @@ std::int64_t acknowledged_events(const Agent& core) {
 std::optional<upgrade::Offer> undecided_offer(const std::string& data) {
   const upgrade::Folder folder(data);
   return is_undecided(folder.state().phase) ? folder.offer() : std::nullopt;
+}
+
+fleet::UsualRefusals refusals_of_order(const std::string& data) {
+  const auto taken = upgrade::read_order(upgrade::Folder(data).at("order"));
+  return taken ? fleet::refusals_in(enrol::unverified_document(taken->signed_text)) : fleet::UsualRefusals{};
 }
 
 }  // namespace
@@ -42,7 +52,7 @@ Upgrades::Upgrades(const AgentConfig& own, const Program& program, std::optional
     : ports_(std::move(ports)),
       metered_(own.link == "metered"),
       launcher_(program.launch.socket),
-      delivery_(undecided_offer(own.data), program.launch.role == upgrade::Role::trial),
+      delivery_(undecided_offer(own.data), program.launch.role == upgrade::Role::trial, refusals_of_order(own.data)),
       fetcher_({own.id, own.data, program.version, upgrade::own_archive(), program.launch, authority},
                fetcher_ports(own.data)),
       acknowledged_before_(acknowledged_events(ports_.driver.core())),
@@ -53,7 +63,7 @@ Upgrades::Upgrades(const AgentConfig& own, const Program& program, std::optional
   rehearsal_.emplace(
       upgrade::Fetcher::Site{own.id, own.data, program.version, "", program.launch, std::move(authority)}, *offer,
       fetcher_ports(own.data));
-  confirmation_.emplace(io::boottime_now() + offer->trial);
+  confirmation_.emplace(process_start + offer->trial);
   // A launcher of 0.6 would take an outage for a failure. It allows three starts, and a power cut may need one.
   repeats_own_trial_ = !program.launch.falls_back && upgrade::Folder(own.data).state().starts == 1;
 }
@@ -107,14 +117,16 @@ void Upgrades::part_came(const uplink::DownloadPart& part) {
     fetcher_.withdrawn();  // Without the offer, every launcher goes back.
     return stop();
   }
-  if (is_of_trial) confirmation_->answered();
+  if (is_of_trial) confirmation_->answered(io::boottime_now(), part.position == uplink::last_question_position);
   working_fetcher().part_came(io::boottime_now(), part);
   ask();
 }
 
 std::string Upgrades::trouble_on_trial(Instant now, std::string trouble) {
+  const std::int64_t position = confirmation_->is_over(now) ? uplink::last_question_position : 0;
   if (const std::string order = order_to_confirm(); !order.empty() && confirmation_->is_due(now))
-    if (ports_.driver.publish_poll(uplink::encode(uplink::DownloadRequest{order, 0, 1}))) confirmation_->asked(now);
+    if (ports_.driver.publish_poll(uplink::encode(uplink::DownloadRequest{order, position, 1})))
+      confirmation_->asked(now);
   const bool is_confirmed = confirmation_->take() && !stops_;
   if (trouble.empty()) trouble = rehearsal_->trouble();
   if (trouble.empty() && !is_confirmed) trouble = upgrade::Confirmation::missing;

@@ -1,6 +1,7 @@
 #pragma once
 // U12: when a version on trial asks whether its order stands. A launcher passes it on the first vitals without trouble
-// after the trial's length, so each answer clears the trouble for one message only, however long it took to come. Pure.
+// after the trial's length. So near the end, only the answer to a question from after the end clears the trouble, and
+// for one message only. Pure.
 #include <utility>
 
 #include "common/base/time.h"
@@ -13,10 +14,14 @@ class Confirmation {
 
   explicit Confirmation(Instant trial_end) : trial_end_(trial_end) {}
 
-  // The launcher's clock began earlier than ours. So it asks before the end too, twice within the launcher's grace.
-  bool is_due(Instant now) const { return asked_at_ == never || now - asked_at_ >= seconds(now < trial_end_ ? 15 : 2); }
+  // It asks before the end too, so that a withdrawal cuts the trial short.
+  bool is_due(Instant now) const { return asked_at_ == never || now - asked_at_ >= seconds(is_over(now) ? 2 : 15); }
+  bool is_over(Instant now) const { return now >= trial_end_; }
   void asked(Instant now) { asked_at_ = now; }
-  void answered() { answered_ = true; }
+  // An early answer shows the launcher that this version can deliver. Its clock may be ahead of ours by its grace.
+  void answered(Instant now, bool to_last_question) {
+    if (to_last_question ? is_over(now) : !is_over(now + seconds(30))) answered_ = true;
+  }
   // Whether an answer has come since the last call.
   bool take() { return std::exchange(answered_, false); }
   Instant trial_end() const { return trial_end_; }

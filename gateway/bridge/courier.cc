@@ -7,8 +7,12 @@
 
 #include "common/fleet/erased_topic.h"
 #include "common/fleet/records.h"
+#include "common/fleet/roll_call.h"
+#include "common/fleet/suspended_upgrade.h"
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
+#include "common/uplink/site_list.h"
 #include "gateway/bridge/obstacles.h"
 
 namespace edgelog::gateway {
@@ -19,6 +23,9 @@ constexpr std::size_t documents_at_once = 50, document_bytes_at_once = 512 << 10
 constexpr Duration documents_pause = milliseconds(50), failed_fetch_pause = seconds(1);
 constexpr std::size_t outgoing_bytes_max = 4 << 20, declarations_max = 1000, bookmarks_max = 10 * declarations_max;
 constexpr int unanswered_max = 8, failed_reads_max = 3;
+
+// The document follows the line with its signature, which only the site checks.
+std::string_view signed_document(std::string_view text) { return text.substr(text.find('\n') + 1); }
 
 }  // namespace
 
@@ -34,6 +41,10 @@ OwnTopic::Events Courier::site_events() {
   return {[this](const OwnTopic::Record& record) { site_record(record); },
           [this] {
             caught_up_ = true;
+            epoch_seen(sites_.leader_epoch());
+            for (const auto& [agent, version] : suspensions_.unmarked())
+              sites_.write(fleet::key_of(fleet::Kind::upgrade, agent),
+                           std::string(fleet::suspended_upgrade_prefix) + version);
             stamps_.caught_up(ports_.timer.now());
             downloads_.caught_up(ports_.timer.now());
           },
@@ -43,6 +54,7 @@ OwnTopic::Events Courier::site_events() {
             declarations_.clear();
             bookmarks_.clear();
             erasures_.clear();
+            suspensions_ = {};
             stamps_.forget_log(ports_.timer.now());
             downloads_.forget_log();
           },
@@ -81,7 +93,13 @@ void Courier::erasure_record(const OwnTopic::Record& record) {
 }
 
 void Courier::site_record(const OwnTopic::Record& record) {
+  epoch_seen(record.epoch);
   if (record.key.starts_with(fleet::erased_topic_prefix)) return erasure_record(record);
+  if (record.key == fleet::roll_call_key && caught_up_ && outgoing_.size() < fleet::roll_call_agents_max) {
+    const Buffer call(uplink::call_payload.begin(), uplink::call_payload.end());
+    for (const std::string& agent : text::split(record.value.value_or(""), '\n'))
+      if (stamps_.serves(agent)) outgoing_bytes_ += outgoing_.emplace_back(agent, call).second.size();
+  }
   archive_->logged(record.key, record.value);
   if (const auto topic = fleet::declared_topic(record.key)) return declaration_record(*topic, record);
   if (const auto topic = fleet::bookmarked_topic(record.key)) return bookmark_record(*topic, record);
@@ -117,14 +135,27 @@ void Courier::site_record(const OwnTopic::Record& record) {
 void Courier::upgrade_record(const std::string& agent, const OwnTopic::Record& record) {
   std::optional<LoggedOrder> logged;
   std::optional<Downloads::Ordered> ordered;
-  if (record.value && record.value->size() <= uplink::signed_bytes_max) {
+  std::optional<std::string> version;
+  if (record.value && record.value->size() <= uplink::signed_bytes_max &&
+      !record.value->starts_with(fleet::suspended_upgrade_prefix)) {
     logged = LoggedOrder{fleet::short_hash(*record.value), record.offset};
-    // The document follows the line with its signature, which only the site checks.
-    if (const auto order = fleet::decode_upgrade_order(record.value->substr(record.value->find('\n') + 1)))
+    if (const auto order = fleet::decode_upgrade_order(signed_document(*record.value))) {
       ordered = Downloads::Ordered{logged->hash, order->download.sha256};
+      const auto named = fleet::decode_release(signed_document(order->signed_release));
+      version = named ? named->version.number : "";
+    }
   }
+  suspensions_.logged(agent, std::move(version));
   downloads_.ordered(agent, std::move(ordered));
   stamps_.logged_upgrade(ports_.timer.now(), agent, std::move(logged));
+}
+
+void Courier::epoch_seen(LeaderEpoch epoch) {
+  if (!suspensions_.epoch_seen(epoch, sites_.is_replicated())) return;
+  for (const auto& [agent, version] : suspensions_.unmarked()) {
+    downloads_.ordered(agent, std::nullopt);
+    stamps_.logged_upgrade(ports_.timer.now(), agent, std::nullopt);
+  }
 }
 
 void Courier::download_request(const std::string& agent, uplink::DownloadRequest request) {

@@ -14,6 +14,7 @@
 #include "gateway/bridge/uplink.h"
 #include "gateway/core/downloads.h"
 #include "gateway/core/stamps.h"
+#include "gateway/core/suspensions.h"
 
 namespace edgelog::gateway {
 
@@ -82,6 +83,7 @@ class Courier {
   void erasure_record(const OwnTopic::Record& record);
   void bookmark_record(const std::string& topic, const OwnTopic::Record& record);
   void upgrade_record(const std::string& agent, const OwnTopic::Record& record);
+  void epoch_seen(LeaderEpoch epoch);
   void question_record(const OwnTopic::Record& record);
   bool report_came(const std::string& agent, std::string_view report, const UserProperties& properties);
   void write_gap(const std::string& agent, const std::string& gap, std::function<void()> then);
@@ -98,6 +100,7 @@ class Courier {
   Stamps stamps_;
   std::unique_ptr<SiteArchive> archive_ = std::make_unique<SiteArchive>();
   Downloads downloads_;
+  Suspensions suspensions_;
   OwnTopic sites_, questions_;
   OwnTopic releases_;     // It is never followed, only read where a site needs it.
   int failed_reads_ = 0;  // of that topic, in a row

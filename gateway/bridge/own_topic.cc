@@ -25,6 +25,11 @@ OwnTopic::OwnTopic(std::string_view name, Start start, client::Client& client, T
 
 bool OwnTopic::exists() const { return client_.metadata().find(name_.topic, name_.partition) != nullptr; }
 
+bool OwnTopic::is_replicated() const {
+  const client::PartitionState* const state = client_.metadata().find(name_.topic, name_.partition);
+  return state == nullptr || state->replicas > 1;
+}
+
 Instant OwnTopic::deadline() const {
   return exists() ? std::min(poll_at_, waiting_.empty() ? never : flush_at_) : never;
 }
@@ -50,6 +55,7 @@ void OwnTopic::ask_offset(std::int64_t which, std::function<void(Offset)> then) 
   client_.list_offsets({name_}, which, [this, then = std::move(then)](const client::Client::Offsets& offsets) {
     const client::OffsetResult& found = offsets.at(name_);
     if (found.error != wire::ErrorCode::none) return rest();
+    leader_epoch_ = found.leader_epoch;
     then(found.offset);
   });
 }
@@ -100,7 +106,8 @@ Offset OwnTopic::scan(Bytes batches, Offset from, const std::function<bool(const
     for (record::RecordView one; records && !header->control() && records->next(one);) {
       const Offset offset = header->base_offset + one.offset_delta;
       if (offset < from || !one.key) continue;
-      if (!take({offset, as_text(*one.key), one.value ? std::optional(as_text(*one.value)) : std::nullopt}))
+      if (!take({offset, as_text(*one.key), one.value ? std::optional(as_text(*one.value)) : std::nullopt,
+                 header->leader_epoch}))
         return offset;
     }
     from = std::max(from, header->next_offset());

@@ -21,6 +21,7 @@ class OwnTopic {
     Offset offset;
     std::string_view key;
     std::optional<std::string_view> value;
+    LeaderEpoch epoch{-1};
   };
   struct Events {
     std::function<void(const Record&)> record;
@@ -33,6 +34,9 @@ class OwnTopic {
   void tick(WallMillis wall);
   Instant deadline() const;
   bool exists() const;
+  bool is_replicated() const;
+  // As of the last time that it asked for the end.
+  LeaderEpoch leader_epoch() const { return leader_epoch_; }
 
   // Tries once. A record is dropped when the write fails, or when too many wait.
   void write(std::string key, std::string value);
@@ -62,6 +66,7 @@ class OwnTopic {
   const Events events_;
   Offset next_{-1};    // to read; -1: not known yet
   Instant poll_at_{};  // `never` during a poll
+  LeaderEpoch leader_epoch_{-1};
   struct Waiting {
     std::string key, value;
     bool joins_previous = false;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/uplink/last_question.h"
+
 namespace edgelog::gateway {
 namespace {
 
@@ -28,7 +30,8 @@ void Downloads::stored(const std::string& sha256, std::optional<fleet::StoredDow
 void Downloads::caught_up(Instant now) {
   std::erase_if(doubted_, [&](const std::string& agent) {
     Open& open = open_.at(agent);
-    open.settled = now - open.since >= order_doubt;
+    ++open.reads;  // The first may have begun before the request came.
+    open.settled = uplink::is_last_question(open.request) ? open.reads >= 2 : now - open.since >= order_doubt;
     if (open.settled) turns_.push_back(agent);
     return open.settled;
   });
@@ -52,7 +55,8 @@ void Downloads::requested(Instant now, const std::string& agent, uplink::Downloa
     if (open_.size() >= downloading_sites_max) return;
     open_.emplace(agent, Open{std::move(request), now});
     turns_.push_back(agent);
-  } else if (found->second.request.order == request.order) {
+  } else if (found->second.request.order == request.order &&
+             uplink::is_last_question(found->second.request) == uplink::is_last_question(request)) {
     found->second.request = std::move(request);
   } else {
     found->second = {std::move(request), now};
@@ -83,7 +87,7 @@ std::optional<Offset> Downloads::send(Instant now, const Publish& publish) {
     const Open& open = open_.at(agent);
     const auto order = orders_.find(agent);
     const bool is_ordered = order != orders_.end() && order->second.hash == open.request.order;
-    if (!is_ordered && !open.settled) {
+    if ((!is_ordered || uplink::is_last_question(open.request)) && !open.settled) {
       doubted_.insert(agent);
       turns_.pop_front();
       continue;

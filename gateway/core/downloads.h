@@ -51,6 +51,7 @@ class Downloads {
     Instant since;
     bool settled = false;  // the log has been read to its end since, so an unknown order is not just new
     std::string lost_block = {};
+    int reads = 0;  // of the log to its end, while it was doubted
   };
   struct Needed {
     std::string key;

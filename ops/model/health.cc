@@ -1,5 +1,7 @@
 #include "ops/model/health.h"
 
+#include "common/fleet/suspended_upgrade.h"
+
 namespace edgelog::ops {
 namespace {
 
@@ -15,6 +17,10 @@ std::string_view after_signature(std::string_view signed_text) {
 
 std::optional<OrderedUpgrade> ordered_upgrade(std::string_view signed_text) {
   if (signed_text.empty()) return std::nullopt;
+  if (signed_text.starts_with(fleet::suspended_upgrade_prefix)) {  // No site receives it, so it has no hash.
+    const std::string_view version = signed_text.substr(fleet::suspended_upgrade_prefix.size());
+    return OrderedUpgrade{"", std::string(fleet::is_version_number(version) ? version : "")};
+  }
   const auto order = fleet::decode_upgrade_order(after_signature(signed_text));
   const auto named = order ? fleet::decode_release(after_signature(order->signed_release)) : std::nullopt;
   return OrderedUpgrade{fleet::short_hash(signed_text), named ? named->version.number : ""};

@@ -119,11 +119,11 @@ void expose(Exposition& out, const Agent& agent) {
   const auto problem = [&](std::string_view which) {
     out.labels(labelled("agent", agent.name) + "," + labelled("problem", which));
     out.add("edgelog_fleet_agent_problem", 1,
-            "Present while the agent has the problem: blocked, log_full, clock, unwell, twin, misplaced, order or "
-            "upgrade.");
+            "Present while the agent has the problem: blocked, log_full, clock, server_clock, unwell, twin, "
+            "misplaced, order or upgrade.");
   };
   if (agent.state >= AgentState::blocked) problem(agent.state_name());
-  if (current && agent.clock_wrong()) problem("clock");
+  if (current && agent.clock_wrong()) problem(report.clock == "server" ? "server_clock" : "clock");
   if (agent.unwell()) problem("unwell");
   if (agent.twin()) problem("twin");
   if (agent.misplaced()) problem("misplaced");
@@ -210,6 +210,7 @@ std::string metrics_text(const Snapshot& snapshot) {
   out.add_seconds("edgelog_snapshot_timestamp_seconds", snapshot.at_ms, "When these figures were read.");
   out.add_seconds("edgelog_backup_timestamp_seconds", snapshot.backups.newest_ms, "Of the newest complete backup.");
   out.add("edgelog_backup_failed", snapshot.backups.failed_ms >= 0, "1 if the last backup has failed.");
+  out.add("edgelog_backup_overdue", snapshot.backups.is_overdue(snapshot.at_ms), "1 if the next backup is overdue.");
   expose_totals(out, snapshot);
   for (const Node& node : snapshot.nodes) expose(out, node);
   for (const Topic& topic : snapshot.topics) expose(out, topic);

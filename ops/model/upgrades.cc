@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "ops/model/reported_cause.h"
+
 namespace edgelog::ops {
 namespace {
 
@@ -19,8 +21,8 @@ std::string withdrawn_upgrade(const fleet::UpgradeStatus& status) {
 }  // namespace
 
 bool lacks_room(const fleet::UpgradeStatus& status) {
-  if (status.state == fleet::UpgradeState::waiting) return status.reason.starts_with("it needs ");
-  return status.state == fleet::UpgradeState::refused && status.reason.starts_with("events needed its room");
+  if (status.state == fleet::UpgradeState::waiting) return waits_for_room(status.reason);
+  return status.state == fleet::UpgradeState::refused && has_lost_room(status.reason);
 }
 
 std::string failed_upgrade(const Agent& agent) {
@@ -30,6 +32,8 @@ std::string failed_upgrade(const Agent& agent) {
     return "its consent to upgrades does not count: " + status.obstacle;
   if (!agent.upgrade_order) return "";
   const auto& [hash, version] = *agent.upgrade_order;
+  if (hash.empty() && !status.key.empty() && !runs_at_least(status, version))
+    return fmt::format("upgrade to {} is suspended, because the log was restored or long stopped", version);
   if (status.state != fleet::UpgradeState::refused && status.state != fleet::UpgradeState::reverted &&
       !lacks_room(status))
     return "";
@@ -43,6 +47,7 @@ std::string upgrade_text(const Agent& agent) {
   const fleet::UpgradeStatus& status = agent.health->report.upgrade;
   if (status.state == fleet::UpgradeState::trial) return status.version + " is on trial";
   if (!agent.upgrade_order) return withdrawn_upgrade(status);
+  if (agent.upgrade_order->hash.empty()) return failed_upgrade(agent);
   if (const auto& [hash, version] = *agent.upgrade_order; status.received != hash)
     return version.empty() || runs_at_least(status, version) ? "" : fmt::format("upgrade to {} is queued", version);
   if (status.state == fleet::UpgradeState::downloading)

@@ -137,8 +137,8 @@ def measure(bin_dir: Path, folder: Path, count: int, rounds: int, started: list[
     results = []
     for number in range(rounds):
         (folder / 'fleet/b/bundle.toml').write_text(BUNDLE % number)
-        results.append(one_rollout(sites, [*edgelog, 'fleet', 'apply', str(folder / 'fleet'), '--dir', str(folder / 'enrol')],
-                                   folder / 'apply.out'))
+        results.append(one_rollout(sites, [*edgelog, 'fleet', 'apply', str(folder / 'fleet'), '--dir', str(folder / 'enrol'),
+                                           '--allow-idle'], folder / 'apply.out'))
         say('last wave: {:,} sites had their orders after {:.1f} s, and had reported after {:.1f} s'.format(*results[-1]))
     print(json.dumps({'last_wave_sites': results[0][0], 'order_bytes': (folder / 'fleet/b/own.toml').stat().st_size,
                       'reached_s': round(statistics.median(result[1] for result in results), 1),

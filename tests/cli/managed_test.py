@@ -104,6 +104,22 @@ class Rollouts(ManagedWorld):
         self.write_fleet([second], OWN)
         self.assertIn('in all: 1 applied', self.apply(0))
 
+    @pytest.mark.full
+    def test_a_wave_waits_for_a_new_event_of_the_earlier_ones(self):
+        first, second, device = self.site('a1').start(), self.site('a2').start(), self.device()
+        self.until(first.ready, 'the input has subscribed')
+        self.publish(device, 'events/doors/front', {'count': 0})
+        self.await_events('doors', 1)
+        self.write_fleet([first], OWN, own=RENAMES)
+        self.apply(0)
+        self.until(lambda: any(stream['topic'] == 'doors' and stream['acknowledged'] for stream in
+                               dict(self.records('edgelog.fleet'))['a1'].get('streams', ())), 'a heartbeat has the event')
+        self.write_fleet([first, second], OWN)
+        self.assertRegex(self.apply(1, '--wait', '1s'), '(?s)has stored an event meanwhile.*1 not sent')
+        with Traffic(lambda number: self.publish(device, 'events/doors/front', {'count': number}), 0.5):
+            self.assertIn('1 applied, 1 unchanged', self.apply(0))
+        self.assertEqual(dict(self.records('edgelog.sites'))['roll-call'].split()[0], 'a1')
+
     def test_a_rare_topic_is_remembered_across_a_restart(self):
         site = self.site('a1').start()
         self.until(site.ready, 'the input has subscribed')

@@ -7,6 +7,7 @@ The other classes have few sites. `./run e2e upgrade Choice` shows what the comm
 version that is repeated, skipped and withdrawn, and `Repair` a version that could not upgrade again, and damaged files.
 `Late` has versions that crash after their trial or map nothing, `Withdrawn` withdraws one at each step, and `From06`
 upgrades real agents of 0.6, which it builds from git or takes from `--old DIR`. `Thin` upgrades over 2 KB/s.
+`Copies` puts back a log that lacks a withdrawal.
 """
 import hashlib
 import json
@@ -21,8 +22,9 @@ import pytest
 from procs import port_answers, say
 
 from tests.broker.upgrading import build_release
-from tests.cli.managed_world import PATIENCE, mapping
+from tests.cli.managed_world import PATIENCE, Traffic, mapping
 from tests.e2e.fleet_upgrade_world import GOOD, INSTALLED, UpgradeWorld
+from tests.e2e.logs import AHEAD
 from tests.e2e.upgrade_estate import ProxyLink
 from tests.support import harness
 from tests.support.archives import make_key
@@ -368,6 +370,55 @@ class Withdrawn(BadVersions):
         self.assert_each_event_once(traffic)
 
 
+class Copies(UpgradeWorld):
+    def restart_log(self, meanwhile):
+        self.log.stop()
+        meanwhile()
+        self.log.start()
+
+    def test_a_log_that_may_have_lost_a_withdrawal_installs_nothing(self):
+        if self.log.name != 'cloud-broker':
+            self.skipTest('Apache Kafka does not notice a copy')
+        site, good, copy = self.add_site('a1'), self.scripted_release(GOOD), self.folder / 'copy'
+        site.await_report()
+
+        def unpack():
+            shutil.rmtree(self.log.data)
+            shutil.copytree(copy, self.log.data)
+
+        def return_to_snapshot():
+            """The lock's file stays, so the broker only sees that time has passed."""
+            for entry in self.log.data.iterdir():
+                if entry.name != 'lock':
+                    shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
+            shutil.copytree(copy, self.log.data, dirs_exist_ok=True)
+            library = self.folder / 'ahead.so'
+            subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-', '-ldl'], input=AHEAD, text=True, check=True)
+            self.log.process.environment = {'LD_PRELOAD': str(library), 'AHEAD_S': '600'}
+
+        for go_back in unpack, return_to_snapshot:
+            site.process.stop()
+            self.until(lambda: not self.is_online('a1'), 'a1 is offline')
+            self.upgrade(3, good, '--yes', '--allow-idle')
+            shutil.rmtree(copy, ignore_errors=True)
+            self.restart_log(lambda: shutil.copytree(self.log.data, copy))
+            self.restart_gateway()
+            self.assertIn('is queued', self.edgelog('agent', 'list').stdout)
+            self.upgrade(0, '--withdraw', '--yes')
+            self.server.gateway.stop()
+            self.restart_log(go_back)
+            run = site.report()['run']
+            site.process.start()
+            self.restart_gateway()
+            site.await_report(run)
+            self.until(lambda: f'upgrade to {GOOD} is suspended' in self.edgelog('status').stdout, 'there is an alert')
+            self.assertEqual(self.orders(), {'a1': f'suspended {GOOD}'})
+            self.assertFalse((site.data / 'upgrade/order').exists())
+        self.assertEqual(self.log.process.log.read_text().count('was restored or moved'), 1)
+        self.assertIn('1 applied', self.upgrade(0, good, '--yes', '--allow-idle'))
+        self.assertFalse(self.has_alert())
+
+
 class From06(BadVersions):
     def released_agent(self):
         released = self.args.old or build_release('a06554df', ('edgelog-agent',)) or self.skipTest('needs 0.6 in git, or --old')
@@ -389,6 +440,18 @@ class From06(BadVersions):
             self.server.gateway.start()
             self.await_version(GOOD, sites)
         self.assert_each_event_once(traffic)
+
+    def test_an_input_that_always_refused_fails_no_trial_and_excuses_no_other(self):
+        rubbish = self.subscriber('rubbish', self.folder / 'absent.toml', 'filters = ["events/+/rubbish"]')
+        (self.folder / 'absent.toml').write_text(mapping(event='has = ["absent"]'))
+        self.add_site('a1', settings=rubbish, program=self.released_agent())
+        device, bad = self.device(), self.refusing_release('10.1.0')
+        with self.start_traffic(), Traffic(lambda number: self.publish(device, 'events/doors/rubbish', {'n': number}), 0.5):
+            failure = bad, 1, 'input site: it has refused'
+            for archive, code, outcome in failure, failure, (self.scripted_release(GOOD), 0, '1 applied'):
+                enough = len(self.records('edgelog.dead-letters')) + 20
+                self.until(lambda enough=enough: len(self.records('edgelog.dead-letters')) > enough, 'it makes dead letters')
+                self.assertIn(outcome, self.upgrade(code, archive, '--yes'))
 
     def test_released_launchers_take_upgrades_and_one_that_dies_stops_them(self):
         old = self.released_agent()

@@ -87,6 +87,18 @@ TEST(Delivery, EachInputIsComparedWithWhatItDidBefore) {
   EXPECT_NE(trouble({{"hub", 0, 60}}), "");
 }
 
+TEST(Delivery, AnInputMayRefuseAsMuchAsItDidUnderAVersionWithoutFigures) {
+  const Offer offer{.version = {"0.7", 1}, .trial = seconds(300), .problems = {"mapping of input unfit"}};
+  const auto usual = fleet::refusals_in(fleet::with_refusals(R"({"v":1})", {{"rubbish", 3600}, {"hub", 36}}));
+  const auto trouble = [&](const char* input) {
+    return Delivery(offer, true, usual).trouble({}, {.answered = true, .inputs = {{input, 0, 300}}});
+  };
+  EXPECT_EQ(trouble("rubbish"), "");
+  EXPECT_EQ(trouble("unfit"), "");
+  EXPECT_NE(trouble("hub"), "");
+  EXPECT_NE(trouble("door"), "");
+}
+
 TEST(Delivery, ChanceFailsNoInputThatAlwaysRefusedHalf) {
   EXPECT_FALSE(refuses_more({"", 22, 38}, {"", 500, 500}));
   EXPECT_TRUE(refuses_more({"", 0, 60}, {"", 500, 500}));
@@ -99,9 +111,17 @@ TEST(Confirmation, AnAnswerCountsOnceHoweverLateItIs) {
   EXPECT_TRUE(confirmation.is_due(second_at(60)));
   confirmation.asked(second_at(60));
   EXPECT_FALSE(confirmation.take());
-  confirmation.answered();
+  confirmation.answered(second_at(80), true);
   EXPECT_TRUE(confirmation.take());
   EXPECT_FALSE(confirmation.take());
+}
+
+TEST(Confirmation, NoAnswerToAQuestionFromWithinTheTrialLetsItPass) {
+  Confirmation confirmation(second_at(60));
+  for (const int second : {10, 59, 61}) {
+    confirmation.answered(second_at(second), false);
+    EXPECT_EQ(confirmation.take(), second == 10);
+  }
 }
 
 struct Paced {

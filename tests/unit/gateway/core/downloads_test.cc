@@ -60,6 +60,18 @@ TEST_F(DownloadsTest, APartHasAnyLengthAndEndsWithItsBlock) {
   EXPECT_EQ(downloads.send_due(), never);
 }
 
+TEST_F(DownloadsTest, TheLastQuestionOfATrialWaitsForAFreshReadOfTheLog) {
+  for (const bool is_withdrawn : {false, true}) {
+    for (int read = 0; read < 2; ++read) {
+      ask("a1", 1, 1);
+      EXPECT_EQ(serve(), Answers{});
+      if (is_withdrawn && read == 1) downloads.ordered("a1", std::nullopt);
+      downloads.caught_up(now);
+    }
+    EXPECT_EQ(serve().at(0).state, is_withdrawn ? PartState::withdrawn : PartState::sent);
+  }
+}
+
 TEST_F(DownloadsTest, TenThousandSitesShareOneFetchAndALimitedRate) {
   for (int site = 0; site < 10'000; ++site) downloads.ordered("s" + std::to_string(site), Downloads::Ordered{"o", "d"});
   for (int repeat = 0; repeat < 2; ++repeat)
