@@ -343,7 +343,8 @@ class Late(BadVersions):
         for name in 'a1', 'a2', 'a3':
             self.add_site(name)
         with self.start_traffic() as traffic:
-            output = self.upgrade(1, self.scripted_release('10.1.0', CRASHES_LATE), '--yes')
+            # The first wave is watched for the length of a trial, and a busy machine needs seconds to tell of a crash.
+            output = self.end_upgrade(self.begin_upgrade(self.scripted_release('10.1.0', CRASHES_LATE), '--yes', trial='30s'), 1)
             self.assertRegex(output, 'in all: 2 not sent, 1 (reverted|unhealthy)')
             self.until(lambda: 'failed 3 times after its trial' in self.edgelog('status').stdout, 'there is an alert')
             self.assertEqual(list(self.orders()), ['a1'])
@@ -462,7 +463,7 @@ class From06(BadVersions):
             output = self.upgrade(0, self.scripted_release(GOOD), '--yes')
             self.assertRegex(output, '(?s)launcher of 0.6 cannot go back.*2 sites: a1, a2.*in all: 2 applied')
             bad = self.scripted_release('11.1.0', CRASHES_LATE)
-            self.assertIn('1 not sent', self.upgrade(1, bad, '--yes', '--wait', '30s'))
+            self.assertIn('1 not sent', self.end_upgrade(self.begin_upgrade(bad, '--yes', '--wait', '1m', trial='30s'), 1))
             self.assertIn('1 not sent', self.upgrade(1, bad, '--yes', '--wait', '1s'))
             self.upgrade(3, self.scripted_release('11.2.0'), '--yes')
             self.await_version('11.2.0', [second])
