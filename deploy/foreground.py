@@ -12,6 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from procs import Stopped, Trouble, ignore_stops, raise_when_stopped, say
+from scratch import folder_on_disk
 
 
 def drop_unwritable_output() -> None:
@@ -32,7 +33,7 @@ def run(name: str, work: Callable[[Path, contextlib.ExitStack], int], data: str 
     started, folder = contextlib.ExitStack(), data
     try:
         try:
-            folder = folder or tempfile.mkdtemp(prefix=f'edgelog-{name}-')
+            folder = folder or tempfile.mkdtemp(prefix=f'edgelog-{name}-', dir=folder_on_disk())
             return work(Path(folder), started)
         finally:
             ignore_stops()  # A closed terminal fails a write and sends SIGHUP, in either order.

@@ -1,9 +1,11 @@
 """The options of the Python tests, and the rules for collecting and counting them."""
 import os
 import re
+import tempfile
 from pathlib import Path
 
 import pytest
+from scratch import folder_on_disk
 
 from tests.support import harness, suites, tally
 
@@ -44,6 +46,8 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     harness.use_options(config.option)
     os.environ['PYTHONPATH'] = harness.PYTHONPATH
+    if (folder := folder_on_disk()) != tempfile.gettempdir():
+        tempfile.tempdir = os.environ['TMPDIR'] = folder
     config.pluginmanager.register(tally.Tally())
     if config.option.write_suites:
         config.pluginmanager.register(suites.Writer(config.option.write_suites, config.option.bin))

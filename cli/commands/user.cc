@@ -6,6 +6,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "common/config/quantity.h"
+#include "common/uplink/names.h"
 #include "ops/adapters/machine.h"
 #include "ops/kafka/brokers.h"
 #include "ops/kafka/sites.h"
@@ -231,6 +232,22 @@ std::string scope_text(const Rights& rights) {
                      scope->acts ? "; as a caretaker" : "");
 }
 
+// Kafka's rights go by topic. The services, which alone have rights on the cluster, need the dead letters.
+void warn_of_dead_letters(const Rights& rights) {
+  bool reads_letters = false;
+  for (const Right& right : rights) {
+    if (right.resource == Resource::cluster) return;
+    if (!right.allowed || right.resource != Resource::topic || right.operation != Operation::read) continue;
+    if (right.name == "*") return;
+    if (right.prefixed ? uplink::dead_letter_topic.starts_with(right.name) : right.name == uplink::dead_letter_topic)
+      reads_letters = true;
+  }
+  if (reads_letters)
+    tell(
+        fmt::format("edgelog: warning: this user may read {}, which holds refused and unresolved events of every topic",
+                    uplink::dead_letter_topic));
+}
+
 void warn_of_scram(const std::string& name) {
   if (std::ranges::any_of(name, [](unsigned char c) { return c > 0x7f; }))
     tell(
@@ -301,6 +318,7 @@ Status user_add(Call& call) {
   change.password = *password;
   TRY(change_user(call.cluster(), name, change));
   if (sets_password) warn_of_scram(name);
+  warn_of_dead_letters(rights_after(change));
   TRY(print_outcome(call,
                     fmt::format("{} user {}: {} added, {} removed{}", change.before == User{} ? "Created" : "Updated",
                                 name, plural(std::ssize(change.added), "right"), change.removed.size(),

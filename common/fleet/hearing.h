@@ -22,6 +22,7 @@ inline constexpr const char* disconnected = "disconnected";
 inline constexpr const char* session_lost = "session_lost";
 inline constexpr const char* no_room = "no_room";
 inline constexpr const char* turned_away = "turned_away";
+inline constexpr const char* wrong_login = "wrong_login";
 inline constexpr const char* server_dropped = "server_dropped";
 inline constexpr const char* hub_down = "hub_down";
 inline constexpr const char* several = "several";            // A full page has joined periods of different reasons.

@@ -163,7 +163,7 @@ class Server::Engine final : private httplib::Server {
   std::optional<Dispatcher::Time> serve(Dispatcher::Client& client);
   bool serve_request(Dispatcher::Client& client);
   void note_end(Dispatcher::Client& client) const;
-  void reject(const Exchange& exchange, std::string_view why) const;
+  void reject(const Exchange& exchange, int status, std::string_view why) const;
   std::string why_surplus() const;
   std::optional<Answer> check_login(Exchange& exchange, const Login& login) const;
   std::optional<Answer> answer_head(Exchange& exchange) const;
@@ -209,8 +209,8 @@ Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
   set_post_routing_handler([this](const httplib::Request&, httplib::Response& response) {
     Exchange& exchange = *current_exchange;
     if (!exchange.handled)
-      reject(exchange, fmt::format("{} {}", response.status,
-                                   response.body.empty() ? "its first line is malformed or too long" : response.body));
+      reject(exchange, response.status,
+             response.body.empty() ? "its first line is malformed or too long" : response.body);
     exchange.connection.allow_time(options_.client_timeout);
     exchange.last = exchange.last || !(exchange.read_whole || exchange.unwanted_body) || svr_sock_ == INVALID_SOCKET;
     if (const auto header = response.headers.find("Connection"); header != response.headers.end() && !exchange.last)
@@ -259,7 +259,7 @@ bool Server::Engine::serve_request(Dispatcher::Client& client) {
   connection.allow_bytes(head_bytes_max);
   Exchange exchange(connection);
   if (!tls_ && connection.peek().starts_with(tls_handshake_record)) {
-    reject(exchange, "it speaks TLS, and this port takes HTTP without encryption");
+    reject(exchange, 0, "it speaks TLS, and this port takes HTTP without encryption");
     return false;
   }
   begin_exchange(exchange);
@@ -277,15 +277,16 @@ bool Server::Engine::serve_request(Dispatcher::Client& client) {
 void Server::Engine::note_end(Dispatcher::Client& client) const {
   Exchange exchange(client.connection);
   if (const std::string_view fault = client.connection.handshake_fault(); !fault.empty())
-    reject(exchange, fmt::format("the TLS handshake failed ({}); this port takes HTTPS only", fault));
+    reject(exchange, 0, fmt::format("the TLS handshake failed ({}); this port takes HTTPS only", fault));
   else if (client.surplus && client.expired)
-    reject(exchange, fmt::format("503 {}; closed one that sent nothing", why_surplus()));
+    reject(exchange, 503, why_surplus() + "; closed one that sent nothing");
 }
 
-void Server::Engine::reject(const Exchange& exchange, std::string_view why) const {
+void Server::Engine::reject(const Exchange& exchange, int status, std::string_view why) const {
   if (why.ends_with('\n')) why.remove_suffix(1);
-  const auto& tell = exchange.challenged && options_.challenged ? options_.challenged : options_.rejected;
-  if (tell) tell(exchange.request, why);
+  const std::string told = status == 0 ? std::string(why) : fmt::format("{} {}", status, why);
+  if (exchange.challenged && options_.challenged) return options_.challenged(exchange.request, told);
+  if (options_.rejected) options_.rejected(exchange.request, status, told);
 }
 
 std::string Server::Engine::why_surplus() const {

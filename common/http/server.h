@@ -38,7 +38,8 @@ struct ServerOptions {
   std::string certificate_file = {}, key_file = {};
   Headers headers = {};  // added to every answer
   // Told of each request that reached no handler, on the server's threads. Of some, only the peer is known.
-  std::function<void(const Request&, std::string_view why)> rejected = {};
+  // `status` is 0 where the connection did not get as far as HTTP.
+  std::function<void(const Request&, int status, std::string_view why)> rejected = {};
   // Told instead of `rejected` where a Digest client would try again by itself: it sent no login, or a stale one.
   std::function<void(const Request&, std::string_view why)> challenged = {};
   // Told besides `rejected` where the login was right, and the body can never be read. The request has its beginning.

@@ -15,6 +15,7 @@
 #include "connect/catalog/losses.h"
 #include "connect/catalog/service.h"
 #include "connect/catalog/sites_table.h"
+#include "connect/catalog/unheard_table.h"
 #include "connect/lake/iceberg/metadata.h"
 
 namespace edgelog::catalog {
@@ -86,6 +87,7 @@ class Survey {
 
  private:
   bucket::Limits limits() const { return {seconds(30), &stop_}; }
+  Status note_reports();
   Status note_claims();
   Status note_gaps();
   bool should_read(const SurveyedTable& table) const;
@@ -100,6 +102,7 @@ class Survey {
   const std::atomic<bool>& stop_;
   fleet::Completeness fleet_;
   Losses losses_;
+  UnheardTable unheard_;
   std::int64_t gap_starts_ = 0;
   bool may_read_gaps_ = true;
   SitesTable sites_;
@@ -112,11 +115,18 @@ class Survey {
   Instant next_store_{};
 };
 
+Status Survey::note_reports() {
+  return clients_.reports.catch_up(stop_, [&](std::string_view key, const rdkafka::Record& record) {
+    fleet_.take_site_record(key, record.value);
+    unheard_.take_site_record(key, record.value.value_or(""));
+  });
+}
+
 Status Survey::note_claims() {
-  TRY(clients_.reports.catch_up(
-      stop_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take_site_record(key, record.value); }));
+  TRY(note_reports());
   TRY(clients_.heartbeats.catch_up(
       stop_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
+  TRY(note_reports());  // Now it has each period that those heartbeats rely on.
   TRY(note_gaps());
   if (unproved_.size() == Currency::rounds_max) unproved_.pop_back();
   unproved_.emplace_back(round_.number, fleet_.claims());
@@ -223,6 +233,7 @@ Status Survey::store_sites() {
   if (io::boottime_now() < next_store_) return Ok{};
   const WallMillis since = std::ranges::max_element(tables_, {}, &SurveyedTable::missing_at)->missing_at;
   Status stored = store_gaps();
+  if (stored) stored = unheard_.store(*clients_.store, claims, io::wall_now(), limits());
   if (stored) stored = sites_.store(claims, since, io::wall_now());
   if (!stored) return stored.error().code == Code::exists ? Ok{} : stored;  // Another worker was faster.
   stored_ = sites_.rows();

@@ -45,7 +45,8 @@ std::string take_name(Token& token) {
 }  // namespace
 
 bool TableName::is_valid() const {
-  if (space != topics_space) return prefix() == sites_table.prefix() || prefix() == gaps_table.prefix();
+  if (space != topics_space)
+    return prefix() == sites_table.prefix() || prefix() == gaps_table.prefix() || prefix() == unheard_table.prefix();
   return !name.empty() && name.size() < 250 && name.front() != '.' && consists_of_name_characters(name);
 }
 

@@ -26,7 +26,8 @@ struct TableName {
 };
 
 inline constexpr const char* topics_space = "topics";
-inline const TableName sites_table{"edgelog", "sites"}, gaps_table{"edgelog", "gaps"};
+inline const TableName sites_table{"edgelog", "sites"}, gaps_table{"edgelog", "gaps"},
+    unheard_table{"edgelog", "unheard"};
 
 struct Token {
   std::string secret;

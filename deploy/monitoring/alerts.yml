@@ -251,6 +251,15 @@ groups:
           cause: "It has jumped, or differs from the gateway's by more than 5 minutes."
           remedy: "Set up NTP at the site."
 
+      - alert: EdgelogServerClockWrong
+        expr: count by (instance) (edgelog_fleet_agent_problem{problem="server_clock"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of a gateway's server is wrong"
+          cause: "It differs from the confirmed time of {{ $value }} sites."
+          remedy: "`edgelog status` names the server. Set its clock, and do not expire topics meanwhile."
+
       - alert: EdgelogEventsLost
         expr: delta(edgelog_fleet_gaps_total[1h]) > 0
         labels: {severity: critical}
@@ -284,6 +293,22 @@ groups:
           summary: "Retention deleted events that group {{ $labels.consumergroup }} had not read"
           cause: "The group is behind by more than the retention of its topic."
           remedy: "Start its consumers, and raise the retention with `edgelog topic set`."
+
+      - alert: EdgelogBackupFailed
+        expr: edgelog_backup_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup failed"
+          cause: "Its disk is full or missing, or a partition was offline."
+          remedy: "`edgelog status` names the cause. Remove it, and run the backup again."
+
+      - alert: EdgelogBackupOverdue
+        expr: edgelog_backup_overdue == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup is overdue"
+          cause: "Its timer does not run, or the command cannot reach the log."
+          remedy: "See `journalctl -u edgelog-backup`, or your own job. `edgelog backup --every` sets the period."
 
       - alert: EdgelogJobFailing
         expr: edgelog_job_failing == 1

@@ -17,6 +17,7 @@ constexpr Duration stall_min = seconds(10), first_connection_within = seconds(3)
 // Devices discard messages until they have connected again, which esp-mqtt tries every ten seconds. The agent sees
 // them return to its own port, but not to another server.
 constexpr Duration devices_return_within = seconds(60), unseen_devices_return_in = seconds(12);
+constexpr Duration login_is_judged_within = seconds(5);  // An HTTP client gets three to answer a challenge.
 // A gateway asks for a report until the log has it.
 constexpr Duration page_is_stored_after = seconds(600);
 
@@ -68,7 +69,13 @@ void SiteHearing::watch(const std::string& input, MqttInput& subscriber) {
   if (now() >= all_back) watched.back_at.reset();
 }
 
+void SiteHearing::watch_logins(const std::string& input, std::uint64_t wrong) {
+  if (std::exchange(inputs_[input].wrong_logins, wrong) != wrong)
+    hearing_.unheard(input, unheard::wrong_login, {std::max(started_, looked_at_ - login_is_judged_within), now()});
+}
+
 void SiteHearing::watch(const std::string& input, const MqttProxy& proxy) {
+  if (const Counter* wrong = proxy.wrong_logins()) watch_logins(input, wrong->value());
   Watched& watched = inputs_[input];
   const std::uint64_t refused = proxy.counts().refused.value();
   if (std::exchange(watched.refused, refused) != refused)
@@ -97,6 +104,7 @@ void SiteHearing::watch(const std::string& input, const MqttProxy& proxy) {
 }
 
 void SiteHearing::watch(const std::string& input, const HttpInput& http) {
+  watch_logins(input, http.wrong_logins().value());
   const std::uint64_t refused = http.turned_away().value();
   if (std::exchange(inputs_[input].refused, refused) != refused)
     hearing_.unheard(input, unheard::turned_away, since_last_look());

@@ -30,7 +30,7 @@ class SiteHearing {
 
  private:
   struct Watched {
-    std::uint64_t refused = 0, cut_off = 0;
+    std::uint64_t refused = 0, cut_off = 0, wrong_logins = 0;
     std::int64_t connections = 0;
     std::int64_t connections_max = 0;  // since `back_at`
     std::optional<Instant> back_at;    // when its server could be reached again
@@ -39,6 +39,7 @@ class SiteHearing {
   };
   Instant now() const { return driver_.now().now; }
   Hearing::Span since_last_look() const { return {looked_at_, now()}; }
+  void watch_logins(const std::string& input, std::uint64_t wrong);
   void date();
   void store();
 

@@ -45,6 +45,7 @@ void SiteInputs::open(std::vector<InputConfig> inputs, const InputRows& rows) {
     Input& input = open(std::move(inputs[i]), identities[i]);
     input.intake.restore(rows);
     if (input.proxy) input.proxy->restore(rows);
+    if (input.mqtt) input.mqtt->restore(rows);
   }
   share_topics();
 }

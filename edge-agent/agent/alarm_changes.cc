@@ -11,6 +11,7 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t alarm_fields_max = 10'000;
+constexpr std::size_t possible_ends_max = 500;  // Each takes one event's room from the reserve.
 
 std::string lower_case_letters(std::string_view name) {
   std::string letters;
@@ -35,7 +36,7 @@ bool is_amount(const json::Value& value) {
 
 }  // namespace
 
-bool AlarmChanges::read(std::string_view key, std::string_view value, bool remember) {
+bool AlarmChanges::read(std::string_view key, std::string_view value, Question question) {
   fields_.clear();
   reader_.clear(value.size(), 1);
   if (!reader_.read(value, fields_)) return false;
@@ -45,16 +46,19 @@ bool AlarmChanges::read(std::string_view key, std::string_view value, bool remem
     pulse = pulse || says_momentary(field.name, field.value.text);
     if (field.value.kind == json::Kind::nested || !is_alarm_field(field.name) || is_amount(field.value)) continue;
     has_alarm_field = true;
-    if (changes(key, field, remember)) changed = true;
+    if (changes(key, field, question)) changed = true;
   }
   return changed || (pulse && has_alarm_field);
 }
 
-bool AlarmChanges::changes(std::string_view key, const json::Field& field, bool remember) {
+bool AlarmChanges::changes(std::string_view key, const json::Field& field, Question question) {
   if (field.value.kind == json::Kind::null) return false;
   const std::uint64_t name = 31 * fnv1a(key) + fnv1a(field.name), value = fnv1a(field.value.text);
   const bool is_false = field.value.text == "false" || field.value.text == "0";
-  if (!remember) return not_false_.contains(name) ? not_false_.at(name) != value : !is_false;
+  const bool is_new = seen_.size() < possible_ends_max && !seen_.contains(name);
+  if (question == Question::possible && is_new) return true;
+  if (question != Question::stored) return not_false_.contains(name) ? not_false_.at(name) != value : !is_false;
+  if (is_new) seen_.insert(name);
   if (is_false) return not_false_.erase(name) > 0;
   if (not_false_.size() >= alarm_fields_max && !not_false_.contains(name)) not_false_.erase(not_false_.begin());
   return std::exchange(not_false_[name], value) != value;

@@ -3,6 +3,7 @@
 // a commit at once, and the room that is reserved for alarms. Driver's thread.
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -13,17 +14,21 @@ namespace edgelog::agent {
 class AlarmChanges {
  public:
   // Call it for each event that is stored. A field that was not seen before counts as having been false.
-  bool changes(std::string_view key, std::string_view value) { return read(key, value, true); }
+  bool changes(std::string_view key, std::string_view value) { return read(key, value, Question::stored); }
   // The same for an event that may not be stored.
-  bool would_change(std::string_view key, std::string_view value) { return read(key, value, false); }
+  bool would_change(std::string_view key, std::string_view value) { return read(key, value, Question::certain); }
+  // Here a field's first `false` counts too: it may end an alarm that began before this object saw any event.
+  bool may_change(std::string_view key, std::string_view value) { return read(key, value, Question::possible); }
 
  private:
-  bool read(std::string_view key, std::string_view value, bool remember);
-  bool changes(std::string_view key, const json::Field& field, bool remember);
+  enum class Question : std::uint8_t { stored, certain, possible };
+  bool read(std::string_view key, std::string_view value, Question question);
+  bool changes(std::string_view key, const json::Field& field, Question question);
 
   json::Reader reader_;
   std::vector<json::Field> fields_;
   std::map<std::uint64_t, std::uint64_t> not_false_;  // hashes: of key and field, and of its value
+  std::set<std::uint64_t> seen_;                      // of key and field
 };
 
 }  // namespace edgelog::agent

@@ -80,12 +80,12 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
 }
 
 void Driver::classify(Taken& message, std::span<const Content> contents) {
-  message.unacknowledged = unacknowledged_;
+  message.proxied = proxied_;
   message.alarm = false;
   if (!core_.lacks_room(message)) return;
   follows_alarms_ = true;
   message.alarm =
-      std::ranges::any_of(contents, [this](const Content& one) { return alarms_.would_change(one.key, one.value); });
+      std::ranges::any_of(contents, [this](const Content& one) { return alarms_.may_change(one.key, one.value); });
 }
 
 Outcome Driver::begin_group(std::vector<TakenEvent> events, std::span<const Content> contents, bool awaited) {

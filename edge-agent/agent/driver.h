@@ -63,8 +63,10 @@ class Driver {
   // As in Agent. `contents`: the events among which an alarm may be. `awaited`: as in Taken.
   Outcome begin_group(std::vector<TakenEvent> events, std::span<const Content> contents, bool awaited);
   void hold_commits(bool hold) { core_.hold_commits(hold); }
-  // Sets Taken::unacknowledged of the following messages.
-  void set_unacknowledged(bool unacknowledged) { unacknowledged_ = unacknowledged; }
+  // Sets Taken::proxied of the following messages.
+  void set_proxied(Proxied proxied) { proxied_ = proxied; }
+  // Whether this event, which is not stored yet, begins an alarm or ends a known one.
+  bool changes_alarm(std::string_view key, std::string_view value) { return alarms_.would_change(key, value); }
   void end_group(const std::optional<Receipt>& receipt) { core_.end_group(now(), receipt, effects_); }
   void set_cannot_wait(bool cannot) { core_.set_cannot_wait(cannot); }
   void set_streams(std::map<std::string, StreamSettings> streams);
@@ -214,7 +216,7 @@ class Driver {
   bool sender_waits_ = false;  // since the last settle()
   AlarmChanges alarms_;
   bool follows_alarms_ = config_.flash;  // That reads each event again, so a disk begins only once room was short.
-  bool unacknowledged_ = false;
+  Proxied proxied_ = Proxied::no;
   std::deque<std::pair<StreamId, Gathered>> interrupted_;  // runs behind which the core has put a batch of its own
   std::vector<Gathered> gathered_;                         // by stream id
   std::optional<CommitWork> failed_;                       // payloads of a transaction that will be handed out again

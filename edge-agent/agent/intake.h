@@ -121,6 +121,9 @@ class Intake {
 
   const std::shared_ptr<const Mapping>& shared_mapping() const { return translator_.shared_mapping(); }
   const Mapping& mapping() const { return translator_.mapping(); }
+  const InputNotes& notes() const { return notes_; }
+  const ParseJson& parser() const { return translator_.parser(); }
+  Sparkplug& sparkplug() { return translator_.sparkplug(); }
   const IntakeCounts& counts() const { return counts_; }
   const IntakeOptions& options() const { return options_; }
 

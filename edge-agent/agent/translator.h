@@ -69,6 +69,7 @@ class Translator {
   const std::shared_ptr<const Mapping>& shared_mapping() const { return mapping_; }
   const Mapping& mapping() const { return *mapping_; }
   const JsonObject& last_parsed() const { return object_; }  // only for a mapping with [republished]
+  const ParseJson& parser() const { return parse_; }
   Sparkplug& sparkplug() { return sparkplug_; }
   // The caller has it forget a missed alarm once the delivery that has revealed it is taken.
   DeviceClasses& device_classes() { return classes_; }

@@ -28,6 +28,14 @@ struct TakenEvent {
 };
 inline constexpr std::size_t events_per_message_max = 64;
 
+// A message that waits in the proxy holds up the rest of its connection.
+enum class Proxied : std::uint8_t {
+  no,
+  can_wait,
+  unacknowledged,  // Its sender will never send it again, as with QoS 0.
+  before_alarm,
+};
+
 // A message came in and was mapped to `events` (of one or several streams; in this order). All of them are
 // committed together, with the source's number.
 struct Taken {
@@ -45,8 +53,8 @@ struct Taken {
   bool stored_before = false;                 // its input knows its identity, so it is a repeat
   std::optional<std::int64_t> previous = {};  // the number that the source sent before, if it skips some by design
   std::string notes = {};                     // NotesRow::entries of its input, which are stored with its events
-  bool unacknowledged = false;                // its sender will never send it again, as with QoS 0
-  bool alarm = false;                         // it begins or ends one; only needed where room is short
+  Proxied proxied = Proxied::no;
+  bool alarm = false;  // it begins or ends one; only needed where room is short
 };
 
 // What became of a Taken, at once. The driver keeps the payloads of what was taken until the transaction that

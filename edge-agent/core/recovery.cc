@@ -101,6 +101,19 @@ bool believed(const State& state, Moment moment, Stream& stream, const uplink::L
   return (answer.leader_epoch > known && answer.found_epoch >= known) || stale_for_long(state, moment, stream);
 }
 
+// A topic that was created again has no later epoch. But a deposed leader cannot commit a fence, so the one that has
+// taken ours speaks for the log.
+bool has_taken_fences(const Stream& stream, const uplink::LookAnswer& answer) {
+  return answer.leader_epoch == stream.fence_epoch &&
+         std::ranges::all_of(stream.fences, [&](const Fence& fence) { return fence.offset < answer.to; });
+}
+
+// Events do not wait out the minute of stale_for_long(), since a fence settles the question.
+bool needs_fence_as_proof(const Stream& stream) {
+  const auto* checking = std::get_if<Checking>(&stream.state);
+  return checking != nullptr && checking->batch_is_missed && oldest_index(stream) < stream.row.next;
+}
+
 // The log's end as it was told holds under the leader epoch that it was told under: under another one the log may
 // have gone back to below it, and only what still stands there bounds where something of ours may lie.
 // False: nothing is looked for from too far on.
@@ -126,6 +139,7 @@ void forget_answers(Stream& stream) {
 void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   const Checking checking = std::get<Checking>(stream.state);
   const bool replaced = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
+  std::get<Checking>(stream.state).batch_is_missed = replaced && answer.leader_epoch >= checking.told;
   if (replaced && !believed(state, moment, stream, answer)) return;
   // A leader that was deposed cannot know what another life wrote under its successor.
   if (checking.reads_all && answer.leader_epoch < checking.told && !stale_for_long(state, moment, stream)) return;
@@ -182,7 +196,7 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   // A leader that was deposed and does not know it may answer for the log as it was before the fence.
   if (answer.leader_epoch < stream.fence_epoch && !stale_for_long(state, moment, stream)) return;
   const bool replaced = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
-  if (replaced && !believed(state, moment, stream, answer)) return;
+  if (replaced && !has_taken_fences(stream, answer) && !believed(state, moment, stream, answer)) return;
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
   if (stream.row.went_back) {
@@ -226,6 +240,12 @@ void begin_check(State& state, Stream& stream, LeaderEpoch told) {
 }
 
 void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {
+  if (needs_fence_as_proof(stream)) {
+    stream.state = Flowing{};
+    stream.stale_since = never;
+    retire_lanes(state, stream);
+    begin_recovery(state, moment, stream, {"the log lacks the last acknowledged batch"});
+  }
   if (auto* fencing = std::get_if<Fencing>(&stream.state)) {
     if (request_due(stream, *fencing) <= moment.now) send_fences(state, moment, stream, *fencing, out);
     stream.waits_for = fencing->refused_with == 0 ? "" : "fence refused with " + std::to_string(fencing->refused_with);
@@ -239,6 +259,7 @@ void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {
 }
 
 Instant recovery_due(const Stream& stream) {
+  if (needs_fence_as_proof(stream)) return Instant{};
   if (const auto* fencing = std::get_if<Fencing>(&stream.state)) return request_due(stream, *fencing);
   if (const auto* looking = std::get_if<Looking>(&stream.state)) return request_due(stream, *looking);
   if (const auto* checking = std::get_if<Checking>(&stream.state)) return request_due(stream, *checking);

@@ -33,11 +33,11 @@ bool has_room_for_alarm(const State& state) {
 }
 
 // The setting is large enough for what is on its way to the log. On a small disk, that has to be counted.
-bool log_has_room(const State& state, const Stream& stream, std::int64_t bytes) {
+bool log_has_room(const State& state, const Stream& stream, std::int64_t bytes, bool before_alarm = false) {
   if (stream.row.topic == alarms_stream) return has_room_for_alarm(state);
   if (state.usage.short_of_space) return false;
   if (stream.settings.when_full == WhenFull::drop_oldest) return true;
-  const bool preferred = stream.settings.priority > 0 || stream.urgency == safety_urgency;
+  const bool preferred = before_alarm || stream.settings.priority > 0 || stream.urgency == safety_urgency;
   const std::int64_t share = preferred ? preferred_sixteenths : readings_sixteenths;
   const std::int64_t allowed = std::min(state.config.log_bytes_max / 16 * share,
                                         state.usage.disk_bytes_max / 16 * share - pending_bytes(state) - bytes);
@@ -72,18 +72,20 @@ Outcome room_for(const State& state, const Taken& in) {
   if (state.usage.short_of_space && !state.usage.takes_alarms) return state.cannot_wait ? given_up : Outcome::blocked;
   if (has_too_much_pending(state)) return state.usage.short_of_space && state.cannot_wait ? given_up : Outcome::blocked;
   if (in.alarm && has_room_for_alarm(state)) return Outcome::taken;
+  const bool before_alarm = in.proxied == Proxied::before_alarm && has_room_for_alarm(state);
+  // Waiting would hold up the alarms behind this message, or only move the loss to its sender.
+  const bool must_pass = in.awaited || in.proxied == Proxied::unacknowledged || before_alarm;
   Outcome worst = Outcome::taken;
   for (const TakenEvent& event : in.events) {
     const Stream& stream = *state.streams.at(event.stream);
     const StreamSettings& settings = stream.settings;
     const std::int64_t bytes = event.bytes + state.config.event_overhead;
-    // Waiting would hold up the alarms behind this message, and only move the loss to its sender.
-    const bool must_pass = in.awaited || in.unacknowledged;
-    const bool borrows = must_pass && settings.borrows && in.kind != SourceKind::ring;
-    const bool fits =
-        borrows || settings.when_full == WhenFull::drop_oldest || stream.bytes + bytes <= settings.bytes_max;
-    if (fits && log_has_room(state, stream, bytes)) continue;
-    const bool waits = settings.when_full == WhenFull::block ? !borrows : state.usage.short_of_space && !must_pass;
+    const bool borrows = (must_pass || in.proxied != Proxied::no) && settings.borrows && in.kind != SourceKind::ring;
+    const bool fits = borrows || before_alarm || settings.when_full == WhenFull::drop_oldest ||
+                      stream.bytes + bytes <= settings.bytes_max;
+    if (fits && log_has_room(state, stream, bytes, before_alarm)) continue;
+    const bool waits =
+        settings.when_full == WhenFull::block ? !(borrows && must_pass) : state.usage.short_of_space && !must_pass;
     if (waits && !state.cannot_wait && in.kind != SourceKind::ring) return Outcome::blocked;
     worst = given_up;
   }

@@ -77,6 +77,7 @@ struct Checking {
   LeaderEpoch told{-1};    // the epoch that raised the questions
   Instant due{};
   std::uint32_t sendings = 0;
+  bool batch_is_missed = false;  // under that epoch, which is too old to be believed
 };
 // Rule 7, first: all of `fences` until answered with success.
 struct Fencing {

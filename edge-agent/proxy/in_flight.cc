@@ -132,6 +132,17 @@ std::optional<InFlight::Event> InFlight::shed(bool any_qos) {
   return remove(found);
 }
 
+bool InFlight::find_alarms(const std::function<bool(const Event&)>& is_alarm) {
+  auto past_alarms = waiting_.begin();
+  for (auto one = std::ranges::partition_point(waiting_, &Waiting::examined); one != waiting_.end() && one->answered;
+       ++one) {
+    one->examined = true;
+    if (is_alarm(one->event)) past_alarms = one + 1;
+  }
+  for (auto one = waiting_.begin(); one != past_alarms; ++one) one->event.before_alarm = true;
+  return past_alarms != waiting_.begin();
+}
+
 bool InFlight::holds_acknowledgements() const {
   return std::any_of(waiting_.begin(), waiting_.end(),
                      [](const Waiting& one) { return one.mark.qos != mqtt::Qos::at_most_once; });

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -29,6 +30,7 @@ class InFlight {
     bool bridged = false;         // retained, and from a bridge
     bool maybe_replayed = false;  // which has just connected
     bool unacknowledged = false;  // QoS 0
+    bool before_alarm = false;    // or it is one
   };
   static constexpr std::uint8_t refused_by_agent = mqtt::reason::implementation_specific;
 
@@ -58,6 +60,8 @@ class InFlight {
   bool taken(std::uint64_t round, std::string_view refusal = {});
   // The event taken last has QoS 2, so the server passes it to its subscribers only after our acknowledgement.
   bool delays_subscribers() const { return !taken_.empty() && taken_.back().mark.qos == mqtt::Qos::exactly_once; }
+  // Asks once about each accepted event that waits, and marks those up to an alarm. True if it has found one.
+  bool find_alarms(const std::function<bool(const Event&)>& is_alarm);
   // Removes the oldest accepted event with QoS 0, or with any QoS.
   std::optional<Event> shed(bool any_qos);
   void durable(std::uint64_t round, Buffer& to_client);
@@ -94,6 +98,7 @@ class InFlight {
     Mark mark;
     bool answered;  // by the server
     Event event;
+    bool examined = false;  // by find_alarms()
   };
   struct Taken {
     Mark mark;

@@ -19,18 +19,6 @@ void describe_span(Document& out, const CoveredPeriod& period) {
 
 std::string_view name_of(Covered state) { return covered_names.at(static_cast<std::size_t>(state)); }
 
-std::vector<TimeSpan> uncovered(TimeSpan whole, std::vector<TimeSpan> parts) {
-  std::ranges::sort(parts);
-  std::vector<TimeSpan> left;
-  for (const TimeSpan& part : parts) {
-    if (part.from_ms >= std::min(part.to_ms, whole.to_ms)) continue;
-    if (part.from_ms > whole.from_ms) left.push_back({whole.from_ms, part.from_ms});
-    whole.from_ms = std::max(whole.from_ms, part.to_ms);
-  }
-  if (whole.from_ms < whole.to_ms) left.push_back(whole);
-  return left;
-}
-
 Covered Coverage::state() const {
   return periods.empty() ? Covered::complete : std::ranges::max_element(periods, {}, &CoveredPeriod::state)->state;
 }

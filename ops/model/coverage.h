@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/fleet/hearing_record.h"
 #include "ops/model/document.h"
 #include "ops/model/log.h"
 
@@ -14,12 +15,7 @@ namespace edgelog::ops {
 enum class Covered : std::uint8_t { complete, pending, unrecorded, unheard, lost };
 std::string_view name_of(Covered state);
 
-struct TimeSpan {
-  std::int64_t from_ms = 0, to_ms = 0;  // The second is excluded.
-  auto operator<=>(const TimeSpan&) const = default;
-};
-// Returns the parts of `whole` that none of `parts` covers.
-std::vector<TimeSpan> uncovered(TimeSpan whole, std::vector<TimeSpan> parts);
+using fleet::TimeSpan;
 
 struct CoveredPeriod {
   TimeSpan span;

@@ -44,26 +44,10 @@ CoverageLedger::Account* CoverageLedger::account_of(std::string_view agent) {
 }
 
 void CoverageLedger::add_site_record(const EventView& record) {
-  const auto named = fleet::parse_key(record.key());
-  const auto of_page = fleet::parse_page_key(record.key());
-  Account* const account = named ? account_of(named->agent) : of_page ? account_of(of_page->agent) : nullptr;
+  Account* const account = account_of(fleet::HearingRecord::agent_of(record.key()));
   if (account == nullptr) return;
   completeness_.take_site_record(record.key(), value_or_tombstone(record));
-  std::optional<fleet::PageRecord> stored;
-  if (of_page) stored = fleet::decode_page_record(record.value());
-  if (named && named->kind == fleet::Kind::report) {
-    const auto told = fleet::decode_report_record(record.value());
-    if (told)
-      stored = fleet::PageRecord{WallMillis{told->received_ms}, fleet::decode_hearing_page(told->report.hearing)};
-    account->present_page = stored && stored->page ? stored->page->id() : "";
-  }
-  if (stored && stored->page) {
-    Page& page = account->pages[stored->page->id()];
-    page.told = stored->page;
-    page.reported_ms = stored->until.value();
-  } else if (stored && of_page && of_page->of == fleet::PageKey::Of::delivered) {
-    account->pages[of_page->page].delivered_ms = stored->until.value();
-  }
+  account->hearing.take(record.key(), record.value());
 }
 
 void CoverageLedger::add_heartbeat(const EventView& record) {
@@ -86,7 +70,7 @@ void CoverageLedger::add_gap(const EventView& record) {
   const fleet::GapRecord gap = fleet::read_gap(reader_, record.value(), WallMillis{record.time_ms});
   // A hole in a device's numbers stands where it was noticed. Other gaps reach back to what is known to be delivered.
   std::int64_t earliest_ms = gap.of_device ? gap.until.value() : 0;
-  for (const auto& [id, page] : account->pages)
+  for (const auto& [id, page] : account->hearing.pages)
     if (page.delivered_ms < gap.until.value() && gap.reason != "log_went_back")
       earliest_ms = std::max(earliest_ms, page.delivered_ms);
   const TimeSpan span{gap.from ? std::min(*gap.from, gap.until).value() : earliest_ms, gap.until.value() + 1};
@@ -123,57 +107,37 @@ TimeSpan CoverageLedger::time_at_site(const Account& account) {
 TimeSpan CoverageLedger::time_of_duty(const Account& account) {
   const Assignment& one = account.assignment;
   TimeSpan duty{one.since_ms, one.ended ? std::max({one.labels_ms, one.report_ms, one.since_ms}) : INT64_MAX};
-  const fleet::HearingPage* first = nullptr;
-  for (const auto& [id, page] : account.pages)
-    if (page.told && (first == nullptr || page.told->since < first->since)) first = &*page.told;
+  const fleet::HearingPage* const first = account.hearing.first_page();
   if (first != nullptr) duty.from_ms = std::min(duty.from_ms, first->since.value());
   // Only a command records an agent at once, so one of an earlier version may have served for any time.
   if (one.origin != Assignment::Origin::command && (first == nullptr || !first->is_new_box)) duty.from_ms = 0;
   return common_span(duty, time_at_site(account));
 }
 
-TimeSpan CoverageLedger::recorded_by(const Account& account, const Page& page, const fleet::HearingPage& told) {
-  const bool serves = !account.assignment.ended;
-  if (serves && told.id() == account.present_page) return {told.since.value(), INT64_MAX};
-  // A box that is gone will deliver no more.
-  std::int64_t box_delivers_ms = serves && account.present_page.starts_with(told.box + "-") ? INT64_MAX : 0;
-  for (const auto& [id, other] : account.pages)
-    if (other.told && other.told->box == told.box) box_delivers_ms = std::max(box_delivers_ms, other.delivered_ms);
-  return {told.since.value(), std::min(std::max(page.reported_ms, page.delivered_ms), box_delivers_ms)};
-}
-
 // Retention removes the oldest gaps first, and the heartbeat counts those of the present box.
 std::int64_t CoverageLedger::gaps_known_from(const Account& account) const {
-  const auto present = account.pages.find(account.present_page);
-  const auto told = present == account.pages.end() ? std::nullopt : present->second.told;
+  const auto present = account.hearing.pages.find(account.hearing.present_page);
+  const auto told = present == account.hearing.pages.end() ? std::nullopt : present->second.told;
   if (!told || account.gaps_sent < 0) return gaps_have_expired_ ? account.first_gap_ms : 0;
   if (account.gaps_found < account.gaps_sent - told->gaps_before) return account.first_gap_ms;
   if (!gaps_have_expired_) return 0;
   std::int64_t from_ms = account.first_gap_ms;
-  for (const auto& [id, page] : account.pages)
+  for (const auto& [id, page] : account.hearing.pages)
     if (page.told && page.told->box == told->box) from_ms = std::min(from_ms, page.told->since.value());
   return from_ms;
 }
 
 std::vector<CoveredPeriod> CoverageLedger::judge_pages(const Account& account) const {
   std::vector<CoveredPeriod> periods;
-  std::vector<TimeSpan> recorded;
-  // A new page repeats the last periods of the one before.
-  std::map<std::tuple<std::int64_t, std::string, std::string>, std::int64_t> ends_ms;
+  const bool serves = !account.assignment.ended;
+  const std::vector<TimeSpan> recorded = account.hearing.recorded(serves);
   const std::int64_t gaps_from_ms = gaps_known_from(account);
-  for (const auto& [id, page] : account.pages) {
-    if (!page.told) continue;
-    const TimeSpan span = recorded.emplace_back(recorded_by(account, page, *page.told));
+  for (const TimeSpan span : recorded)
     periods.push_back(unrecorded_period(common_span(span, {0, gaps_from_ms}), "gaps_expired",
                                         "The topic edgelog.gaps no longer has all gaps of this time"));
-    for (const fleet::UnheardPeriod& one : page.told->periods)
-      ends_ms[{one.from.value(), one.reason, one.input}] =
-          one.until == fleet::still_open ? std::max(span.to_ms, page.reported_ms) : one.until.value() + 1;
-  }
-  for (const auto& [began, to_ms] : ends_ms) {
-    const auto& [from_ms, reason, input] = began;
+  for (const auto& [span, reason, input] : account.hearing.periods(serves)) {
     const Covered state = reason == fleet::unheard_reason::not_recorded ? Covered::unrecorded : Covered::unheard;
-    periods.push_back({{from_ms, to_ms}, state, "", reason, explain_unheard(reason), input});
+    periods.push_back({span, state, "", reason, explain_unheard(reason), input});
   }
   for (const TimeSpan span : uncovered(time_of_duty(account), recorded))
     periods.push_back(

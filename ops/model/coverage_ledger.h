@@ -4,7 +4,7 @@
 #include <map>
 
 #include "common/fleet/completeness.h"
-#include "common/fleet/hearing.h"
+#include "common/fleet/hearing_record.h"
 #include "ops/model/building.h"
 #include "ops/model/coverage.h"
 
@@ -27,21 +27,15 @@ class CoverageLedger {
   Coverage coverage() const;
 
  private:
-  struct Page {
-    std::optional<fleet::HearingPage> told;
-    std::int64_t reported_ms = 0, delivered_ms = 0;
-  };
   struct Account {
     Assignment assignment;
-    std::map<std::string, Page> pages = {};
-    std::string present_page = {};
+    fleet::HearingRecord hearing = {};
     std::vector<CoveredPeriod> gaps = {};
     std::int64_t gaps_sent = unknown, gaps_found = 0, first_gap_ms = INT64_MAX;
   };
   Account* account_of(std::string_view agent);
   static TimeSpan time_at_site(const Account& account);
   static TimeSpan time_of_duty(const Account& account);
-  static TimeSpan recorded_by(const Account& account, const Page& page, const fleet::HearingPage& told);
   std::vector<CoveredPeriod> judge_pages(const Account& account) const;
   std::int64_t gaps_known_from(const Account& account) const;
 

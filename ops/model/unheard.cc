@@ -13,6 +13,7 @@ constexpr std::pair<std::string_view, std::string_view> unheard_reasons[] = {
     {fleet::unheard_reason::session_lost, "The site's MQTT server had kept nothing for the agent"},
     {fleet::unheard_reason::no_room, "A stream or the disk was full, so devices had to wait"},
     {fleet::unheard_reason::turned_away, "The input turned devices away"},
+    {fleet::unheard_reason::wrong_login, "A device had a wrong login; the agent's log has its address"},
     {fleet::unheard_reason::server_dropped, "The site's MQTT server dropped messages of some client"},
     {fleet::unheard_reason::hub_down, "The hub was down"},
     {fleet::unheard_reason::several, "Several faults, close together"},

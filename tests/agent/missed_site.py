@@ -15,6 +15,7 @@ INPUTS = {
     'proxy': 'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{proxy}"\nserver = "127.0.0.1:{subscriber}"',
     'alone': 'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{alone}"\nserver = "none"\nusers_file = "{folder}/users"',
     'http': 'kind = "http"\nlisten = "127.0.0.1:{http}"',
+    'locked': 'kind = "http"\nlisten = "127.0.0.1:{locked}"\ntoken_file = "{folder}/token"',
     'socket': 'kind = "socket"\npath = "{folder}/socket"',
 }
 
@@ -40,6 +41,7 @@ class MissedSite(Installation):
     def set_up(self):
         self.add_gateways(['a1'], [f'{name}:1' for name in (*self.inputs, 'ballast')]).start()
         self.data.parent.mkdir()
+        write_text(self.folder / 'token', 'a-token-of-the-cameras')
         config = write_text(self.folder / 'site.conf', f'user root\nlistener {self.ports["subscriber"]} 127.0.0.1\n'
                             'allow_anonymous true\nsys_interval 1\n')
         self.mosquitto = Process('site', [find_mosquitto(), '-c', config], self.folder / 'site.log')

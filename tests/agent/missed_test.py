@@ -1,5 +1,6 @@
 """A site says what it missed: a known loss is a gap and an alert, and a doubt is shown apart."""
 import contextlib
+import http.client
 import json
 import secrets
 import shutil
@@ -66,6 +67,15 @@ class Subscriber(Case):
         self.await_period('unheard', 'session_lost')
         self.assertNotEqual([one for one in site.periods('unheard', 'unknown') if one['from_ms'] <= sent_ms < one['to_ms']], [])
         self.assertEqual(site.read('edgelog.gaps'), [])
+
+
+class Logins(Case):
+    def test_a_post_with_a_wrong_login_is_on_record(self):
+        site = self.begin('locked')
+        with contextlib.closing(http.client.HTTPConnection('127.0.0.1', site.ports['locked'], timeout=60)) as camera:
+            camera.request('POST', '/events/locked/front', '{}', {'Authorization': 'Bearer last-years'})
+            self.assertEqual(camera.getresponse().status, 401)
+        self.assertEqual(self.await_period('unheard', 'wrong_login')['subject'], 'locked')
 
 
 @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')

@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import socket
 import subprocess
 import time
 import urllib.error
@@ -12,7 +13,7 @@ import pytest
 from procs import DIRECT, Process, metrics, port_answers
 
 from tests.agent.link_site import PATIENCE, LinkCase
-from tests.agent.mqtt_wire import CONNACK, PUBCOMP, PUBREC, Client, Message, packet
+from tests.agent.mqtt_wire import CONNACK, PUBCOMP, PUBREC, Client, Message, packet, short, text
 from tests.support import harness
 
 DAY = 86_400
@@ -51,6 +52,14 @@ class Outage(LinkCase):
             lines = self.edgelog('consume', topic, '--from', 'start', '--json').splitlines()
             return len(lines) >= count and [json.loads(line) for line in lines]
         return harness.until(read, f'{topic} has {count} records', PATIENCE)
+
+    def mount_small_disk(self):
+        data = self.folder / 'a1'
+        data.mkdir()
+        if subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'none', data], check=False).returncode:
+            harness.skip('no right to mount a tmpfs')
+        self.addCleanup(subprocess.run, ['umount', '-l', data])
+        return data
 
     def send(self, stream, **fields):
         request = urllib.request.Request(f'http://127.0.0.1:{self.input}/events/{stream}/one', json.dumps(fields).encode())
@@ -174,11 +183,7 @@ class Clocks(Outage):
 class SmallDisk(Outage):
     @pytest.mark.full
     def test_an_alarm_has_room_and_the_space_returns(self):
-        data = self.folder / 'a1'
-        data.mkdir()
-        if subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'none', data], check=False).returncode:
-            harness.skip('no right to mount a tmpfs')
-        self.addCleanup(subprocess.run, ['umount', '-l', data])
+        data = self.mount_small_disk()
         self.start_agent('--uplink-port', self.mqtt)
         stored = 0
         for size in 200_000, 8000:
@@ -191,6 +196,72 @@ class SmallDisk(Outage):
         self.wait(lambda: metrics(self.admin)['edgelog_agent_events_acknowledged_total'] > stored, 'all events arrive')
         self.wait(lambda: sum(file.stat().st_size for file in data.glob('agent.db*')) < 6 << 20, 'the space returns')
         self.wait(lambda: 'Events wait in memory' in self.edgelog('status'), 'the server says where the data lies')
+
+
+class FullProxy(Outage):
+    def connect(self, stream_settings):
+        proxy = harness.free_port()
+        self.start_mosquitto()
+        self.start_agent('--uplink-port', self.mqtt, settings=f'[stream.stuck]\nbytes = "1MiB"\n{stream_settings}\n[[input]]\n'
+                         f'kind = "mqtt-proxy"\nmapping = "json"\nlisten = "127.0.0.1:{proxy}"\nserver = "127.0.0.1:{self.mqtt}"\n')
+        self.start_gateway()
+        self.wait(lambda: port_answers(proxy), 'the proxy listens')
+        self.hub = self.enterContext(contextlib.closing(Client(proxy, level=5)))
+        self.hub.ask(self.hub.hello('hub', 'hub'))
+
+    def reading(self):
+        return Message('events/stuck/one', json.dumps({'noise': os.urandom(100_000).hex()}), 1)
+
+    def check_alarm_behind(self, readings):
+        """Returns how many messages were refused."""
+        answers = self.hub.complete(*(self.reading() for _ in range(readings)), Message('events/doors/one', '{"smoke":true}', 1))
+        self.assertEqual(self.events('doors', 1)[0]['value'], {'smoke': True})
+        return sum(body[2:3] >= b'\x80' for _, body in answers)
+
+    def test_an_alarm_takes_the_blocked_readings_of_its_connection_along(self):
+        self.connect('when_full = "block"')
+        self.assertEqual(self.check_alarm_behind(15), 0)
+
+    def test_a_device_that_awaits_each_answer_uses_the_free_room(self):
+        self.connect('')
+        for _ in range(15):
+            self.hub.complete(self.reading())
+        self.assertEqual(self.check_alarm_behind(0), 0)
+        self.assertEqual(metrics(self.admin)['edgelog_agent_events_dropped_total'], 0)
+
+    @pytest.mark.full
+    def test_readings_are_dropped_only_for_an_alarm_and_with_a_gap(self):
+        self.mount_small_disk()
+        self.connect('')
+        while self.send('ballast', noise=os.urandom(100_000).hex()):
+            pass
+        refused = self.check_alarm_behind(19)
+        self.assertGreater(refused, 0)
+        self.wait(lambda: sum(gap['value']['count'] for gap in self.events('edgelog.gaps', 1)) == refused, 'gaps count them')
+
+
+class Subscriber(Outage):
+    def test_what_the_server_resends_after_a_kill_is_stored_once(self):
+        """The server is a script, so that it can ignore acknowledgements."""
+        self.start_mosquitto()
+        self.start_gateway()
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        listener.settimeout(PATIENCE)
+        self.start_agent('--uplink-port', self.mqtt, settings='[[input]]\nkind = "mqtt"\nmapping = "json"\n'
+                         f'host = "127.0.0.1"\nport = {listener.getsockname()[1]}\n')
+        for run, pulses in enumerate(([1, 1], [1, 1, 1], [1, 1, 1, 0])):
+            link = self.enterContext(listener.accept()[0])
+            link.settimeout(PATIENCE)
+            heard = link.recv(4096)
+            link.sendall(packet(0x20, bytes([run > 0, 0, 0])))
+            for number, pulse in enumerate(pulses, 1):
+                link.sendall(packet(0x3a if run else 0x32, text('events/cams/meter') + short(number) + b'\0{"pulse":%d}' % pulse))
+            while packet(0x40, short(len(pulses))) not in heard:
+                self.assertTrue(more := link.recv(4096))
+                heard += more
+            self.agent.kill()
+            self.agent.start()
+        self.assertEqual([event['value']['pulse'] for event in self.events('cams', 4)], [1, 1, 1, 0])
 
 
 class QosTwo(Outage):

@@ -123,6 +123,9 @@ def test_a_console_shows_an_unresolved_letter_only_if_it_may_read_its_topic():
         until(lambda: 'from-doors' in read(estate.console), 'a console of all topics shows it')
         until(lambda: 'from-climate' in read(narrow), 'the narrow console shows its own topic')
         assert 'from-doors' not in read(narrow)
+    for topics, is_warned in ('climate', False), ('edgelog.*', True):
+        added = estate.run('user', 'add', 'support', '--role', 'reader', '--topics', topics, '--no-password')
+        assert (added.returncode, 'events of every topic' in added.stderr) == (0, is_warned)
 
 
 @pytest.mark.parametrize('query', [{'show': 'who'}, {'night': '22-6'}, {'from_ms': 5, 'to_ms': 5}])

@@ -232,6 +232,20 @@ class Completeness(Lake):
         self.world.produce('edgelog.fleet', [('a', None), ('c', None)])
         self.world.expect(self.sites, {'rtm': 20})
 
+    def test_time_that_a_site_did_not_hear_or_record_is_listed_before_it_counts_as_complete(self):
+        page = {'box': 'b0', 'since': NOON, 'periods': [{'from': NOON + 60_000, 'until': NOON + 119_999, 'why': 'power_cut'}]}
+        for topic in 'edgelog.sites', 'edgelog.fleet':
+            self.world.create(topic, **{'cleanup.policy': 'compact'})
+        self.world.produce('edgelog.sites', [('report/a', {'v': 1, 'received_ms': NOON, 'report': {'run': 'r', 'hearing': page}})])
+        self.world.produce('edgelog.fleet', [heartbeat('a', 11), heartbeat('old', 11, site='rtm')])
+        self.world.expect(self.sites, {'ams': 10, 'rtm': 10})
+
+        def minute(moment):
+            return moment and (moment.timestamp() - NOON / 1000) / 60
+        rows = lake_readers.duckdb_rows(self.place('edgelog.unheard', CLIMATE), 'SELECT * FROM {table}')
+        self.assertEqual([(row['site'], row['state'], minute(row['unheard_from']), minute(row['unheard_until'])) for row in rows],
+                         [('ams', 'unknown', None, 0), ('ams', 'unheard', 1, 2), ('rtm', 'unknown', None, None)])
+
     def test_neither_an_unknown_fleet_nor_a_table_that_begins_again_is_complete(self):
         self.world.expect(self.sites, {None: None})
         self.world.create('edgelog.fleet', **{'cleanup.policy': 'compact'})

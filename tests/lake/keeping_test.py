@@ -300,12 +300,15 @@ class Keeping(LakeTest):
         self.send('edgelog.gaps', [{'key': 'ams-1', 'value': json.dumps(each)} for each in (gap, gap, *others)])
         hint = self.lake / 'edgelog/gaps/metadata/version-hint.text'
         self.world.wait(lambda: hint.exists() and sum(row['events'] for row in self.gaps()) == 3 * 4695, 'the gaps')
+        unheard = self.lake / 'edgelog/unheard/metadata/version-hint.text'
+        self.world.wait(unheard.exists, 'the unheard periods')
         worker.process.stop()
         query = re.search(r'```sql\n(SELECT site, slowest_agent.*?)```', (harness.ROOT / 'docs/lake.md').read_text(), re.S)[1]
         with duckdb.connect() as session:
             session.execute(lake_readers.duckdb_preamble())
             session.execute("SET TimeZone = 'UTC'; ATTACH ':memory:' AS lake; CREATE SCHEMA lake.edgelog")
             session.execute(f"CREATE TABLE lake.edgelog.gaps AS FROM iceberg_scan('{hint.parents[1]}')")
+            session.execute(f"CREATE TABLE lake.edgelog.unheard AS FROM iceberg_scan('{unheard.parents[1]}')")
             session.execute("CREATE TABLE lake.edgelog.sites AS SELECT 'ams' AS site, '' AS slowest_agent, '' AS waits_for, "
                             "TIMESTAMPTZ '2027-01-01' AS complete_until, NULL::TIMESTAMPTZ AS complete_since")
             self.assertEqual([row[1:] for row in session.execute(query).fetchall()], [('ams-1', 'lost: overflow', 9390)])

@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::size_t http_threads_max = 128, http_connections_max = 4096;
 constexpr std::size_t refused_bodies_max = 128, remembered_refusals_max = 16;
-constexpr int status_key_reused = 422;
+constexpr int status_key_reused = 422, status_unavailable = 503;
 constexpr Duration upload_timeout = seconds(60), http_problem_lasts = seconds(15);
 // A post that crosses our closing is lost to a device that never retries. So this is longer than clients keep idle
 // connections (Go: 90 s), and no interval at which devices like to post.
@@ -87,7 +87,7 @@ HttpInput::HttpInput(io::Loop& loop, HttpInputOptions options, Intake& intake, D
            .idle_timeout = http_idle_timeout,
            .certificate_file = options_.certificate_file,
            .key_file = options_.key_file,
-           .rejected = [this](const auto& request, auto why) { note_rejection(request, why); },
+           .rejected = [this](const auto& request, int status, auto why) { note_rejection(request, status, why); },
            .challenged = [this](const auto& request,
                                 auto why) { rejections_.note_challenge(request, why, io::boottime_now()); },
            .body_refused = [this](const auto& request, const auto& refusal) { keep_refused_body(request, refusal); }}) {
@@ -160,14 +160,15 @@ http::Answer HttpInput::handle(const http::Request& request) {
   auto answer = post.promise.get_future();
   if (!enqueue(post)) return http::unavailable("the agent is stopping");
   http::Answer result = answer.get();
-  if (result.status == status_key_reused) note_rejection(request, "422 its Idempotency-Key was used for another body");
+  if (result.status == status_key_reused)
+    note_rejection(request, result.status, "422 its Idempotency-Key was used for another body");
   if (request.method == "GET") result.headers.emplace_back("Cache-Control", "no-store");
   return result;
 }
 
-void HttpInput::note_rejection(const http::Request& request, std::string_view why) {
-  rejections_.note(request, why, io::boottime_now());
-  if (!why.starts_with("503")) return;
+void HttpInput::note_rejection(const http::Request& request, int status, std::string_view why) {
+  rejections_.note(request, status, why, io::boottime_now());
+  if (status != status_unavailable) return;
   const std::lock_guard lock(mutex_);
   if (!stopped_) loop_.post([this] { note_unavailable("it has too many connections or large requests at once"); });
 }

@@ -28,7 +28,8 @@ class HttpInput : public Inlet {
 
   const Counter& turned_away() const { return turned_away_; }      // requests answered with 503
   const Counter& rejected() const { return rejections_.count(); }  // requests that never reached the mapping
-  const std::string& problem() const { return problem_; }          // empty: none of late
+  const Counter& wrong_logins() const { return rejections_.wrong_logins(); }
+  const std::string& problem() const { return problem_; }  // empty: none of late
 
   void durable(std::uint64_t ticket) override;
   void confirm(std::string_view, std::string_view, std::int64_t) override {}
@@ -42,10 +43,10 @@ class HttpInput : public Inlet {
 
     bool operator==(const RefusedBody&) const = default;
   };
-  http::Answer handle(const http::Request& request);                        // on a server thread
-  bool enqueue(Post& post);                                                 // likewise
-  void note_rejection(const http::Request& request, std::string_view why);  // likewise
-  std::shared_ptr<const Mapping> mapping_of(std::string_view topic);        // likewise
+  http::Answer handle(const http::Request& request);                                    // on a server thread
+  bool enqueue(Post& post);                                                             // likewise
+  void note_rejection(const http::Request& request, int status, std::string_view why);  // likewise
+  std::shared_ptr<const Mapping> mapping_of(std::string_view topic);                    // likewise
   // Likewise. Makes a dead letter of a body that the server could not read.
   void keep_refused_body(const http::Request& request, const http::Answer& refusal);
   void store_refused_body(const RefusedBody& body);

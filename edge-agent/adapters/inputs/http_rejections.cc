@@ -7,6 +7,7 @@ namespace {
 
 constexpr Duration challenge_timeout = seconds(3), challenge_report_period = milliseconds(500);
 constexpr std::size_t challenged_peers_max = 4096;
+constexpr int status_unauthorized = 401;
 
 }  // namespace
 
@@ -25,8 +26,9 @@ void HttpRejections::report(const std::string& complaint, std::uint64_t count, I
         suppressed == 0 ? "" : fmt::format(" ({} more were not logged)", suppressed));
 }
 
-void HttpRejections::note(const http::Request& request, std::string_view why, Instant now) {
+void HttpRejections::note(const http::Request& request, int status, std::string_view why, Instant now) {
   const std::lock_guard lock(mutex_);
+  if (status == status_unauthorized) wrong_logins_.add();
   report(complaint(request, why), 1, now);
 }
 
@@ -53,6 +55,7 @@ void HttpRejections::report_unanswered_challenges(Instant now) {
   next_report_ = now + challenge_report_period;
   std::erase_if(challenged_, [&](const auto& entry) {
     if (now < entry.second.due) return false;
+    wrong_logins_.add(entry.second.count);
     report(entry.second.complaint, entry.second.count, now);
     return true;
   });

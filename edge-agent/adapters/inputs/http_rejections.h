@@ -16,13 +16,14 @@ class HttpRejections {
  public:
   HttpRejections(std::string input, bool accepts_get) : input_(std::move(input)), accepts_get_(accepts_get) {}
 
-  void note(const http::Request& request, std::string_view why, Instant now);
+  void note(const http::Request& request, int status, std::string_view why, Instant now);
   // A Digest login begins with a 401. That is a rejection only if its sender does not log in soon afterwards.
   void note_challenge(const http::Request& request, std::string_view why, Instant now);
   void note_login(const std::string& peer, Instant now);
   void report_unanswered_challenges(Instant now);
 
   const Counter& count() const { return count_; }
+  const Counter& wrong_logins() const { return wrong_logins_; }  // or missing ones
 
  private:
   struct Challenged {
@@ -36,7 +37,7 @@ class HttpRejections {
   const std::string input_;
   const bool accepts_get_;
   std::mutex mutex_;
-  Counter count_;
+  Counter count_, wrong_logins_;
   log::RateLimit complaints_{5, seconds(60)};
   std::map<std::string, Challenged> challenged_;  // by peer
   Instant next_report_{};

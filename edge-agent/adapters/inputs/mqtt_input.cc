@@ -15,7 +15,7 @@ constexpr std::string_view drops_topic = "$SYS/broker/publish/messages/dropped";
 constexpr std::string_view test_level = "edgelog-test";  // a level of the topics of test messages
 // What is on its way takes no place in the server's queue, which in Mosquitto drops all beyond 1,000 by default. So a
 // burst during a slow commit survives up to this size.
-constexpr std::uint16_t unacknowledged_max = 20'000;
+constexpr std::uint16_t unacknowledged_max = StoredPackets::window;
 constexpr Duration test_timeout = seconds(10), test_pause = seconds(60);
 // A connection that ends this soon after a refused publish was ended because of it.
 constexpr Duration refusal_disconnects_within = seconds(5);
@@ -68,6 +68,11 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
 }
 
 MqttInput::~MqttInput() { driver_.remove_input(identity_); }
+
+void MqttInput::restore(const InputRows& rows) {
+  for (const NotesRow& row : rows.notes)
+    if (row.input == packets_name_) packets_.restore(row.entries);
+}
 
 io::SessionLinkHandlers MqttInput::handlers() {
   io::SessionLinkHandlers out;
@@ -194,6 +199,9 @@ void MqttInput::subscribe_to_discovery() {
 }
 
 void MqttInput::received() {
+  if (auto change = packets_.take_change())
+    driver_.keep_notes({packets_name_, std::move(change->entries), change->replaces});
+  driver_.hold_commits(false);
   follow_announced();
   driver_.settle();
   const Instant now = io::boottime_now(), before = std::exchange(received_at_, now);
@@ -214,7 +222,14 @@ bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) 
   // An old snapshot was not published just now, so it has no copies. The intake still notes that the server retains it.
   const bool is_old =
       session_.is_snapshot(packet) && intake_.is_old_snapshot(packet.topic, packet.payload, subscriptions_digest());
-  if ((is_old || !is_copy) && !take(packet, payload_bytes)) return false;
+  const bool may_come_again = packet.qos != mqtt::Qos::at_most_once && options_.session_expiry.value() > 0;
+  const std::uint64_t content = may_come_again ? mqtt::digest_of(packet.topic, packet.payload) : 0;
+  const StoredPackets::Packet mark{packet.id, static_cast<std::uint32_t>(content), packet.duplicate};
+  if (may_come_again) driver_.hold_commits(true);  // until received() has put the packet ids beside the events
+  const bool is_repeat = may_come_again && packets_.has(mark);
+  if (is_repeat || !is_copy) was_stored_ = is_repeat;
+  if (!is_repeat && (is_old || !is_copy) && !take(packet, payload_bytes)) return false;
+  if (may_come_again) packets_.passed(mark, was_stored_);
   if (is_copy || !is_old) copies_.passed(packet);
   if (!session_.is_snapshot(packet)) ++arrived_;
   return true;
@@ -230,6 +245,8 @@ bool MqttInput::take(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (intake_.deliver_subscribed(packet.topic, {packet.payload, payload_bytes}, arrival, subscriptions) ==
       Outcome::blocked)
     return false;
+  // What makes no event gets no digest, which would give a PIN away.
+  was_stored_ = intake_.tally().stored + intake_.tally().dropped > 0;
   window_.received(io::boottime_now(), session_.unacknowledged());
   return true;
 }
@@ -392,6 +409,7 @@ void MqttInput::ended(const std::string& why) {
       confirm_from_ = now + confirmation_pause_;
     }
   }
+  packets_.disconnected();
   // A connection that dies in silence was last known to work when something came.
   if (std::exchange(has_session_, false)) away_since_ = received_at_;
   if (!outage_) outage_ = Outage{received_at_};

@@ -16,6 +16,7 @@
 #include "edge-agent/adapters/inputs/window_guess.h"
 #include "edge-agent/agent/intake.h"
 #include "edge-agent/agent/server_queue.h"
+#include "edge-agent/agent/stored_packets.h"
 
 namespace edgelog::agent {
 
@@ -29,6 +30,7 @@ class MqttInput : public Inlet {
  public:
   MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& notes, Intake& intake, Driver& driver);
   ~MqttInput() override;
+  void restore(const InputRows& rows);
   void start();
   void stop();  // takes nothing more; what was taken is still acknowledged
   bool all_acknowledged() const { return session_.unacknowledged() == 0; }
@@ -90,6 +92,9 @@ class MqttInput : public Inlet {
   io::Alarm test_timeout_, test_again_, snapshots_end_;
   WindowGuess window_;
   MessageCopies copies_;
+  StoredPackets packets_;
+  const std::string packets_name_ = identity_ + "/packets";
+  bool was_stored_ = false;              // the last message that was no copy
   AnnouncedEntities::Topics announced_;  // subscribed to beside the filters
   std::uint64_t announced_version_ = 0;
   std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called

@@ -134,9 +134,11 @@ void ProxyStore::shed(ProxyClient& client) {
 
 Outcome ProxyStore::deliver(const InFlight::Event& event) {
   const bool snapshot = event.maybe_replayed && bridged_.has(event.topic, event.payload);
-  driver_.set_unacknowledged(event.unacknowledged);
+  driver_.set_proxied(event.before_alarm     ? Proxied::before_alarm
+                      : event.unacknowledged ? Proxied::unacknowledged
+                                             : Proxied::can_wait);
   const Outcome outcome = intake_.deliver(event.topic, event.payload, snapshot, event.whole_bytes);
-  driver_.set_unacknowledged(false);
+  driver_.set_proxied(Proxied::no);
   if (event.bridged && outcome == Outcome::taken) bridged_.put(event.topic, event.payload);
   unsettled_ = unsettled_ || outcome != Outcome::blocked;
   return outcome;
@@ -150,6 +152,7 @@ std::uint64_t ProxyStore::commit_soon() {
 void ProxyStore::store() {
   bool awaited = std::exchange(hurried_, false);
   for (const ClientRef& client : std::exchange(ready_, {})) awaited = store(client) || awaited;
+  if (blocked_.empty()) read_ahead_.reset();
   if (!std::exchange(unsettled_, false)) return;
   // Events that arrive during this commit share the next one.
   if (awaited) driver_.hurry();
@@ -166,6 +169,15 @@ bool ProxyStore::needs_commit_now(const ProxyClient& client) {
   return false;
 }
 
+// An alarm does not overtake, since an older "no smoke" would then end it. It takes the events before it along.
+bool ProxyStore::finds_alarm(ProxyClient& client) {
+  if (driver_.core().is_busy()) return false;
+  if (!read_ahead_) read_ahead_ = std::make_unique<ReadAhead>(intake_, driver_);
+  return client.in_flight.find_alarms([this](const InFlight::Event& event) {
+    return read_ahead_->is_alarm(event.topic, {event.payload, event.whole_bytes});
+  });
+}
+
 // True if one of the events that were taken must be committed at once.
 bool ProxyStore::store(const ClientRef& client) {
   client->queue = ProxyClient::Queue::none;
@@ -173,6 +185,7 @@ bool ProxyStore::store(const ClientRef& client) {
   driver_.hold_commits(true);  // P8
   while (const InFlight::Event* event = client->in_flight.next()) {
     const Outcome outcome = deliver(*event);
+    if (outcome == Outcome::blocked && finds_alarm(*client)) continue;
     if (outcome == Outcome::blocked) {
       client->queue = ProxyClient::Queue::blocked;
       blocked_.push_back(client);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "edge-agent/adapters/inputs/bridged_state.h"
+#include "edge-agent/adapters/inputs/read_ahead.h"
 #include "edge-agent/agent/intake.h"
 #include "edge-agent/proxy/in_flight.h"
 
@@ -65,6 +66,7 @@ class ProxyStore {
   void forget(ProxyClient& client);
   bool needs_commit_now(const ProxyClient& client);
   Outcome deliver(const InFlight::Event& event);
+  bool finds_alarm(ProxyClient& client);
   bool log_is_full(const ProxyClient& client) const;
   bool exceeds(const ProxyClient& client, std::size_t limit) const;
   void shed(ProxyClient& client);
@@ -76,6 +78,7 @@ class ProxyStore {
   Driver& driver_;
   Inlet& inlet_;
   BridgedState bridged_;
+  std::unique_ptr<ReadAhead> read_ahead_;  // while clients wait for room
   const std::string notes_name_ = intake_.options().identity + "/qos2";
   InputNotes notes_;  // of all clients: see InFlight::Note
   std::map<ProxyClient::Name, ClientRef> clients_;

@@ -83,5 +83,30 @@ TEST_F(Doubt, WhatWasSentAfterTheErasureArrives) {
   EXPECT_EQ(next_door(), EventIndex{0});
 }
 
+TEST(Rule9, AnEventDoesNotWaitForATopicThatWasCreatedAgain) {
+  for (const LeaderEpoch epoch : {LeaderEpoch{1}, LeaderEpoch{0}}) {
+    Bench b;
+    b.open();
+    b.connect();
+    b.take("climate");
+    b.answer(b.batches.at(0), 0, Offset{0});
+    b.list(Offset{0}, epoch);
+    b.tick();
+    b.answer_look(b.looks.at(0), Offset{0}, {}, uplink::Expectation::replaced, Offset{0}, epoch);
+    EXPECT_TRUE(b.fences.empty()) << "nothing waits";
+    b.batches.clear();
+    b.take("climate");
+    for (const auto expectation : {uplink::Expectation::replaced, uplink::Expectation::found}) {
+      b.pass(milliseconds(20));
+      const agent::PublishFence fence = std::exchange(b.fences, {}).at(0);
+      b.answer_fence(fence, Offset{0}, epoch);
+      b.tick();
+      b.answer_look(b.looks.back(), Offset{1}, {fence_at(fence.id, 0)}, expectation, Offset{0}, epoch);
+    }
+    b.pass(milliseconds(20));
+    EXPECT_EQ(std::ranges::count(b.batches, "climate", &agent::PublishBatch::topic), 1);
+  }
+}
+
 }  // namespace
 }  // namespace edgelog::sim::edge

@@ -247,7 +247,8 @@ TEST(HttpServer, ABodyWithoutALengthIsNotTakenForAnEmptyOne) {
 
 TEST(HttpServer, TellsItsOwnerOfRequestsThatReachNoHandler) {
   std::vector<std::string> told;
-  const auto note = [&](const Request& request, std::string_view why) {
+  const auto note = [&](const Request& request, int status, std::string_view why) {
+    EXPECT_TRUE(status == 0 || why.starts_with(std::to_string(status))) << why;
     told.push_back(request.peer + request.path + " " + std::string(why));
   };
   Server server({.threads = 1, .body_bytes_max = 1, .rejected = note});

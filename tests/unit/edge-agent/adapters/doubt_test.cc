@@ -95,6 +95,17 @@ TEST(Driver, AFullStreamTakesTheBeginningAndTheEndOfAnAlarm) {
   EXPECT_EQ(say(R"({"smoke":false})"), Outcome::taken);
 }
 
+TEST(Driver, AFullStreamTakesTheEndOfAnAlarmThatBeganWhileItHadRoom) {
+  Config config;
+  config.defaults.bytes_max = 1000;
+  config.defaults.when_full = WhenFull::block;
+  Bench b("json", config);
+  b.deliver("events/zigbee/kitchen", R"({"smoke":true})");
+  while (b.deliver("events/zigbee/hall", "{}") == Outcome::taken) b.settle();
+  EXPECT_EQ(b.deliver("events/zigbee/kitchen", R"({"smoke":false})"), Outcome::taken);
+  EXPECT_EQ(b.deliver("events/zigbee/kitchen", R"({"smoke":false})"), Outcome::blocked);
+}
+
 TEST(Shrinking, LeavesNothingOfADeliveredEventInTheFiles) {
   Bench b("plain-json");
   const auto files_have_it = [&] {
