@@ -203,7 +203,8 @@ class FullProxy(Outage):
         proxy = harness.free_port()
         self.start_mosquitto()
         self.start_agent('--uplink-port', self.mqtt, settings=f'[stream.stuck]\nbytes = "1MiB"\n{stream_settings}\n[[input]]\n'
-                         f'kind = "mqtt-proxy"\nmapping = "json"\nlisten = "127.0.0.1:{proxy}"\nserver = "127.0.0.1:{self.mqtt}"\n')
+                         f'kind = "mqtt-proxy"\nmapping = "json"\nlisten = "127.0.0.1:{proxy}"\n'
+                         f'server = "127.0.0.1:{self.mqtt}"\n')
         self.start_gateway()
         self.wait(lambda: port_answers(proxy), 'the proxy listens')
         self.hub = self.enterContext(contextlib.closing(Client(proxy, level=5)))

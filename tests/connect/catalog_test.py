@@ -236,7 +236,8 @@ class Completeness(Lake):
         page = {'box': 'b0', 'since': NOON, 'periods': [{'from': NOON + 60_000, 'until': NOON + 119_999, 'why': 'power_cut'}]}
         for topic in 'edgelog.sites', 'edgelog.fleet':
             self.world.create(topic, **{'cleanup.policy': 'compact'})
-        self.world.produce('edgelog.sites', [('report/a', {'v': 1, 'received_ms': NOON, 'report': {'run': 'r', 'hearing': page}})])
+        report = {'v': 1, 'received_ms': NOON, 'report': {'run': 'r', 'hearing': page}}
+        self.world.produce('edgelog.sites', [('report/a', report)])
         self.world.produce('edgelog.fleet', [heartbeat('a', 11), heartbeat('old', 11, site='rtm')])
         self.world.expect(self.sites, {'ams': 10, 'rtm': 10})
 
