@@ -17,7 +17,7 @@ constexpr Duration stall_min = seconds(10), first_connection_within = seconds(3)
 // Devices discard messages until they have connected again, which esp-mqtt tries every ten seconds. The agent sees
 // them return to its own port, but not to another server.
 constexpr Duration devices_return_within = seconds(60), unseen_devices_return_in = seconds(12);
-constexpr Duration login_is_judged_within = seconds(5);  // An HTTP client gets three to answer a challenge.
+constexpr Duration before_login_is_judged = seconds(-5);  // An HTTP client gets three to answer a challenge.
 // A gateway asks for a report until the log has it.
 constexpr Duration page_is_stored_after = seconds(600);
 
@@ -71,7 +71,7 @@ void SiteHearing::watch(const std::string& input, MqttInput& subscriber) {
 
 void SiteHearing::watch_logins(const std::string& input, std::uint64_t wrong) {
   if (std::exchange(inputs_[input].wrong_logins, wrong) != wrong)
-    hearing_.unheard(input, unheard::wrong_login, {std::max(started_, looked_at_ - login_is_judged_within), now()});
+    hearing_.unheard(input, unheard::wrong_login, {std::max(started_, looked_at_ + before_login_is_judged), now()});
 }
 
 void SiteHearing::watch(const std::string& input, const MqttProxy& proxy) {
