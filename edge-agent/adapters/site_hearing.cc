@@ -18,6 +18,7 @@ constexpr Duration stall_min = seconds(10), first_connection_within = seconds(3)
 // them return to its own port, but not to another server.
 constexpr Duration devices_return_within = seconds(60), unseen_devices_return_in = seconds(12);
 constexpr Duration before_login_is_judged = seconds(-5);  // An HTTP client gets three to answer a challenge.
+constexpr Duration before_arrival = seconds(-2);          // A message that finds no room was made somewhat earlier.
 // A gateway asks for a report until the log has it.
 constexpr Duration page_is_stored_after = seconds(600);
 
@@ -126,7 +127,7 @@ void SiteHearing::tend() {
   if (looked_at_ == started_) hearing_.returned(now());  // The ports are open now.
   if (now() - looked_at_ >= stall_min) hearing_.unheard("", unheard::stalled, since_last_look());
   if (std::exchange(held_up_, driver_.held_up()) != driver_.held_up() || driver_.commit_fails())
-    hearing_.unheard("", unheard::no_room, since_last_look());
+    hearing_.unheard("", unheard::no_room, {std::max(started_, looked_at_ + before_arrival), now()});
   looked_at_ = now();
   date();
   // Notes must not pile up behind a commit that fails.
