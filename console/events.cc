@@ -15,8 +15,9 @@ namespace edgelog::ops::console {
 namespace {
 
 constexpr Duration step_time = milliseconds(250);
-constexpr std::int64_t step_offsets = 500'000;  // of a search
+constexpr std::int64_t step_offsets = 500'000;  // that a search receives
 constexpr int cursor_base = 36;                 // short enough for a thousand partitions in a URL
+constexpr std::size_t series_keys_max = 48;
 
 using RangeSide = std::int64_t Range::*;
 
@@ -65,6 +66,7 @@ void put_progress(Document& out, const Visit& visit, std::int64_t before, const 
 std::int64_t select_by_event_time(Search& search, bool with_parts) {
   const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
   const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
+  if (with_parts) search.within = {search.filter.key};
   search.also = [from_ms, to_ms, with_parts, key = search.filter.key](const EventView& event) {
     const std::int64_t at_ms = when_happened(event).at_ms;
     return at_ms >= from_ms && at_ms < to_ms && (!with_parts || is_key_of(key, event.key()));
@@ -72,8 +74,9 @@ std::int64_t select_by_event_time(Search& search, bool with_parts) {
   return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
 }
 
-// Reads the parameters that all three paths have.
-Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search& search) {
+// Reads the parameters that all three paths have. Without `by`, a script that reads forwards goes by timestamps, so
+// that it misses no late upload.
+Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search& search, bool is_chart = false) {
   Filter& filter = search.filter;
   const http::Request& request = visit.request;
   if (visit.is_viewer() && !(request.parameter("partition").empty() && request.parameter("from_offset").empty()))
@@ -92,9 +95,15 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search&
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
-  const std::int64_t since_ms = request.parameter("by") == "timestamp"
-                                    ? std::max(filter.from_ms, at_start)
-                                    : select_by_event_time(search, !request.parameter("with_parts").empty());
+  if (search.within.empty()) search.within = visit.shown_sites();
+  const std::string_view by = request.parameter("by");
+  if (!by.empty() && by != "timestamp" && by != "event_time")
+    return Error{Code::invalid, "by: expected timestamp or event_time"};
+  const bool with_parts = !request.parameter("with_parts").empty();
+  const bool by_event_time =
+      by.empty() ? is_chart || with_parts || request.parameter("order") == "newest" : by == "event_time";
+  const std::int64_t since_ms =
+      by_event_time ? select_by_event_time(search, with_parts) : std::max(filter.from_ms, at_start);
   hide_unreadable_letters(search, cluster.options());
   auto ranges = ranges_since(cluster, visit.name, since_ms, partition);
   if (!ranges) return ranges;
@@ -106,17 +115,41 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search&
 Result<std::vector<Event>> search_step(Scan& scan, std::int64_t limit) {
   constexpr std::size_t answer_bytes_max = 1 << 20;
   const Instant deadline = io::boottime_now() + step_time;
-  const std::int64_t enough_left = scan.remaining_offsets() - step_offsets;
   std::vector<Event> found;
   for (std::size_t bytes = 0; !scan.finished() && std::ssize(found) < limit && bytes < answer_bytes_max;) {
     if (auto event = scan.take())
       bytes += found.emplace_back(std::move(*event)).held_bytes;
-    else if (scan.under_way() && (io::boottime_now() > deadline || scan.remaining_offsets() < enough_left))
+    else if (scan.under_way() && (io::boottime_now() > deadline || scan.received() > step_offsets))
       break;
     else
       TRY(scan.read());
   }
   return found;
+}
+
+using SeriesByKey = std::map<std::string, Series, std::less<>>;
+
+// The devices of `keys`, which has one on each line, or else that of `key`.
+Result<std::vector<std::string>> charted_keys(const http::Request& request) {
+  if (request.parameter("keys").empty()) return std::vector{std::string(request.parameter("key"))};
+  std::vector<std::string> keys = text::split(request.parameter("keys"), '\n');
+  if (keys.empty() || keys.size() > series_keys_max || !request.parameter("key").empty() ||
+      request.parameter("field").empty())
+    return Error{Code::invalid, "keys: expected up to 48 devices, one on each line, with `field` and without `key`"};
+  return keys;
+}
+
+// An entry of the audit trail without a site stands for all of them.
+void note_chart(Visit& visit, const SeriesByKey& all) {
+  std::set<std::string> names;
+  visit.entry.fields.clear();
+  for (const auto& [key, series] : all) {
+    visit.entry.site.clear();
+    visit.note_site(key);
+    names.insert(visit.entry.site);
+    if (series.fields().contains(series.field())) visit.entry.fields = series.field();
+  }
+  if (names.size() > 1) visit.entry.site.clear();
 }
 
 }  // namespace
@@ -187,23 +220,35 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   std::int64_t step_ms = 1;
   TRY(read_parameter(request, "step_ms", step_ms, INT64_MAX / 2));
-  Search search{visit.name, {.whole_key = true}};
-  auto ranges = select_events(visit, cluster, search);
+  const auto keys = charted_keys(request);
+  if (!keys) return keys.error();
+  const bool is_single = request.parameter("keys").empty();
+  Search search{.topic = visit.name, .filter = {.whole_key = is_single}, .within = *keys};
+  auto ranges = select_events(visit, cluster, search, true);
   if (!ranges) return ranges.error();
   TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
 
-  Series series(std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
+  SeriesByKey all;
+  for (const std::string& key : *keys)
+    all.try_emplace(key, std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
   const Reader::Visit add = [&](const EventView& event) {
-    if (search.matches(event)) series.add(event);
+    if (const auto found = all.find(event.key()); found != all.end() && search.matches(event)) found->second.add(event);
     return true;
   };
   Reader reader(cluster);
+  reader.select_sites(search.site_tags());
   const std::int64_t before = total_size(*ranges);
   const Instant deadline = io::boottime_now() + step_time;
   for (Range& range : *ranges)
     while (range.size() > 0 && io::boottime_now() < deadline) TRY(reader.read_retrying(visit.name, range, add));
-  visit.entry.fields = std::ranges::count(series.fields(), series.field()) > 0 ? series.field() : "";
-  describe(out, series);
+  note_chart(visit, all);
+  if (is_single)
+    describe(out, all.begin()->second);
+  else
+    out.put_rows("series", *keys, [&](const std::string& key) {
+      out.put("key", key);
+      describe(out, all.at(key));
+    });
   out.put("end", cursor_of(visit, *ranges, &Range::to));
   put_progress(out, visit, before, *ranges, &Range::from);
   return Ok{};

@@ -144,6 +144,15 @@ void Visit::note_site(std::string_view key) {
     if (const Building* site = find_named(snapshot.buildings, key.substr(0, end))) return void(entry.site = site->name);
 }
 
+std::vector<std::string> Visit::shown_sites() const {
+  std::vector<std::string> names;
+  if (!is_viewer()) return names;
+  for (const auto& [sender, its_sites] : view_->senders)
+    for (const auto& [site, shown] : its_sites)
+      if (shown) names.push_back(site);
+  return names;
+}
+
 // The padding hides how many digits the offsets have.
 std::string Visit::seal_cursor(std::string cursor) const {
   constexpr std::size_t offset_bytes = 9;

@@ -68,6 +68,8 @@ class Visit {
   Status with_own_login(const std::function<Status(Cluster&)>& work);
   // Names in `entry` the site that this name or key begins with, if there is one.
   void note_site(std::string_view key);
+  // The sites whose events a viewer may see. Empty for anybody else.
+  std::vector<std::string> shown_sites() const;
 
   // Offsets count the events of all sites, so a viewer's cursors are encrypted. Others' stay as they are.
   std::string seal_cursor(std::string cursor) const;

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cloud-broker/log/sealed.h"
+#include "cloud-broker/log/site_index_name.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/record/crc32c.h"
@@ -320,6 +321,7 @@ Status PartitionRecovery::check_files() {
       return Ok{};
     }
     wanted.insert(name);
+    wanted.insert(disklog::site_index_name(segment.info));  // It is held against the segment when it is loaded.
     const std::string index = disklog::index_name(segment.info.base, segment.info.version);
     wanted.insert(index);
     // Of an earlier life, which may have had as many bytes and other batches. It is no evidence, and must not come back

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cloud-broker/log/sealed.h"
+#include "cloud-broker/log/site_index_name.h"
 #include "cloud-broker/partition/partition_log.h"
 #include "cloud-broker/partition/segment_limits.h"
 #include "common/base/assert.h"
@@ -221,6 +222,8 @@ void PartitionLog::trim() {
     context_.files.close(segments_[i].key);
     context_.doomed.push_back(segment_path(info));
     context_.doomed.push_back(path() + "/" + disklog::index_name(info.base, info.version));
+    if (info.size >= disklog::site_indexed_bytes_min)
+      context_.doomed.push_back(path() + "/" + disklog::site_index_name(info));
     context_.metrics.segments_deleted.add();
   }
   segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));

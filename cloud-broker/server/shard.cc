@@ -16,6 +16,7 @@
 #include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/server/transactions/transaction_service.h"
 #include "cloud-broker/server/unserved_requests.h"
+#include "cloud-broker/sites/site_indexes.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/wire/alter_configs.h"
@@ -90,6 +91,7 @@ struct Shard::State {
     const AccessLog::Events changes{[this] { sessions->close_outdated(); }, [this] { fetches.answer_all(); },  // A7
                                     [this] { throttles.quotas_changed(); }};
     world->throttles = &throttles;
+    world->site_indexes = &site_indexes.emplace(ports.disk, *store);
     world->limits = &limits.emplace(*world);
     world->access = &access.emplace(*world, log, ports.cluster, changes);
     world->trail = &trail.emplace(*world, ports.cluster, ports.audit_spool, at);
@@ -164,6 +166,7 @@ struct Shard::State {
   record::Scratch scratch;
   record::Compressor compressor;
   std::unique_ptr<Store> store;
+  std::optional<SiteIndexes> site_indexes;
   std::optional<MetadataLog> metadata;
   std::optional<GroupService> groups;
   std::optional<LoneBroker> lone;
@@ -446,17 +449,18 @@ void Shard::wake(At at) {
   state.sessions->tick(at.now);
   state.throttles.tick();
   state.limits->tick(at.now);
+  state.site_indexes->tick(at.now);
   state.ports.turn_soon();
 }
 
 Instant Shard::deadline() const {
   const State& state = *state_;
-  return std::min({state.store->deadline(), state.groups->deadline(), state.consumers->deadline(),
-                   state.produces.deadline(), state.fetches.deadline(), state.forwarding.deadline(),
-                   state.elections.deadline(), state.deletions.deadline(), state.transactions->deadline(),
-                   state.tier->deadline(), state.stable_offsets->deadline(), state.sessions->deadline(),
-                   state.new_leaders.deadline(), state.trail->deadline(), state.throttles.deadline(),
-                   state.limits->deadline(), state.held.empty() ? never : state.held_until});
+  return std::min(
+      {state.store->deadline(), state.groups->deadline(), state.consumers->deadline(), state.produces.deadline(),
+       state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(), state.deletions.deadline(),
+       state.transactions->deadline(), state.tier->deadline(), state.stable_offsets->deadline(),
+       state.sessions->deadline(), state.new_leaders.deadline(), state.trail->deadline(), state.throttles.deadline(),
+       state.limits->deadline(), state.site_indexes->deadline(), state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port, const std::string& listener) {

@@ -23,6 +23,7 @@ class AuditTrail;
 class ClientLimits;
 class ConsumerService;
 class Removals;
+class SiteIndexes;
 class Throttles;
 class TierService;
 class TransactionService;
@@ -63,6 +64,7 @@ struct World {
   TierService* tier = nullptr;
   ClientLimits* limits = nullptr;
   Throttles* throttles = nullptr;
+  SiteIndexes* site_indexes = nullptr;
 
   // Whether the cluster has this partition, on any broker.
   bool exists(const std::string& topic, PartitionIndex index) const {

@@ -6,7 +6,7 @@ import { merged } from './series.js';
 import { h, menu } from './ui.js';
 import { deviceTitle, fieldOf, isMinor, plainTitle, presentValues } from './values.js';
 
-const linesMax = 12, devicesMax = 48, pointsMax = 200, refreshMs = 60_000;
+const linesMax = 12, devicesMax = 48, pointsMax = 200, refreshMs = 60_000, keysLengthMax = 3000;
 const periods = [['6h', '6 hours'], ['1d', '24 hours'], ['7d', '7 days'], ['30d', '30 days']];
 let comparison = null;  // what has been read for the present period: by source, its points
 addEventListener('hashchange', () => (comparison = null));
@@ -22,16 +22,27 @@ function candidates(devices, field) {
 
 const sourceId = (v) => JSON.stringify([v.topic, v.key, v.field]);
 
+// The sources that one pass over a topic can serve together with the first: those that have been read equally far.
+function together(c, sources) {
+  const pass = (v) => JSON.stringify([v.topic, v.field, c.series.get(sourceId(v))?.cursor, v.key.includes('\n') && v.key]);
+  const alike = [...new Map(sources.filter((v) => pass(v) === pass(sources[0])).map((v) => [v.key, v])).values()];
+  let length = 0;
+  return alike.filter((v, i) => (length += encodeURIComponent(`${v.key}\n`).length) < keysLengthMax || i === 0);
+}
+
 // One request at a time, because the console serves only three readers.
 async function read(c, redraw) {
   c.reading = true;
   const due = (v) => Date.now() - (c.series.get(sourceId(v))?.read_ms ?? 0) > refreshMs;
-  for (let v; comparison === c && (v = c.wanted.find(due));) {
-    const s = c.series.get(sourceId(v)) ?? { points: [], step_ms: c.step_ms };
+  for (let group; comparison === c && (group = together(c, c.wanted.filter(due))).length;) {
+    const [{ topic, key, field }] = group, before = group.map((v) => c.series.get(sourceId(v)) ?? { points: [], step_ms: c.step_ms });
+    const devices = group.length > 1 ? { keys: group.map((v) => v.key).join('\n') } : { key };
     try {
-      const step = await get(`topics/${encodeURIComponent(v.topic)}/series`, { key: v.key, field: v.field, from_ms: c.from_ms, step_ms: s.step_ms, cursor: s.cursor });
-      c.series.set(sourceId(v), { points: merged([...s.points, ...step.points], step.step_ms), step_ms: step.step_ms,
-        cursor: step.next || step.end, read_ms: step.remaining ? 0 : Date.now(), whole: s.whole || !step.remaining });
+      const step = await get(`topics/${encodeURIComponent(topic)}/series`,
+        { ...devices, field, from_ms: c.from_ms, step_ms: Math.max(...before.map((s) => s.step_ms)), cursor: before[0].cursor });
+      const read_ms = step.remaining ? 0 : Date.now();
+      (step.series ?? [step]).forEach(({ points, step_ms }, i) => c.series.set(sourceId(group[i]),
+        { points: merged([...before[i].points, ...points], step_ms), step_ms, cursor: step.next || step.end, read_ms, whole: before[i].whole || !step.remaining }));
       c.failure = '';
     } catch (error) {
       c.failure = error.message;

@@ -44,7 +44,7 @@ Status check(wire::ErrorCode code, std::string_view subject, const std::optional
 
 Cluster::Cluster(ClusterOptions options)
     : options_(std::move(options)),
-      link_options_{.client_id = std::string(options_.bulk ? "edgelog" : monitor_client_id),
+      link_options_{.client_id = options_.bulk ? options_.bulk_client_id : std::string(monitor_client_id),
                     .connect_timeout = options_.timeout,
                     .pause_max = milliseconds(100),
                     .login = options_.security.login},

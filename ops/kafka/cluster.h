@@ -27,6 +27,7 @@ struct ClusterOptions {
   std::function<void(const std::string&)> warn = {};  // Says that a quota slows this client. Empty: the log does.
   // If it is set, every Reader skips the events for which it returns false. Without a key it is asked about a batch.
   std::function<bool(const std::string& topic, ProducerId producer, std::optional<std::string_view> key)> shows = {};
+  std::string bulk_client_id = "edgelog";
 };
 
 // Fails unless `code` is none. `message` is the broker's own.

@@ -67,6 +67,7 @@ Result<Reader::Fetched> Reader::fetch(const std::string& topic, const Range& ran
   wire::FetchRequest request;
   request.isolation_level = static_cast<std::int8_t>(isolation_);
   request.min_bytes = 1;
+  if (!tags_.empty()) request.rack_id = sites::as_rack({tags_, Offset{range.to}});
   request.max_wait_ms =
       wire::Millis{std::min(static_cast<std::int32_t>(to_millis(wait)), cluster_.timeout_ms().value() / 2)};
   request.topics.emplace_back().topic = topic;
@@ -110,18 +111,52 @@ bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) c
   return shows && !shows(topic, batch.producer_id, std::nullopt);
 }
 
-Status Reader::read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+void Reader::select_sites(std::vector<sites::Tag> tags) {
+  tags_ = std::move(tags);
+  if (tags_.size() > sites::tags_max) tags_.clear();
+}
+
+Status Reader::retrying(const std::string& topic, const Range& range, const std::function<Status()>& read) {
   const auto& warn = cluster_.options().warn;
   int waits = 0;
   return cluster_.retrying([&] {
-    Status read = read_some(topic, range, visit, bytes_max);
+    Status status = read();
     if (bucket_end_ && ++waits == 3 && warn)
       warn(range_text(topic, {range.partition, range.from, *bucket_end_}) + ": waiting for the bucket");
-    return read;
+    return status;
   });
 }
 
+Status Reader::read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+  return retrying(topic, range, [&] { return read_some(topic, range, visit, bytes_max); });
+}
+
 Status Reader::read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
+  const auto& shows = cluster_.options().shows;
+  const Visit visit_shown = [&](const EventView& one) { return !shows(topic, one.producer, one.key()) || visit(one); };
+  const TakeBatch take = [&](Bytes batch, const record::BatchHeader& header) {
+    return read_batch(batch, header, range, shows ? visit_shown : visit, scratch_);
+  };
+  return read_batches(topic, range, take, bytes_max);
+}
+
+Status Reader::read_packed(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max) {
+  ASSERT(!cluster_.options().shows);  // A batch may have events of several sites.
+  return retrying(topic, range, [&] { return read_batches(topic, range, take, bytes_max); });
+}
+
+Status Reader::unpack(Bytes batches, Range range, const Visit& visit) {
+  record::Scratch scratch;
+  while (const auto batch = record::next_batch(batches)) {
+    const auto more = read_batch(*batch, *record::parse_header(*batch), range, visit, scratch);
+    if (!more)
+      return Error{Code::corrupt, fmt::format("{}:{}: {}", range.partition.value(), range.from, more.error().what)};
+    if (!*more) break;
+  }
+  return Ok{};
+}
+
+Status Reader::read_batches(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max) {
   bucket_end_.reset();
   const auto fetched = fetch_conclusive(topic, range, bytes_max);
   if (!fetched) return fetched.error();
@@ -136,12 +171,9 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
     const auto header = record::parse_header(*batch);
     if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
       return Error{Code::corrupt, place() + ": the batch has a wrong checksum, or a format before Kafka 0.11"};
-    const auto& shows = cluster_.options().shows;
-    const bool hidden = aborted.hides(*header) || hides(topic, *header);
-    const auto visit_shown = [&](const EventView& one) { return !shows(topic, one.producer, one.key()) || visit(one); };
-    const Result<bool> more = hidden  ? true
-                              : shows ? read_batch(*batch, *header, range, visit_shown)
-                                      : read_batch(*batch, *header, range, visit);
+    const std::int64_t first = std::max(range.from, header->base_offset.value());
+    received_ += std::max<std::int64_t>(0, std::min(range.to, header->next_offset().value()) - first);
+    const Result<bool> more = aborted.hides(*header) || hides(topic, *header) ? true : take(*batch, *header);
     if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
     if (!*more) return Ok{};
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);
@@ -159,12 +191,14 @@ Status Reader::skip_deleted(const std::string& topic, Range& range) {
   const auto at = static_cast<std::size_t>(range.partition.value());
   if (at >= starts->size() || (*starts)[at] <= range.from)
     return Error{Code::io, fmt::format("{} {}:{} is beyond the end: the topic was replaced", topic, at, range.from)};
+  was_overtaken_ = true;
   range.from = std::min((*starts)[at], range.to);
   return Ok{};
 }
 
-Result<bool> Reader::read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit) {
-  auto records = record::open_records(batch, header, scratch_, record::Limits{}.plain_bytes_max);
+Result<bool> Reader::read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit,
+                                record::Scratch& scratch) {
+  auto records = record::open_records(batch, header, scratch, record::Limits{}.plain_bytes_max);
   if (!records) return records.error();
   const bool append_time = header.has(record::attribute::log_append_time);
   for (EventView event{range.partition}; records->next(event.record);) {

@@ -1,6 +1,7 @@
 #pragma once
 // Reads events by offset, without a consumer group. Checks each batch's CRC, and leaves out fences, transaction markers
 // and the records of aborted transactions.
+#include "common/sites/selection.h"
 #include "ops/kafka/cluster.h"
 #include "ops/model/event.h"
 
@@ -34,6 +35,20 @@ class Reader {
   Status read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);
   // The same, but it retries until the cluster's timeout.
   Status read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);
+  // Gets a checked batch, which any thread can unpack(). False: stop before this batch.
+  using TakeBatch = std::function<Result<bool>(Bytes batch, const record::BatchHeader& header)>;
+  // As read_retrying(), but by whole batches. It is not for viewers.
+  Status read_packed(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max);
+  // Visits the events of `range` in batches that read_packed() gave.
+  static Status unpack(Bytes batches, Range range, const Visit& visit);
+
+  // Lets the broker leave out batches that have none of these tags. It may send any, so the caller still checks each
+  // key. Without tags, or with too many, all batches are read.
+  void select_sites(std::vector<sites::Tag> tags);
+  // How many offsets of the ranges the broker has sent, rather than left out.
+  std::int64_t received() const { return received_; }
+  // Whether retention has deleted a part of a range before it was read.
+  bool was_overtaken() const { return was_overtaken_; }
 
   // Reads wait for a bucket until that time. Without this call, each waits for half a second.
   void wait_for_bucket_until(Instant deadline) { bucket_deadline_ = deadline; }
@@ -48,13 +63,19 @@ class Reader {
   Result<Fetched> fetch_conclusive(const std::string& topic, const Range& range, std::int64_t bytes_max);
   bool hides(const std::string& topic, const record::BatchHeader& batch) const;
   Status skip_deleted(const std::string& topic, Range& range);
-  Result<bool> read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit);
+  Status read_batches(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max);
+  Status retrying(const std::string& topic, const Range& range, const std::function<Status()>& read);
+  static Result<bool> read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit,
+                                 record::Scratch& scratch);
 
   Cluster& cluster_;
   const Isolation isolation_;
   record::Scratch scratch_;
   std::optional<Instant> bucket_deadline_;
   std::optional<std::int64_t> bucket_end_;
+  std::vector<sites::Tag> tags_;
+  std::int64_t received_ = 0;
+  bool was_overtaken_ = false;
   bool skips_copies_ = false;
 };
 

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t found_bytes_max = 8 << 20;  // of all lanes
 constexpr std::size_t step_bytes = 512 << 10;
-constexpr std::int64_t step_offsets_max = 1 << 16;
+constexpr std::int64_t step_offsets_max = 1 << 16;  // that the broker sends
 
 }  // namespace
 
@@ -29,8 +29,17 @@ Result<std::vector<Range>> ranges_since(Cluster& cluster, const std::string& top
   return ranges;
 }
 
+// The prefix "ams-1" also finds the events of ams-10, so it names no site.
+std::vector<sites::Tag> Search::site_tags() const {
+  if (filter.whole_key || filter.key.find('/') != std::string::npos) return {sites::tag_of(filter.key)};
+  std::set<sites::Tag> tags;
+  for (const std::string& key : within) tags.insert(sites::tag_of(key));
+  return {tags.begin(), tags.end()};
+}
+
 Scan::Scan(Cluster& cluster, Search search, const std::vector<Range>& ranges)
-    : reader_(cluster), search_(std::move(search)) {
+    : cluster_(cluster), reader_(cluster), search_(std::move(search)) {
+  reader_.select_sites(search_.site_tags());
   for (const Range& range : ranges) {
     if (range.size() > 0) queue_.emplace(unread, lanes_.size());
     lanes_.push_back({range});
@@ -64,11 +73,34 @@ Status Scan::read() {
   return Ok{};
 }
 
+// A long step backwards ends where the leader's disk begins, so that recent events do not wait for the bucket.
+std::int64_t Scan::step_size(const Lane& lane) {
+  const std::int64_t size = std::min(lane.step, lane.range.size());
+  if (!search_.newest_first || size <= step_offsets_max) return size;
+  const auto on_disk_from = disk_start(cluster_, search_.topic, lane.range.partition);
+  return on_disk_from && *on_disk_from < lane.range.to ? std::min(size, lane.range.to - *on_disk_from) : size;
+}
+
+// A lane in which the broker skips everything must still learn how far it has come, or the others would wait for its
+// end.
+std::optional<std::int64_t> Scan::time_at(PartitionIndex partition, std::int64_t offset) {
+  std::optional<std::int64_t> time_ms;
+  Range one{partition, offset, offset + 1};
+  std::ignore = Reader(cluster_).read_some(search_.topic, one, [&](const EventView& event) {
+    time_ms = event.time_ms;
+    return false;
+  });
+  return time_ms;
+}
+
 // A log can only be read forwards. Backwards, a step reads the last offsets of the range; if too much of them matches,
 // it gives the oldest back to the range. A step that fails loses no event.
+//
+// Steps grow while they bring little, so few of them cross the batches of other sites, or the billions of offsets that
+// compaction can leave empty. A long step that then meets many events ends early; backwards, it has to start again.
 Status Scan::read_step(Lane& lane) {
   const bool backwards = search_.newest_first;
-  const std::int64_t size = std::min(lane.step, lane.range.size());
+  const std::int64_t size = step_size(lane);
   std::int64_t begin = backwards ? lane.range.to - size : lane.range.from, reached_ms = lane.reached_ms;
   Range part{lane.range.partition, begin, begin + size};
   std::deque<Event> found;
@@ -86,32 +118,23 @@ Status Scan::read_step(Lane& lane) {
     }
     return backwards || !full();
   };
-  while (part.size() > 0 && (backwards || !full())) TRY(reader_.read_retrying(search_.topic, part, visit));
+  const std::int64_t received_before = reader_.received();
+  const auto brought = [&] { return reader_.received() - received_before; };
+  while (part.size() > 0 && (backwards || !full()) && brought() <= step_offsets_max)
+    TRY(reader_.read_retrying(search_.topic, part, visit));
+  if (backwards && part.size() > 0) {
+    lane.step = std::max(size / 16, step_offsets_max);
+    return Ok{};
+  }
 
   if (backwards) std::reverse(found.begin(), found.end());
   (backwards ? lane.range.to : lane.range.from) = backwards ? begin : part.from;
   lane.found = std::move(found);
+  if (read_bytes == 0 && brought() < size && lane.range.size() > 0 && queue_.size() > 1)
+    reached_ms = time_at(part.partition, backwards ? begin : part.from - 1).value_or(reached_ms);
   lane.reached_ms = reached_ms;
-  lane.step = std::clamp<std::int64_t>(read_bytes < step_bytes ? size * 4 : size / 2, 1, step_offsets_max);
-  return read_bytes == 0 && size == step_offsets_max ? skip_hole(lane.range) : Ok{};
-}
-
-// Compaction can leave billions of offsets without an event. A galloping search crosses them in few fetches.
-Status Scan::skip_hole(Range& range) {
-  for (std::int64_t size = step_offsets_max; size >= step_offsets_max && range.size() > 0;) {
-    size = std::min(size, range.size());
-    const std::int64_t begin = search_.newest_first ? range.to - size : range.from;
-    Range probe{range.partition, begin, begin + size};
-    bool any_event = false;
-    const Reader::Visit stop = [&](const EventView&) {
-      any_event = true;
-      return false;
-    };
-    TRY(reader_.read_retrying(search_.topic, probe, stop, 4096));
-    const bool empty = !any_event && probe.size() == 0;
-    if (empty) (search_.newest_first ? range.to : range.from) = search_.newest_first ? begin : probe.to;
-    size = empty ? size * 2 : size / 4;
-  }
+  const std::int64_t growth = std::clamp<std::int64_t>(step_offsets_max / (brought() + 1), 1, 4);
+  lane.step = std::clamp<std::int64_t>(read_bytes < step_bytes ? size * growth : size / 2, 1, INT64_MAX >> 12);
   return Ok{};
 }
 

@@ -19,7 +19,11 @@ struct Search {
   bool newest_first = false;
   std::size_t event_bytes_max = SIZE_MAX;
   std::function<bool(const EventView&)> also = {};  // a further condition, for the events that pass the filter
+  // If there are any, each event that matches has the site of one of these keys.
+  std::vector<std::string> within = {};
 
+  // For Reader::select_sites(). Empty if the events of any site may match.
+  std::vector<sites::Tag> site_tags() const;
   bool matches(const EventView& event) const { return filter.matches(event) && (!also || also(event)); }
 };
 
@@ -36,6 +40,8 @@ class Scan {
   bool under_way() const { return finished() || queue_.begin()->first != unread; }
   std::vector<Range> remaining() const;
   std::int64_t remaining_offsets() const;
+  // The offsets that it had to look at.
+  std::int64_t received() const { return reader_.received(); }
 
  private:
   static constexpr std::int64_t unread = INT64_MIN;
@@ -48,9 +54,11 @@ class Scan {
   };
 
   Status read_step(Lane& lane);
-  Status skip_hole(Range& range);
+  std::int64_t step_size(const Lane& lane);
+  std::optional<std::int64_t> time_at(PartitionIndex partition, std::int64_t offset);
   void requeue_first();
 
+  Cluster& cluster_;
   Reader reader_;
   const Search search_;
   std::vector<Lane> lanes_;

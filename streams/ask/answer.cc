@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "streams/ask/in_order.h"
+#include "streams/ask/progress_line.h"
 #include "streams/query/tokens.h"
 
 namespace edgelog::streams {
@@ -39,6 +41,7 @@ Status Answer::open(const std::string& window, bool spans_period) {
   if (const Range range = period_.range(); spans_period)
     query_.windows = {range.to - range.from, range.to - range.from, std::make_shared<PeriodCalendar>(range)};
   auto select = open_select(query_, directory_, stop_);
+  lacks_field_ = !select && select.error().code == unknown_column;
   if (select) {
     select_ = std::move(*select);
     select_->non_numbers().keep_quiet();
@@ -129,23 +132,50 @@ Status Answer::run_records(Evaluator& evaluator, Printer& printer) {
       skipped_.add(stored.error().what);
     return deliver(evaluator.outbox(), printer);
   };
-  TRY(period_.replay(take));
+  TRY(period_.events().replay(take));
   TRY(evaluator.run_batch());
   return deliver(evaluator.outbox(), printer);
+}
+
+struct Answer::Decoded {
+  std::string rows;
+  Skipped skipped;
+};
+
+// Any thread. Decoding only asks the SELECT for its columns.
+Result<Answer::Decoded> Answer::decode(EventStore::Slice slice) const {
+  Evaluator evaluator(query_, *select_);
+  Decoded decoded;
+  const auto take = [&](const Event& event) -> Status {
+    const auto stored = evaluator.decode(event, event.source);
+    stored ? stored->pack_into(decoded.rows) : decoded.skipped.add(stored.error().what);
+    return Ok{};
+  };
+  TRY(period_.events().replay(slice, take));
+  return decoded;
 }
 
 // The usual question needs no store of windows, which only serves to apply corrections and to search for bad records.
 Status Answer::run_period(Evaluator& evaluator, Printer& printer) {
   Skipped undecoded;
-  const auto take = [&](const Event& event) -> Status {
-    const auto stored = evaluator.decode(event, event.source);
-    if (stored) return select_->rows(event.source).add(stored->row);
-    undecoded.add(stored.error().what);
+  std::optional<ProgressLine> progress(std::in_place);
+  std::int64_t grouped = 0;
+  InOrder<Decoded> slices([&](const Decoded& decoded) -> Status {
+    undecoded.merge(decoded.skipped);
+    for (std::string_view rest = decoded.rows; !rest.empty(); ++grouped) {
+      const StoredRow stored = StoredRow::unpack_from(rest);
+      TRY(select_->rows(stored.source).add(stored.row));
+    }
+    progress->show("Grouped", grouped, static_cast<std::int64_t>(period_.records()));
     return Ok{};
-  };
-  TRY(period_.replay(take));
+  });
+  for (const EventStore::Slice slice : period_.events().slices())
+    TRY(slices.add([this, slice] { return decode(slice); }));
+  TRY(slices.finish());
+  progress->say("Running the SELECT");
   for (std::size_t source = 0; source < query_.sources.size(); ++source) select_->rows(source).sort();
   TRY(select_->run(period_.range().from, evaluator.outbox().results));
+  progress.reset();
   skipped_ = undecoded;
   return deliver(evaluator.outbox(), printer);
 }
@@ -164,7 +194,7 @@ Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
       skipped_.add(stored.error().what);
     return store.relieve();
   };
-  TRY(period_.replay(take));
+  TRY(period_.events().replay(take));
   // count(*) of an empty period is 0.
   if (question_.window.empty()) {
     store.run_empty_from(period_.range().from);

@@ -5,6 +5,7 @@
 
 #include "streams/ask/period.h"
 #include "streams/ask/printer.h"
+#include "streams/engine/evaluator.h"
 
 namespace edgelog::streams {
 
@@ -21,6 +22,8 @@ class Answer {
   Result<std::uint64_t> print();
   // After print(): what the rows do not show, such as texts that counted as NULL.
   std::vector<std::string> notes() const;
+  // Whether prepare() has failed because no record has a field that the SELECT names.
+  bool lacks_field() const { return lacks_field_; }
   const Skipped& skipped() const { return skipped_; }
 
  private:
@@ -29,6 +32,8 @@ class Answer {
   Status run_records(Evaluator& evaluator, Printer& printer);
   // Code::invalid: the SELECT has failed on some record, and nothing is printed.
   Status run_period(Evaluator& evaluator, Printer& printer);
+  struct Decoded;
+  Result<Decoded> decode(EventStore::Slice slice) const;
   Status run_windows(Evaluator& evaluator, Printer& printer);
   Status deliver(Outbox& outbox, Printer& printer);
 
@@ -39,6 +44,7 @@ class Answer {
   Query query_;
   std::unique_ptr<Select> select_;
   bool needs_window_ = true;  // otherwise each record gives its own results
+  bool lacks_field_ = false;
   std::uint64_t steps_in_doubt_ = 0;
   Skipped skipped_;
 };

@@ -1,7 +1,6 @@
 #include "streams/ask/command.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -10,10 +9,11 @@
 #include <filesystem>
 #include <system_error>
 
-#include "common/io/loop.h"
 #include "common/text/printable.h"
 #include "common/text/strings.h"
 #include "streams/ask/answer.h"
+#include "streams/ask/narrowing.h"
+#include "streams/ask/topics.h"
 #include "streams/ask/undelivered.h"
 #include "streams/sql/other_dialects.h"
 #include "streams/sql/syntax.h"
@@ -21,52 +21,30 @@
 namespace edgelog::streams {
 namespace {
 
-// One line on a terminal, which is replaced at most five times a second.
-class ProgressLine {
- public:
-  ProgressLine() = default;
-  ProgressLine(const ProgressLine&) = delete;
-  ~ProgressLine() {
-    if (shown_) fmt::print(stderr, "\r\x1b[K");
-  }
-
-  void show(std::int64_t done, std::int64_t total) {
-    if (!is_terminal_ || io::boottime_now() < next_) return;
-    next_ = io::boottime_now() + milliseconds(200);
-    shown_ = true;
-    fmt::print(stderr, "\r\x1b[KRead {} of {} events", done, total);
-  }
-
- private:
-  const bool is_terminal_ = ::isatty(STDERR_FILENO) != 0;
-  bool shown_ = false;
-  Instant next_{};
-};
-
 void tell_user(const Question& question, const std::string& line) {
   fmt::print(stderr, "edgelog: {}\n", text::printable(without_file(question, line)));
 }
 
 // SQL ignores the case of names, and Kafka does not.
-Result<std::string> topic_called(KafkaReader& reader, const std::string& name) {
-  const auto exact = reader.partitions(name);
+Result<std::string> topic_called(ops::Cluster& cluster, const std::string& name) {
+  const auto exact = turn_to(cluster, name);
   if (exact) return name;
   if (exact.error().code != Code::not_found) return exact.error();
-  if (const std::string lower = text::lower_case(name); lower != name && reader.partitions(lower)) return lower;
+  if (const std::string lower = text::lower_case(name); lower != name && turn_to(cluster, lower)) return lower;
   return Error{Code::invalid,
                fmt::format("there is no topic {0}; `edgelog topic list` shows them, a name with '-' or '.' "
                            "needs \"double quotes\", and a file needs --table {0}=FILE",
                            name)};
 }
 
-Result<std::vector<TopicFields>> topics_read_by(const Question& question, KafkaReader& reader) {
+Result<std::vector<TopicFields>> topics_read_by(const Question& question, ops::Cluster& cluster) {
   std::vector<std::string> known;
   for (const auto& [name, file] : question.tables) known.push_back(text::lower_case(name));
   std::vector<TopicFields> topics;
   for (const std::string& name : tables_named(question.sql)) {
     if (std::ranges::count(known, text::lower_case(name)) > 0) continue;
     known.push_back(text::lower_case(name));
-    auto topic = topic_called(reader, name);
+    auto topic = topic_called(cluster, name);
     if (const std::string advice = advice_on_other_dialects(question.sql);
         !topic && topic.error().code == Code::invalid && !advice.empty())
       return Error{Code::invalid, topic.error().what + "; " + advice};
@@ -93,7 +71,7 @@ Result<Query> checked_outline(const Question& question, const std::vector<TopicF
 }
 
 // Results must not land among the events of devices.
-Result<std::string> free_result_topic(const Question& question, KafkaReader& reader) {
+Result<std::string> free_result_topic(const Question& question, ops::Cluster& cluster) {
   const std::string name = std::filesystem::path(question.save).stem();
   // These may not exist yet, because the first event creates them.
   for (const char* shipped : {"alarms", "climate", "doors", "energy", "locks", "motion", "water"})
@@ -104,7 +82,7 @@ Result<std::string> free_result_topic(const Question& question, KafkaReader& rea
               "--save: the file's name gives the result topic, and {} is a topic of devices; choose another name",
               name)};
   const auto is_free = [&](const std::string& topic) -> Result<bool> {
-    const auto found = reader.partitions(topic);
+    const auto found = turn_to(cluster, topic);
     if (found)
       return Error{Code::invalid, fmt::format("--save: the file's name gives the result topic, and the topic {} exists "
                                               "already; choose another name",
@@ -130,16 +108,13 @@ bool fills_limit(Question question, const Period& period, std::uint64_t limit, c
   return rows && *rows >= limit;
 }
 
-Status read_period(const Question& question, const Query& outline, KafkaReader& reader, Period& period,
+Status read_period(const Question& question, const Query& outline, ops::Cluster& cluster, Period& period,
                    const std::string& directory) {
   // A saved file needs the types of all records.
   const bool may_stop =
       outline.sources.size() == 1 && question.window.empty() && question.save.empty() && outline.silence == 0;
   const auto limit = may_stop ? plain_limit_of(question.sql, outline.sources[0].topic) : std::nullopt;
-  ProgressLine progress;
-  return period.read(
-      reader, [&](std::int64_t done, std::int64_t total) { progress.show(done, total); },
-      [&] { return limit && fills_limit(question, period, *limit, directory); });
+  return period.read(cluster, [&] { return limit && fills_limit(question, period, *limit, directory); });
 }
 
 Status save_query(const std::string& path, const std::string& text) {
@@ -168,50 +143,63 @@ Status report(const Question& question, const Query& outline, const Period& peri
   return Ok{};
 }
 
-// A question reads a backlog once, so it takes larger fetches than the service, and does not wait for new records.
-KafkaSettings with_large_fetches(KafkaSettings settings) {
-  settings.properties.insert(
-      settings.properties.begin(),
-      {{"max.partition.fetch.bytes", "1048576"}, {"fetch.max.bytes", "1048576"}, {"fetch.wait.max.ms", "10"}});
-  return settings;
+Status with_flags(Status status, std::string_view for_full) {
+  if (status || status.error().code != Code::full) return status;
+  return Error{Code::full, fmt::format("{} (here: {})", status.error().what, for_full)};
 }
 
-Status ask(Question question) {
-  const char* const temporary = std::getenv("TMPDIR");
-  const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
-  Query unnamed;
-  unnamed.name = "query";
-  const auto reader = open_reader(with_large_fetches(question.kafka), unnamed);
-  if (!reader) return reader.error();
-  const auto topics = topics_read_by(question, **reader);
-  if (!topics) return topics.error();
-  if (!question.save.empty()) {
-    const auto topic = free_result_topic(question, **reader);
-    if (!topic) return topic.error();
-    question.result_topic = *topic;
-  }
-  const auto outline = checked_outline(question, *topics, directory);
-  if (!outline) return outline.error();
-
-  Period period(question, *outline, directory);
-  // This comes first, so that what a site has proved is among the events that are read.
-  const std::string undelivered = undelivered_sites(question, outline->topics(), **reader);
-  TRY(read_period(question, *outline, **reader, period, directory));
-  Answer answer(question, period, directory);
-  TRY(answer.prepare());
+Status print_answer(const Question& question, const Query& outline, const Period& period, Answer& answer,
+                    const std::string& undelivered) {
   const auto file = question.save.empty() ? std::string() : answer.file_text();
   if (!file) return file.error();
   const auto rows = answer.print();
   if (!rows) return rows.error();
-  if (*rows == 0) tell_user(question, fmt::format("no rows; the period has {} events", period.records()));
+  if (*rows == 0)
+    tell_user(question, fmt::format("no rows; the period has {} events{}", period.records(),
+                                    period.is_narrow() ? " of the sites that the SELECT names" : ""));
   if (!undelivered.empty()) tell_user(question, undelivered);
-  TRY(report(question, *outline, period, answer));
+  TRY(report(question, outline, period, answer));
   if (question.save.empty()) return Ok{};
   TRY(save_query(question.save, *file));
   tell_user(question,
             fmt::format("saved; to run it continuously into the topic {}: edgelog-streams --queries {} --data DIR",
                         question.result_topic, question.save));
   return Ok{};
+}
+
+// If the records of the named sites show that the others matter too, it reads all of them.
+Status read_and_answer(const Question& question, const Query& outline, ops::Cluster& cluster,
+                       const std::string& directory) {
+  for (std::vector<NamedSites> named = sites_to_read(question, outline);; named.assign(named.size(), {})) {
+    Period period(question, outline, named, directory);
+    // This comes first, so that what a site has proved is among the events that are read.
+    const std::string undelivered = undelivered_sites(question, outline.topics(), named, cluster);
+    TRY(with_flags(read_period(question, outline, cluster, period, directory),
+                   "--scratch, a shorter period or fewer fields"));
+    Answer answer(question, period, directory);
+    const Status prepared = answer.prepare();
+    if (period.is_narrow() && (answer.lacks_field() || needs_other_sites(question, outline, named, period))) continue;
+    return with_flags(prepared ? print_answer(question, outline, period, answer, undelivered) : prepared,
+                      "--memory or --scratch, a shorter period, --window or LIMIT");
+  }
+}
+
+Status ask(Question question) {
+  const char* const temporary = std::getenv("TMPDIR");
+  const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
+  const auto options = cluster_options_of(question);
+  if (!options) return options.error();
+  ops::Cluster cluster(*options);
+  const auto topics = topics_read_by(question, cluster);
+  if (!topics) return topics.error();
+  if (!question.save.empty()) {
+    const auto topic = free_result_topic(question, cluster);
+    if (!topic) return topic.error();
+    question.result_topic = *topic;
+  }
+  const auto outline = checked_outline(question, *topics, directory);
+  if (!outline) return outline.error();
+  return read_and_answer(question, *outline, cluster, directory);
 }
 
 }  // namespace
@@ -224,11 +212,7 @@ int ask_command(int argc, const char* const* argv) {
   }
   const Status status = ask(*question);
   if (status) return EXIT_SUCCESS;
-  std::string what = status.error().what;
-  if (status.error().code == Code::full)
-    what += what.find("scratch") == std::string::npos ? " (here: --memory, a shorter period, --window or LIMIT)"
-                                                      : " (here: --scratch, a shorter period or fewer fields)";
-  tell_user(*question, what);
+  tell_user(*question, status.error().what);
   return status.error().code == Code::invalid ? 2 : EXIT_FAILURE;
 }
 

@@ -7,6 +7,7 @@
 #include "common/csv/writer.h"
 #include "streams/ask/question.h"
 #include "streams/query/decoder.h"
+#include "streams/query/output.h"
 
 namespace edgelog::streams {
 

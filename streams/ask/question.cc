@@ -36,12 +36,12 @@ Status add_table(const std::string& given, Question& question) {
 }
 
 Status take_flag(const std::string& name, const std::string& value, Question& question) {
-  if (name == "kafka-config") return config::read_kafka_file(value, question.kafka.properties);
+  if (name == "kafka-config") return config::read_kafka_file(value, question.properties);
   if (name == "table") return add_table(value, question);
-  if (name == "brokers") question.kafka.brokers = text::split(value, ',');
+  if (name == "brokers") question.brokers = value;
   if (name == "from-ms") question.from = text::number_in<Millis>(value);
   if (name == "to-ms") question.to = text::number_in<Millis>(value);
-  if (name == "timeout-ms") question.kafka.request_ms = text::number_in(value, question.kafka.request_ms);
+  if (name == "timeout-ms") question.timeout_ms = text::number_in(value, question.timeout_ms);
   if (name == "sql") question.sql = value;
   if (name == "period") question.period = value;
   if (name == "window") question.window = value;
@@ -78,7 +78,7 @@ Result<Question> read_question(int argc, const char* const* argv) {
   Question question;
   question.asked_at = io::wall_now().value();
   for (const auto& [name, value] : flags->each) TRY(take_flag(name, value, question));
-  if (question.sql.empty() || question.kafka.brokers.empty())
+  if (question.sql.empty() || question.brokers.empty())
     return Error{Code::invalid, "`edgelog-streams ask` works for `edgelog query`; see edgelog query --help"};
   if (!question.save.empty()) TRY(check_save(question.save));
   return question;
@@ -119,13 +119,21 @@ Result<Query> query_of(const Question& question, const std::vector<TopicFields>&
   return query;
 }
 
+// An error about a file has the form "FILE:LINE: KEY: what", and the key says which flag it concerns.
 std::string without_file(const Question& question, std::string message) {
   if (!message.starts_with(path_of(question) + ':')) return message;
   message.erase(0, message.find(": ", path_of(question).size()) + 2);
-  for (const char* flag : {"window", "zone", "memory", "scratch"})
-    if (message.starts_with(fmt::format("{}: ", flag))) return "--" + message;
-  if (message.starts_with("to: ")) return "--save: the file's name becomes the result topic; " + message.substr(4);
-  return message.starts_with("sql: ") ? message.substr(5) : message;
+  constexpr std::pair<std::string_view, std::string_view> flags_of_keys[]{
+      {"sql", ""},
+      {"window", "--window: "},
+      {"zone", "--zone: "},
+      {"memory", "--memory: "},
+      {"scratch", "--scratch: "},
+      {"to", "--save: the file's name becomes the result topic; "}};
+  const std::string named = message.substr(0, message.find(": "));
+  for (const auto& [key, flag] : flags_of_keys)
+    if (key == named) return message.replace(0, key.size() + 2, flag);
+  return message;
 }
 
 }  // namespace edgelog::streams

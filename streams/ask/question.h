@@ -6,7 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "streams/kafka/scan.h"
+#include "common/config/kafka.h"
+#include "streams/query/query.h"
 
 namespace edgelog::streams {
 
@@ -14,7 +15,9 @@ enum class AnswerFormat : unsigned char { table, csv, csv_with_semicolons, json,
 
 struct Question {
   std::string sql;
-  KafkaSettings kafka{{}, {}, "edgelog-query"};
+  std::string brokers;
+  config::KafkaProperties properties;
+  int timeout_ms = 10'000;
   std::optional<Millis> from, to;                           // the period; `to` is excluded
   std::string period;                                       // its length as a duration, if that is known
   std::string window, zone, memory, scratch;                // as in a query file; empty: not given

@@ -104,6 +104,19 @@ Status Survey::take(std::string_view value, std::string& reduced) {
   return Ok{};
 }
 
+void Survey::merge(const Survey& later) {
+  for (const Seen& more : later.seen_) {
+    Seen* const seen = find(more.name, 0);
+    if (seen == nullptr) continue;
+    for (const auto flag : {&Seen::numbers, &Seen::texts, &Seen::booleans, &Seen::nested, &Seen::fractions, &Seen::wide,
+                            &Seen::beyond_integers, &Seen::codes})
+      seen->*flag |= more.*flag;
+    seen->only_placeholders &= more.only_placeholders;
+    if (seen->words == 0) seen->first_word = more.first_word;
+    seen->words += more.words;
+  }
+}
+
 // SQLite ignores the case of names. Two spellings may mean different things, as t and T do, so they are not merged.
 const Survey::Seen* Survey::column_for(const Seen& field) const {
   if (field.lower == "key" || field.lower == "time_ms" || field.lower == "window_start_ms") return nullptr;

@@ -18,6 +18,8 @@ class Survey {
 
   // Sets `reduced` to a JSON object of the wanted fields. Fails if `value` is no JSON object.
   Status take(std::string_view value, std::string& reduced);
+  // Learns what a survey of the same SELECT has learned from later records.
+  void merge(const Survey& later);
   // The wanted fields, each with a type that all its values have.
   std::vector<Field> fields() const;
   // Says which wanted fields SQL cannot reach, because another one has their name.

@@ -340,7 +340,7 @@ class Bucket(Probes):
         consume, query, alerts, status, *counts = self.try_briefly(
             'consume doors', 'query "SELECT n FROM doors"', 'alert list', 'status', *COUNTS)
         self.assertIn('partition 0, offsets 0 to 300: the bucket has not', consume.stderr)
-        self.assertIn('partition 0, offsets 0 to 300: not delivered within 6 s', query.stderr)
+        self.assertIn('partition 0, offsets 0 to 300: the bucket has not', query.stderr)
         self.assertRegex(alerts.stdout, r'Smoke\tams\tOpen.*\(unreadable\)')
         self.assertIn('edgelog.gaps', status.stderr)
         for done in counts:

@@ -4,6 +4,7 @@
 // that no partition starves); the first partition that has data gives one whole batch whatever its size.
 // Records that are only in the bucket are served once they are loaded; until then their partition is empty.
 // Only gateways get agents' fences as they are stored (hidden_fences.h).
+// A request for one partition whose rack selects sites (common/sites) may get only their batches.
 // A client with a quota gets at most a second of its rate, and the time to wait; no topics if it is far over its quota.
 // Refuses per partition: 29, 3 (by id 100), 74 and 75 (leader epoch), 1 (offset out of range), 56 (damaged,
 // or the bucket has failed for 30 seconds);
@@ -19,6 +20,7 @@
 #include "cloud-broker/server/handlers/quota_shared.h"
 #include "cloud-broker/server/handlers/shared.h"
 #include "cloud-broker/server/tiering/tier_service.h"
+#include "cloud-broker/sites/site_indexes.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
 
 namespace edgelog::broker {
@@ -40,8 +42,9 @@ struct Gathered {
   FetchResponse response;
   std::vector<Buffer> buffers;  // in the order of the response's partitions
   std::size_t bytes = 0, left = 0;
-  std::size_t filler_bytes = 0;  // not among `bytes`; see ConsumerRead
-  bool urgent = false;           // an error, a divergence, or history, which does not grow: answer now
+  std::size_t filler_bytes = 0;        // not among `bytes`; see ConsumerRead
+  bool urgent = false;                 // an error, a divergence, or history, which does not grow: answer now
+  std::optional<ReadResult> selected;  // what the index of sites has found in the only partition
 };
 
 const Topic* find_topic(const World& world, const Context& context, const FetchRequest::Topic& topic) {
@@ -75,15 +78,18 @@ bool is_in_bucket(const Partition& partition, Offset offset) {
   return partition.damage().empty() && offset >= partition.log_start() && offset < partition.local_start();
 }
 
-// From whichever tier has the records. The client skips those that were aborted; the broker never filters batches.
-tier::ColdRead read_records(World& world, Partition& partition, tier::ColdFetch fetch, bool committed_only) {
+// From whichever tier has the records. The client skips those that were aborted.
+tier::ColdRead read_records(World& world, Partition& partition, tier::ColdFetch fetch, bool committed_only,
+                            std::optional<ReadResult> selected) {
   if (is_in_bucket(partition, fetch.from)) {
     tier::ColdRead cold = world.tier->cold_reads().read(partition, fetch);
     // The topic may have been compacted once, and have nothing left up to the records on this disk.
     if (!cold.found.batches.empty() || cold.found.next < partition.local_start()) return cold;
     fetch.from = partition.local_start();
   }
-  tier::ColdRead read{partition.read(fetch.from, fetch.bytes_max, fetch.at_least_one, fetch.limit), {}};
+  tier::ColdRead read{
+      selected ? std::move(*selected) : partition.read(fetch.from, fetch.bytes_max, fetch.at_least_one, fetch.limit),
+      {}};
   if (!committed_only || read.found.error != 0) return read;
   auto aborted = partition.aborted(fetch.from, read.found.next);
   if (!aborted) return {{.error = code(ErrorCode::kafka_storage_error)}, {}};
@@ -92,8 +98,10 @@ tier::ColdRead read_records(World& world, Partition& partition, tier::ColdFetch 
 }
 
 ConsumerRead read_for_client(World& world, const Context& context, Partition& partition, const tier::ColdFetch& fetch,
-                             bool committed_only) {
-  const auto read = [&](const tier::ColdFetch& part) { return read_records(world, partition, part, committed_only); };
+                             bool committed_only, std::optional<ReadResult>& selected) {
+  const auto read = [&](const tier::ColdFetch& part) {
+    return read_records(world, partition, part, committed_only, std::exchange(selected, {}));
+  };
   if (sees_fences(context.client_id)) return {read(fetch)};
   return read_without_fences(partition, fetch, context.version, read, world.compressor);
 }
@@ -121,8 +129,9 @@ Answer fetch_one(World& world, const Context& context, const FetchRequest& reque
       gathered.urgent = true;
     } else if (world.cluster.leading(partition->id()) == Leading::yes) {
       // A leader that was just elected has nothing to show: the client may know more than it does.
-      auto [records, filler_bytes] = read_for_client(
-          world, context, *partition, {wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0}, committed_only);
+      auto [records, filler_bytes] =
+          read_for_client(world, context, *partition, {wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0},
+                          committed_only, gathered.selected);
       auto& [read, ranges] = records;
       answer.error_code = static_cast<ErrorCode>(read.error);
       into = std::move(read.batches);
@@ -149,13 +158,19 @@ Answer fetch_one(World& world, const Context& context, const FetchRequest& reque
   return answer;
 }
 
-Gathered gather(World& world, const Context& context, const FetchRequest& request) {
-  Gathered gathered;
+std::size_t fetch_response_bytes_max(World& world, const Context& context, const FetchRequest& request) {
   const std::size_t room = std::max(world.replies.room() / 2, room_min);
-  gathered.left = std::min({static_cast<std::size_t>(std::max(0, request.max_bytes)),
-                            static_cast<std::size_t>(world.settings.fetch_bytes_max), room});
-  if (const auto account = account_of(world, context, access::Traffic::fetch))
-    gathered.left = std::min(gathered.left, world.throttles->fetch_bytes_max(*account));
+  const std::size_t bytes = std::min({static_cast<std::size_t>(std::max(0, request.max_bytes)),
+                                      static_cast<std::size_t>(world.settings.fetch_bytes_max), room});
+  const auto account = account_of(world, context, access::Traffic::fetch);
+  return account ? std::min(bytes, world.throttles->fetch_bytes_max(*account)) : bytes;
+}
+
+Gathered gather(World& world, const Context& context, const FetchRequest& request,
+                std::optional<ReadResult> selected = {}) {
+  Gathered gathered;
+  gathered.selected = std::move(selected);
+  gathered.left = fetch_response_bytes_max(world, context, request);
   std::size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
   gathered.buffers.resize(count);
@@ -245,6 +260,34 @@ bool answer_after_loading(World& world, const Context& context, const FetchReque
   return true;
 }
 
+// False: the request selects no sites, or the index cannot serve it. Where the sites have nothing, the control batch
+// that carries a client past a fence carries it past the others' batches.
+bool answer_for_sites(World& world, const Context& context, const FetchRequest& request, int loads = 0) {
+  constexpr int loads_max = 6;  // of the index and of the batches
+  auto selection = sites::selection_in(request.rack_id);
+  if (!selection || request.topics.size() != 1 || request.topics[0].partitions.size() != 1 ||
+      sees_fences(context.client_id))
+    return false;
+  const auto& wanted = request.topics[0].partitions[0];
+  const Topic* const topic = find_topic(world, context, request.topics[0]);
+  Partition* const partition = topic != nullptr ? world.find(*topic, wanted.partition) : nullptr;
+  if (partition == nullptr || check(world, context, topic, partition, -1, wanted) != ErrorCode::none) return false;
+  selection->end = std::min(selection->end, readable_end(*partition, request));
+  Context kept = context;
+  kept.frame = {};
+  const std::function<void()> again = [&world, kept, held = std::make_shared<const FetchRequest>(request), loads] {
+    if (!answer_for_sites(world, kept, *held, loads + 1) && !answer_after_loading(world, kept, *held))
+      send(world, kept, gather(world, kept, *held));
+  };
+  const std::size_t bytes_max = std::min(static_cast<std::size_t>(std::max(0, wanted.partition_max_bytes)),
+                                         fetch_response_bytes_max(world, context, request));
+  auto selected = world.site_indexes->read(*partition, *selection, wanted.fetch_offset, bytes_max,
+                                           loads < loads_max ? again : nullptr);
+  if (!selected.found) return selected.waits;
+  send(world, context, gather(world, context, request, std::move(selected.found)));
+  return true;
+}
+
 }  // namespace
 
 void handle_fetch(World& world, const Context& context, const wire::FetchRequest& request) {
@@ -256,7 +299,7 @@ void handle_fetch(World& world, const Context& context, const wire::FetchRequest
   }
   const auto account = account_of(world, context, access::Traffic::fetch);
   if (account && world.throttles->turns_away(*account, context.connection)) return send(world, context, {});
-  if (answer_after_loading(world, context, request)) return;
+  if (answer_for_sites(world, context, request) || answer_after_loading(world, context, request)) return;
   Gathered gathered = gather(world, context, request);
   const bool enough = gathered.bytes >= static_cast<std::size_t>(std::max(0, request.min_bytes));
   // What waits is kept, so it is bounded: by requests, and by what they name.

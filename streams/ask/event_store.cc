@@ -1,0 +1,102 @@
+#include "streams/ask/event_store.h"
+
+#include "streams/engine/stored_row.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::size_t slice_bytes = 640 << 10;
+
+void unpack_event(const Query& query, std::string_view& rest, Event& event) {
+  event.time = event.timestamp = unpack<Millis>(rest);
+  if (query.names_times) {
+    event.event_time = unpack<Millis>(rest);
+    event.arrival_time = unpack<Millis>(rest);
+    event.time_uncertain = unpack<Millis>(rest) != 0;
+  }
+  const StoredRow stored = StoredRow::unpack_from(rest);
+  event.source = stored.source;
+  event.partition = stored.row.partition;
+  event.offset = stored.row.offset;
+  event.key = stored.row.key;
+  event.value = stored.row.cells;
+  event.revision = stored.revision;
+}
+
+}  // namespace
+
+void EventBins::add(const Query& query, const Event& event, std::string_view value) {
+  // KeyedRows finds its slots by the low bits of this hash.
+  const std::size_t bin = std::hash<std::string_view>()(event.key) / (SIZE_MAX / key_bins + 1);
+  order_ += static_cast<char>(bin);
+  std::string& to = bins_[bin];
+  pack(to, event.time);
+  if (query.names_times) pack(to, std::array{event.event_time, event.arrival_time, Millis{event.time_uncertain}});
+  StoredRow{event.source, {event.partition, event.offset, event.key, value}, event.revision}.pack_into(to);
+}
+
+void EventBins::close() {
+  for (std::size_t i = 0; i < key_bins; ++i) packed_.starts[i + 1] = packed_.starts[i] + bins_[i].size();
+  packed_.bytes.tail.reserve(packed_.starts.back() + order_.size());
+  for (std::string& bin : bins_) packed_.bytes.tail += std::exchange(bin, {});
+  packed_.bytes.tail += order_;
+}
+
+// The newest portion stays in memory, so a LIMIT that the first one fills needs no scratch file.
+Status EventStore::add(EventBins& events) {
+  if (events.order_.empty()) return Ok{};
+  portions_.push_back(std::move(events.packed_));
+  if (portions_.size() == 1) return Ok{};
+  Bucket& bytes = portions_[portions_.size() - 2].bytes;
+  if (resident_ + bytes.tail.size() > query_.resident_bytes_max()) return scratch_.spill(bytes);
+  resident_ += bytes.tail.size();
+  return Ok{};
+}
+
+Status EventStore::replay(const TakeEvent& take) const {
+  Event event;
+  std::string buffer;
+  for (const auto& [bytes, starts] : portions_) {
+    const auto all = bytes.chunk(0, buffer);
+    if (!all) return all.error();
+    std::array<std::string_view, key_bins> bins;
+    for (std::size_t i = 0; i < key_bins; ++i) bins[i] = all->substr(starts[i]);
+    for (const char bin : all->substr(starts.back())) {
+      unpack_event(query_, bins[static_cast<std::size_t>(bin)], event);
+      TRY(take(event));
+    }
+  }
+  return Ok{};
+}
+
+// A slice counts the pairs of a bin and a portion.
+std::vector<EventStore::Slice> EventStore::slices() const {
+  std::vector<Slice> all;
+  for (std::size_t at = 0, bytes = slice_bytes; at < key_bins * portions_.size(); all.back().to = ++at) {
+    if (bytes >= slice_bytes) {
+      all.push_back({at});
+      bytes = 0;
+    }
+    const auto& starts = portions_[at % portions_.size()].starts;
+    bytes += starts[at / portions_.size() + 1] - starts[at / portions_.size()];
+  }
+  return all;
+}
+
+Status EventStore::replay(Slice slice, const TakeEvent& take) const {
+  Event event;
+  std::string buffer;
+  for (std::size_t at = slice.from; at < slice.to; ++at) {
+    const auto& [bytes, starts] = portions_[at % portions_.size()];
+    const std::size_t bin = at / portions_.size();
+    auto rest = bytes.part({0, starts[bin], starts[bin + 1] - starts[bin]}, buffer);
+    if (!rest) return rest.error();
+    while (!rest->empty()) {
+      unpack_event(query_, *rest, event);
+      TRY(take(event));
+    }
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::streams

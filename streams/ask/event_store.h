@@ -1,0 +1,57 @@
+#pragma once
+// The events of a period, cut down to the fields that the SELECT names, in memory or in scratch files. They can be read
+// in the order of the log, or bin by bin, where a bin has all events of some keys. Rows that come in the second order
+// can be grouped by key in memory that hardly grows with their number.
+#include <array>
+#include <deque>
+#include <functional>
+#include <string>
+
+#include "streams/engine/event.h"
+#include "streams/query/scratch.h"
+
+namespace edgelog::streams {
+
+inline constexpr std::size_t key_bins = 64;
+using TakeEvent = std::function<Status(const Event&)>;
+
+// Some thousand consecutive events of one partition.
+class EventBins {
+ public:
+  void add(const Query& query, const Event& event, std::string_view value);
+  // Call it after the last add().
+  void close();
+
+ private:
+  friend class EventStore;
+  std::array<std::string, key_bins> bins_;
+  std::string order_;  // the bin of each event
+  struct Packed {
+    Bucket bytes;  // the bins, and then the order
+    std::array<std::size_t, key_bins + 1> starts{};
+  } packed_;
+};
+
+// One thread adds. Afterwards any threads may read.
+class EventStore {
+ public:
+  EventStore(const Query& query, const std::string& directory) : query_(query), scratch_(directory, query.scratch) {}
+
+  Status add(EventBins& events);
+  Status replay(const TakeEvent& take) const;
+
+  // A part of the order by bins, which is large enough to be worth a thread.
+  struct Slice {
+    std::size_t from = 0, to = 0;
+  };
+  std::vector<Slice> slices() const;
+  Status replay(Slice slice, const TakeEvent& take) const;
+
+ private:
+  const Query& query_;
+  Scratch scratch_;
+  std::deque<EventBins::Packed> portions_;
+  std::size_t resident_ = 0;
+};
+
+}  // namespace edgelog::streams

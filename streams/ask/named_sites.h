@@ -1,0 +1,24 @@
+#pragma once
+// The sites to which a SELECT limits a topic, as far as its text proves that. Pure.
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace edgelog::streams {
+
+struct NamedSites {
+  std::set<std::string, std::less<>> names;  // in lower case; empty: any record may count
+  bool by_column = false;  // This rests on the column `site`, so it is void if a record has a field of that name.
+
+  // Whether a record with this key may count.
+  bool has(std::string_view key) const;
+};
+
+// It finds =, IN, LIKE and GLOB on `site` and `key`, joined by AND and OR, in the WHERE of each use of the topic.
+NamedSites sites_named(std::string_view sql, std::string_view topic);
+
+// Whether a window may give a row although no record passes the WHERE, as it does with count(*).
+bool may_answer_without_records(std::string_view sql);
+
+}  // namespace edgelog::streams
