@@ -73,7 +73,7 @@ Status Scan::read() {
   return Ok{};
 }
 
-// A long step backwards ends where the leader's disk begins, so that recent events do not wait for the bucket.
+// A long step backwards stops where the leader's disk begins, so that recent events do not wait for the bucket.
 std::int64_t Scan::step_size(const Lane& lane) {
   const std::int64_t size = std::min(lane.step, lane.range.size());
   if (!search_.newest_first || size <= step_offsets_max) return size;

@@ -8,7 +8,7 @@
 namespace edgelog::streams {
 namespace {
 
-// Then a window in which only other sites have records gives a row, such as a count of 0.
+// In that case, a window in which only other sites have records gives a row, such as a count of 0.
 bool answers_others_windows(const Question& question) {
   return !question.window.empty() && may_answer_without_records(question.sql);
 }

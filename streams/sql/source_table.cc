@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "common/text/event_columns.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "streams/sql/api.h"
@@ -13,7 +14,7 @@ namespace edgelog::streams {
 namespace {
 
 // The number of a plan. Higher ones stand for the table's indexes.
-enum Lookup { by_scan, by_key, by_first_index };
+enum Lookup { by_scan, by_key, in_order_of_sites, by_first_index };
 
 class SourceCursor : public sqlite3_vtab_cursor {
  public:
@@ -26,6 +27,7 @@ class SourceCursor : public sqlite3_vtab_cursor {
     ++table_.scans;
     indexed_ = false;
     groups_ = lookup == by_key ? candidates(wanted[0]) : table_.rows.all();
+    if (lookup == in_order_of_sites) sort_by_site();
     if (lookup < by_first_index) return next();
     RowIndex& index = table_.indexes[static_cast<std::size_t>(lookup - by_first_index)];
     const auto built = index.build({table_.rows, cells_.size(), table_.joined_expressions}, table_.memory);
@@ -60,8 +62,18 @@ class SourceCursor : public sqlite3_vtab_cursor {
   }
 
   int ended() const { return ended_; }
+  void close() { by_site_.clear(); }
 
  private:
+  // The order of keys is another one: ams-1/a comes before ams/a, and keys without a site stand anywhere.
+  void sort_by_site() {
+    if (by_site_.empty()) {  // The inner loop of a join starts many times.
+      by_site_.assign(groups_.begin(), groups_.end());
+      std::ranges::stable_sort(by_site_, {}, [](const auto* group) { return text::event_place(group->key).site; });
+    }
+    groups_ = by_site_;
+  }
+
   int next_record() {
     ended_ = chunk_ == table_.records.size();
     if (ended_) return SQLITE_OK;
@@ -115,6 +127,7 @@ class SourceCursor : public sqlite3_vtab_cursor {
   std::span<const RowIndex::Entry> matches_;  // those after the current row
   KeyedRows::Groups groups_;                  // the current one and those after it
   std::size_t chunk_ = 0, row_ = 0;           // without windows, each record is a chunk
+  std::vector<KeyedRows::Group*> by_site_;
   std::string buffer_;
   std::string_view rest_;
   std::vector<Cell> cells_;
@@ -188,6 +201,14 @@ int choose_lookup(SourceTable& table, sqlite3_index_info* plan) {
   return by_first_index + static_cast<int>(place);
 }
 
+// Sorting the keys spares SQLite the sorting of all rows for GROUP BY site.
+bool wants_order_of_sites(const SourceTable& table, const sqlite3_index_info& plan) {
+  const auto site = std::ranges::find(table.event_columns, EventColumn::site);
+  const auto column = first_cell_column + 1 + std::ssize(table.source.declared) + (site - table.event_columns.begin());
+  return site != table.event_columns.end() && plan.nOrderBy == 1 && plan.aOrderBy[0].iColumn == column &&
+         !plan.aOrderBy[0].desc;
+}
+
 int plan_source(sqlite3_vtab* base, sqlite3_index_info* plan) {
   plan->idxStr = const_cast<char*>(source_plan_mark);
   plan->estimatedRows = 1;
@@ -195,6 +216,10 @@ int plan_source(sqlite3_vtab* base, sqlite3_index_info* plan) {
     plan->idxNum = choose_lookup(connected(base).table, plan);
     plan->estimatedRows = plan->idxNum == by_scan ? 100'000 : 10;
     plan->orderByConsumed = plan->nOrderBy == 1 && plan->aOrderBy[0].iColumn == key_column && !plan->aOrderBy[0].desc;
+    if (plan->idxNum == by_scan && wants_order_of_sites(connected(base).table, *plan)) {
+      plan->idxNum = in_order_of_sites;
+      plan->orderByConsumed = 1;
+    }
   }
   plan->estimatedCost = static_cast<double>(plan->estimatedRows);
   return SQLITE_OK;
@@ -207,6 +232,7 @@ int open_source(sqlite3_vtab* base, sqlite3_vtab_cursor** out) {
 }
 
 int close_source(sqlite3_vtab_cursor* cursor) {
+  cursor_of(cursor).close();
   connected(cursor->pVtab).spare.reset(&cursor_of(cursor));
   return SQLITE_OK;
 }

@@ -211,6 +211,8 @@ def test_a_question_has_the_answer_of_a_full_scan(fleet):
     assert same("SELECT count(*) FROM events a JOIN events b ON b.n = a.n + 1 WHERE {a.site = 'ams'}")
     assert same("SELECT 'ams' AS site, count(*) FROM events WHERE {site = 'ams'}")
     assert same("SELECT count(*) AS k FROM events WHERE {site = 'ams'}", '--window', '1h', '--from', '1d')[0]['k'] == 0
+    by_site = 'SELECT {} AS s, count(*) AS k, sum(n) AS n FROM events GROUP BY 1'  # SQLite itself sorts by the expression.
+    assert same(by_site.format('site')) == same(by_site.format("site || ''"))
     assert 'of the sites that' in fleet.run('query', "SELECT n FROM events WHERE site = 'ams' AND n < 0").stderr
     # A field takes the place of the column, also if only another site's event has it.
     fleet.produce('events', [('s9/odd', r'{"n":-1,"\u0053ite":"ams"}')])
