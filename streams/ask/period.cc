@@ -16,7 +16,7 @@ namespace {
 // The log is searched by timestamps. An agent trusts a device's clock that is up to five minutes ahead of its own.
 constexpr Millis trusted_ahead_max = 10 * 60'000;
 // The first portions are small, since a LIMIT may need no more.
-constexpr std::int64_t portion_records_min = 1 << 10, portion_records_max = 12 << 10;
+constexpr std::int64_t portion_records_min = 1, portion_records_max = 12 << 10;
 constexpr std::size_t portion_bytes_max = 1 << 20;
 
 std::vector<sites::Tag> tags_for(const NamedSites& named) {
@@ -115,7 +115,7 @@ Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std:
   std::int64_t held = 0, held_max = portion_records_min;
   const auto hand_over = [&] {
     held = 0;
-    held_max = std::min(2 * held_max, portion_records_max);
+    held_max = std::min(8 * held_max, portion_records_max);
     return portions.add(
         [this, source, bounds, packed = std::exchange(batches, {})] { return unpack_portion(source, packed, bounds); });
   };
