@@ -179,7 +179,10 @@ Status Import::Run::place(Cluster& cluster) {
 }
 
 Status Import::Run::send(Cluster& cluster) {
-  const auto batch_bytes = static_cast<std::size_t>(std::min<std::int64_t>(500'000, target.message_bytes_max / 2));
+  // Each batch waits for a sync. It may pass this size by one event, for which check_topic() has left half of the
+  // limit.
+  const auto limit = static_cast<std::size_t>(std::min<std::int64_t>(1'000'000, target.message_bytes_max));
+  const std::size_t batch_bytes = limit - std::min(limit / 2, file.findings().event_bytes_max + 20'000);
   Sender sender(cluster, record, earlier->progress(), batch_bytes);
   const bool skips = std::exchange(counts.skipped, 0) > 0;
   Status sent = read_rest("Importing", [&](const FileEvent& event, std::int64_t number) -> Status {

@@ -24,6 +24,7 @@ std::string time_role_text(const EventFile& file) {
   std::string text = fmt::format("\"{}\"", fmt::join(file.roles().time, "\" and \""));
   if (file.day_order() != firmware::DayOrder::unknown)
     text += file.day_order() == firmware::DayOrder::day_first ? ", day first" : ", month first";
+  if (file.roles().is_utc) text += ", in UTC";
   return file.findings().has_local_times ? fmt::format("{}, in {}", text, file.options().zone) : text;
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -15,10 +16,10 @@
 namespace edgelog::ops {
 namespace {
 
-bool progress_shown = false;
+std::atomic<bool> progress_shown = false;  // Another thread may warn meanwhile.
 
 void write_to(std::FILE* file, std::string_view text) {
-  if (std::exchange(progress_shown, false)) std::fputs("\r\x1b[K", stderr);
+  if (progress_shown.exchange(false)) std::fputs("\r\x1b[K", stderr);
   if (!text.empty()) std::fwrite(text.data(), 1, text.size(), file);
 }
 

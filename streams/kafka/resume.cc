@@ -6,6 +6,7 @@
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
 #include "common/rdkafka/transactions.h"
+#include "common/text/history.h"
 #include "common/text/iso8601.h"
 #include "streams/engine/engine.h"
 #include "streams/kafka/edits.h"
@@ -231,7 +232,7 @@ class Resumption {
     if (!scan) return scan.error();
     std::optional<Millis> time;
     const auto take = [&](const Record& record) -> Status {
-      if (!time && record.value) time = event_of(query_, reader_, record).time;
+      if (!time && record.value && !text::is_history(reader_, record)) time = event_of(query_, reader_, record).time;
       return Ok{};
     };
     while (!time && !scan->done()) {

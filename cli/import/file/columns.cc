@@ -72,7 +72,8 @@ bool Columns::is_among(const std::vector<std::string>& given, const std::string&
 void Columns::give_field(Column& column, bool is_named_value) {
   const bool has_role = column.time_part != SIZE_MAX || column.device_part != SIZE_MAX || column.names_field ||
                         column.name == series_column || column.name == row_label_column ||
-                        column.name == "_measurement";
+                        column.name == "_measurement" ||
+                        (roles_.wide && std::ranges::count(roles_.other_times, column.name) > 0);
   const FieldRule* given = nullptr;
   for (const FieldRule& one : rules_)
     if ((!has_role || one.column.find('*') == one.column.npos) && is_among({one.column}, column.name) && !given)

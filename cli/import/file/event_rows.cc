@@ -48,7 +48,10 @@ Status EventFile::read_time() {
     return refuse(code, fmt::format("\"{:.60}\"{}", fmt::format("{}", fmt::join(time_cells_, " ")), why));
   };
   RowTime time;
-  const csv::Reading reading = times_.read(time_cells_, time);
+  const std::string joined = roles_.time_forms.empty() ? std::string() : joined_time(time_cells_, roles_.time_forms);
+  const std::string_view whole[] = {joined};
+  const csv::Reading reading = roles_.time_forms.empty() ? times_.read(time_cells_, time) : times_.read(whole, time);
+  if (roles_.is_utc) time.is_local = false;
   if (reading == csv::Reading::blank) return refuse(Code::invalid, "it has no time");
   if (reading == csv::Reading::undecided && undecided_date_.empty()) undecided_date_ = about(Code::invalid, "").what;
   if (reading == csv::Reading::opposed)

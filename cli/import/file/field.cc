@@ -85,9 +85,18 @@ csv::Reading Field::append(const Cell& given, EventMembers& members) {
   return csv::Reading::good;
 }
 
+// 72 °F is no temperature_c, and "12 A" may be a room.
+bool Field::takes_unit(std::string_view unit) const {
+  if (unit.empty() || rule_.factor != 1) return false;
+  if (type_ == FieldType::any) return unit.size() > 1 || unit == "%";
+  return rule_.field == "value" || rule_.field.ends_with(fmt::format("_{}", plain_name(unit)));
+}
+
 csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
   if (cell.type == Cell::Type::number) number_ = cell.text;
-  const csv::Reading reading = cell.type == Cell::Type::number ? csv::Reading::good : numbers_.read(cell.text, number_);
+  csv::Reading reading = cell.type == Cell::Type::number ? csv::Reading::good : numbers_.read(cell.text, number_);
+  const auto [digits, unit] = split_unit(reading == csv::Reading::other ? cell.text : std::string_view());
+  if (takes_unit(unit)) reading = numbers_.read(digits, number_);
   if (reading == csv::Reading::undecided || reading == csv::Reading::opposed) return reading;
   if (reading != csv::Reading::good) {
     if (type_ == FieldType::number) return set_aside(cell.text, members);
@@ -103,6 +112,8 @@ csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
   }
   if (!std::exchange(has_numbers_, true) && has_written_word_) has_changed_ = true;
   members.fields.append(opening_).append(number_);
+  if (!unit.empty() && (type_ == FieldType::any || rule_.field == "value"))
+    members.fields += fmt::format(",{}:{}", json::quoted(rule_.field + "_unit"), json::quoted(unit));
   return csv::Reading::good;
 }
 

@@ -41,6 +41,7 @@ class Field {
 
  private:
   csv::Reading append_number(const Cell& cell, EventMembers& members);
+  bool takes_unit(std::string_view unit) const;
   csv::Reading append_word(std::string_view word, EventMembers& members);
   csv::Reading set_aside(std::string_view word, EventMembers& members) const;
 

@@ -11,11 +11,12 @@ namespace {
 // Each list has a space before and after every word.
 constexpr std::string_view time_words =
     " time timestamp datetime date ts epoch changed updated at when utc zeit zeitstempel uhrzeit datum tijd heure "
-    "horodatage fecha hora ";
+    "horodatage fecha hora start yyyymmdd ";
 constexpr std::string_view device_names =
     " entity_id statistic_id entity device_id deviceid device device_name devicename sensor_id sensorid sensor "
     "sensor_name meter_id meterid meter meter_name door_name door door_id terminal terminal_id reader reader_id "
-    "dev_eui point gerät zähler tür key room raum location name ";
+    "meter_number meter_no meternummer zählernummer zählpunkt mpan mprn cups ean ean_code "
+    "attendance_check_point dev_eui point gerät zähler tür key room raum location name ";
 constexpr std::string_view quantity_words =
     " value state temperature temp temperatur humidity hum rh co2 light lux illuminance pressure occupancy battery "
     "voltage current power energy count setpoint ";
@@ -62,12 +63,34 @@ std::string plain_name(std::string_view column) {
 
 bool is_time_name(std::string_view column) { return has_word_of(time_words, column); }
 
+bool is_one_of(std::string_view names, std::string_view column) { return rank_in(names, plain_name(column)) > 0; }
+
+bool is_duration_name(std::string_view column) {
+  return has_word_of(" duration dauer duur durée runtime uptime elapsed total hours ", column);
+}
+
+bool is_utc_name(std::string_view column) {
+  return has_word_of(" utc ", column) && column.find_first_of("123456789") == column.npos;
+}
+
+std::pair<std::string_view, std::string_view> split_unit(std::string_view cell) {
+  constexpr std::string_view units =
+      " °C °F % %H %RH ppm ppb hPa Pa bar mbar lx lux W kW MW Wh kWh MWh V A Hz m³ m3 dB dBm ";
+  const std::size_t end = std::min(cell.find_first_not_of("0123456789+-., "), cell.size());
+  if (end == 0 || end == cell.size() || rank_in(units, cell.substr(end)) == 0) return {cell, {}};
+  return {text::trim(cell.substr(0, end)), cell.substr(end)};
+}
+
 std::size_t device_rank(std::string_view column) { return rank_in(device_names, plain_name(column)); }
 
 bool is_quantity_name(std::string_view column) {
   const std::vector<std::string> words = text::split(plain_name(column), '_');
   return !words.empty() && rank_in(quantity_words, words[0]) > 0 &&
          (words.size() == 1 || (words.size() == 2 && rank_in(unit_words, words[1]) > 0));
+}
+
+bool is_remark_name(std::string_view column) {
+  return is_one_of(" note notes comment comments remark remarks bemerkung opmerking ", column);
 }
 
 bool is_secret_name(std::string_view column) {

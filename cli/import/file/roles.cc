@@ -3,39 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "cli/import/file/names.h"
-#include "cli/import/file/times.h"
+#include "cli/import/file/time_columns.h"
 #include "common/text/personal.h"
-#include "common/text/readings.h"
 #include "common/text/wildcard.h"
 
 namespace edgelog::ops::importing {
 namespace {
-
-struct Profile {
-  std::string name, example = {};
-  std::size_t filled = 0, numbers = 0;
-  std::array<std::size_t, 5> times = {};  // by TimeKind
-
-  std::size_t count(TimeKind kind) const { return times.at(static_cast<std::size_t>(kind)); }
-  // A spreadsheet leaves the time of day out at midnight.
-  TimeKind kind() const {
-    if (2 * count(TimeKind::none) > filled || filled == 0) return TimeKind::none;
-    if (count(TimeKind::date_and_clock) > 0) return TimeKind::date_and_clock;
-    return static_cast<TimeKind>(std::max_element(times.begin() + 1, times.end()) - times.begin());
-  }
-};
-using Profiles = std::vector<Profile>;
-
-void add_to_profile(Profile& profile, std::string_view cell) {
-  if (cell.empty() || text::stands_for_no_reading("", cell)) return;
-  if (profile.filled++ == 0) profile.example = cell.substr(0, 40);
-  std::string number;
-  profile.numbers += csv::NumberColumn().read(cell, number) != csv::Reading::other;
-  ++profile.times.at(static_cast<std::size_t>(time_kind_of(cell)));
-}
 
 Result<Profiles> profile_columns(Rows& rows, const std::string& path) {
   constexpr std::size_t rows_max = 500, profiles_max = 20'000;
@@ -51,7 +26,7 @@ Result<Profiles> profile_columns(Rows& rows, const std::string& path) {
       if (at >= all.size() || all[at].name != cell.name)
         at = static_cast<std::size_t>(std::ranges::find(all, cell.name, &Profile::name) - all.begin());
       if (at == all.size()) all.push_back({std::string(cell.name)});
-      add_to_profile(all[at++], cell.text);
+      all[at++].add(cell.text);
     }
   }
   if (!all.empty()) return all;
@@ -75,39 +50,29 @@ Status resolve(const Profiles& all, std::string_view flag, std::string& column) 
   return Ok{};
 }
 
-// A counter or a card's number may look like seconds since 1970, so under a header these need the name of a time.
-std::vector<std::string> guess_time(const Profiles& all) {
-  const auto rank = [](const Profile& one) {
-    const bool is_named = is_time_name(one.name), is_written = one.kind() > TimeKind::number;
-    const bool fits = is_written || (one.kind() == TimeKind::number && (is_named || one.name.starts_with("column_")));
-    const std::string name = plain_name(one.name);
-    return std::tuple(fits, name == "time" || name == "timestamp" || name == "event_time", is_named,
-                      is_named ? one.kind() != TimeKind::date : is_written, one.kind());
-  };
-  const Profile& best = *std::ranges::max_element(all, {}, rank);
-  if (!std::get<0>(rank(best))) return {};
-  const auto clock = std::ranges::find(all, TimeKind::clock, &Profile::kind);
-  const bool is_day = best.kind() == TimeKind::date || best.example.size() == 8 || plain_name(best.name) == "date";
-  if (is_day && clock != all.end()) return {best.name, clock->name};
-  return {best.name};
-}
-
 // In a door's list, the column `name` is a person's.
 void guess_devices(const Profiles& all, bool has_header, Roles& roles) {
-  const bool has_people = std::ranges::any_of(
-      all, [](const Profile& one) { return text::is_personal_name(one.name) && plain_name(one.name) != "name"; });
+  const bool has_people = std::ranges::any_of(all, [](const Profile& one) {
+    return (text::is_personal_name(one.name) && plain_name(one.name) != "name") ||
+           is_one_of(" ac_no enno department verifycode personalnummer abteilung ", one.name);
+  });
   const auto rank = [&](const Profile& one) -> std::size_t {
     if (one.name == series_column) return SIZE_MAX;
     return one.filled == 0 || (has_people && plain_name(one.name) == "name") ? 0 : device_rank(one.name);
   };
   if (const Profile& best = *std::ranges::max_element(all, {}, rank); rank(best) > 0) {
     roles.device = {best.name};
+    // InfluxDB 1 calls the measurement `name`.
+    if (best.name == "name" && all.size() > 1 && all[1].name == "tags") roles.device.emplace_back("tags");
     return;
   }
   std::size_t meters = 0;
   for (const Profile& one : all) {
-    if (std::ranges::count(roles.time, one.name) > 0 || one.filled == 0 || one.name == row_label_column) continue;
-    if (2 * one.numbers <= one.filled || is_quantity_name(one.name) || type_of_field(one.name) == FieldType::text)
+    if (std::ranges::count(roles.time, one.name) > 0 || is_remark_name(one.name) || one.name == row_label_column)
+      continue;
+    if (one.filled == 0 && (one.name.starts_with("column_") || type_of_field(one.name) == FieldType::text)) continue;
+    if (std::ranges::count(roles.other_times, one.name) > 0) continue;
+    if (2 * one.numbers < one.filled || is_quantity_name(one.name) || type_of_field(one.name) == FieldType::text)
       return;
     ++meters;
   }
@@ -144,11 +109,16 @@ Result<Roles> find_roles(Rows& rows, const FileOptions& options) {
     return Error{Code::invalid,
                  fmt::format("{}: found no column with times such as 2026-03-01 08:30; name it with --time; {}",
                              options.path, columns_text(*all))};
+  roles.time_forms = forms_of_time(*all, roles.time);
+  roles.is_utc = std::ranges::any_of(roles.time, is_utc_name);
+  for (const Profile& one : *all)
+    if (one.kind() != TimeKind::none && one.kind() != TimeKind::number && !is_duration_name(one.name))
+      roles.other_times.push_back(one.name);
   if (!roles.device.empty() || !roles.name.empty() || roles.wide) return roles;
-  for (Profile& one : *all)
-    if (std::ranges::any_of(options.drop, [&](const auto& given) { return means_column(given, one.name); }))
-      one.filled = 0;
-  guess_devices(*all, rows.shape().has_header, roles);
+  std::erase_if(*all, [&](const Profile& one) {
+    return std::ranges::any_of(options.drop, [&](const auto& given) { return means_column(given, one.name); });
+  });
+  if (!all->empty()) guess_devices(*all, rows.shape().has_header, roles);
   if (roles.device.empty() && !roles.wide) roles.name = stem_of(options.path);
   return roles;
 }

@@ -10,26 +10,33 @@
 namespace edgelog::ops::importing {
 namespace {
 
-// It also takes an array that has one object on each line.
+// One object on each line, where a broken line spoils no other, or else objects in any layout, also in arrays.
 class JsonRows final : public LineRows {
  public:
   JsonRows(const std::string& path, csv::LineReader reader) : LineRows(path, std::move(reader)) {
-    shape_ = {"JSON lines", false, true};
+    shape_ = {"JSON", false, true};
   }
 
   Result<bool> next() override {
-    std::string_view line;
-    while (line.empty() || line == "[" || line == "]") {
-      if (auto got = next_line(line); !got || !*got) return got;
-      line = text::trim(line);
+    while (true) {
+      rest_.remove_prefix(std::min(rest_.find_first_not_of("[], \t"), rest_.size()));
+      if (!rest_.empty()) break;
+      if (auto got = next_line(rest_); !got || !*got) return got;
+      rest_ = text::trim(rest_);
+      if (!is_free_ && !rest_.empty()) is_free_ = rest_.starts_with('[') || rest_ == "{";
     }
-    if (line.starts_with('[')) line.remove_prefix(1);
-    if (line.ends_with(',') || line.ends_with(']')) line.remove_suffix(1);
+    std::string_view line;
+    if (*is_free_ && rest_.starts_with('{')) {
+      TRY(take_object());
+      line = object_;
+    } else {
+      line = std::exchange(rest_, {});
+      if (line.ends_with(',')) line.remove_suffix(1);
+    }
     fields_.clear();
     json_.clear(line.size(), 1);
     if (const Status read = json_.read(line, fields_); !read)
-      return refuse(
-          fmt::format("expected one JSON object on each line, as `jq -c` writes them: {}", read.error().what));
+      return refuse(fmt::format("expected a JSON object: {}", read.error().what));
     cells_.clear();
     for (const auto& [name, value] : fields_) {
       const Cell::Type type = value.kind == json::Kind::string   ? Cell::Type::text
@@ -41,6 +48,29 @@ class JsonRows final : public LineRows {
   }
 
  private:
+  Status take_object() {
+    object_.clear();
+    bool is_quoted = false, is_escaped = false;
+    for (int depth = 0; depth > 0 || object_.empty(); rest_.remove_prefix(1)) {
+      while (rest_.empty()) {
+        const auto got = next_line(rest_);
+        if (!got) return Error{Code::corrupt, got.error().what};
+        if (!*got || object_.size() > csv::line_bytes_max)
+          return Error{Code::corrupt, place() + ": an object is not closed, or has more than 1 MiB"};
+        object_ += '\n';
+      }
+      const char c = rest_[0];
+      object_ += c;
+      if (c == '"' && !is_escaped) is_quoted = !is_quoted;
+      is_escaped = c == '\\' && !is_escaped;
+      if (!is_quoted) depth += (c == '{') - (c == '}');
+    }
+    return Ok{};
+  }
+
+  std::optional<bool> is_free_;  // of layout; the first line tells
+  std::string_view rest_;
+  std::string object_;
   json::Reader json_;
   std::vector<json::Field> fields_;
 };
@@ -62,7 +92,7 @@ Result<std::string> find_format(const std::string& path, text::Encoding* encodin
     const std::string_view line = text::trim(read.text);
     if (line.starts_with("#datatype,") || line.starts_with(",result,table,")) return std::string("influx-csv");
     if (line.empty() || line.starts_with('#')) continue;
-    if (line == "[" || line == "{" || line.starts_with("[{") ||
+    if (line == "[" || line == "{" || line.starts_with("[{") || line.starts_with("[[") || line.starts_with("[ {") ||
         (line.starts_with('{') && line.find("\":") != line.npos))
       return std::string("json");
     if (is_line_protocol(line)) return std::string("line-protocol");

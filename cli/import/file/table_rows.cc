@@ -9,6 +9,7 @@
 #include "cli/import/file/names.h"
 #include "cli/import/file/rows.h"
 #include "cli/import/file/times.h"
+#include "common/csv/advice.h"
 #include "common/csv/blank_tail.h"
 #include "common/csv/sampled_rows.h"
 #include "common/csv/table_file.h"
@@ -65,9 +66,22 @@ bool quotes_between_tabs(std::span<const std::string> lines) {
   return false;
 }
 
+// The only row with times is the header if it is the first of the table.
+const TimedRow* find_header_of_times(const TableSample& sample) {
+  if (sample.votes != 1 || sample.time_at + 2 > sample.width) return nullptr;
+  const auto row = std::ranges::find_if(sample.rows, [&](const TimedRow& one) { return sample.is_data(one); });
+  const auto below = std::next(row);
+  const bool fits =
+      below != sample.rows.end() && below->cells.size() == sample.width && below->time_at >= sample.time_at &&
+      time_kind_of(row->cells[sample.time_at + 1]) > TimeKind::number &&
+      std::none_of(sample.rows.begin(), row, [&](const TimedRow& one) { return one.filled == sample.width; });
+  return fits ? &*row : nullptr;
+}
+
 // Titles and details come before the header, and a row of units may follow it. Details may have a date too.
 const TimedRow* find_header_row(const TableSample& sample) {
   constexpr std::size_t dated_details_max = 3;
+  if (const TimedRow* const of_times = find_header_of_times(sample)) return of_times;
   const auto has_digit_first = [](const std::string& cell) { return !cell.empty() && text::is_digit(cell[0]); };
   const auto rank = [](const TimedRow& row) {
     return std::pair(row.filled, std::ranges::any_of(row.cells, is_time_name));
@@ -81,6 +95,7 @@ const TimedRow* find_header_row(const TableSample& sample) {
       dated_filled = std::max(dated_filled, row.filled);
       continue;
     }
+    if (!row.cells.empty() && row.cells[0].starts_with("#datatype ")) continue;  // for `influx write`
     const bool names_time = rank(row).second;
     const bool is_title = row.filled < 2 && !(sample.width == 2 && row.cells[0].empty());
     if (is_title || (row.time_at != SIZE_MAX && !names_time) || (row.filled <= dated_filled && !names_time)) continue;
@@ -106,6 +121,20 @@ bool has_row_labels(const TableSample& sample, const TimedRow& header) {
   }
   return fills_last && !(sample.time_at < header.cells.size() && is_time_name(header.cells[sample.time_at]) &&
                          !is_time_name(header.cells[sample.time_at - 1]));
+}
+
+// Some programs leave out an empty remark at the end of a row. In other short rows, any cell may be the missing one.
+bool omits_last_cells(const TableSample& sample, const TimedRow& header) {
+  return sample.votes > 1 && sample.width < header.cells.size() && is_time_name(header.cells[sample.time_at]) &&
+         std::ranges::all_of(std::span(header.cells).subspan(sample.width), is_remark_name);
+}
+
+// Exports for spreadsheets guard their digits as ="0012" or '0012.
+std::string_view unguarded(std::string_view cell) {
+  if (cell.size() > 2 && cell.starts_with("=\"") && cell.find('"', 2) == cell.size() - 1)
+    return cell.substr(2, cell.size() - 3);
+  if (cell.size() > 1 && cell[0] == '\'' && cell.find_first_not_of("0123456789", 1) == cell.npos) cell.remove_prefix(1);
+  return cell;
 }
 
 class TableRows final : public Rows {
@@ -134,10 +163,19 @@ class TableRows final : public Rows {
 
   Result<bool> next() override {
     auto got = file_->next();
-    if (got && *got)
-      for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i].text = file_->cells()[i];
-    return got;
+    const bool has_other_width = !got && got.error().what.ends_with(csv::bad_rows_advice);
+    if (!has_other_width && (!got || !*got)) return got;
+    const auto& row = file_->cells();
+    if (has_data_ && time_at_ < row.size() && row[time_at_] == header()[time_at_] && row[0] == header()[0] &&
+        !std::ranges::equal(row, header()))
+      return Error{Code::corrupt, place() + ": a table with other columns begins here; split the file"};
+    if (has_other_width && row.size() != short_width_) return got;
+    has_data_ = has_data_ || (time_at_ < row.size() && time_kind_of(row[time_at_]) != TimeKind::none);
+    for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i].text = i < row.size() ? unguarded(row[i]) : "";
+    return true;
   }
+  const std::vector<std::string>& header() const { return file_->columns(); }
+  bool has_dated_header() const { return has_dated_header_; }
   std::string place() const override { return file_->place(); }
 
  private:
@@ -152,13 +190,18 @@ class TableRows final : public Rows {
     csv::Layout layout{sample.dialect, std::vector<std::string>(sample.width), 0, {}, 0};
     if (sample.votes == 0) {  // The flags may still name a time, and otherwise the error lists the columns.
       layout = csv::find_layout(lines, {delimiters.back(), true, {}, {}}, spreadsheet);
-      if (layout.problem_line > 0)
+      if (layout.problem_line > 0 || layout.columns.size() == 1)
         layout.problem = "found no table with a column of times; see --separator and --format";
     } else if (header) {
       layout.columns = header->cells;
+      has_dated_header_ = header == find_header_of_times(sample);
+      // Door terminals align their header with further tabs.
+      if (sample.dialect.delimiter == '\t' && header->filled == sample.width) std::erase(layout.columns, "");
+      if (omits_last_cells(sample, *header)) short_width_ = sample.width;
       layout.columns.resize(layout.columns.size() - csv::blank_tail(layout.columns, sample.width));
       if (has_row_labels(sample, *header)) layout.columns.emplace(layout.columns.begin(), row_label_column);
       layout.first_row = header->behind;
+      if (sample.time_at < layout.columns.size() && !layout.columns[sample.time_at].empty()) time_at_ = sample.time_at;
     }
     const char found = layout.dialect.delimiter;
     shape_ = {"", header != nullptr || sample.votes == 0, found == ','};
@@ -170,6 +213,8 @@ class TableRows final : public Rows {
 
   std::optional<csv::TableFile> file_;
   std::vector<std::string> names_;
+  std::size_t short_width_ = 0, time_at_ = SIZE_MAX;
+  bool has_data_ = false, has_dated_header_ = false;
 };
 
 }  // namespace
@@ -177,7 +222,13 @@ class TableRows final : public Rows {
 Result<std::unique_ptr<Rows>> open_table(const FileOptions& options, text::Encoding* encoding) {
   auto rows = std::make_unique<TableRows>();
   TRY(rows->open(options, encoding));
-  return std::unique_ptr<Rows>(std::move(rows));
+  auto header = options.columns.empty() ? rows->header() : std::vector<std::string>();
+  // Beside a column of dates, the names 1/2/10 and 1/2/11 are addresses on a bus.
+  for (std::string& name : header)
+    if (const TimeKind kind = time_kind_of(name);
+        rows->has_dated_header() ? kind <= TimeKind::number : kind != TimeKind::clock)
+      name.clear();
+  return turned_if_timed(std::move(rows), std::move(header));
 }
 
 }  // namespace edgelog::ops::importing

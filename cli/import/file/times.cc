@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "cli/import/file/spelling.h"
 #include "common/csv/written_time.h"
 #include "common/text/numbers.h"
 
@@ -33,12 +34,19 @@ std::string with_separators(std::string_view cell) {
   return text::parse_iso8601(time) ? time : std::string();
 }
 
+// These would be misread as they stand: 08:00-09:00 has no UTC offset, and 12/30/1899 8:30 has no date.
+bool misleads(std::string_view cell) {
+  return cell.find(':') <= 2 ? has_form(cell, TimeForm::period) : cell.substr(0, 10).find("1899") != cell.npos;
+}
+
 }  // namespace
 
 TimeKind time_kind_of(std::string_view cell) {
   if (time_in_digits(cell) || !with_separators(cell).empty()) return TimeKind::number;
-  const auto written = csv::read_written_time(cell);
-  if (!written) return TimeKind::none;
+  auto written = csv::read_written_time(cell);
+  if (cell.size() > 6 && (!written || misleads(cell))) written = csv::read_written_time(respelled_time(cell));
+  if (!written || (written->date && (written->date->date.year < 1900 || written->date->date.year > 2999)))
+    return TimeKind::none;
   if (!written->date) return TimeKind::clock;
   if (!text::exists(written->date->date) && !text::exists(written->date->month_first())) return TimeKind::none;
   return written->clock ? TimeKind::date_and_clock : TimeKind::date;
@@ -74,7 +82,9 @@ csv::Reading TimeReader::read(std::span<const std::string_view> cells, RowTime& 
   firmware::Moment whole;
   for (const std::string_view cell : cells) {
     firmware::Moment part;
-    if (const csv::Reading reading = read_written(cell, part); reading != csv::Reading::good) return reading;
+    csv::Reading reading = misleads(cell) ? csv::Reading::other : read_written(cell, part);
+    if (reading == csv::Reading::other) reading = read_written(respelled_time(cell), part);
+    if (reading != csv::Reading::good) return reading;
     whole.join(part);
   }
   if (!whole.day) return csv::Reading::other;
