@@ -41,7 +41,6 @@ Status Answer::open(const std::string& window, bool spans_period) {
   if (const Range range = period_.range(); spans_period)
     query_.windows = {range.to - range.from, range.to - range.from, std::make_shared<PeriodCalendar>(range)};
   auto select = open_select(query_, directory_, stop_);
-  lacks_field_ = !select && select.error().code == unknown_column;
   if (select) {
     select_ = std::move(*select);
     select_->non_numbers().keep_quiet();

@@ -22,8 +22,6 @@ class Answer {
   Result<std::uint64_t> print();
   // After print(): what the rows do not show, such as texts that counted as NULL.
   std::vector<std::string> notes() const;
-  // Whether prepare() has failed because no record has a field that the SELECT names.
-  bool lacks_field() const { return lacks_field_; }
   const Skipped& skipped() const { return skipped_; }
 
  private:
@@ -44,7 +42,6 @@ class Answer {
   Query query_;
   std::unique_ptr<Select> select_;
   bool needs_window_ = true;  // otherwise each record gives its own results
-  bool lacks_field_ = false;
   std::uint64_t steps_in_doubt_ = 0;
   Skipped skipped_;
 };

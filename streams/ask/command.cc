@@ -167,7 +167,8 @@ Status print_answer(const Question& question, const Query& outline, const Period
   return Ok{};
 }
 
-// If the records of the named sites show that the others matter too, it reads all of them.
+// If the records of the named sites show that the others matter too, it reads all of them. They also
+// matter if the SELECT is refused, because they may have a field or a type that it needs.
 Status read_and_answer(const Question& question, const Query& outline, ops::Cluster& cluster,
                        const std::string& directory) {
   for (std::vector<NamedSites> named = sites_to_read(question, outline);; named.assign(named.size(), {})) {
@@ -178,7 +179,7 @@ Status read_and_answer(const Question& question, const Query& outline, ops::Clus
                    "--scratch, a shorter period or fewer fields"));
     Answer answer(question, period, directory);
     const Status prepared = answer.prepare();
-    if (period.is_narrow() && (answer.lacks_field() || needs_other_sites(question, outline, named, period))) continue;
+    if (period.is_narrow() && (!prepared || needs_other_sites(question, outline, named, period))) continue;
     return with_flags(prepared ? print_answer(question, outline, period, answer, undelivered) : prepared,
                       "--memory or --scratch, a shorter period, --window or LIMIT");
   }

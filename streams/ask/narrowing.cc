@@ -43,8 +43,10 @@ bool needs_other_sites(const Question& question, const Query& outline, const std
                        const Period& period) {
   const std::vector<TopicFields> topics = period.topics();
   const auto is_site = [](const Field& field) { return text::lower_case(field.name) == "site"; };
-  for (std::size_t i = 0; i < named.size(); ++i)
+  for (std::size_t i = 0; i < named.size(); ++i) {
     if (named[i].by_column && std::ranges::any_of(topics[i].fields, is_site)) return true;
+    if (!named[i].names.empty() && period.survey(i).has_undecided_words()) return true;
+  }
   return answers_others_windows(question) && !has_every_window(outline.windows, period);
 }
 

@@ -35,6 +35,7 @@ class Period {
   bool is_narrow() const {
     return std::ranges::any_of(inputs_, [](const Input& input) { return !input.named.names.empty(); });
   }
+  const Survey& survey(std::size_t source) const { return inputs_[source].survey; }
   std::uint64_t records() const { return counts_.records; }
   const Skipped& skipped() const { return counts_.skipped; }
   // Whether some records are results of a query, which later ones may correct.

@@ -68,6 +68,14 @@ Type Survey::type_of(const Seen& field) const {
   return field.booleans ? Type::boolean : Type::json;
 }
 
+bool Survey::has_undecided_words() const {
+  return std::ranges::any_of(seen_, [this](const Seen& field) {
+    Seen with_number = field;
+    with_number.numbers = true;
+    return !field.numbers && type_of(with_number) == Type::reading;
+  });
+}
+
 // The records of a topic mostly have the same members in the same order.
 Survey::Seen* Survey::find(std::string_view name, std::size_t position) {
   if (position < guesses_.size() && seen_[guesses_[position]].name == name) return &seen_[guesses_[position]];

@@ -22,6 +22,8 @@ class Survey {
   void merge(const Survey& later);
   // The wanted fields, each with a type that all its values have.
   std::vector<Field> fields() const;
+  // Whether a wanted field has words such as "unavailable", which one number in another record would turn into NULL.
+  bool has_undecided_words() const;
   // Says which wanted fields SQL cannot reach, because another one has their name.
   std::vector<std::string> hidden_fields() const;
   // Says which fields take the place of site, device or event_time.

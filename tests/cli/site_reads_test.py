@@ -214,6 +214,10 @@ def test_a_question_has_the_answer_of_a_full_scan(fleet):
     by_site = 'SELECT {} AS s, count(*) AS k, sum(n) AS n FROM events GROUP BY 1'  # SQLite itself sorts by the expression.
     assert same(by_site.format('site')) == same(by_site.format("site || ''"))
     assert 'of the sites that' in fleet.run('query', "SELECT n FROM events WHERE site = 'ams' AND n < 0").stderr
+    # One site's sensor has failed all the time, and the other's never.
+    fleet.produce('events', [('s1/hall', {'t': 'unavailable'}), ('s2/hall', {'t': 21.5})])
+    assert same("SELECT count(t) AS k, max(t) AS top FROM events WHERE {site = 's1'}") == [{'k': 0, 'top': None}]
+    assert same("SELECT count(*) AS k FROM events WHERE {site = 's2'} AND t = 'unavailable'") == [{'k': 0}]
     # A field takes the place of the column, also if only another site's event has it.
     fleet.produce('events', [('s9/odd', r'{"n":-1,"\u0053ite":"ams"}')])
     assert same("SELECT n FROM events WHERE {site = 'ams'}") == [{'n': -1}]
