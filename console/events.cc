@@ -1,7 +1,9 @@
 // The parts of the API that read events. The console keeps nothing between two requests: a cursor holds one offset for
 // each partition.
 #include <charconv>
+#include <set>
 
+#include "common/sites/selection.h"
 #include "common/text/strings.h"
 #include "console/routes.h"
 #include "ops/kafka/letter_rights.h"
@@ -74,6 +76,20 @@ std::int64_t select_by_event_time(Search& search, bool with_parts) {
   return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
 }
 
+// The broker is asked only for a viewer's own sites. Otherwise the time and the steps of a search for a neighbour would
+// tell that it exists, and how much it sends. False: the search names none of them.
+bool keep_to_shown_sites(const Visit& visit, Search& search) {
+  const std::vector<std::string> shown = visit.shown_sites();
+  std::set<std::string_view> own;
+  for (const std::string& name : shown) own.insert(sites::site_of(name));
+  const auto is_hidden = [&own](const std::string& key) { return !own.contains(sites::site_of(key)); };
+  const Filter& filter = search.filter;
+  if (filter.whole_key || filter.key.find('/') != std::string::npos) return !is_hidden(filter.key);
+  if (search.within.empty()) search.within = shown;
+  std::erase_if(search.within, is_hidden);
+  return !search.within.empty();
+}
+
 // Reads the parameters that all three paths have. Without `by`, a script that reads forwards goes by timestamps, so
 // that it misses no late upload.
 Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search& search, bool is_chart = false) {
@@ -95,7 +111,6 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search&
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
-  if (search.within.empty()) search.within = visit.shown_sites();
   const std::string_view by = request.parameter("by");
   if (!by.empty() && by != "timestamp" && by != "event_time")
     return Error{Code::invalid, "by: expected timestamp or event_time"};
@@ -107,7 +122,8 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search&
   hide_unreadable_letters(search, cluster.options());
   auto ranges = ranges_since(cluster, visit.name, since_ms, partition);
   if (!ranges) return ranges;
-  for (Range& range : *ranges) range.from = std::max(range.from, offset);
+  const bool may_match = !visit.is_viewer() || keep_to_shown_sites(visit, search);
+  for (Range& range : *ranges) range.from = may_match ? std::max(range.from, offset) : range.to;
   TRY(apply_cursor(visit, "after", *ranges, &Range::from));
   return ranges;
 }

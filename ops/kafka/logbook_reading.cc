@@ -82,7 +82,8 @@ void LogbookReading::add(const Event& event, const std::string& topic) {
 }
 
 Status LogbookReading::read_until(Cluster& cluster, Instant deadline) {
-  const Filter filter{subject_.door.empty() ? subject_.site + '/' : subject_.door};
+  // The key chooses the batches that the broker sends, so it must never be a neighbour's.
+  const Filter filter{is_key_of(subject_.site, subject_.door) ? subject_.door : subject_.site + '/'};
   for (; !parts_.empty(); parts_.pop_front()) {
     Part& part = parts_.front();
     Scan scan(cluster, {part.topic, filter, true}, part.ranges);

@@ -91,6 +91,16 @@ class Viewer(unittest.TestCase):
             answers = [estate.api(path.format(name), 'caretaker', 404)['error'].replace(name, '') for name in (hidden, 'nothing')]
             self.assertEqual(*answers)
 
+    def test_a_search_for_a_neighbour_reads_nothing(self):
+        """Its duration would tell how much the neighbour sends. A step without events shows whether anything is to be read."""
+        def remaining(**query):
+            return estate.api('topics/climate/messages', 'caretaker', limit=0, **query)['remaining']
+        for site, expected in (('north', 1), ('south', 0), ('nothing', 0)):
+            self.assertEqual([remaining(key=f'{site}/'), remaining(key=site, whole_key=1), remaining(key=site, with_parts=1)],
+                             [expected] * 3, site)
+        chart = estate.api('topics/climate/series', 'caretaker', keys='north/lobby\nsouth/vault', field='temperature_c')
+        self.assertEqual([bool(series['points']) for series in chart['series']], [True, False])
+
     def test_names_and_patterns_choose_sites_and_no_pattern_reaches_internal_topics(self):
         estate.add_user('porter', 'viewer', '--sites', 'east,s*th', '--topics', '*')
         self.assertEqual([agent['name'] for agent in estate.api('agents', 'porter')['agents']], ['south'])
