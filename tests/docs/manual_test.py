@@ -65,6 +65,16 @@ class Links(harness.TestCase):
         self.assertEqual([name for name in NAMED_BY_RELEASES if not (docs / f'{name}.md').exists()], [])
         self.assertIn('transactions', anchors(docs / 'reference.md'))
 
+    def test_each_hop_of_the_guarantees_names_tests_that_exist(self):
+        _, *hops = (harness.ROOT / 'docs/guarantees.md').read_text().split('\n## ')
+        self.assertTrue(hops)
+        for hop in hops:
+            named = re.findall(r'\[([^]]+)\]\(\.\./(tests/[^)]+)\)', hop)
+            self.assertTrue(named, hop)
+            missing = [(words, file) for words, file in named
+                       if f'def test_{words.replace(" ", "_")}(' not in (harness.ROOT / file).read_text()]
+            self.assertEqual(missing, [], 'change docs/guarantees.md with the test')
+
 
 class Troubleshooting(harness.TestCase):
     def test_the_programs_say_what_the_symptoms_quote(self):
