@@ -6,7 +6,7 @@ the start of the program. Every answer is compared with PostgreSQL's.
 
   ./run bench reads                  100 and 1,000 sites
   ./run bench reads --quick          10 and 100 sites
-  ./run bench reads --before DIR     also the readers of other programs, once, on the first fleet
+  ./run bench reads --before DIR     also the readers of other programs, on the first fleet
 """
 import argparse
 import json
@@ -148,12 +148,12 @@ class Readers:
         ways = {'chart of twelve rooms': self.chart, 'search for a card': self.search,
                 "one building's question": lambda: self.ask(f"{AVERAGE} WHERE site = '{SITE}'"),
                 **{name: lambda sql=sql: self.ask(sql) for name, sql in FLEET.items()}}
-        times = {}
+        times, whole_rounds = {}, 3 if self.fleet.sites <= 100 else 1  # The large fleet only shows the memory.
         try:
             self.console.start(60)
             for name, way in ways.items():
-                times[name], answer = timed(way, 1 if name in FLEET else rounds)
-                peer_ms, expected = self.fleet.in_postgres(name, 1 if name in FLEET else rounds)
+                times[name], answer = timed(way, whole_rounds if name in FLEET else rounds)
+                peer_ms, expected = self.fleet.in_postgres(name, whole_rounds if name in FLEET else rounds)
                 assert answer and answer == expected, f'{name}: {answer[:3]}, but PostgreSQL has {expected[:3]}'
                 note = (f'{self.fleet.sites * EVENTS * 1000 / times[name]:,.0f} events/s in {self.peak_mb:.0f} MB'
                         if name in FLEET else f'goal: {min(1000, max(200, 2 * peer_ms)):.0f} ms')
