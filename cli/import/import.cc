@@ -79,6 +79,7 @@ Status Import::Run::read_log(Cluster& cluster) {
   add_offsets(cluster, ends);
   read_to.resize(ranges->size());
   Reader reader(cluster);
+  reader.select_sites({sites::tag_of(options.site + '/')});
   const Reader::Visit visit = [this](const EventView& event) {
     earlier->add(event);
     return true;

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.cli.import_files_test import AMSTERDAM, events, ms, run
+from tests.cli.world import world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 
@@ -93,6 +94,12 @@ def test_numbers_may_have_their_units():
 ])  # fmt: skip
 def test_headers_and_cells_as_products_write_them(header, row, device, value):
     assert events(f'{header}\n{row}\n{row}\n', *AMSTERDAM) == [(device, AT, value)] * 2
+
+
+def test_a_second_download_is_the_same_device():
+    for name, written in (('door.csv', 1), ('door (1).csv', 0), ('door(2).csv', 0)):
+        (world.folder / name).write_text(f'time,card\n{AT},007\n')
+        assert world.rows('import', world.folder / name, '--site', 'ams', '--topic', 'twice', '--yes')[0]['written'] == written
 
 
 def test_a_second_table_does_not_get_the_names_of_the_first():

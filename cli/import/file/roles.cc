@@ -7,6 +7,7 @@
 #include "cli/import/file/names.h"
 #include "cli/import/file/time_columns.h"
 #include "common/text/personal.h"
+#include "common/text/utf8.h"
 #include "common/text/wildcard.h"
 
 namespace edgelog::ops::importing {
@@ -82,7 +83,12 @@ void guess_devices(const Profiles& all, bool has_header, Roles& roles) {
 std::string stem_of(std::string_view path) {
   path.remove_prefix(path.rfind('/') + 1);
   if (path.ends_with(".gz") || path.ends_with(".zst")) path = path.substr(0, path.rfind('.'));
-  return std::string(path.substr(0, path.rfind('.')));
+  path = path.substr(0, path.rfind('.'));
+  // A browser calls the second download "door (1)". As another device, its rows would pass the check for overlaps.
+  if (const std::size_t open = path.find_last_not_of("0123456789)");
+      path.ends_with(')') && open != path.npos && open > 0 && path[open] == '(' && path.size() - open <= 4)
+    path = text::trim(path.substr(0, open));
+  return std::string(path);
 }
 
 }  // namespace
