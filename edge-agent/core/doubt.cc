@@ -30,6 +30,12 @@ void choose_partition_again(State& state, Stream& stream) {
   if (!stream.lanes.empty()) must_resolve(state, stream.lanes.front(), "the topic was erased");
 }
 
+// The new topic looks like a log that went back, but what the operator has erased is no loss.
+void forget_erased_deliveries(State& state, Stream& stream) {
+  const auto is_erased = [&](const DeliveredSpan& span) { return span.last_time < stream.erasure_told; };
+  if (std::erase_if(stream.row.delivered, is_erased) > 0) put_stream(state, stream);
+}
+
 }  // namespace
 
 // The payloads are in the log and not with the driver, so the copies become a batch at once.
@@ -64,6 +70,7 @@ bool was_erased(const Stream& stream, const BatchRow& row) {
 void heed_erasure(State& state, Stream& stream) {
   if (stream.erasure_told <= stream.erasure_heeded || !state.topics.contains(stream.row.topic)) return;
   if (stream.row.partition.value() >= 0 && told(state, stream) == nullptr) choose_partition_again(state, stream);
+  forget_erased_deliveries(state, stream);
   for (Lane& lane : stream.lanes)
     if (std::ranges::any_of(lane.batches, [&](const Batch& batch) { return was_erased(stream, batch.row); }))
       return must_resolve(state, lane, "the topic was erased");

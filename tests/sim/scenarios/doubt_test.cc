@@ -83,6 +83,31 @@ TEST_F(Doubt, WhatWasSentAfterTheErasureArrives) {
   EXPECT_EQ(next_door(), EventIndex{0});
 }
 
+TEST(Rule9, OnlyWhatCameAfterAnErasureCanBeLost) {
+  for (const bool is_erased : {false, true}) {
+    Bench b;
+    b.open();
+    b.connect();
+    b.take("climate");
+    const agent::PublishBatch sent = b.batches.at(0);
+    b.answer(sent, 0, Offset{0});
+    b.core->topic_erased("climate", WallMillis{sent.batch.newest.value() + (is_erased ? 1 : -1)});
+    const LeaderEpoch epoch{2};
+    b.list(Offset{0}, epoch);
+    b.tick();
+    b.take("climate");
+    b.answer_look(b.looks.at(0), Offset{0}, {}, uplink::Expectation::replaced, Offset{0}, epoch);
+    b.pass(milliseconds(20));
+    const agent::PublishFence fence = b.fences.at(0);
+    b.answer_fence(fence, Offset{0}, epoch);
+    b.tick();
+    b.answer_look(b.looks.back(), Offset{1}, {fence_at(fence.id, 0)}, uplink::Expectation::found, Offset{0}, epoch);
+    b.pass(milliseconds(20));
+    EXPECT_FALSE(b.store.stream("climate")->went_back);
+    EXPECT_EQ(b.gaps.empty(), is_erased);
+  }
+}
+
 TEST(Rule9, AnEventDoesNotWaitForATopicThatWasCreatedAgain) {
   for (const LeaderEpoch epoch : {LeaderEpoch{1}, LeaderEpoch{0}}) {
     Bench b;
