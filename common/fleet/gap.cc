@@ -29,7 +29,9 @@ GapRecord read_gap(json::Reader& reader, std::string_view value, WallMillis at) 
       .until = WallMillis{number("last_ts").value_or(std::clamp<std::int64_t>(at.value(), 0, number_max - 1))},
       .events = number("count"),
       .events_max = number("count_max")};
-  if (const auto first = number("first_ts")) gap.from = WallMillis{*first};
+  // The agent dates a message that it turns away by its receipt, and the device has made it somewhat earlier.
+  const std::int64_t under_way_ms = gap.reason == "full" ? 2000 : 0;
+  if (const auto first = number("first_ts")) gap.from = WallMillis{std::max<std::int64_t>(0, *first - under_way_ms)};
   if (const auto first = number("source_first"), last = number("source_last"); !gap.events && first && last)
     gap.events = std::max<std::int64_t>(0, *last - *first + 1);
   return gap;

@@ -1,6 +1,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "common/uplink/names.h"
 #include "ops/model/coverage_ledger.h"
 #include "ops/model/unheard.h"
@@ -30,7 +32,7 @@ class SiteCoverage : public testing::Test {
   }
   void gap(std::int64_t from, std::int64_t until, std::string_view sender = "a") {
     const std::string value =
-        fmt::format(R"({{"reason":"full","first_ts":{},"last_ts":{}}})", from * hour_ms, until * hour_ms);
+        fmt::format(R"({{"reason":"age","first_ts":{},"last_ts":{}}})", from * hour_ms, until * hour_ms);
     EventView record = record_of("a", value);
     record.time_ms = until * hour_ms;
     record.from_agent = true;
@@ -54,6 +56,15 @@ TEST_F(SiteCoverage, ALossCoversADoubtAndAnotherAgentCannotClaimOne) {
   gap(25, 40);
   gap(50, 60, "stranger");
   EXPECT_EQ(bar(), "unknown 10 complete 20 unheard 25 lost 40 complete 90 pending 100");
+}
+
+TEST_F(SiteCoverage, AFullStreamAlsoLosesWhatWasUnderWay) {
+  ledger->add_gap(record_of("a", R"({"reason":"full","first_ts":72000000,"last_ts":72000500})"));
+  const std::vector<CoveredPeriod> periods = ledger->coverage().periods;
+  const auto lost = std::ranges::find(periods, Covered::lost, &CoveredPeriod::state);
+  ASSERT_TRUE(lost != periods.end());
+  EXPECT_EQ(lost->span.from_ms, 71'998'000);
+  EXPECT_EQ(lost->span.to_ms, 72'000'501);
 }
 
 TEST_F(SiteCoverage, AnAgentWithoutARecordIsNeverComplete) {
