@@ -25,6 +25,7 @@ SiteSigns signs_of(const KnownSite& site, const Agent* agent) {
       signs.events += std::clamp<std::int64_t>(stream.acknowledged, 0, count_max);
   }
   signs.has_lasted = report.seen_ms - lasting_run_ms >= site.record->received_ms;  // Each start brings a report.
+  signs.heartbeat_ms = report.seen_ms;
   return signs;
 }
 
@@ -37,13 +38,21 @@ void HealthHistory::note(Instant now, const SiteSigns& signs) {
     ++restarts_;
     is_watched_ = true;
     run_seen_at_ = healthy_at_ = never;
+    heartbeat_at_end_ms_.reset();
   }
   if (!signs.heard) return;
   run_seen_at_ = std::min(run_seen_at_, now);
+  if (!heartbeat_at_end_ms_ && now - run_seen_at_ >= trial_) heartbeat_at_end_ms_ = signs.heartbeat_ms;
   if (at_last_event_ && at_last_event_->events == signs.events) return;
   stores_ = stores_ || (at_last_event_ && at_last_event_->events < signs.events);
   at_last_event_ = signs;
   event_at_ = now;
+}
+
+// A dead site counts as online for a while, and the first heartbeat after a crash may overtake the report that tells of
+// the restart. So only one more heartbeat proves that the site has stayed up.
+bool HealthHistory::has_outlived_watch(const SiteSigns& signs) const {
+  return !is_watched_ || (heartbeat_at_end_ms_ && *heartbeat_at_end_ms_ != signs.heartbeat_ms);
 }
 
 std::optional<SiteOutcome> HealthHistory::doubt(Instant now, const SiteSigns& signs) const {
@@ -64,7 +73,8 @@ SiteHealth HealthHistory::observe(Instant now, const SiteSigns& signs) {
   if (!why) healthy_at_ = now;
   // Sites on bad links are never all online at one instant. One that is away proves nothing, though.
   const bool was_just_healthy = healthy_at_ != never && now - healthy_at_ < link_gap_max;
-  if (!why || (!signs.heard && was_just_healthy)) return {State::healthy, {}, stores_ && !why};
+  if (!why || (!signs.heard && was_just_healthy))
+    return {State::healthy, {}, stores_ && !why && has_outlived_watch(signs)};
   return {!signs.heard && signs.has_lasted ? State::excused : State::doubtful, std::move(*why)};
 }
 

@@ -16,6 +16,7 @@ struct SiteSigns {
   std::int64_t events = 0, dead_letters = 0;  // of all time
   std::optional<SiteOutcome> left = {};       // It no longer runs what was rolled out.
   bool has_lasted = false;                    // It was last heard after an hour without a restart.
+  std::int64_t heartbeat_ms = 0;
 };
 // All but `left`. `agent` may be null.
 SiteSigns signs_of(const KnownSite& site, const Agent* agent);
@@ -45,11 +46,13 @@ class HealthHistory {
 
  private:
   void note(Instant now, const SiteSigns& signs);
+  bool has_outlived_watch(const SiteSigns& signs) const;
   std::optional<SiteOutcome> doubt(Instant now, const SiteSigns& signs) const;
 
   Duration trial_;
   bool is_watched_, stores_ = false;
   std::optional<SiteSigns> at_last_event_;
+  std::optional<std::int64_t> heartbeat_at_end_ms_;  // the newest one when the watch ended
   std::string run_;
   std::int64_t restarts_ = 0;
   Instant run_seen_at_ = never, event_at_{}, healthy_at_ = never;

@@ -31,6 +31,7 @@ class WaveRun : public ::testing::Test {
     RolloutTally tally(false);
     const auto signs_now = [this](const std::string& agent) {
       SiteSigns signs{true, "run", second};
+      signs.heartbeat_ms = second * 1000;
       spoil(agent, signs);
       return signs;
     };
@@ -89,6 +90,23 @@ TEST_F(WaveRun, AFirstSiteThatFailsAfterItsTrialKeepsTheVersionFromAllOthers) {
       EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
       EXPECT_EQ(sizes.size(), resumes ? 0U : 1U);
     }
+}
+
+TEST_F(WaveRun, ADeadSiteThatStillCountsAsOnlineProvesNothing) {
+  spoil = [this](const std::string&, SiteSigns& signs) {
+    if (second > 200) signs = {.heard = second < 400, .run = "run", .events = 200, .heartbeat_ms = 200'000};
+  };
+  EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
+  EXPECT_THAT(sizes, ElementsAre(1));
+}
+
+TEST_F(WaveRun, AHeartbeatThatOvertakesTheReportOfARestartProvesNothing) {
+  spoil = [this](const std::string&, SiteSigns& signs) {
+    signs.heard = second < 100 || second >= 400;
+    if (second > 400) signs.run = std::to_string(second / 100);
+  };
+  EXPECT_EQ(run().value().cause, WaveStop::Cause::failures);
+  EXPECT_THAT(sizes, ElementsAre(1));
 }
 
 TEST_F(WaveRun, ASkippedFailureStopsNothingAndProvesNothing) {
