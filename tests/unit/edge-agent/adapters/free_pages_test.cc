@@ -4,6 +4,7 @@
 
 #include "edge-agent/adapters/log/disk_budget.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
+#include "tests/unit/edge-agent/adapters/power_cut_vfs.h"
 
 namespace edgelog::agent {
 namespace {
@@ -41,6 +42,55 @@ TEST(WipingFreePages, ErasesDeletedRowsBesideABacklogAndKeepsAllOthers) {
   EXPECT_FALSE(files_have_it());
   EXPECT_EQ(*database.pragma("SELECT count(*) FROM filler WHERE hex(replace(text, 'still-here', '')) = ''"), kept);
   EXPECT_EQ(*database.pragma("SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
+}
+
+Result<std::unique_ptr<LogStore>> open_store_on(const PowerCutVfs& vfs) {
+  LogOptions options;
+  options.path = "agent.db";
+  options.agent = "edge-1";
+  options.vfs = vfs.name();
+  return LogStore::open(options);
+}
+
+void expect_kept_rows(DiskImage image, std::int64_t rows) {
+  const PowerCutVfs vfs("wiping-check", std::move(image), 0);
+  const auto store = open_store_on(vfs);
+  ASSERT_TRUE(store) << store.error().what;
+  Database& database = (*store)->database();
+  EXPECT_EQ(*database.pragma("SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
+  EXPECT_EQ(*database.pragma("SELECT count(*) FROM filler WHERE hex(replace(text, 'still-here', '')) = ''"), rows);
+}
+
+TEST(WipingFreePages, APowerCutAtAnyWriteKeepsAllRowsAndOneAtTheEndBringsNothingBack) {
+  for (const Writes writes : {Writes::plainly, Writes::in_sectors}) {
+    PowerCutVfs vfs("wiping", {}, 1, writes);
+    const auto store = open_store_on(vfs);
+    ASSERT_TRUE(store) << store.error().what;
+    Database& database = (*store)->database();
+    const auto add = [&](int rows, const char* word) {
+      for (int row = 0; row < rows; ++row)
+        EXPECT_TRUE(
+            database.execute(fmt::format("INSERT INTO filler SELECT replace(hex(zeroblob(500)), '00', '{}')", word)));
+    };
+    const auto file_has_it = [&] { return vfs.cut().at("agent.db").find("badge-4711") != std::string::npos; };
+    ASSERT_TRUE(database.execute("CREATE TABLE filler (text)"));
+    add(12, "badge-4711");
+    add(4, "still-here");
+    ASSERT_TRUE(database.execute("DELETE FROM filler WHERE rowid <= 12"));
+    ASSERT_TRUE(database.execute("PRAGMA wal_checkpoint(TRUNCATE)"));
+    add(2, "still-here");  // Only the WAL knows that their pages are no longer free.
+    EXPECT_TRUE(file_has_it());
+
+    std::vector<DiskImage> images;
+    vfs.before_each([&] { images.push_back(vfs.cut()); });
+    EXPECT_TRUE(wipe_free_pages(database, 1));
+    vfs.before_each([] {});
+    EXPECT_FALSE(file_has_it());
+    EXPECT_GT(images.size(), 10U);
+    for (DiskImage& image : images) expect_kept_rows(std::move(image), 6);
+    add(3, "still-here");
+    expect_kept_rows(vfs.cut(), 9);
+  }
 }
 
 TEST(Shrinking, IsDueSoonAfterEachStartForWhatTheLastRunLeft) {

@@ -48,6 +48,14 @@ TEST_F(OwnTimes, AStoredExcursionIsToldWithItsOwnTimesAndAShortOneIsNot) {
   EXPECT_THAT(last().body, HasSubstr("(1 h ago) and lasted 20 min"));
 }
 
+TEST_F(OwnTimes, AnAlarmThatWasStampedAnewBeginsWhenItWasTaken) {
+  more_headers["edgelog.taken"] = std::to_string(now_ms - minute * 60 * 24 * 50);
+  publish("ams/hall", R"({"smoke":true})");
+  pass(2 * minute);
+  ASSERT_FALSE(titles().empty());
+  EXPECT_THAT(listeners[0].messages.front().body, HasSubstr("50 days ago"));
+}
+
 TEST_F(OwnTimes, WhatABacklogHasHeldCountsTowardsTheWait) {
   send({{warm, 8}, {warm, 0}});
   pass(minute);
