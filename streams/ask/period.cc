@@ -17,13 +17,20 @@ namespace {
 constexpr Millis trusted_ahead_max = 10 * 60'000;
 // The first portions are small, since a LIMIT may need no more.
 constexpr std::int64_t portion_records_min = 1, portion_records_max = 12 << 10;
-constexpr std::size_t portion_bytes_max = 1 << 20;
+constexpr std::size_t portion_bytes_max = 1 << 20, portion_plain_bytes = 4 << 20;
 
 std::vector<sites::Tag> tags_for(const NamedSites& named) {
   std::vector<sites::Tag> tags;
   for (const std::string& name : named.names) tags.push_back(sites::tag_of(name));
   if (named.by_column) tags.push_back(sites::site_field_tag);
   return tags;
+}
+
+// How many records like those of this batch fill a portion. Its packed size does not tell, and each core holds one.
+std::int64_t records_that_fit(Bytes batch, const record::BatchHeader& header, record::Scratch& scratch) {
+  const auto records = record::open_records(batch, header, scratch, portion_plain_bytes);
+  if (!records) return 1;
+  return header.count * static_cast<std::int64_t>(portion_plain_bytes / (records->bytes_left() + 1));
 }
 
 }  // namespace
@@ -120,7 +127,9 @@ Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std:
         [this, source, bounds, packed = std::exchange(batches, {})] { return unpack_portion(source, packed, bounds); });
   };
   Status handed = Ok{};
+  record::Scratch scratch;
   const ops::Reader::TakeBatch take = [&](Bytes batch, const record::BatchHeader& header) -> Result<bool> {
+    if (batches.empty()) held_max = std::clamp<std::int64_t>(records_that_fit(batch, header, scratch), 1, held_max);
     append(batches, batch);
     held += header.count;
     if (held >= held_max || batches.size() >= portion_bytes_max) handed = hand_over();

@@ -5,6 +5,8 @@ import hashlib
 import json
 import os
 import random
+import subprocess
+import sys
 
 import pytest
 from confluent_kafka import Producer
@@ -221,3 +223,20 @@ def test_a_question_has_the_answer_of_a_full_scan(fleet):
     # A field takes the place of the column, also if only another site's event has it.
     fleet.produce('events', [('s9/odd', r'{"n":-1,"\u0053ite":"ams"}')])
     assert same("SELECT n FROM events WHERE {site = 'ams'}") == [{'n': -1}]
+
+
+@pytest.mark.full
+def test_large_events_that_pack_well_do_not_fill_the_memory(fleet):
+    fleet.run('topic', 'create', 'spectra', '--partitions', 1)
+    packed = batch([json.dumps({'bins': '0,' * 10_000}).encode()] * 40, -1, -1, -1, [now_ms()] * 40, [b'ams/pump'] * 40,
+                   compress='gzip')
+    with Connection(fleet.port) as client:
+        for _ in range(200):
+            assert client.produce('spectra', packed, 0)['error'] == 0
+    # A child's peak includes that of its parent, so a small process starts the command.
+    measure = 'import os, subprocess, sys; print(os.wait4(subprocess.Popen(sys.argv[1:]).pid, 0)[2].ru_maxrss)'
+    answer, peak_kib = subprocess.check_output(
+        [sys.executable, '-c', measure, fleet.bin / 'edgelog', 'query', 'SELECT sum(length(bins)) AS n FROM spectra',
+         '--memory', '32MiB', '--json', '--timeout', '60s'], env=fleet.environment, text=True).splitlines()
+    assert json.loads(answer) == {'n': 160_000_000}
+    assert int(peak_kib) // 1024 < 90 + 16 * os.cpu_count()
