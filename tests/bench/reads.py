@@ -1,7 +1,8 @@
 """Reads one building among many, and asks the whole fleet, beside PostgreSQL with the same rows.
 
 Each site has sent 20,000 events in a week, in small batches that are mixed with the others'. PostgreSQL has an index on
-site and time. Times are medians with a warm page cache. They include a new connection, and for `edgelog query` and psql
+site and time. Times are medians with finished indexes and a warm page cache.
+They include a new connection, and for `edgelog query` and psql
 the start of the program. Every answer is compared with PostgreSQL's.
 
   ./run bench reads                  100 and 1,000 sites
@@ -67,7 +68,9 @@ class Fleet:
             self.load_log(rounds)
         assert copy.returncode == 0, 'PostgreSQL has not loaded the rows'
         os.sync()
-        time.sleep(5)  # The broker indexes new batches every few seconds.
+        indexed = -1.0
+        while indexed != (indexed := self.megabytes('*.sites')):  # A week that arrives in seconds outruns the index.
+            time.sleep(4)
 
     def load_log(self, rounds: int) -> None:
         names = [f's{number}' for number in range(self.sites)]
