@@ -40,8 +40,8 @@ Result<FieldRule> parse_field_rule(std::string_view given) {
   FieldRule rule{std::string(column), std::string(text::take_until(factor, '*'))};
   if (!factor.empty()) rule.factor = text::to_number<double>(factor).value_or(0);
   bool is_valid = !column.empty() && !rule.field.empty() && std::isnormal(rule.factor);
-  while (!rest.empty()) {
-    std::string_view value = text::take_until(rest, ':');
+  for (std::string_view value : text::split(rest, ':')) {
+    if (value.empty()) continue;
     const std::string_view cell = text::take_until(value, '=');
     rule.words.emplace(cell, value);
     is_valid = is_valid && !value.empty();
