@@ -41,7 +41,6 @@ Result<FieldRule> parse_field_rule(std::string_view given) {
   if (!factor.empty()) rule.factor = text::to_number<double>(factor).value_or(0);
   bool is_valid = !column.empty() && !rule.field.empty() && std::isnormal(rule.factor);
   for (std::string_view value : text::split(rest, ':')) {
-    if (value.empty()) continue;
     const std::string_view cell = text::take_until(value, '=');
     rule.words.emplace(cell, value);
     is_valid = is_valid && !value.empty();
