@@ -2,22 +2,15 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <vector>
 
 namespace edgelog::io {
 
 // Not RWF_NOWAIT: a miss there starts readahead on the calling thread.
 bool is_cached(int fd, std::uint64_t at, std::uint64_t size) {
-  // For a few bytes, one read that never waits is cheaper than the three calls below.
-  if (std::array<char, 2048> ignored{}; size <= ignored.size()) {
-    const iovec into{ignored.data(), static_cast<std::size_t>(size)};
-    if (::preadv2(fd, &into, 1, static_cast<off_t>(at), RWF_NOWAIT) == static_cast<ssize_t>(size)) return true;
-  }
   static const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   const std::uint64_t from = at - at % page;
   const auto length = static_cast<std::size_t>(at + size - from);
