@@ -164,9 +164,14 @@ class Shortlist {
   using Entry = DeviceListing::Entry;
   explicit Shortlist(std::size_t size_max) : size_max_(size_max) {}
 
-  // Gives the entry these keys if it is kept.
+  bool wants(std::int64_t rank, std::int64_t order) const {
+    if (!cut_) return size_max_ > 0;
+    const Entry& last = entries_[size_max_ - 1];
+    return rank != last.rank ? rank < last.rank : order < last.order;
+  }
+
+  // Only for an entry that it wants, which gets these keys.
   void add(Entry entry, std::span<const Device* const> keys) {
-    if (size_max_ == 0 || (cut_ && !before(entry, entries_[size_max_ - 1]))) return;
     entry.keys.assign(keys.begin(), keys.end());
     entries_.push_back(std::move(entry));
     if (entries_.size() / 2 < size_max_) return;
@@ -253,16 +258,12 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
       if (site_alarms != all_alarms.end()) alarms = alarms_of_device(site_alarms->second, site.first, device);
       const bool in_alarm = !alarms.empty();
       const auto passed = passes(device, state, detectors.has_any(device), in_alarm);
+#pragma GCC unroll 8
       for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
-      if (passed[shown])
-        shortlist.add({sign * figure_of(device, state, in_alarm, sorted_by),
-                       order_sign * counts[0],
-                       &site,
-                       device.name,
-                       device.interval_ms,
-                       {},
-                       std::move(alarms)},
-                      device.keys);
+      if (!passed[shown]) return;
+      const std::int64_t rank = sign * figure_of(device, state, in_alarm, sorted_by), order = order_sign * counts[0];
+      if (shortlist.wants(rank, order))
+        shortlist.add({rank, order, &site, device.name, device.interval_ms, {}, std::move(alarms)}, device.keys);
     });
   }
   DeviceListing listing{shortlist.take(), counts[shown]};

@@ -1,5 +1,7 @@
 #include "ops/devices/flags.h"
 
+#include <algorithm>
+#include <array>
 #include <cmath>
 
 #include "common/text/numbers.h"
@@ -67,6 +69,21 @@ constexpr std::uint32_t window_of(std::string_view text) {
   return window;
 }
 
+// Each has three or four characters. "ampe" stands for tamper, since "tamp" is in each timestamp.
+constexpr std::array<std::string_view, 15> alarm_pieces{"smok", "fire", "mono", "alar", R"("co")",
+                                                        "wate", "co_s", "co_d", "pani", "leak",
+                                                        "floo", "ampe", "dure", "gas",  "sos"};
+
+// A hash of the last three characters. Every byte of every event is looked up by it, and few need a comparison.
+constexpr int ending_bits = 12;
+constexpr std::size_t ending_of(std::uint32_t window) { return ((window << 8) * 0x9e3779b1U) >> (32 - ending_bits); }
+
+constexpr auto alarm_endings = [] {
+  std::array<bool, std::size_t{1} << ending_bits> endings{};
+  for (const std::string_view piece : alarm_pieces) endings[ending_of(window_of(piece))] = true;
+  return endings;
+}();
+
 }  // namespace
 
 std::optional<double> number_of(const json::Value& value) {
@@ -118,24 +135,12 @@ const AlarmKind* alarm_in_title(std::string_view title) {
 
 bool may_name_an_alarm(std::string_view json) {
   std::uint32_t window = 0;
+  const auto ends_here = [&window](std::string_view piece) {
+    return (piece.size() == 3 ? window & 0xffffffU : window) == window_of(piece);
+  };
   for (const char c : json) {
-    switch (window = shifted_in(window, c)) {
-      case window_of("smok"):
-      case window_of("fire"):
-      case window_of("mono"):
-      case window_of("alar"):
-      case window_of(R"("co")"):
-      case window_of("wate"):
-      case window_of("co_s"):
-      case window_of("co_d"):
-      case window_of("pani"):
-      case window_of("leak"):
-      case window_of("floo"):
-      case window_of("ampe"):  // "tamp" is in each timestamp
-      case window_of("dure"): return true;
-      default:
-        if ((window & 0xffffffU) == window_of("gas") || (window & 0xffffffU) == window_of("sos")) return true;
-    }
+    window = shifted_in(window, c);
+    if (alarm_endings[ending_of(window)] && std::ranges::any_of(alarm_pieces, ends_here)) return true;
   }
   return false;
 }
