@@ -22,7 +22,7 @@ With --quick, it uses the demo's unoptimised programs, so after ./run demo nothi
   ./run up --quick --secure --sites home
   ./run up --secure
   ./run up --nodes 3
-  ./run up --sites house-1 --mapping zigbee2mqtt-2
+  ./run up --sites house-1 --mapping my-devices.toml
   ./run up --base-port 10092 --data /var/tmp/edgelog
   ./run up --brokers 127.0.0.1:9192 --topics climate:3,doors:3
 """

@@ -66,7 +66,7 @@ T
   ./run up
   ./run up --nodes 3 --secure
   ./run up --quick --secure --sites home
-  ./run up --sites house-1 --mapping zigbee2mqtt-2
+  ./run up --sites house-1 --mapping my-devices.toml
   ./run up --base-port 10092 --data /var/tmp/edgelog
 T
     ;;
