@@ -22,7 +22,7 @@ Result<std::size_t> index_among(const std::array<std::string_view, size>& names,
                fmt::format("{}: expected one of {}, got \"{}\"", setting, fmt::join(names, ", "), wanted)};
 }
 
-DeviceState device_state(const SiteDevices* site, const WholeDevice& device) {
+[[gnu::flatten]] DeviceState device_state(const SiteDevices* site, const WholeDevice& device) {
   if (site && !site->present) return DeviceState::site_away;
   if (device.offline()) return DeviceState::offline;
   if (site && site->silent) return DeviceState::site_silent;
@@ -89,18 +89,23 @@ bool is_named_like(const DeviceNames::OfSite& names, std::string_view device, co
   return given != names.end() && (search.is_in(given->second.name) || search.is_in(given->second.room));
 }
 
-// In the order of device_filters.
-std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state, bool has_detectors,
-                                               bool in_alarm) {
-  const bool low = device.low_battery();
-  return {true,
-          in_alarm || low || state >= DeviceState::site_silent,
-          state >= DeviceState::silent,
-          low,
-          state == DeviceState::learning,
-          state == DeviceState::site_silent,
-          state == DeviceState::site_away,
-          has_detectors};
+// Has a bit for each of device_filters that the device passes, the first as the lowest.
+std::size_t filters_passed(const WholeDevice& device, DeviceState state, bool has_detectors, bool in_alarm) {
+  constexpr std::size_t all = 1, attention = 2, silent = 4, battery = 8, learning = 16, site_silent = 32,
+                        site_away = 64, detectors = 128;
+  static constexpr std::array<std::size_t, std::size(device_state_names)> by_state{
+      0, learning, site_away, attention | site_silent, attention | silent, attention | silent};
+  return all | by_state[static_cast<std::size_t>(state)] | (device.low_battery() ? attention | battery : 0) |
+         (in_alarm ? attention : 0) | (has_detectors ? detectors : 0);
+}
+
+using FilterTally = std::array<std::int64_t, 1U << device_filters.size()>;  // by filters_passed()
+
+std::int64_t count_passing(const FilterTally& tally, std::size_t filter) {
+  std::int64_t count = 0;
+  for (std::size_t passed = 0; passed < tally.size(); ++passed)
+    if ((passed >> filter & 1) != 0) count += tally[passed];
+  return count;
 }
 
 // In the order of device_figures.
@@ -141,15 +146,22 @@ class KeySearch {
     if (!copy(device) || !site_plain_) return search_.is_in(key_);
     return key_.find(search_.folded_text()) != std::string::npos;
   }
-  static bool is_plain(std::string_view text) {
-    return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
-  }
-  static char lowered(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+  static constexpr auto lowered = [] {
+    std::array<char, 256> table{};
+    for (std::size_t c = 0; c < table.size(); ++c)
+      table[c] = static_cast<char>(c >= 'A' && c <= 'Z' ? c + 'a' - 'A' : c);
+    return table;
+  }();
   // Puts `text` behind the site, and tells whether it is ASCII.
   bool copy(std::string_view text) {
-    key_.resize(site_bytes_ + text.size());
-    std::ranges::transform(text, key_.data() + site_bytes_, lowered);
-    return is_plain(text);
+    if (key_.size() != site_bytes_ + text.size()) key_.resize(site_bytes_ + text.size());
+    char* to = key_.data() + site_bytes_;
+    unsigned bits = 0;
+    for (const unsigned char c : text) {
+      bits |= c;
+      *to++ = lowered[c];
+    }
+    return bits < 0x80;
   }
 
   SearchText search_;
@@ -196,6 +208,24 @@ class Shortlist {
   bool cut_ = false;
 };
 
+// A million devices fit in no cache, so a list loads those of the next site while it looks at the present one's.
+class Lookahead {
+ public:
+  Lookahead(const Registry::Sites& sites, Registry::Sites::const_iterator present) {
+    if (++present != sites.end()) rest_ = std::as_bytes(std::span(present->second.devices));
+  }
+
+  void load_one() {
+    constexpr std::size_t cache_line_bytes = 64;
+    if (rest_.empty()) return;
+    for (std::size_t at = 0; at < sizeof(Device); at += cache_line_bytes) __builtin_prefetch(&rest_[at], 0, 2);
+    rest_ = rest_.subspan(sizeof(Device));
+  }
+
+ private:
+  std::span<const std::byte> rest_;
+};
+
 void add_object_readings(std::vector<Reading>& readings, json::Reader& reader, std::string_view text,
                          const Reading& outer) {
   constexpr std::size_t readings_max = 64, text_bytes_max = 256;
@@ -233,11 +263,13 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
   const SearchText name_search(query.list.text);
   const auto all_alarms = alarms_by_site(query.alarms);
   Shortlist shortlist(query.rows_max);
-  std::array<std::int64_t, device_filters.size()> counts{};
+  FilterTally tally{};
+  std::int64_t order = 0;
   const std::size_t shown = *filter, sorted_by = *figure;
   const bool wants_detectors = device_filters[shown] == detectors_filter;
   const std::int64_t sign = descending ? -1 : 1, order_sign = sorted_by == 0 ? sign : 1;
-  for (const auto& site : registry.sites()) {
+  for (auto at = registry.sites().begin(); at != registry.sites().end(); ++at) {
+    const auto& site = *at;
     if (!query.site.empty() && site.first != query.site) continue;
     if (!query.key.empty() && site.first != site_of_key) continue;
     const SiteDevices* summary = find_named(sites, site.first);
@@ -249,25 +281,28 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
     const SiteDetectors detectors = wants_detectors ? SiteDetectors(registry.detectors(), site.first) : SiteDetectors();
     const DeviceNames::OfSite& names = registry.names().of_site(site.first);
     const auto site_alarms = all_alarms.find(site.first);
+    std::vector<DeviceAlarm> alarms;
+    Lookahead lookahead(registry.sites(), at);
     for_each_device(site.second, [&](const WholeDevice& device) {
+      lookahead.load_one();
       if (!query.key.empty() && !has_key(device, std::string_view(query.key).substr(site_of_key.size() + 1))) return;
       if (!search.finds_any(device.keys) && !is_named_like(names, device.name, name_search)) return;
       if (query.view && std::ranges::any_of(device.keys, is_foreign)) return;
       const DeviceState state = device_state(summary, device);
-      std::vector<DeviceAlarm> alarms;
       if (site_alarms != all_alarms.end()) alarms = alarms_of_device(site_alarms->second, site.first, device);
       const bool in_alarm = !alarms.empty();
-      const auto passed = passes(device, state, detectors.has_any(device), in_alarm);
-#pragma GCC unroll 8
-      for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
-      if (!passed[shown]) return;
-      const std::int64_t rank = sign * figure_of(device, state, in_alarm, sorted_by), order = order_sign * counts[0];
+      const std::size_t passed = filters_passed(device, state, detectors.has_any(device), in_alarm);
+      ++tally[passed];
+      if ((passed >> shown & 1) == 0) return;
+      order += order_sign;
+      const std::int64_t rank = sign * figure_of(device, state, in_alarm, sorted_by);
       if (shortlist.wants(rank, order))
-        shortlist.add({rank, order, &site, device.name, device.interval_ms, {}, std::move(alarms)}, device.keys);
+        shortlist.add({rank, order, &site, device.name, device.interval_ms, {}, alarms}, device.keys);
     });
   }
-  DeviceListing listing{shortlist.take(), counts[shown]};
-  for (std::size_t i = 0; i < counts.size(); ++i) listing.counts.emplace_back(device_filters[i], counts[i]);
+  DeviceListing listing{shortlist.take(), count_passing(tally, shown)};
+  for (std::size_t i = 0; i < device_filters.size(); ++i)
+    listing.counts.emplace_back(device_filters[i], count_passing(tally, i));
   if (!wants_detectors) listing.counts.pop_back();
   return listing;
 }

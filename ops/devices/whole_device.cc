@@ -116,12 +116,19 @@ void for_each_device(const Site& site, const std::function<void(const WholeDevic
     }
     return;
   }
-  std::map<std::string_view, std::vector<const Device*>> devices;
+  std::vector<std::pair<std::string_view, const Device*>> named;
+  named.reserve(site.devices.size());
   for (const Device& key : site.devices) {
     const std::string_view name = key.name;
-    devices[key.name_bytes > 0 ? name.substr(0, key.name_bytes) : device_of_key(name, names)].push_back(&key);
+    named.emplace_back(key.name_bytes > 0 ? name.substr(0, key.name_bytes) : device_of_key(name, names), &key);
   }
-  for (const auto& [name, keys] : devices) visit({name, keys, interval_of(site, name)});
+  if (!std::ranges::is_sorted(named)) std::ranges::sort(named);
+  std::vector<const Device*> keys;
+  for (std::size_t i = 0; i < named.size(); keys.clear()) {
+    const std::string_view name = named[i].first;
+    for (; i < named.size() && named[i].first == name; ++i) keys.push_back(named[i].second);
+    visit({name, keys, interval_of(site, name)});
+  }
 }
 
 }  // namespace edgelog::ops
