@@ -78,6 +78,16 @@ Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const 
   return Path(aside);
 }
 
+std::vector<std::string> replaced_in(const Path& folder) {
+  std::vector<std::string> paths;
+  std::error_code failure;
+  for (std::filesystem::directory_iterator entry(folder, failure), end; !failure && entry != end;
+       entry.increment(failure))
+    if (entry->path().filename().string().starts_with(replaced_prefix)) paths.push_back(entry->path());
+  std::ranges::sort(paths);
+  return paths;
+}
+
 Status hand_to_owner(const Path& folder) {
   struct stat about{};
   if (::stat(folder.c_str(), &about) != 0) return io::system_error("open", folder);

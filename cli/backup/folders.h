@@ -23,6 +23,8 @@ bool has_staging(const Path& folder);
 // Moves the content to FOLDER/replaced-STAMP and the staged content into its place. The entry `keystone` goes first and
 // comes last, so a program that needs it never starts on a mixture. Returns where the old content is, if there was any.
 Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const std::string& keystone);
+// The paths of such old contents in a folder, sorted. One that cannot be read has none.
+std::vector<std::string> replaced_in(const Path& folder);
 
 // Gives a folder's owner everything in it.
 Status hand_to_owner(const Path& folder);

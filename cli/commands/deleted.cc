@@ -14,6 +14,7 @@
 #include "ops/kafka/deleted.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/topics.h"
+#include "ops/model/deleted_topics.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -83,16 +84,25 @@ Error no_deleted_history(const Call& call) {
 }
 
 // Without edgelog.sites there is no site to tell.
+Status record_of_topic(Cluster& cluster, std::string_view prefix, const std::string& topic,
+                       std::optional<std::int64_t> at_ms) {
+  if (!uplink::valid_event_topic(topic)) return Ok{};
+  TRY(cluster.refresh());
+  if (!cluster.topic(fleet::sites_topic)) return Ok{};
+  TableWriter sites(cluster, std::string(fleet::sites_topic));
+  sites.put(std::string(prefix) + topic, at_ms ? std::optional(std::to_string(*at_ms)) : std::nullopt);
+  return sites.flush();
+}
+
+// Without a time the topic is back, and what it lacks is lost.
+void record_deletion(Cluster& cluster, const std::string& topic, std::optional<std::int64_t> deleted_ms) {
+  if (const Status status = record_of_topic(cluster, DeletedTopics::key_prefix, topic, deleted_ms); !status)
+    tell(fmt::format("edgelog: cannot write to {}: {}. `edgelog losses` may miscount the deleted events of {}",
+                     fleet::sites_topic, status.error().what, topic));
+}
+
 void announce_erasure(Cluster& cluster, const std::string& topic, std::int64_t deleted_ms) {
-  if (!uplink::valid_event_topic(topic)) return;
-  Status status = cluster.refresh();
-  if (status && !cluster.topic(fleet::sites_topic)) return;
-  if (status) {
-    TableWriter sites(cluster, std::string(fleet::sites_topic));
-    sites.put(std::string(fleet::erased_topic_prefix) + topic, std::to_string(deleted_ms));
-    status = sites.flush();
-  }
-  if (!status)
+  if (const Status status = record_of_topic(cluster, fleet::erased_topic_prefix, topic, deleted_ms); !status)
     tell(fmt::format("edgelog: cannot write to {}: {}. After a power cut, a site may send its last events of {} again",
                      fleet::sites_topic, status.error().what, topic));
 }
@@ -153,6 +163,8 @@ void announce_if_erased(Cluster& cluster, const std::string& topic, WallMillis d
   const auto can_return = [](const DeletedHistory& row) { return row.is_listed() && row.until_ms > row.deleted_ms; };
   if (histories ? std::ranges::none_of(histories->rows, can_return) : histories.error().code == Code::unsupported)
     announce_erasure(cluster, topic, deleted.value());
+  else
+    record_deletion(cluster, topic, io::wall_now().value());  // The topic may have taken events since `deleted`.
 }
 
 Status topic_list_deleted(Call& call) {
@@ -214,6 +226,7 @@ Status topic_undelete(Call& call) {
     return call.done(fmt::format("This would bring back {}. {}. Nothing was changed.", history_text(history), advice));
   if (name == history.topic && history.cause == "deleted") let_readers_notice(call.cluster(), history);
   TRY(repeat_erasures_as(call.cluster(), history, name));
+  if (name == history.topic) record_deletion(call.cluster(), name, std::nullopt);
   TRY(undelete_topic(call.cluster(), history.id, name, show_waiting));
   const auto has_leaders = [&]() -> Status {
     TRY(call.cluster().refresh());

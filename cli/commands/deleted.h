@@ -15,6 +15,7 @@ void add_end_of_tiering(Consequences& consequences, Cluster& cluster, const std:
 // After either: a sentence on what has been set aside since that time, with a space before it. It may be empty.
 std::string set_aside_text(Cluster& cluster, const std::string& topic, WallMillis since);
 // After a deletion: unless it can be undone, tells the sites not to send the topic's events again.
+// Otherwise it records the deletion, so that their gaps for it count as no loss.
 void announce_if_erased(Cluster& cluster, const std::string& topic, WallMillis deleted);
 
 }  // namespace edgelog::ops::cli

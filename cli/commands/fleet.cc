@@ -1,6 +1,7 @@
 // edgelog status, agent, losses.
 #include <fmt/core.h>
 
+#include "cli/backup/folders.h"
 #include "cli/commands/alert.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
@@ -108,6 +109,22 @@ void print_alerts(const std::vector<Alert>& alerts) {
   }
 }
 
+// It finds nothing unless it runs on a broker's machine, with the right to read its directory.
+std::vector<std::string> find_former_logs(const std::vector<Node>& nodes) {
+  std::set<std::string> found;
+  for (const Node& node : nodes)
+    for (const std::string& folder : backup::replaced_in(node.directory)) found.insert(folder);
+  return {found.begin(), found.end()};
+}
+
+// They go by themselves, so they are no alert.
+void print_unerased(const std::vector<Topic>& topics) {
+  std::vector<std::string> parts;
+  for (const Topic& topic : topics)
+    if (topic.unerased > 0) parts.push_back(fmt::format("{} of {}", plural(topic.unerased, "event"), topic.name));
+  if (!parts.empty()) print_line("Expired   but still on a disk: at most " + first_of(parts));
+}
+
 void print_totals(const Snapshot& snapshot) {
   const Totals sum = totals_of(snapshot);
   print_line(fmt::format("\nSites     {} of {} online, {} in backlog", count_text(sum.online),
@@ -120,6 +137,7 @@ void print_totals(const Snapshot& snapshot) {
                          snapshot.nodes.size()));
   print_line(fmt::format("Log       {} in {}, {}, {}", plural(sum.events, "event"), plural(sum.topics, "topic"),
                          size_text(sum.bytes), rate_text(sum.events_per_s)));
+  print_unerased(snapshot.topics);
   print_line("Backup    " + snapshot.backups.text(snapshot.at_ms));
   print_line(fmt::format("Groups    {} of lag, at most {}", plural(sum.lag, "event"), duration_text(sum.lag_ms)));
   std::int64_t uncounted = 0;
@@ -153,6 +171,7 @@ Status status(Call& call) {
   if (!snapshot) return snapshot.error();
   add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
   ask_workers(workers_in_use(*workers), *snapshot);
+  snapshot->former_logs = find_former_logs(snapshot->nodes);
   snapshot->alerts = alerts_of(*snapshot);
   if (!snapshot->alerts.empty() || !snapshot->alarms.empty()) call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });

@@ -24,11 +24,18 @@ Result<std::set<std::string>> keys_of_watcher(Cluster& cluster) {
   return keys;
 }
 
-Consequences consequences_of_rebuild(const SiteRegister& rebuilt, const Notices& alarms) {
-  const std::vector<Building> buildings = rebuilt.buildings();
+// The sites that no agent reports, as far as alarms and faults remember them.
+std::set<std::string> unserved_sites(const std::vector<Building>& buildings, const Snapshot& before) {
   std::set<std::string> unserved;
-  for (const auto& alarm : alarms)
-    if (alarm->open && !alarm->site.empty() && !find_named(buildings, alarm->site)) unserved.insert(alarm->site);
+  for (const Notices* notices : {&before.alarms, &before.notices})
+    for (const auto& notice : *notices) {
+      const bool is_doubtful = notice->alarm.stranger || notice->ended_by == "site";
+      if (!is_doubtful && !notice->site.empty() && !find_named(buildings, notice->site)) unserved.insert(notice->site);
+    }
+  return unserved;
+}
+
+Consequences consequences_of_rebuild(const std::vector<Building>& buildings, const std::set<std::string>& unserved) {
   std::vector<std::string> shared;
   for (const Building& building : buildings)
     if (const auto agents = building.agent_names(false); agents.size() > 1)
@@ -40,8 +47,7 @@ Consequences consequences_of_rebuild(const SiteRegister& rebuilt, const Notices&
   if (!shared.empty()) consequences.tell("Several agents report each of these sites:");
   consequences.list(shared);
   if (!unserved.empty())
-    consequences.tell(
-        "No agent reports these sites, so only `edgelog alert list` and administrators see their open alarms:");
+    consequences.tell("No agent reports these sites, so they are listed as closed, and only administrators see them:");
   consequences.list(std::vector<std::string>(unserved.begin(), unserved.end()));
   return consequences;
 }
@@ -68,15 +74,18 @@ Status clear_watch_topic(Call& call) {
 }
 
 Status site_rebuild(Call& call) {
-  const auto before = call.survey({.fleet = true, .losses = false});
+  const auto before = call.survey({.fleet = true, .history = true, .losses = false});
   TRY(before);
   auto change = SiteChange::begin(call, *before);
   TRY(change);
   if (!change->sites().is_lost())
     return Error{Code::exists, "the record of the agents' sites is not lost; `edgelog agent move` changes it"};
   change->sites().rebuild(before->agents, before->at_ms);
+  const std::vector<Building> served = change->sites().buildings();
+  const std::set<std::string> unserved = unserved_sites(served, *before);
+  for (const std::string& site : unserved) change->sites().keep_listed(site);
   change->tell_effects();
-  const auto agreed = consequences_of_rebuild(change->sites(), before->alarms).agreed(call, "rebuild");
+  const auto agreed = consequences_of_rebuild(served, unserved).agreed(call, "rebuild");
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   TRY(change->store("edgelog site rebuild"));
   const std::int64_t sites = std::ssize(change->sites().buildings());

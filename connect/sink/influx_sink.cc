@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/text/event_columns.h"
+#include "common/text/job_warning.h"
 #include "connect/sink/influx_reply.h"
 
 namespace edgelog::connect {
@@ -40,7 +41,11 @@ Status InfluxSink::append_result(const Record& record, const WindowResult& resul
 Status InfluxSink::append(const Record& record, std::string& body) {
   if (const auto result = window_result_of(reader_, record)) {
     if (overwrites_) return append_result(record, *result, body);
-    health_.note("VictoriaMetrics cannot replace a value, so it holds a query's corrections as further samples");
+    if (result->retracted || result->replaces > 0)
+      health_.note(
+          fmt::format("{}VictoriaMetrics cannot replace a value, so it holds corrected results of {} twice; send that "
+                      "topic to InfluxDB or a table. This warning lasts until the worker restarts",
+                      text::job_warning, reader_.place(record.place).topic));
   }
   const Place& place = reader_.place(record.place);
   const auto header = [&](const char* name) { return reader_.header(record, name); };

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/text/history.h"
 #include "common/text/percent.h"
 #include "connect/core/start.h"
 #include "connect/sink/results.h"
@@ -78,7 +79,8 @@ Status WebhookSink::deliver_records(const std::atomic<bool>& stop) {
   for (const Record& record : records_) {
     if (failing_.empty()) health_.busy();
     if (stop) return Error{Code::closed, "stopping"};
-    TRY(deliver(record));
+    // A webhook may act on what it gets, and would take imported history for news.
+    if (!text::is_history(reader_, record)) TRY(deliver(record));
     next_[reader_.place(record.place)] = record.offset + 1;
     failing_.erase(reader_.place(record.place));
     if (failing_.empty()) backoff_.succeeded();

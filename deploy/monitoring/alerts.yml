@@ -310,6 +310,15 @@ groups:
           cause: "Its timer does not run, or the command cannot reach the log."
           remedy: "See `journalctl -u edgelog-backup`, or your own job. `edgelog backup --every` sets the period."
 
+      - alert: EdgelogNeedsAttention
+        expr: edgelog_alert_active == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The alert {{ $labels.kind }} is active"
+          cause: "A detector is stuck, a group's offsets expire soon, the server was restored, or old viewers are not marked."
+          remedy: "`edgelog status` names the subject and the remedy."
+
       - alert: EdgelogJobFailing
         expr: edgelog_job_failing == 1
         for: 5m

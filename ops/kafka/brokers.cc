@@ -9,6 +9,7 @@
 #include "common/wire/describe_configs.h"
 #include "common/wire/incremental_alter_configs.h"
 #include "common/wire/operator_configs.h"
+#include "common/wire/upkeep_states.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops {
@@ -80,6 +81,17 @@ void add_tier_sizes(std::string_view list, std::vector<Topic>& topics) {
   }
 }
 
+void add_upkeep(Cluster& cluster, Node& node, std::vector<Topic>& topics) {
+  const auto states =
+      ask_states(cluster, node.id, {wire::restored_state, wire::expiring_groups_state, wire::unerased_state});
+  if (!states) return;  // Earlier versions do not tell them.
+  node.restored_ms = state_number(states->find(wire::restored_state)->second);
+  for (const auto& [name, left_ms] : listed_pairs(states->find(wire::expiring_groups_state)->second))
+    node.expiring_groups.emplace_back(text::percent_decoded(name), state_number(left_ms));
+  for (const auto& [name, events] : listed_pairs(states->find(wire::unerased_state)->second))
+    if (Topic* const topic = find_named(topics, name)) add_known(topic->unerased, state_number(events));
+}
+
 Status perform_action(Cluster& cluster, std::string_view name, const std::string& value, bool validate_only = false) {
   TRY(ask_action(cluster, name, value, validate_only));
   return Ok{};
@@ -146,6 +158,7 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
     add_tier_sizes(states->find(wire::tier_state)->second, topics);
     node.bucket_problem = text::split(states->find(wire::tier_problem_state)->second, '\n');
     if (const auto problem = broker_state(cluster, node.id, wire::audit_problem_state)) node.audit_problem = *problem;
+    add_upkeep(cluster, node, topics);
     if (members.empty() || node.id == cluster.controller())
       members = parse_memberships(states->find(wire::brokers_state)->second);
   }

@@ -10,7 +10,8 @@
 namespace edgelog::ops {
 namespace {
 
-enum class SiteViewers : std::uint8_t { none, some, hidden };  // hidden: this login may not read rights
+// Unmarked: all viewers are as 0.5 left them. Hidden: this login may not read rights.
+enum class SiteViewers : std::uint8_t { none, unmarked, some, hidden };
 
 // It also asks without a password, because a certificate may be the login.
 Result<SiteViewers> find_site_viewers(Cluster& cluster) {
@@ -23,12 +24,14 @@ Result<SiteViewers> find_site_viewers(Cluster& cluster) {
   if (response->error_code == wire::ErrorCode::security_disabled) return SiteViewers::none;
   if (response->error_code == wire::ErrorCode::cluster_authorization_failed) return SiteViewers::hidden;
   TRY(check(response->error_code, "the rights of viewers"));
-  const bool found = std::ranges::any_of(response->resources, [](const auto& resource) {
+  SiteViewers found = SiteViewers::none;
+  for (const auto& resource : response->resources) {
     const auto scope =
         scope_of({Right{Resource::transactional_id, resource.resource_name, false, Operation::describe}});
-    return resource.resource_name == register_mark.name || (scope && !scope->sites.empty());
-  });
-  return found ? SiteViewers::some : SiteViewers::none;
+    if (resource.resource_name == register_mark.name || (scope && !scope->sites.empty())) return SiteViewers::some;
+    if (scope) found = SiteViewers::unmarked;
+  }
+  return found;
 }
 
 }  // namespace
@@ -109,6 +112,12 @@ Result<bool> has_viewer_of_sites(Cluster& cluster) {
   const auto viewers = find_site_viewers(cluster);
   if (!viewers) return viewers.error();
   return *viewers == SiteViewers::some;
+}
+
+Result<bool> has_only_unmarked_viewers(Cluster& cluster) {
+  const auto viewers = find_site_viewers(cluster);
+  if (!viewers) return viewers.error();
+  return *viewers == SiteViewers::unmarked;
 }
 
 }  // namespace edgelog::ops

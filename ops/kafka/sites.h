@@ -21,5 +21,7 @@ Result<std::int64_t> mark_old_viewers(Cluster& cluster);
 Result<Viewers> read_viewers(Cluster& cluster);
 // Whether any viewer has `register_mark` or a scope that names sites. False for a login that may not read rights.
 Result<bool> has_viewer_of_sites(Cluster& cluster);
+// Whether there are viewers, and none of that kind.
+Result<bool> has_only_unmarked_viewers(Cluster& cluster);
 
 }  // namespace edgelog::ops

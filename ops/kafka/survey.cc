@@ -84,7 +84,15 @@ Result<Snapshot> Survey::take() {
   if (std::ranges::none_of(snapshot.nodes, &Node::online))
     return Error{Code::timeout, fmt::format("no broker answers at its advertised address, such as {}",
                                             address_text(cluster_.brokers().begin()->second))};
+  if (parts_.fleet) look_for_unmarked_viewers(snapshot);
   return snapshot;
+}
+
+// Only version 0.5 has added such viewers, so the question ends with its first no.
+void Survey::look_for_unmarked_viewers(Snapshot& snapshot) {
+  if (has_unmarked_viewers_.value_or(true))
+    if (const auto found = has_only_unmarked_viewers(cluster_)) has_unmarked_viewers_ = *found;
+  snapshot.has_unmarked_viewers = has_unmarked_viewers_.value_or(false);
 }
 
 void Survey::read_fleet(Snapshot& snapshot) {
@@ -101,6 +109,8 @@ void Survey::read_fleet(Snapshot& snapshot) {
     const Status read = read_on(topic, [&](const EventView& record) {
       if (watch) site_register_.add(json_, record);
       if (sites) note_declaration(record);
+      if (sites) deleted_topics_.add(record);
+      if (topic.name == uplink::gaps_topic && deleted_topics_.explains(json_, record)) return true;
       if (alerts && record.key() == SiteRegister::mark_key) has_copied_mark_ = record.record.value.has_value();
       if (fleet)
         fleet_.add(record);
@@ -111,7 +121,8 @@ void Survey::read_fleet(Snapshot& snapshot) {
       else if (alerts)
         alerts_.add(record);
       else  // a site that returns after a week reports old losses, which are news all the same
-        losses_.add(topic.name, record, caught_up_ ? snapshot.at_ms : std::min(record.time_ms, snapshot.at_ms));
+        losses_.add(topic.name, record, caught_up_ ? snapshot.at_ms : std::min(record.time_ms, snapshot.at_ms),
+                    &site_register_);
       return true;
     });
     if (!read) snapshot.unreadable.push_back(read.error().what);
@@ -177,6 +188,7 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     if (entry.first == alerts_topic) has_copied_mark_ = false;
     if (entry.first == fleet::sites_topic) healths_.clear();
     if (entry.first == fleet::sites_topic) command_topics_.clear();
+    if (entry.first == fleet::sites_topic) deleted_topics_ = {};
     losses_.forget(entry.first);
     caught_up_ = false;
     return true;

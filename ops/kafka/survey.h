@@ -2,6 +2,7 @@
 // Takes snapshots of a pipeline. It remembers how far it has read the fleet's topics, so each further one is cheap.
 #include "ops/kafka/groups.h"
 #include "ops/model/alert_log.h"
+#include "ops/model/deleted_topics.h"
 #include "ops/model/health.h"
 #include "ops/model/snapshot.h"
 
@@ -35,6 +36,7 @@ class Survey {
   void read_fleet(Snapshot& snapshot);
   void note_declaration(const EventView& record);
   void attribute_register(Snapshot& snapshot, bool complete, bool has_read_alerts);
+  void look_for_unmarked_viewers(Snapshot& snapshot);
   void forget_replaced(const std::vector<Topic>& topics);
   Status read_on(const Topic& topic, const Reader::Visit& visit);
 
@@ -48,6 +50,8 @@ class Survey {
   Healths healths_;
   SiteRegister site_register_;
   bool has_copied_mark_ = false;  // of the register, in edgelog.alerts
+  std::optional<bool> has_unmarked_viewers_;
+  DeletedTopics deleted_topics_;
   json::Reader json_;
   Losses losses_;
   std::set<std::string> command_topics_;

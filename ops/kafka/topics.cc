@@ -80,6 +80,7 @@ Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQu
 void take_log_dir(const wire::DescribeLogDirsResponse::Result& dir, Node& node, std::vector<Topic>& topics) {
   add_known<std::int64_t>(node.log_bytes, 0);
   add_known(node.disk_free_bytes, dir.usable_bytes);
+  node.directory = dir.log_dir;
   for (const auto& topic : dir.topics)
     for (const auto& replica : topic.partitions) {
       add_known(node.log_bytes, replica.partition_size);

@@ -67,6 +67,8 @@ constexpr Rule critical_rules[] = {
      "It limits how many messages it takes. Its messages wait, so pass on what is urgent."},
     {"hub", "A hub is offline at {}", "site", "devices?show=silent",
      "Its detectors are not heard. Start it; if it is gone for good, run `edgelog device forget SITE/HUB`."},
+    {"stuck", "A detector may hide a second fire at {}", "site", "",
+     "It has sent no all-clear for an hour, so it cannot raise a new alarm. Check the room, and then reset it."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
      "`edgelog losses --site SITE` says when, and `edgelog consume edgelog.gaps` names each range."},
     {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
@@ -112,6 +114,13 @@ constexpr Rule warning_rules[] = {
     {"backup", "The last backup failed", "", "", "Remove the cause that it names, and run the backup again."},
     {"backup_overdue", "A backup is overdue", "", "",
      "See `journalctl -u edgelog-backup`, or your own job. If you back up less often, say so with `edgelog backup --every`."},
+    {"restored", "The server may have lost recent changes", "", "",
+     "Repeat what you did after its copy was made: removals of users, new passwords, revocations, moves of agents, and "
+     "`edgelog fleet upgrade --withdraw`. This alert ends after a day."},
+    {"former_log", "A restore has left {} on this machine", "former log", "",
+     "Retention and deletions do not reach the events in it. Delete the folder once all is well."},
+    {"unmarked_viewers", "Viewers from version 0.5 are not marked as upgraded", "", "",
+     "Run `edgelog audit --enable` once all servers are upgraded."},
     {"bucket", "The bucket needs attention", "", "topics",
      "Remove the cause that it names. Records stay on the brokers' disks until they are uploaded."},
     {"overdue", "Events past their retention in {}", "topic", "topics",
@@ -120,6 +129,9 @@ constexpr Rule warning_rules[] = {
      "`edgelog broker remove` shows the progress; `edgelog broker readmit` cancels it."},
     {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
      "Start or add consumers; a group without any loses its offsets, by default after 7 days. "
+     "`edgelog group delete` removes an unused group."},
+    {"group_expiring", "The offsets of {} are about to expire", "idle group", "groups",
+     "Its consumers would then repeat or skip events. Start one, or raise the brokers' `group.offsets_retention`. "
      "`edgelog group delete` removes an unused group."},
     {"unheard", "{} could not hear for 15 min or more in the last 24 h", "agent", "sites",
      "What devices sent then may be missing. `edgelog losses --site SITE` names each period."},
@@ -212,6 +224,22 @@ void examine_backups(const Snapshot& snapshot, Findings& findings) {
     findings.push_back({"backup_overdue", "", "the newest is " + backups.text(snapshot.at_ms)});
 }
 
+// To a broker, a snapshot looks like a restart, and Apache Kafka tells nothing. The sites notice both.
+void examine_restores(const Snapshot& snapshot, Findings& findings) {
+  for (const std::string& folder : snapshot.former_logs) findings.push_back({"former_log", folder});
+  if (snapshot.nodes.empty()) return;  // This is a viewer's snapshot.
+  const auto is_recent = [&](std::int64_t at_ms) {
+    return at_ms >= 0 && std::abs(snapshot.at_ms - at_ms) < 86'400'000;
+  };
+  const auto went_back = [&](const Loss& loss) {
+    return loss.is_gap() && loss.reason == "log_went_back" && is_recent(loss.last_ms);
+  };
+  if (std::ranges::any_of(snapshot.nodes, is_recent, &Node::restored_ms))
+    findings.push_back({"restored", "", "a broker has started on restored, moved or recovered data"});
+  else if (std::ranges::any_of(snapshot.losses, went_back))
+    findings.push_back({"restored", "", "sites find that the log went back, as it does with a snapshot"});
+}
+
 void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) {
   const std::int64_t heard_ms = std::max(agent.report->since_ms, agent.report->seen_ms);
   const bool pushed_out = agent.twin() && !agent.connected() && now_ms - heard_ms < 60'000;  // by its twin
@@ -252,6 +280,8 @@ void examine_fleet(const Snapshot& snapshot, Findings& findings) {
     findings.push_back({"no_gateway", "", "the group of the gateways has no member"});
   if (snapshot.site_register && snapshot.site_register->is_lost())
     findings.push_back({"register_lost", "", "edgelog.watch has lost the record of which agent serves which site"});
+  if (snapshot.has_unmarked_viewers)
+    findings.push_back({"unmarked_viewers", "", "a loss of the watcher's topics could show them another site"});
   for (const Agent& agent : snapshot.agents) {
     const std::size_t first = findings.size();
     examine_agent(agent, snapshot.at_ms, findings);
@@ -286,6 +316,29 @@ void examine_devices(const Snapshot& snapshot, Findings& findings) {
     if (site.overfull)
       findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed", unknown, "", site.name});
   }
+}
+
+// Without an all-clear, the events of a second fire equal those of the first. An alarm that nobody has taken is still
+// being repeated.
+void examine_alarms(const Snapshot& snapshot, Findings& findings) {
+  for (const auto& alarm : snapshot.alarms) {
+    const AlarmFacts& facts = alarm->alarm;
+    if (facts.taken_by.empty() || facts.from_query || facts.stranger || !alarm->is_in_air() || !alarm->is_still_on())
+      continue;
+    if (snapshot.at_ms - facts.raised_ms >= 3'600'000)
+      findings.push_back({"stuck", alarm->site, fmt::format("{}, alarm {}", alarm->subject, alarm->cause),
+                          alarm->since_ms, alarm->cause, alarm->site, alarm->topic});
+  }
+}
+
+// The broker does not know that a query keeps its members in another group.
+void examine_idle_groups(const Snapshot& snapshot, Findings& findings) {
+  for (const Node& node : snapshot.nodes)
+    for (const auto& [name, left_ms] : node.expiring_groups)
+      if (const Group* group = find_named(snapshot.groups, name); group && group->members.empty())
+        findings.push_back(
+            {"group_expiring", name,
+             left_ms > 0 ? fmt::format("in {} at the earliest", duration_text(left_ms)) : "at any time"});
 }
 
 void examine_consumers(const Snapshot& snapshot, Findings& findings) {
@@ -371,8 +424,11 @@ std::vector<Finding> findings_of(const Snapshot& snapshot) {
   Findings findings;
   examine_log(snapshot, findings);
   examine_backups(snapshot, findings);
+  examine_restores(snapshot, findings);
   examine_fleet(snapshot, findings);
   examine_devices(snapshot, findings);
+  examine_alarms(snapshot, findings);
+  examine_idle_groups(snapshot, findings);
   examine_consumers(snapshot, findings);
   return findings;
 }

@@ -44,6 +44,7 @@ CoverageLedger::Account* CoverageLedger::account_of(std::string_view agent) {
 }
 
 void CoverageLedger::add_site_record(const EventView& record) {
+  deleted_topics_.add(record);
   Account* const account = account_of(fleet::HearingRecord::agent_of(record.key()));
   if (account == nullptr) return;
   completeness_.take_site_record(record.key(), value_or_tombstone(record));
@@ -83,6 +84,7 @@ void CoverageLedger::add_gap(const EventView& record) {
       .subject = gap.topic.empty() ? gap.input : gap.topic,
       .events = gap.events.value_or(unknown),
       .events_max = gap.events_max.value_or(unknown)};
+  if (deleted_topics_.explains(reader_, record)) lost.explanation = "Deleted with their topic";
   // A full stream makes a gap about every second.
   const auto is_continued = [&](const CoveredPeriod& last) {
     return last.reason == lost.reason && last.subject == lost.subject && last.events > 0 && lost.events > 0 &&

@@ -7,6 +7,7 @@
 #include "common/fleet/hearing_record.h"
 #include "ops/model/building.h"
 #include "ops/model/coverage.h"
+#include "ops/model/deleted_topics.h"
 
 namespace edgelog::ops {
 
@@ -43,6 +44,7 @@ class CoverageLedger {
   const TimeSpan asked_;
   std::map<std::string, Account, std::less<>> accounts_;
   fleet::Completeness completeness_{std::vector<std::string>()};
+  DeletedTopics deleted_topics_;
   bool gaps_have_expired_ = false;
   json::Reader reader_;
 };

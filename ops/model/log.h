@@ -38,6 +38,9 @@ struct Node {
   std::string limits = {};                       // those that have refused clients lately, in words
   std::vector<std::string> bucket_problem = {};  // sentences with cause and remedy
   std::string audit_problem = {};                // why entries are missing from the audit trail
+  std::int64_t restored_ms = unknown;            // when it started on a copy of its users and rights
+  std::vector<std::pair<std::string, std::int64_t>> expiring_groups = {};  // with the least time left, in ms
+  std::string directory = {};                                              // of its log, on its own machine
 };
 
 struct Partition {
@@ -68,6 +71,7 @@ struct Topic {
   std::vector<std::string> groups;
   std::int64_t overdue = 0;  // events past their retention, which stay because a stop or a restore did not count
   TierSizes tier = {};
+  std::int64_t unerased = 0;  // At most so many copies of deleted events are still in the brokers' files.
 
   bool internal() const { return name.starts_with("__") || name.starts_with("edgelog."); }
   std::int64_t replicas() const { return partitions.empty() ? 0 : std::ssize(partitions[0].replicas); }

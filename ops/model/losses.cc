@@ -3,6 +3,7 @@
 #include "common/uplink/names.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
+#include "ops/model/site_register.h"
 
 namespace edgelog::ops {
 namespace {
@@ -47,6 +48,13 @@ LossCause cause_in_headers(const std::string& topic, const EventView& record) {
   return {topic, "connector", header("connector.name"), header("topic"), "rejected by the connector"};
 }
 
+void count_loss(LossTally& tally, std::int64_t events, std::int64_t noticed_ms) {
+  if (tally.records++ == 0) tally.first_ms = noticed_ms;
+  tally.events += events;
+  if (events == 0) ++tally.uncounted;
+  tally.last_ms = std::max(tally.last_ms, noticed_ms);
+}
+
 }  // namespace
 
 bool is_dead_letter_topic(std::string_view topic) {
@@ -61,17 +69,18 @@ std::string LossCause::explanation() const {
   return reason.empty() ? "Unknown" : label(reason);
 }
 
-void Losses::add(const std::string& topic, const EventView& record, std::int64_t noticed_ms) {
+void Losses::add(const std::string& topic, const EventView& record, std::int64_t noticed_ms,
+                 const SiteRegister* sites) {
   const bool as_json = topic == uplink::gaps_topic || topic == uplink::dead_letter_topic;
   const Object told = Object::parse(reader_, as_json ? record.value() : "{}");
   LossCause cause = as_json ? cause_in_value(topic, told) : cause_in_headers(topic, record);
   if (tallies_.size() >= causes_max && !tallies_.contains(cause)) cause = {topic, "", "(others)"};
-  LossTally& tally = tallies_[cause];
-  if (tally.records++ == 0) tally.first_ms = noticed_ms;
+  Tallies& tallies = tallies_[cause];
+  const Assignment* const serving = sites ? sites->present(cause.name) : nullptr;
+  if (!serving || tallies.at_site.first_ms < serving->since_ms) tallies.at_site = {};
   const std::int64_t events = cause.is_gap() ? gap_size(told) : 1;
-  tally.events += events;
-  if (events == 0) ++tally.uncounted;
-  tally.last_ms = std::max(tally.last_ms, noticed_ms);
+  count_loss(tallies.all, events, noticed_ms);
+  if (!serving || noticed_ms >= serving->since_ms) count_loss(tallies.at_site, events, noticed_ms);
 }
 
 void Losses::forget(const std::string& topic) {
@@ -81,7 +90,7 @@ void Losses::forget(const std::string& topic) {
 std::vector<Loss> Losses::all() const {
   std::vector<Loss> losses;
   losses.reserve(tallies_.size());
-  for (const auto& [cause, tally] : tallies_) losses.push_back({cause, tally});
+  for (const auto& [cause, tallies] : tallies_) losses.push_back({cause, tallies.all, tallies.at_site});
   return losses;
 }
 

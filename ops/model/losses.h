@@ -28,7 +28,11 @@ struct LossTally {
   std::int64_t uncounted = 0;  // gaps that do not know their size
 };
 
-struct Loss : LossCause, LossTally {};
+struct Loss : LossCause, LossTally {
+  LossTally at_site = {};  // the part since its agent came to the site that it served at the last of them
+};
+
+class SiteRegister;
 
 bool is_dead_letter_topic(std::string_view topic);
 
@@ -36,12 +40,16 @@ class Losses {
  public:
   static constexpr std::size_t causes_max = 20'000;  // further ones are summed up under the name "(others)"
 
-  void add(const std::string& topic, const EventView& record, std::int64_t noticed_ms);
+  void add(const std::string& topic, const EventView& record, std::int64_t noticed_ms,
+           const SiteRegister* sites = nullptr);
   void forget(const std::string& topic);
   std::vector<Loss> all() const;
 
  private:
-  std::map<LossCause, LossTally> tallies_;
+  struct Tallies {
+    LossTally all, at_site;
+  };
+  std::map<LossCause, Tallies> tallies_;
   json::Reader reader_;
 };
 

@@ -80,9 +80,13 @@ void add_agents(View& view, const Snapshot& all) {
     copy.devices = copy.muted_until_ms = unknown;
     copy.devices_silent = false;
   }
-  for (const Loss& loss : all.losses)
-    if (loss.of_agent() && find_named(own.agents, loss.name) && loss.last_ms >= moved_in_ms.at(loss.name))
+  for (const Loss& loss : all.losses) {
+    if (!loss.of_agent() || !find_named(own.agents, loss.name)) continue;
+    if (loss.first_ms >= moved_in_ms.at(loss.name))
       own.losses.push_back(loss);
+    else if (loss.at_site.records > 0 && loss.at_site.first_ms >= moved_in_ms.at(loss.name))
+      own.losses.push_back({static_cast<const LossCause&>(loss), loss.at_site});
+  }
 }
 
 // A notice from before a move was confirmed has the labels of the building that its agent has left.
@@ -95,7 +99,7 @@ std::shared_ptr<const Notice> with_labels_of(const Building& building, const std
 
 // The fault about an agent's losses follows the agent to its next site.
 bool is_loss_of_former_site(const Notice& fault, const Snapshot& own) {
-  if (fault.kind != "lost_events" && fault.kind != "dead_letters") return false;
+  if (fault.kind != "lost_events" && fault.kind != "dead_letters" && fault.kind != "unheard") return false;
   const auto came_later = [&](const Assignment& one) {
     return one.agent == fault.subject && !one.other_sites.empty() && one.since_ms > fault.since_ms;
   };
@@ -113,7 +117,7 @@ Notices own_notices(const Notices& all, const View& view) {
     if (!find_named(view.snapshot.buildings, notice.site)) return false;
     if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
     if (notice.kind == "site_silent" || notice.kind == "hub" || notice.kind == "devices" || notice.kind == muted_kind ||
-        notice.kind == unusable_kind)
+        notice.kind == unusable_kind || notice.kind == "stuck")
       return view.whole_sites.contains(notice.site);
     return view.has(notice.site, sender_named(notice.subject)) && !is_loss_of_former_site(notice, view.snapshot);
   };

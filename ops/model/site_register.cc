@@ -16,7 +16,7 @@ namespace {
 
 using Origin = Assignment::Origin;
 
-constexpr std::string_view assignment_prefix = "serves/";
+constexpr std::string_view assignment_prefix = "serves/", listed_prefix = "listed/";
 constexpr std::array<std::string_view, 4> origin_names{"assumed", "report", "upgrade", "command"};
 
 std::string encode_assignment(const Assignment& assignment) {
@@ -71,7 +71,8 @@ Building building_of(std::string_view site, std::vector<Assignment> assignments,
 }  // namespace
 
 bool SiteRegister::has_key(std::string_view key) {
-  return key == mark_key || key.starts_with(assignment_prefix) || key.starts_with(uplink::import_key_prefix);
+  return key == mark_key || key.starts_with(assignment_prefix) || key.starts_with(listed_prefix) ||
+         key.starts_with(uplink::import_key_prefix);
 }
 
 void SiteRegister::add(json::Reader& reader, const EventView& record) {
@@ -79,6 +80,8 @@ void SiteRegister::add(json::Reader& reader, const EventView& record) {
   if (record.key().starts_with(uplink::import_key_prefix) && imported_sites_.size() < assignments_max)
     if (std::string name = Object::parse(reader, record.value()).text("site"); !name.empty())
       imported_sites_.insert(std::move(name));
+  if (record.key().starts_with(listed_prefix) && record.record.value && listed_sites_.size() < assignments_max)
+    listed_sites_.emplace(record.key().substr(listed_prefix.size(), 256));
   if (!record.key().starts_with(assignment_prefix)) return;
   std::string_view site = record.key().substr(assignment_prefix.size());
   const std::string_view agent = text::take_until(site, '/');
@@ -175,6 +178,12 @@ void SiteRegister::rebuild(const std::vector<Agent>& agents, std::int64_t now_ms
   if (!std::exchange(taken_over_, true)) changes_.emplace_back(mark_key, mark_value);
 }
 
+// It is written before the mark, so that an interrupted rebuild can be repeated.
+void SiteRegister::keep_listed(const std::string& site) {
+  if (listed_sites_.insert(site).second)
+    changes_.emplace(changes_.begin(), std::string(listed_prefix) + site, mark_value);
+}
+
 void SiteRegister::end_assignments(const std::string& agent, std::optional<std::int64_t> report_ms,
                                    std::int64_t now_ms) {
   const auto labels = labels_.find(agent);
@@ -210,6 +219,7 @@ void SiteRegister::release(const Agent& agent, std::int64_t now_ms) {
 
 std::vector<Building> SiteRegister::buildings() const {
   std::map<std::string_view, std::vector<Assignment>> by_site;
+  for (const std::string& site : listed_sites_) by_site.try_emplace(site);
   for (const auto& [agent, assignments] : by_agent_) {
     const Assignment* const now = present(agent);
     for (const Assignment& one : assignments) {

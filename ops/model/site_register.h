@@ -33,6 +33,8 @@ class SiteRegister {
   void take_reports(const std::vector<Agent>& agents, std::int64_t now_ms);
   // Begins a lost register again from the reports, as the upgrade does.
   void rebuild(const std::vector<Agent>& agents, std::int64_t now_ms);
+  // Lists a site whose former agents a rebuild cannot know. That shows it to no viewer.
+  void keep_listed(const std::string& site);
   // An agent that leaves a site leaves its labels there.
   void assign(const std::string& agent, const std::string& site, std::int64_t now_ms);
   void release(const Agent& agent, std::int64_t now_ms);
@@ -62,7 +64,7 @@ class SiteRegister {
 
   std::map<std::string, std::vector<Assignment>, std::less<>> by_agent_;
   std::map<std::string, std::shared_ptr<const fleet::Labels>, std::less<>> labels_;  // by agent
-  std::set<std::string> imported_sites_;
+  std::set<std::string> imported_sites_, listed_sites_;
   std::size_t size_ = 0;
   bool taken_over_ = false;
   Trace trace_ = Trace::none;

@@ -91,6 +91,7 @@ void attribute_buildings(Snapshot& snapshot, SiteRegister sites, bool complete) 
 Presences presence_of(const Snapshot& snapshot) {
   Presences sites = presence_of(snapshot.agents);
   for (const Building& building : snapshot.buildings) {
+    if (building.agents.empty()) continue;  // It has no labels by which to send an alarm.
     Presence& site = sites.try_emplace(building.name, Presence{.present = false}).first->second;
     site.labels = building.labels;
     for (const Assignment& one : building.agents) {

@@ -57,6 +57,8 @@ struct Snapshot {
   std::set<std::string> command_topics = {};
   std::shared_ptr<const SiteRegister> site_register;  // null if it could not be read to its end
   Backups backups = {};
+  bool has_unmarked_viewers = false;          // Their rights would not show that the register has been lost.
+  std::vector<std::string> former_logs = {};  // the folders that restores have left on this machine
 };
 
 struct Totals {

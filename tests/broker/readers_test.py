@@ -5,6 +5,7 @@ import re
 import shutil
 import sqlite3
 import subprocess
+import time
 
 import pytest
 from brokers import Brokers
@@ -236,6 +237,26 @@ class Readers(Reading, Single):
         self.assertLess(self.committed('billing'), 0)
         wait_until(lambda: 'Events wait' not in self.status(), 'the alert ends', TIMEOUT)
         self.assertEqual(self.deleted(), [('history', 'deleted', 10)])
+
+    def test_a_deletion_that_can_be_undone_is_no_loss_but_what_an_undelete_lacks_is(self):
+        def report_gap(count, last_ms):
+            gap = {'agent': 'ams', 'stream': 'history', 'reason': 'log_went_back', 'count': count, 'last_ts': last_ms}
+            producer = Producer({'bootstrap.servers': self.bootstrap, 'log_level': 0})
+            producer.produce('edgelog.gaps', json.dumps(gap), 'ams')
+            self.assertEqual(producer.flush(TIMEOUT), 0)
+        self.edgelog('topic', 'create', 'edgelog.sites', '--compact')
+        self.edgelog('topic', 'create', 'edgelog.gaps')
+        self.put(range(10))
+        self.await_upload(10)
+        delivered_ms = int(time.time() * 1000)
+        report_gap(100, delivered_ms)
+        self.assertIn('lost recent changes: sites find that the log went back', self.status())
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        report_gap(2, delivered_ms)
+        report_gap(30, int(time.time() * 1000))
+        self.assertIn('130 lost events', self.status())
+        self.edgelog('topic', 'undelete', 'history')
+        self.assertIn('132 lost events', self.status())
 
     def test_new_topics_are_tiered_only_where_the_broker_is_told_so(self):
         fresh = self.launch('fresh', {'url': self.folder / 'other', 'tier_new_topics': 'true'}).address

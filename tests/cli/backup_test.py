@@ -2,6 +2,7 @@
 import gzip
 import json
 import os
+import shutil
 import subprocess
 import tarfile
 
@@ -99,6 +100,18 @@ class Backup(harness.TestCase):
             self.assertRegex(report, line)
         self.assertEqual(self.call('edgelog-enrol', 'list', *places).stdout, sites)
         self.assertTrue(list(self.data.glob('replaced-*/meta')))
+
+    def test_status_warns_of_a_restore_and_of_the_log_that_it_has_replaced(self):
+        self.back_up()
+        self.assertNotIn('lost recent changes', self.status())
+        self.broker.stop()
+        self.restore('--yes')
+        self.start_broker()
+        former, = self.data.glob('replaced-*')
+        self.assertIn(f'1 former log on this machine: {former}', self.status())
+        shutil.rmtree(former)
+        self.assertNotIn('former log', self.status())
+        self.assertIn('lost recent changes: a broker has started on restored', self.status())
 
     def test_the_plan_counts_the_events_of_a_running_broker(self):
         self.back_up()

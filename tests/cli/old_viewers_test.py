@@ -52,7 +52,9 @@ class OldViewer(unittest.TestCase):
         watch.stop()
 
     def test_the_deletion_of_both_topics_is_no_second_upgrade(self):
+        self.assertIn('unmarked_viewers', estate.status())
         changed = [json.loads(estate.edgelog('audit', '--enable', '--json'))['users'] for _ in range(2)]  # as setup does
+        self.assertNotIn('unmarked_viewers', estate.status())
         self.run_watch()
         produce('edgelog.sites', site_report('box', 'vault'))
         estate.console = estate.start_console(BASE + 802, '--logins')

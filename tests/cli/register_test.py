@@ -68,6 +68,18 @@ class Register(unittest.TestCase):
         self.assertIn('register_lost', printed('status'))
         self.assertEqual(world.rows('consume', 'edgelog.alerts'), marks)
 
+    def test_a_site_without_an_agent_stays_listed_after_a_rebuild(self):
+        world.run('topic', 'create', 'edgelog.alerts', '--compact')
+        alarm = {'v': 1, 'kind': 'alarm', 'subject': 'Smoke', 'id': 1, 'open': True, 'since_ms': now_ms()}
+        world.produce('edgelog.alerts', [
+            {'key': 'serves', 'value': '{"v":1}'},
+            {'key': 'alarm/1', 'value': json.dumps({**alarm, 'cause': '1', 'site': 'old mill'})},
+            {'key': 'alarm/2', 'value': json.dumps({**alarm, 'cause': '2', 'site': 'claimed', 'stranger': True})}])
+        world.run('site', 'rebuild', '--yes')
+        self.assertEqual([site['name'] for site in world.rows('site', 'list')], ['ams', 'old mill'])
+        site, = world.rows('site', 'describe', 'old mill')
+        self.assertEqual((site['state'], site['alarms']), ('closed', 1))
+
     def test_an_interrupted_move_leaves_the_building_its_labels(self):
         world.run('topic', 'create', 'edgelog.sites', '--compact', '--if-absent')
         for agent, region in (('former', 'north'), ('present', 'south')):

@@ -176,7 +176,7 @@ class Victoria(WithLog):
         self.world.produce('rooms', [('ams/hall', {'t': t, 'note': 'a\nb'}) for t in (21.5, 'unavailable', 22.5)],
                            headers={'edgelog.time': '1700000000000', 'edgelog.clock': 'ok'})
         self.world.wait(lambda: get(self.url + '/health')[0] == 200, 'VictoriaMetrics answers')
-        self.sink('rooms', '/write', 'victoriametrics').start()
+        worker = self.sink('rooms', '/write', 'victoriametrics').start()
 
         def stored():
             get(self.url + '/internal/force_flush')
@@ -185,3 +185,11 @@ class Victoria(WithLog):
             ].splitlines()
             return {one['metric']['__name__']: sorted(one['values']) for one in map(json.loads, lines)}
         self.world.expect(stored, {'rooms_t': [21.5, 22.5], 'rooms_no_fields': [1]})
+
+        result = {'key': 'ams/sum', 'value': f'{{"window_start_ms":{NOON},"n":1}}'}
+        self.world.produce('rooms', [result], headers={'edgelog.query': 'sums'})
+        self.world.expect(lambda: worker.metric('records_total', 'charts'), 4)
+        self.assertEqual(worker.reason('charts'), '')
+        self.world.produce('rooms', [result], headers={'edgelog.query': 'sums', 'edgelog.replaces': '1'})
+        status = 'edgelog', 'status', '--brokers', self.world.brokers, '--workers', worker.admin.removeprefix('http://')
+        self.world.wait(lambda: 'corrected results of rooms twice' in self.call(*status).stdout, 'a correction is an alert')

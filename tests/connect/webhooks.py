@@ -72,9 +72,12 @@ def a_webhook_gets_every_record_in_order(world: Connectors, _: Postgres) -> None
         world.wait(lambda: worker.metric('dead_letters_total', 'alarms') == 1, 'the dead letter is counted')
         # Stopped and started, it goes on behind what was delivered.
         worker.process.stop()
+        history = {'key': 'a', 'value': '{"n": -1}', 'timestamp': int(time.time()) * 1000}
+        world.produce('alarms', [history], headers={'edgelog.import': '1'})
         world.produce('alarms', [('a', {'n': 20})])
         worker.start()
-        world.wait(lambda: len(server.accepted) == 20, 'the last one, once')
+        world.wait(lambda: len(server.accepted) >= 20, 'the last one')
+        assert [body for body, _ in server.accepted[19:]] == ['{"n": 20}'], 'imported history is not posted'
         shown = ''.join(get(worker.admin + page)[1] for page in ('/', '/status', '/metrics')) + worker.process.log.read_text()
         assert 'alarms' in shown and 'geheim' not in shown and 'hidden-path' not in shown
 

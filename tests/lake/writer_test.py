@@ -281,6 +281,25 @@ class Erasing(LakeTest):
         self.await_rows('doors', 1)
         self.world.expect(lambda: worker.reason('test'), '')
 
+    @pytest.mark.full
+    def test_an_erased_row_that_a_restore_brings_back_with_a_wrong_time_is_reported(self):
+        undated = {'key': 'ams/front', 'value': '{"person":"p1"}', 'timestamp': 60_000}
+        self.world.create('doors', **{'retention.ms': '-1'})
+        self.send('doors', [undated, *numbered([1])])
+        worker = self.worker('doors')
+        self.await_rows('doors', 2)
+        self.erase('--where', 'person=p1')
+        worker.process.stop()
+        # The log goes back to its first record, and the table is built again.
+        self.assertEqual(self.edgelog('topic', 'delete', 'doors', '--yes').returncode, 0)
+        self.world.create('doors', **{'retention.ms': '-1'})
+        self.send('doors', [undated])
+        shutil.rmtree(self.lake / 'topics/doors')
+        worker.start()
+        self.await_state(worker, 'running', 'warning: table doors has got earlier events')
+        self.assertIn('Erased 1 row', self.erase('--where', 'person=p1'))
+        self.world.expect(lambda: worker.reason('test'), '')
+
     def test_a_stopped_lake_obeys_later_and_the_command_says_so(self):
         self.world.create('doors')
         worker = self.worker('doors', more='commit_every = "1h"')

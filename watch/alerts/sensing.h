@@ -87,6 +87,10 @@ class Sensing {
   // Takes each event of a door, and returns whether it is an entry.
   bool follow_door(const Sighting& seen, const DoorEvent& event, std::int64_t at_ms);
   bool use_release(const Sighting& seen, std::int64_t at_ms);
+  // Whether the last release of the event's door came from another partition, so that the next one may be unread.
+  bool may_be_released_elsewhere(const Sighting& seen) const;
+  // Drops the opening that has waited for a release at this time. Returns whether there was one.
+  bool excuse_opening(std::string_view door, std::int64_t at_ms);
   int minute_at_site(const Presence* site, const DeviceRule& rule, std::int64_t at_ms) const;
   std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
                                              bool alarming);
@@ -139,6 +143,9 @@ enum class Novelty : std::uint8_t { newest, overtaken, seen };
 Novelty note_event(Detector& detector, const EventView& event, const Origin& origin, Now now);
 // Adds the partition if it is new, perhaps in place of the one that has been unused for longest.
 OtherPartition& other_partition(Detector& detector, std::int64_t place);
+OtherPartition::Onset onset_in(const EventView& event, const Origin& origin, Now now, std::int64_t for_ms);
+// Whether it has an opening that is an entry unless its release follows.
+bool awaits_release(const Detector& detector);
 inline bool is_for_entries(const Rules::Entry* entry) { return entry->rule.test == DeviceRule::Test::entry; }
 
 }  // namespace edgelog::ops::watch

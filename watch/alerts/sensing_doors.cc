@@ -7,6 +7,8 @@
 namespace edgelog::ops::watch {
 namespace {
 
+constexpr std::int64_t release_ms = 30'000;
+
 // An Axis controller does not say which door a reader or button belongs to, so it releases any one of its doors.
 bool releases_any_door(const std::vector<json::Field>& fields) {
   const auto extra = std::ranges::find(fields, std::string_view("extra"), &json::Field::name);
@@ -30,7 +32,6 @@ int Sensing::minute_at_site(const Presence* site, const DeviceRule& rule, std::i
 
 // Each reader or button has at most one release, and the oldest is used first.
 bool Sensing::use_release(const Sighting& seen, std::int64_t at_ms) {
-  constexpr std::int64_t release_ms = 30'000;
   const std::string_view door = door_key_of(seen.event.key());
   const bool any_door = releases_any_door(fields_) && std::ranges::count(door, '/') > 1;
   const std::string_view first = any_door ? door.substr(0, door.rfind('/') + 1) : door;
@@ -51,6 +52,34 @@ bool Sensing::use_release(const Sighting& seen, std::int64_t at_ms) {
   return true;
 }
 
+// Unlike a limit on a field of that name, a rule for entries notes no events.
+bool awaits_release(const Detector& detector) {
+  return detector.field == DeviceRule::entry_field && detector.last_offset < 0 && detector.has_overtaken_wait();
+}
+
+bool Sensing::may_be_released_elsewhere(const Sighting& seen) const {
+  const auto door = table_.by_key.find(door_key_of(seen.event.key()));
+  return door != table_.by_key.end() && std::ranges::any_of(door->second, [&](const Detector& one) {
+           return one.field == Detector::door_field && one.place > 0 && one.place != seen.origin.place;
+         });
+}
+
+// Whoever has come in must not be able to excuse that with the exit button, so the release must be the earlier one.
+bool Sensing::excuse_opening(std::string_view door, std::int64_t at_ms) {
+  bool excused = false;
+  for (auto at = table_.by_key.lower_bound(door); at != table_.by_key.end() && at->first.starts_with(door); ++at)
+    for (Detector& one : at->second) {
+      if (!awaits_release(one) || door_key_of(at->first) != door) continue;
+      const auto is_released = [&](const OtherPartition& other) {
+        return other.onset.at_ms >= at_ms && other.onset.at_ms - at_ms <= release_ms;
+      };
+      if (std::erase_if(one.others, is_released) == 0) continue;
+      note_change(at->first);
+      excused = true;
+    }
+  return excused;
+}
+
 // A door of which nothing is known counts as closed and not released, so it errs towards an alarm.
 bool Sensing::follow_door(const Sighting& seen, const DoorEvent& event, std::int64_t at_ms) {
   using Kind = DoorEvent::Kind;
@@ -61,7 +90,8 @@ bool Sensing::follow_door(const Sighting& seen, const DoorEvent& event, std::int
   const Novelty novelty = note_event(door, seen.event, seen.origin, seen.now);
   if (novelty == Novelty::seen) return false;
   if (is_request) {
-    door.released_ms = at_ms;
+    door.released_ms = &door != &unremembered_ && excuse_opening(key, at_ms) ? unknown : at_ms;
+    door.place = seen.origin.place;
     note_change(key, door);
     return !is_exit(event);
   }
@@ -91,6 +121,8 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
   const std::string_view key = seen.event.key();
   const Happened time = when_happened(seen.event);
   const bool entered = follow_door(seen, event, time.at_ms);
+  const bool waits = entered && event.kind != DoorEvent::Kind::badge && !seen.origin.old && !time.uncertain &&
+                     may_be_released_elsewhere(seen);
   const auto found = sites.find(known_site_of(sites, key));
   const Presence* const site = found == sites.end() ? nullptr : &found->second;
   for (const Rules::Entry* entry : rules) {
@@ -101,6 +133,12 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
     const bool alarming = entered && (time.uncertain || rule.hours().contains(minute_at_site(site, rule, time.at_ms)));
     change_state(seen, key, detector, Detector::State::quiet);
     if (!alarming) continue;
+    settle_overtaken(std::string(key), detector, seen.emit);  // Only one opening waits, and alarms keep their order.
+    if (waits && &detector != &unremembered_) {
+      other_partition(detector, seen.origin.place).onset = onset_in(seen.event, seen.origin, seen.now, release_ms);
+      note_change(key);
+      continue;
+    }
     Signal signal = signal_of(key, detector, Signal::Says::happened);
     signal.since_ms = time.at_ms;
     detector.went_off_ms = std::max(detector.went_off_ms, time.at_ms);

@@ -24,14 +24,8 @@ void begin_wait_at(Detector& detector, std::int64_t at_ms) {
   stopwatch.held_ms = 0;
 }
 
-OtherPartition::Onset onset_in(const EventView& event, const Origin& origin, Now now, std::int64_t for_ms) {
-  const std::int64_t at_ms = reading_time_of(event, now.wall_ms).at_ms;
-  const std::int64_t sender = std::max<std::int64_t>(0, event.producer.value() >> 32);
-  return {at_ms, for_ms, event.partition.value(), event.offset, event.time_ms, sender, origin.topic};
-}
-
 void emit_onset(std::string_view key, const Detector& detector, const OtherPartition::Onset& onset, std::int64_t place,
-                const Sensing::Emit& emit) {
+                const Sensing::Emit& emit, bool overtaken = true) {
   const EventView cause{PartitionIndex{static_cast<std::int32_t>(onset.partition)},
                         onset.offset,
                         onset.event_ms,
@@ -40,15 +34,20 @@ void emit_onset(std::string_view key, const Detector& detector, const OtherParti
                         ProducerId{onset.sender > 0 ? onset.sender << 32 : -1}};
   Signal signal = signal_of(key, detector, Signal::Says::happened);
   signal.since_ms = onset.at_ms;
-  signal.overtaken = true;
+  signal.overtaken = overtaken;
   emit(cause, {onset.topic, place}, signal);
 }
 
 // Without an all-clear in its own partition, `ended_ms` is INT64_MAX.
 void settle_onset(std::string_view key, Detector& detector, OtherPartition& other, std::int64_t ended_ms,
                   const Sensing::Emit& emit) {
+  const bool is_opening = awaits_release(detector);
   const OtherPartition::Onset onset = std::exchange(other.onset, {});
   if (onset.at_ms < 0) return;
+  if (is_opening) {
+    detector.went_off_ms = std::max(detector.went_off_ms, onset.at_ms);
+    return emit_onset(key, detector, onset, other.place, emit, false);
+  }
   if (ended_ms == INT64_MAX && is_part_of_present(detector, onset.at_ms)) {
     if (onset.at_ms + detector.stopwatch.behind_ms < detector.stopwatch.began_ms) begin_wait_at(detector, onset.at_ms);
     return;
@@ -62,6 +61,12 @@ void remember_quiet(Detector& detector, std::int64_t at_ms, std::int64_t for_ms)
 }
 
 }  // namespace
+
+OtherPartition::Onset onset_in(const EventView& event, const Origin& origin, Now now, std::int64_t for_ms) {
+  const std::int64_t at_ms = reading_time_of(event, now.wall_ms).at_ms;
+  const std::int64_t sender = std::max<std::int64_t>(0, event.producer.value() >> 32);
+  return {at_ms, for_ms, event.partition.value(), event.offset, event.time_ms, sender, origin.topic};
+}
 
 OtherPartition& other_partition(Detector& detector, std::int64_t place) {
   std::vector<OtherPartition>& all = detector.others;

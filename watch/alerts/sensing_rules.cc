@@ -181,7 +181,8 @@ std::vector<Detector*> Sensing::overdue(const std::string& key, const Presences&
   const bool delivers = site != sites.end() && site->second.present;
   std::vector<Detector*> all;
   for (Detector& detector : table_.by_key.at(key)) {
-    if (delivers && detector.has_overtaken_wait()) all.push_back(&detector);
+    // An intruder may cut the link, so an opening does not wait for its site.
+    if ((delivers && detector.has_overtaken_wait()) || awaits_release(detector)) all.push_back(&detector);
     if (detector.state != Detector::State::waiting) continue;
     if (detector.rule == 0 && now.wall_ms - detector.test_ms >= self_test_ms) all.push_back(&detector);
     if (detector.rule == 0 || !delivers) continue;

@@ -15,8 +15,10 @@
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/tiering/tier_service.h"
 #include "common/base/log.h"
+#include "common/text/percent.h"
 #include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
+#include "common/wire/upkeep_states.h"
 
 namespace edgelog::broker {
 
@@ -24,18 +26,62 @@ namespace {
 
 using wire::ErrorCode;
 
-std::string overdue_text(const World& world, WallMillis wall) {
+void append_figure(std::string& list, std::string_view name, std::int64_t figure) {
   constexpr std::size_t text_bytes_max = 30'000;  // of a string in the protocol's older versions
+  if (list.size() + name.size() < text_bytes_max) list += fmt::format("{}{}:{}", list.empty() ? "" : ",", name, figure);
+}
+
+std::string offsets_by_topic(const World& world, const std::function<std::int64_t(const Partition&)>& count) {
   std::string text;
   for (const auto& [name, topic] : world.controller.topics()) {
     std::int64_t offsets = 0;
     for (std::int32_t index = 0; index < topic.partitions; ++index)
-      if (const Partition* const partition = world.find(topic, PartitionIndex{index}))
-        offsets += std::max(partition->overdue(wall), world.tier->overdue_events(partition->id()));
-    if (offsets > 0 && text.size() < text_bytes_max)
-      text += fmt::format("{}{}:{}", text.empty() ? "" : ",", name, offsets);
+      if (const Partition* const partition = world.find(topic, PartitionIndex{index})) offsets += count(*partition);
+    if (offsets > 0) append_figure(text, name, offsets);
   }
   return text;
+}
+
+std::string overdue_text(const World& world, WallMillis wall) {
+  return offsets_by_topic(world, [&](const Partition& partition) {
+    return std::max(partition.overdue(wall), world.tier->overdue_events(partition.id()));
+  });
+}
+
+std::int64_t unerased_offsets(const Partition& partition) {
+  return partition.damage().empty() ? std::max<std::int64_t>(0, partition.log_start() - partition.kept_from()) : 0;
+}
+
+// A group whose last member left after its last commit has longer. A client may have chosen the time of a commit.
+std::int64_t least_time_to_expiry_ms(const group::Offsets& offsets, const group::Settings& settings, WallMillis wall) {
+  std::int64_t least_ms = INT64_MAX;
+  for (const auto& [place, offset] : offsets) {
+    const WallMillis since = std::max(WallMillis{0}, std::min(offset.committed_at, wall));
+    const std::int64_t now_ms = without_jumps(settings.clock_jumps, since, wall).value();
+    const std::int64_t due_ms =
+        offset.expires_at ? offset.expires_at->value() : since.value() + to_millis(settings.offsets_retention);
+    least_ms = std::min(least_ms, std::max(due_ms, now_ms) - now_ms);
+  }
+  return least_ms;
+}
+
+std::string expiring_groups_text(const World& world, WallMillis wall) {
+  const group::Settings& settings = world.settings.groups;
+  const auto is_letter = [](char c) { return c >= 'a' && c <= 'z'; };
+  std::string list;
+  for (const group::Coordinator* coordinator : world.groups.coordinators())
+    for (const group::Listed& one : coordinator->list()) {
+      if (one.state != "Empty") continue;
+      const std::int64_t left_ms = least_time_to_expiry_ms(*coordinator->committed(one.group), settings, wall);
+      if (left_ms < to_millis(settings.offsets_retention) / 3)
+        append_figure(list, text::percent_encoded(one.group, is_letter), left_ms);
+    }
+  return list;
+}
+
+std::string restored_text(const World& world) {
+  const auto& restore = world.store.identity().last_restore;
+  return std::to_string(restore && !world.settings.listeners.empty() ? restore->at.value() : -1);
 }
 
 // A broker is removed when it has left the voters of the metadata, and the controller has committed that.
@@ -119,6 +165,9 @@ void perform_action(World& world, const Context& context, const wire::Incrementa
 
 std::optional<std::string> operator_state(World& world, std::string_view name, WallMillis wall) {
   if (name == wire::overdue_state) return overdue_text(world, wall);
+  if (name == wire::unerased_state) return offsets_by_topic(world, unerased_offsets);
+  if (name == wire::expiring_groups_state) return expiring_groups_text(world, wall);
+  if (name == wire::restored_state) return restored_text(world);
   if (name == wire::brokers_state) return memberships_text(world);
   if (name == wire::limits_state) return fmt::format("{}", fmt::join(world.limits->notes(), "; "));
   if (name == wire::tier_state) return world.tier->state_text();

@@ -129,9 +129,13 @@ void TopicTable::erase_from_pending(Counting counting) {
 }
 
 // A site that was offline delivers events from before a request. Nobody has agreed to erase those, so they stay.
+// After a restore, so do rows at the request's offsets whose arrival time may be wrong.
 void TopicTable::note_missed_rows(WallMillis now) {
   std::vector<Erasure> wider = erasures_;
-  for (auto& [request, reach] : wider) reach = {.arrived_by = request.made};
+  for (auto& [request, reach] : wider) {
+    if (reach.arrived_by) reach.ends = request.ends;
+    reach.arrived_by = request.made;
+  }
   Eraser finder(std::move(wider));
   finder.find(schema_.columns(), rows_);
   for (const auto& [id, found] : finder.found())

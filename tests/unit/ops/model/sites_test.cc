@@ -149,6 +149,32 @@ TEST_F(Sites, ARebuildShowsNoLossOfAFormerSite) {
   }
 }
 
+TEST_F(Sites, ALossThatGoesOnAfterAMoveOrARebuildIsCountedFromThen) {
+  Losses losses;
+  const auto lose = [&](int events) {
+    const std::string gap = R"({"agent":"a1","reason":"age","count":)" + std::to_string(events) + "}";
+    Snapshot all = survey();
+    losses.add("edgelog.gaps", {.record = {.value = as_bytes(gap)}}, now_ms, all.site_register.get());
+    all.losses = losses.all();
+    return totals_of(view_of(all, scope("mill")).snapshot).lost;
+  };
+  EXPECT_EQ(lose(100), 0);
+  connect("a1", "mill");
+  move("a1", "mill");
+  EXPECT_EQ(lose(20), 20);
+  EXPECT_EQ(lose(3), 23);
+  watched.clear();
+  rebuild();
+  EXPECT_EQ(lose(4), 4);
+  EXPECT_EQ(losses.all().at(0).events, 127);
+}
+
+TEST_F(Sites, ASiteThatIsOnlyListedIsShownToNoViewer) {
+  watched["listed/mill"] = R"({"v":1})";
+  EXPECT_EQ(survey().buildings.size(), 2U);
+  EXPECT_TRUE(view_of(survey(), scope("mill")).snapshot.buildings.empty());
+}
+
 TEST_F(Sites, AViewerLearnsThatAlarmsArePaused) {
   Snapshot all = survey();
   EXPECT_FALSE(view_of(all, scope("clinic")).snapshot.watch.misses_alarms(all.at_ms));

@@ -127,5 +127,55 @@ TEST_F(DoorRulesTest, ADoorThatOnlySaysOpenedCanBeOpenTooLong) {
   EXPECT_EQ(say("rtm/front", R"({"event":"closed"})"), 0);
 }
 
+// Its exit button has a topic of its own.
+class SplitDoor : public DoorRulesTest {
+ protected:
+  SplitDoor() {
+    press(0);
+    open_door();
+    pass(60'000);
+  }
+  void press(std::int64_t age_ms) {
+    place = 2;
+    publish("ams/front/button", R"({"event":"exit_button"})", age_ms);
+    turn();
+  }
+  void open_door() {
+    place = 1;
+    say("ams/front", R"({"event":"opened"})");
+  }
+  std::size_t messages() {
+    pass(10'000);
+    return titles().size();
+  }
+};
+
+TEST_F(SplitDoor, AReleaseThatIsReadAfterItsOpeningExcusesOnlyThatOne) {
+  open_door();
+  press(3000);
+  EXPECT_EQ(messages(), 0U);
+  open_door();
+  EXPECT_EQ(messages(), 1U);
+}
+
+TEST_F(SplitDoor, NeitherALaterPressNorACutLinkNorARestartHidesAnEntry) {
+  open_door();
+  press(0);
+  sites["ams"].present = false;
+  restart();
+  know_zones();
+  EXPECT_EQ(messages(), 1U);
+  EXPECT_THAT(titles(), testing::ElementsAre("Entry between 22:00 and 06:00 at ams/front"));
+  restart();
+  know_zones();
+  EXPECT_EQ(messages(), 1U);
+}
+
+TEST_F(SplitDoor, TwoOpeningsInARowAreTwoEntries) {
+  open_door();
+  open_door();
+  EXPECT_EQ(messages(), 2U);
+}
+
 }  // namespace
 }  // namespace edgelog::ops::watch

@@ -128,6 +128,22 @@ TEST_F(Lives, AStuckDetectorCanBeEndedAndMuted) {
   EXPECT_THAT(titles(), ElementsAre(raised, "Acknowledged: " + raised));
 }
 
+TEST_F(Lives, ATakenAlarmWithoutAnAllClearBecomesAFaultAfterAnHour) {
+  const auto faults_after = [&](std::int64_t time_ms) {
+    turn(time_ms);
+    smoke(true);
+    restart();
+    return findings_of({.at_ms = now_ms, .alarms = {std::make_shared<const Notice>(open().at(0))}});
+  };
+  smoke(true);
+  take();
+  EXPECT_TRUE(faults_after(59 * minute).empty());
+  const std::vector<Finding> faults = faults_after(minute);
+  ASSERT_EQ(faults.size(), 1U);
+  EXPECT_EQ(faults[0].kind + " at " + faults[0].site, "stuck at ams");
+  EXPECT_TRUE(faults_after(24 * hour).empty());  // The alarm itself is sent again.
+}
+
 TEST_F(Lives, ARisingDensityIsANewFireAtAStuckDetector) {
   const auto density = [&](int value) { say(fmt::format(R"("smoke":true,"extra":{{"smoke_density":{}}})", value)); };
   for (const int value : {0, 7, 0}) density(value);
