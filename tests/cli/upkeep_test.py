@@ -18,7 +18,7 @@ class Upkeep(harness.TestCase):
         group = 'Büro: a+b, 5 %'
         self.world.commit(group, 'doors', [5])
         self.assertNotIn('about to expire', self.status())
-        self.connection.call('OffsetCommit', 2, group=group, generation=-1, retention_ms=86_400_000,
+        self.connection.call('OffsetCommit', 2, group=group, generation=-1, retention=86_400_000,
                              topics=[{'name': 'doors', 'partitions': [{'index': 0, 'offset': 5}]}])
         self.assertIn(f'1 idle group are about to expire: {group} (in ', self.status())
         self.world.commit(group, 'doors', [5])
