@@ -38,8 +38,7 @@ std::string TopicCopy::missed_rows() const {
     if (std::ranges::none_of(requests, repeats))
       return fmt::format(
           "{}table {} has got earlier events that the erasure of {} names, as from a site that was offline or after a "
-          "restore; run that "
-          "`edgelog lake erase` again, with --to if later events must stay",
+          "restore; run that `edgelog lake erase` again, with --to if later events must stay",
           text::job_warning, topic_, text::format_iso8601(request.made));
   }
   return "";
