@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "common/fleet/gap.h"
+#include "common/uplink/late_numbers.h"
 
 namespace edgelog::catalog {
 
 void Losses::take(std::string_view agent, std::string_view record, WallMillis at, const fleet::AgentClaim& claim) {
   constexpr std::size_t text_max = 255;
   const fleet::GapRecord told = fleet::read_gap(reader_, record, at);
+  if (told.reason == uplink::late_numbers_reason) return;  // The table's rows only grow, so its hole stays.
   if (!told.topic.empty() && !topics_.contains(told.topic)) return;
   lake::Gap gap{
       claim.site, std::string(agent.size() > text_max ? "" : agent), told.topic, told.reason, told.from, told.until,

@@ -136,7 +136,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
   healths_.attach(snapshot.agents);
   snapshot.backups = healths_.backups();
   attribute_register(snapshot, knows_sites, has_read_alerts);
-  snapshot.losses = losses_.all();
+  snapshot.losses = losses_.all(&site_register_);
   snapshot.command_topics = command_topics_;
   attribute_losses(snapshot);
   snapshot.watch = watched_.state();

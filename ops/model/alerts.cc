@@ -52,7 +52,7 @@ constexpr Rule critical_rules[] = {
     {"log_full", "Log full on {}", "agent", "agents?show=attention",
      "New events are being rejected. Free disk space at the site or raise the stream's limit."},
     {"blocked", "{} blocked", "agent", "agents?show=attention",
-     "Check that the topic exists and is in the gateway's `topics`; the gateway's log names the cause."},
+     "Run the command that it names. Without one, check the topic, the gateway's `topics` and the gateway's log."},
     {"unwell", "Trouble at {}", "agent", "agents?show=attention",
      "The site names the cause. Its journal has more, or `edgelog agent logs NAME` if it is managed."},
     {"twin", "Two machines use the name of {}", "agent", "agents?show=attention",

@@ -32,6 +32,10 @@ void join_gaps(CoveredPeriod& sum, const CoveredPeriod& gap) {
   sum.explanation = "Further gaps; ask for a shorter period";
 }
 
+fleet::GapRecord gap_of_hole(const SourceHoles::Hole& hole) {
+  return {"source_hole", hole.input, "", true, std::nullopt, WallMillis{hole.at_ms}, hole.events(), std::nullopt};
+}
+
 }  // namespace
 
 CoverageLedger::CoverageLedger(const Building& site, TimeSpan asked) : site_(site.name), asked_(asked) {
@@ -68,14 +72,22 @@ void CoverageLedger::add_gap(const EventView& record) {
   if (account == nullptr || (record.from_agent && sender_of(record.producer) != sender_named(agent))) return;
   if (record.from_agent) ++account->gaps_found;
   account->first_gap_ms = std::min(account->first_gap_ms, record.time_ms);
-  const fleet::GapRecord gap = fleet::read_gap(reader_, record.value(), WallMillis{record.time_ms});
+  fleet::GapRecord gap = fleet::read_gap(reader_, record.value(), WallMillis{record.time_ms});
+  if (gap.from && deleted_topics_.explains(reader_, record)) gap.reason = "deleted";
+  if (!account->holes.take(agent, record.producer, Object::parse(reader_, record.value()), gap.until.value()))
+    place_gap(*account, gap, account->gaps);
+  if (const auto hole = account->holes.take_excess()) place_gap(*account, gap_of_hole(*hole), account->gaps);
+}
+
+void CoverageLedger::place_gap(const Account& account, const fleet::GapRecord& gap,
+                               std::vector<CoveredPeriod>& gaps) const {
   // A hole in a device's numbers stands where it was noticed. Other gaps reach back to what is known to be delivered.
   std::int64_t earliest_ms = gap.of_device ? gap.until.value() : 0;
-  for (const auto& [id, page] : account->hearing.pages)
+  for (const auto& [id, page] : account.hearing.pages)
     if (page.delivered_ms < gap.until.value() && gap.reason != "log_went_back")
       earliest_ms = std::max(earliest_ms, page.delivered_ms);
   const TimeSpan span{gap.from ? std::min(*gap.from, gap.until).value() : earliest_ms, gap.until.value() + 1};
-  if (is_empty_span(common_span(common_span(span, asked_), time_at_site(*account)))) return;
+  if (is_empty_span(common_span(common_span(span, asked_), time_at_site(account)))) return;
   CoveredPeriod lost{
       .span = span,
       .state = Covered::lost,
@@ -84,18 +96,17 @@ void CoverageLedger::add_gap(const EventView& record) {
       .subject = gap.topic.empty() ? gap.input : gap.topic,
       .events = gap.events.value_or(unknown),
       .events_max = gap.events_max.value_or(unknown)};
-  if (deleted_topics_.explains(reader_, record)) lost.explanation = "Deleted with their topic";
   // A full stream makes a gap about every second.
   const auto is_continued = [&](const CoveredPeriod& last) {
     return last.reason == lost.reason && last.subject == lost.subject && last.events > 0 && lost.events > 0 &&
            span.from_ms >= last.span.from_ms && span.from_ms <= last.span.to_ms + 5000;
   };
-  if (const auto last = std::ranges::find_if(account->gaps, is_continued); last != account->gaps.end())
+  if (const auto last = std::ranges::find_if(gaps, is_continued); last != gaps.end())
     join_gaps(*last, lost);
-  else if (account->gaps.size() == gaps_max)
-    join_gaps(account->gaps.back(), lost);
+  else if (gaps.size() == gaps_max)
+    join_gaps(gaps.back(), lost);
   else
-    account->gaps.push_back(std::move(lost));
+    gaps.push_back(std::move(lost));
 }
 
 // What an agent that has moved says of other times concerns another building.
@@ -154,7 +165,9 @@ Coverage CoverageLedger::coverage() const {
   for (const auto& [agent, account] : accounts_) {
     const TimeSpan duty = duties.emplace_back(time_of_duty(account));
     std::vector<CoveredPeriod> periods = judge_pages(account);
-    periods.insert(periods.end(), account.gaps.begin(), account.gaps.end());
+    std::vector<CoveredPeriod> gaps = account.gaps;
+    for (const SourceHoles::Hole& hole : account.holes.open()) place_gap(account, gap_of_hole(hole), gaps);
+    periods.insert(periods.end(), gaps.begin(), gaps.end());
     if (!account.assignment.ended) {
       const auto found = completeness_.claims().find(agent);
       const fleet::AgentClaim claim =

@@ -4,10 +4,12 @@
 #include <map>
 
 #include "common/fleet/completeness.h"
+#include "common/fleet/gap.h"
 #include "common/fleet/hearing_record.h"
 #include "ops/model/building.h"
 #include "ops/model/coverage.h"
 #include "ops/model/deleted_topics.h"
+#include "ops/model/source_holes.h"
 
 namespace edgelog::ops {
 
@@ -32,9 +34,11 @@ class CoverageLedger {
     Assignment assignment;
     fleet::HearingRecord hearing = {};
     std::vector<CoveredPeriod> gaps = {};
+    SourceHoles holes = {};
     std::int64_t gaps_sent = unknown, gaps_found = 0, first_gap_ms = INT64_MAX;
   };
   Account* account_of(std::string_view agent);
+  void place_gap(const Account& account, const fleet::GapRecord& gap, std::vector<CoveredPeriod>& gaps) const;
   static TimeSpan time_at_site(const Account& account);
   static TimeSpan time_of_duty(const Account& account);
   std::vector<CoveredPeriod> judge_pages(const Account& account) const;

@@ -5,6 +5,7 @@
 #include "common/fleet/subjects.h"
 #include "common/uplink/names.h"
 #include "ops/model/object.h"
+#include "ops/model/reported_cause.h"
 
 namespace edgelog::ops {
 namespace {
@@ -65,6 +66,13 @@ void add_flow_rates(Report& report, const Report& before) {
   }
 }
 
+std::string why_waiting(const Agent& agent, const Stream& stream) {
+  if (agent.health)
+    for (const auto& [subject, text] : agent.health->report.problems)
+      if (subject == "stream " + stream.topic && lacks_partition(text)) return fmt::format("{}: {}", subject, text);
+  return fmt::format("stream {} waits for {}", stream.topic, stream.waits_for);
+}
+
 AgentState stream_state(const Stream& stream, std::int64_t seen_ms) {
   constexpr std::int64_t creation_ms = 5000;  // the first event of a new topic waits until the gateway has created it
   if (stream.state == "full") return AgentState::log_full;
@@ -117,7 +125,7 @@ std::vector<Agent::StuckStream> Agent::stuck_streams() const {
     else if (own == AgentState::blocked && stream.waits_for.empty())
       stuck.push_back({own, stream.topic, fmt::format("the log does not take stream {}", stream.topic)});
     else if (own == AgentState::blocked)
-      stuck.push_back({own, stream.topic, fmt::format("stream {} waits for {}", stream.topic, stream.waits_for)});
+      stuck.push_back({own, stream.topic, why_waiting(*this, stream)});
   }
   return stuck;
 }

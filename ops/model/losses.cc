@@ -16,6 +16,7 @@ constexpr std::pair<std::string_view, std::string_view> gap_reasons[] = {
     {"unresolved", "Sent, but delivery cannot be confirmed"},
     {"erased", "Sent to a topic that was erased since"},
     {"log_went_back", "Lost by the broker after it stored them"},
+    {"deleted", "Deleted with their topic"},  // A site's coverage has it in place of log_went_back.
     {"log_lost", "Corrupted on the agent's disk"},
     {"source_hole", "Missing in the device's sequence: lost, unless it sent them later"},
     {"ring_lost", "Overwritten on the device before the agent read them"},
@@ -55,6 +56,22 @@ void count_loss(LossTally& tally, std::int64_t events, std::int64_t noticed_ms) 
   tally.last_ms = std::max(tally.last_ms, noticed_ms);
 }
 
+void tally_loss(std::map<LossCause, LossTallies>& tallies, const LossCause& cause, std::int64_t events,
+                std::int64_t noticed_ms, const SiteRegister* sites) {
+  const bool has_room = tallies.size() < Losses::causes_max || tallies.contains(cause);
+  LossTallies& own = has_room ? tallies[cause] : tallies[{cause.topic, "", "(others)"}];
+  count_loss(own.all, events, noticed_ms);
+  const Assignment* const serving = sites ? sites->present(cause.name) : nullptr;
+  if (!serving || noticed_ms < serving->since_ms) return;
+  if (own.at_site.first_ms < serving->since_ms) own.at_site = {};
+  count_loss(own.at_site, events, noticed_ms);
+}
+
+void tally_hole(std::map<LossCause, LossTallies>& tallies, const SourceHoles::Hole& hole, const SiteRegister* sites) {
+  tally_loss(tallies, {std::string(uplink::gaps_topic), "agent", hole.agent, hole.input, "source_hole"}, hole.events(),
+             hole.at_ms, sites);
+}
+
 }  // namespace
 
 bool is_dead_letter_topic(std::string_view topic) {
@@ -73,24 +90,23 @@ void Losses::add(const std::string& topic, const EventView& record, std::int64_t
                  const SiteRegister* sites) {
   const bool as_json = topic == uplink::gaps_topic || topic == uplink::dead_letter_topic;
   const Object told = Object::parse(reader_, as_json ? record.value() : "{}");
-  LossCause cause = as_json ? cause_in_value(topic, told) : cause_in_headers(topic, record);
-  if (tallies_.size() >= causes_max && !tallies_.contains(cause)) cause = {topic, "", "(others)"};
-  Tallies& tallies = tallies_[cause];
-  const Assignment* const serving = sites ? sites->present(cause.name) : nullptr;
-  if (!serving || tallies.at_site.first_ms < serving->since_ms) tallies.at_site = {};
-  const std::int64_t events = cause.is_gap() ? gap_size(told) : 1;
-  count_loss(tallies.all, events, noticed_ms);
-  if (!serving || noticed_ms >= serving->since_ms) count_loss(tallies.at_site, events, noticed_ms);
+  const LossCause cause = as_json ? cause_in_value(topic, told) : cause_in_headers(topic, record);
+  if (!cause.is_gap() || !holes_.take(cause.name, record.producer, told, noticed_ms))
+    tally_loss(tallies_, cause, cause.is_gap() ? gap_size(told) : 1, noticed_ms, sites);
+  if (const auto hole = holes_.take_excess()) tally_hole(tallies_, *hole, sites);
 }
 
 void Losses::forget(const std::string& topic) {
   std::erase_if(tallies_, [&](const auto& entry) { return entry.first.topic == topic; });
+  if (topic == uplink::gaps_topic) holes_ = {};
 }
 
-std::vector<Loss> Losses::all() const {
+std::vector<Loss> Losses::all(const SiteRegister* sites) const {
+  std::map<LossCause, LossTallies> tallies = tallies_;
+  for (const SourceHoles::Hole& hole : holes_.open()) tally_hole(tallies, hole, sites);
   std::vector<Loss> losses;
-  losses.reserve(tallies_.size());
-  for (const auto& [cause, tallies] : tallies_) losses.push_back({cause, tallies.all, tallies.at_site});
+  losses.reserve(tallies.size());
+  for (const auto& [cause, tally] : tallies) losses.push_back({cause, tally.all, tally.at_site});
   return losses;
 }
 

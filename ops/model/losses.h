@@ -5,6 +5,7 @@
 
 #include "common/json/reader.h"
 #include "ops/model/event.h"
+#include "ops/model/source_holes.h"
 
 namespace edgelog::ops {
 
@@ -32,6 +33,10 @@ struct Loss : LossCause, LossTally {
   LossTally at_site = {};  // the part since its agent came to the site that it served at the last of them
 };
 
+struct LossTallies {
+  LossTally all, at_site;
+};
+
 class SiteRegister;
 
 bool is_dead_letter_topic(std::string_view topic);
@@ -43,13 +48,11 @@ class Losses {
   void add(const std::string& topic, const EventView& record, std::int64_t noticed_ms,
            const SiteRegister* sites = nullptr);
   void forget(const std::string& topic);
-  std::vector<Loss> all() const;
+  std::vector<Loss> all(const SiteRegister* sites = nullptr) const;
 
  private:
-  struct Tallies {
-    LossTally all, at_site;
-  };
-  std::map<LossCause, Tallies> tallies_;
+  std::map<LossCause, LossTallies> tallies_;
+  SourceHoles holes_;
   json::Reader reader_;
 };
 

@@ -24,6 +24,11 @@ constexpr std::string_view subject_of_hole(std::string_view problem) {
   return problem.substr(0, problem.rfind(" continues from "));
 }
 
+// From edge-agent/core/flow.cc. A heartbeat has one state for a missing topic and a missing partition.
+constexpr bool lacks_partition(std::string_view problem) {
+  return problem.find("no longer has partition") != std::string_view::npos;
+}
+
 // From edge-agent/upgrade/adapters/fetcher.cc: why an upgrade waits, and why it was refused.
 constexpr bool waits_for_room(std::string_view reason) { return reason.starts_with("it needs "); }
 constexpr bool has_lost_room(std::string_view reason) { return reason.starts_with("events needed its room"); }
