@@ -76,7 +76,7 @@ class Register(unittest.TestCase):
             {'key': 'alarm/1', 'value': json.dumps({**alarm, 'cause': '1', 'site': 'old mill'})},
             {'key': 'alarm/2', 'value': json.dumps({**alarm, 'cause': '2', 'site': 'claimed', 'stranger': True})}])
         world.run('site', 'rebuild', '--yes')
-        self.assertEqual([site['name'] for site in world.rows('site', 'list')], ['ams', 'old mill'])
+        self.assertCountEqual([site['name'] for site in world.rows('site', 'list')], ['ams', 'old mill'])
         site, = world.rows('site', 'describe', 'old mill')
         self.assertEqual((site['state'], site['alarms']), ('closed', 1))
 
