@@ -9,16 +9,27 @@
 
 namespace edgelog::io {
 
+void CachedPages::unmap() {
+  if (length_ > 0) ::munmap(mapped_, length_);
+  length_ = 0;
+}
+
 // Not RWF_NOWAIT: a miss there starts readahead on the calling thread.
-bool is_cached(int fd, std::uint64_t at, std::uint64_t size) {
+bool CachedPages::has(std::uint64_t at, std::uint64_t size) {
+  constexpr std::size_t mapped_ahead = 16 << 20;
   static const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   const std::uint64_t from = at - at % page;
   const auto length = static_cast<std::size_t>(at + size - from);
-  void* const mapped = ::mmap(nullptr, length, PROT_READ, MAP_SHARED, fd, static_cast<off_t>(from));
-  if (mapped == MAP_FAILED) return true;
+  if (from < from_ || from + length > from_ + length_) {
+    unmap();
+    void* const mapped = ::mmap(nullptr, length + mapped_ahead, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(from));
+    if (mapped == MAP_FAILED) return true;
+    mapped_ = static_cast<char*>(mapped);
+    from_ = from;
+    length_ = length + mapped_ahead;
+  }
   std::vector<unsigned char> pages(static_cast<std::size_t>((length + page - 1) / page));
-  const bool known = ::mincore(mapped, length, pages.data()) == 0;
-  ::munmap(mapped, length);
+  const bool known = ::mincore(mapped_ + (from - from_), length, pages.data()) == 0;
   return !known || std::all_of(pages.begin(), pages.end(), [](unsigned char flags) { return (flags & 1) != 0; });
 }
 

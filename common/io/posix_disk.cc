@@ -61,6 +61,7 @@ struct PosixDisk::State {
   const Post post;
   bool made = false, sync_failed = false;
   std::map<std::uint32_t, DescriptorPtr> files;
+  std::map<std::uint32_t, CachedPages> pages;  // of a few of the open files
   DescriptorPtr lock;
   std::uint32_t next = 1;
   std::uint64_t syncs_at_load = 0;  // how many there had been at the latest load
@@ -94,7 +95,10 @@ Result<FileId> PosixDisk::open(std::string_view path, OpenMode mode) {
   return FileId{state_->next++};
 }
 
-void PosixDisk::close(FileId file) { state_->files.erase(file.value()); }
+void PosixDisk::close(FileId file) {
+  state_->pages.erase(file.value());
+  state_->files.erase(file.value());
+}
 
 Result<std::size_t> PosixDisk::read(FileId id, std::uint64_t at, MutableBytes to) {
   const Descriptor& file = state_->file(id);
@@ -163,7 +167,10 @@ Result<std::uint64_t> PosixDisk::size(FileId id) {
 void PosixDisk::evict(FileId id, std::uint64_t bytes) { state_->syncs.evict(state_->descriptor(id), bytes); }
 
 bool PosixDisk::cached(FileId id, std::uint64_t at, std::uint64_t size) {
-  return is_cached(state_->file(id).fd, at, size);
+  constexpr std::size_t mapped_files_max = 16;
+  auto& pages = state_->pages;
+  if (pages.size() == mapped_files_max && !pages.contains(id.value())) pages.clear();
+  return pages.try_emplace(id.value(), state_->file(id).fd).first->second.has(at, size);
 }
 
 // By path, so that a long queue holds no descriptors. `done` is released on the owner's thread.
