@@ -3,7 +3,7 @@
 #include <charconv>
 #include <set>
 
-#include "common/sites/selection.h"
+#include "common/sites/key_tags.h"
 #include "common/text/strings.h"
 #include "console/routes.h"
 #include "ops/kafka/letter_rights.h"
@@ -79,14 +79,16 @@ std::int64_t select_by_event_time(Search& search, bool with_parts) {
 // The broker is asked only for a viewer's own sites. Otherwise the time and the steps of a search for a neighbour would
 // tell that it exists, and how much it sends. False: the search names none of them.
 bool keep_to_shown_sites(const Visit& visit, Search& search) {
-  const std::vector<std::string> shown = visit.shown_sites();
-  std::set<std::string_view> own;
-  for (const std::string& name : shown) own.insert(sites::site_of(name));
-  const auto is_hidden = [&own](const std::string& key) { return !own.contains(sites::site_of(key)); };
   const Filter& filter = search.filter;
-  if (filter.whole_key || filter.key.find('/') != std::string::npos) return !is_hidden(filter.key);
-  if (search.within.empty()) search.within = shown;
-  std::erase_if(search.within, is_hidden);
+  std::vector<std::string> shown = visit.shown_sites();
+  std::erase_if(shown, [&](const std::string& site) {
+    const auto meets = [&](const std::string& path) {
+      return sites::is_within(site, path) || sites::is_within(path, site);
+    };
+    if (!search.within.empty() && std::ranges::none_of(search.within, meets)) return true;
+    return !sites::is_within(site, filter.key) && (filter.whole_key || !site.starts_with(filter.key));
+  });
+  search.within = std::move(shown);
   return !search.within.empty();
 }
 
@@ -239,7 +241,8 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const auto keys = charted_keys(request);
   if (!keys) return keys.error();
   const bool is_single = request.parameter("keys").empty();
-  Search search{.topic = visit.name, .filter = {.whole_key = is_single}, .within = *keys};
+  Search search{.topic = visit.name, .filter = {.whole_key = is_single}};
+  for (const std::string& key : *keys) search.within.emplace_back(sites::path_of(key));
   auto ranges = select_events(visit, cluster, search, true);
   if (!ranges) return ranges.error();
   TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));

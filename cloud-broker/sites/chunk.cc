@@ -11,9 +11,8 @@ namespace {
 // An entry has eight bytes: 16 bits of the tag, then the batch's place in the chunk and the bit width of its size.
 constexpr std::size_t entry_bytes = 8, chunk_entries_max = 16 << 10;
 constexpr int position_bits = 23, offset_bits = 20, width_bits = 5;
-constexpr std::size_t batch_bytes_per_entry = 10 * entry_bytes, batch_tags_max = 256, tagged_plain_bytes_max = 4 << 20;
 
-constexpr std::uint32_t directory_magic = 0x454c5331;  // "ELS1"
+constexpr std::uint32_t directory_magic = 0x454c5332;  // "ELS2"
 constexpr std::size_t directory_chunk_bytes = 3 * 8 + list_count * 8;
 constexpr std::size_t directory_fixed_bytes = 8 + record::header_bytes + Directory::trailer_bytes;
 
@@ -45,7 +44,12 @@ std::uint64_t Chunk::list_at(std::size_t list) const {
 }
 
 void Chunk::find(std::size_t list, Bytes entries, std::span<const sites::Tag> tags, std::vector<Hit>& hits) const {
+  // Nearly all entries are other sites', and one byte rules most of those out.
+  std::array<bool, 256> may_match{};
+  may_match.fill(list == common_list);
+  for (const sites::Tag tag : tags) may_match[tag / tag_lists >> 8] = true;
   for (; entries.size() >= entry_bytes; entries = entries.subspan(entry_bytes)) {
+    if (!may_match[std::to_integer<std::size_t>(entries.front())]) continue;
     const auto tag = static_cast<sites::Tag>(load_big<std::uint16_t>(entries.data()) * tag_lists + list);
     if (list != common_list && !std::ranges::binary_search(tags, tag)) continue;
     auto entry = load_big<std::uint64_t>(entries.data());
@@ -120,25 +124,6 @@ std::optional<Directory> Directory::decode(Bytes bytes) {
     directory.chunks.push_back(chunk);
   }
   return directory;
-}
-
-bool find_tags(Bytes batch, const record::BatchHeader& header, record::Scratch& scratch, std::vector<sites::Tag>& tags,
-               std::size_t& work) {
-  tags.clear();
-  if (header.control()) return false;
-  auto records = record::open_records(batch, header, scratch, tagged_plain_bytes_max);
-  work += records ? records->bytes_left() : tagged_plain_bytes_max;
-  if (!records) return false;
-  const std::size_t count_max = std::clamp<std::size_t>(batch.size() / batch_bytes_per_entry, 2, batch_tags_max);
-  const auto add = [&tags](sites::Tag tag) {
-    if (std::ranges::find(tags, tag) == tags.end()) tags.push_back(tag);
-  };
-  for (record::RecordView view; records->next(view);) {
-    add(sites::tag_of(as_text(view.key.value_or(Bytes{}))));
-    if (sites::may_have_site_field(as_text(view.value.value_or(Bytes{})))) add(sites::site_field_tag);
-    if (tags.size() > count_max) return false;
-  }
-  return records->ok();
 }
 
 }  // namespace edgelog::broker::site_index

@@ -5,14 +5,14 @@
 #include <span>
 #include <vector>
 
-#include "common/record/batch.h"
-#include "common/sites/selection.h"
+#include "cloud-broker/sites/batch_tags.h"
+#include "common/sites/tag_hash.h"
 
 namespace edgelog::broker::site_index {
 
 // Entries are divided among lists by their tags, so a lookup reads a sixteenth of them. One more list has the batches
 // that every reader gets.
-inline constexpr std::size_t tag_lists = 16, common_list = tag_lists, list_count = tag_lists + 1;
+inline constexpr std::size_t tag_lists = sites::tag_lists, common_list = tag_lists, list_count = tag_lists + 1;
 
 // A batch that a reader may need.
 struct Hit {
@@ -43,6 +43,7 @@ struct OpenChunk {
   Chunk chunk;
   std::array<Buffer, list_count> entries;
   std::size_t count = 0;
+  RecentForms forms;
 
   bool has_room(const record::BatchHeader& header, std::uint64_t position) const;
   // Without `tags`, every reader gets the batch.
@@ -63,10 +64,5 @@ struct Directory {
   static std::uint64_t size_by(Bytes trailer);
   static std::optional<Directory> decode(Bytes bytes);
 };
-
-// Sets `tags` to those of a whole batch's records, and adds the unpacked bytes to `work`. False: every reader gets the
-// batch, because it ends a transaction, cannot be unpacked, or has so many sites that the index would be large.
-bool find_tags(Bytes batch, const record::BatchHeader& header, record::Scratch& scratch, std::vector<sites::Tag>& tags,
-               std::size_t& work);
 
 }  // namespace edgelog::broker::site_index

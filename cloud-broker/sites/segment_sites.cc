@@ -9,8 +9,8 @@
 namespace edgelog::broker::site_index {
 namespace {
 
-constexpr std::uint64_t window_bytes = 128 << 10, directory_bytes_max = 4 << 20;
-constexpr std::size_t step_plain_bytes = 256 << 10;
+constexpr std::uint64_t window_bytes = 64 << 10, directory_bytes_max = 4 << 20;
+constexpr std::size_t step_plain_bytes = 128 << 10;
 
 class OpenFile {
  public:
@@ -102,8 +102,7 @@ bool SegmentSites::extend(PartitionLog& log, const Segment& segment, WarmReads& 
 bool SegmentSites::add_batches(Bytes window, const PartitionLog& log, const Segment& segment,
                                record::Scratch& scratch) {
   const std::uint64_t began = position_;
-  std::vector<sites::Tag> tags;
-  for (std::size_t work = 0; work < step_plain_bytes;) {
+  for (BatchTags tags(scratch); tags.unpacked_bytes() < step_plain_bytes;) {
     const auto header = record::parse_header(window);
     if (!header || !disklog::misfit(*header, end_, segment.info.jumps()).empty() ||
         disklog::reaches_beyond(*header, std::min(log.settled(), segment.info.end)))  // S1
@@ -112,7 +111,8 @@ bool SegmentSites::add_batches(Bytes window, const PartitionLog& log, const Segm
     const bool is_large = header->total_bytes() > indexed_batch_bytes_max;
     if (!is_large && (batch.size() < header->total_bytes() || record::compute_crc(batch) != header->crc)) break;
     if (!open_.has_room(*header, position_) && !store_open_chunk()) break;
-    open_.add(*header, position_, !is_large && find_tags(batch, *header, scratch, tags, work) ? &tags : nullptr);
+    const bool is_sparse = open_.count * log_bytes_per_entry <= position_ - open_.chunk.position;
+    open_.add(*header, position_, is_large ? nullptr : tags.find(batch, *header, open_.forms, is_sparse));
     directory_.last_position = position_;
     std::ranges::copy(batch.first(record::header_bytes), directory_.last_header.begin());
     position_ += header->total_bytes();
@@ -154,10 +154,12 @@ std::optional<Offset> SegmentSites::find(Offset from, std::span<const sites::Tag
   }
   const OpenFile file(disk_, path_, port::OpenMode::existing);
   if (!file.id && file.id.error().code != Code::not_found) return std::nullopt;
-  if (file.id && !reads.ready(*file.id, chunk->stored_at, chunk->list_at(list_count) - chunk->stored_at))
-    return std::nullopt;
+  const std::vector<std::size_t> lists = lists_for(tags);
+  for (const std::size_t list : lists)
+    if (file.id) reads.ready(*file.id, chunk->list_at(list), chunk->lists[list].bytes);
+  if (reads.loads() > 0) return std::nullopt;
   Buffer entries;
-  for (const std::size_t list : lists_for(tags)) {
+  for (const std::size_t list : lists) {
     entries.resize(chunk->lists[list].bytes);
     if (entries.empty()) continue;
     if (!file.id || !reads.read(*file.id, chunk->list_at(list), entries) ||

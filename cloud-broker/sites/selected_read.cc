@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t read_cost_max = 512, list_cost = 3;
 constexpr std::size_t read_loads_max = 64;
 // Up to this distance between batches, one question to the page cache about all is cheaper than one for each.
-constexpr std::uint64_t near_bytes = 256 << 10;
+constexpr std::uint64_t near_bytes = 32 << 10;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ bool SelectedRead::take_from(const Segment& segment, SegmentSites& index) {
   const Offset limit = std::min({fetch_.limit, index.end(), segment.info.end});
   for (std::vector<Hit> hits; result_.next < limit;) {
     if (cost_ >= read_cost_max) return false;
-    cost_ += list_cost * std::min(fetch_.tags.size() + 1, list_count);
+    cost_ += list_cost * lists_for(fetch_.tags).size();
     const auto chunk_end = index.find(result_.next, fetch_.tags, reads_, hits);
     if (!chunk_end) return false;
     std::erase_if(hits, [&](const Hit& hit) { return hit.base >= limit || hit.position >= log_.disk_bytes(segment); });

@@ -11,19 +11,13 @@
 
 namespace edgelog::sites {
 
-// A hash of a site's name. Sites may share one, so a reader still checks each key.
+// A hash of a path (key_tags.h) or a field (field_tags.h). Sites may share one, so a reader still checks each key.
 using Tag = std::uint32_t;
 inline constexpr int tag_bits = 20;
-inline constexpr std::size_t tags_max = 256;  // of a selection
+inline constexpr std::size_t tags_max = 1'024;  // of a selection
 
 // The part of a key before its first slash, or all of it.
 constexpr std::string_view site_of(std::string_view key) { return key.substr(0, key.find('/')); }
-// It ignores the case of ASCII letters, as SQL's LIKE does. Indexes store its values, so it must not change.
-Tag tag_of(std::string_view key);
-
-// In SQL a field called "site" takes the place of the key's site. Records that may have one also get this tag.
-inline constexpr Tag site_field_tag = 0;
-bool may_have_site_field(std::string_view value);
 
 struct Selection {
   std::vector<Tag> tags;

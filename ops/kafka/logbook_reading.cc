@@ -82,11 +82,11 @@ void LogbookReading::add(const Event& event, const std::string& topic) {
 }
 
 Status LogbookReading::read_until(Cluster& cluster, Instant deadline) {
-  // The key chooses the batches that the broker sends, so it must never be a neighbour's.
   const Filter filter{is_key_of(subject_.site, subject_.door) ? subject_.door : subject_.site + '/'};
   for (; !parts_.empty(); parts_.pop_front()) {
     Part& part = parts_.front();
-    Scan scan(cluster, {part.topic, filter, true}, part.ranges);
+    Scan scan(cluster, {.topic = part.topic, .filter = filter, .newest_first = true, .within = {subject_.site}},
+              part.ranges);
     while (!scan.finished() && !(part.before_period && book_.knows_start())) {
       if (book_.held_bytes() > bytes_max)
         return Error{Code::invalid, "This period has too many door events for one logbook. Choose fewer days."};

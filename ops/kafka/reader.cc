@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "common/client/aborted_transactions.h"
 #include "common/record/check.h"
 #include "common/uplink/imported.h"
@@ -113,6 +115,8 @@ bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) c
 
 void Reader::select_sites(std::vector<sites::Tag> tags) {
   tags_ = std::move(tags);
+  std::ranges::sort(tags_);
+  tags_.erase(std::unique(tags_.begin(), tags_.end()), tags_.end());
   if (tags_.size() > sites::tags_max) tags_.clear();
 }
 
@@ -172,7 +176,9 @@ Status Reader::read_batches(const std::string& topic, Range& range, const TakeBa
     if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
       return Error{Code::corrupt, place() + ": the batch has a wrong checksum, or a format before Kafka 0.11"};
     const std::int64_t first = std::max(range.from, header->base_offset.value());
-    received_ += std::max<std::int64_t>(0, std::min(range.to, header->next_offset().value()) - first);
+    // A control batch outside a transaction stands for one that the broker has left out.
+    if (!header->control() || header->transactional())
+      received_ += std::max<std::int64_t>(0, std::min(range.to, header->next_offset().value()) - first);
     const Result<bool> more = aborted.hides(*header) || hides(topic, *header) ? true : take(*batch, *header);
     if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
     if (!*more) return Ok{};

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "common/sites/key_tags.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops {
@@ -31,10 +32,11 @@ Result<std::vector<Range>> ranges_since(Cluster& cluster, const std::string& top
 
 // The prefix "ams-1" also finds the events of ams-10, so it names no site.
 std::vector<sites::Tag> Search::site_tags() const {
-  if (filter.whole_key || filter.key.find('/') != std::string::npos) return {sites::tag_of(filter.key)};
-  std::set<sites::Tag> tags;
-  for (const std::string& key : within) tags.insert(sites::tag_of(key));
-  return {tags.begin(), tags.end()};
+  std::vector<sites::Tag> tags;
+  for (const std::string& path : within) sites::add_reader_tags(path, tags);
+  if (within.empty() && (filter.whole_key || filter.key.find('/') != std::string::npos))
+    sites::add_reader_tags(sites::path_of(filter.key), tags);
+  return tags;
 }
 
 Scan::Scan(Cluster& cluster, Search search, const std::vector<Range>& ranges)
@@ -133,7 +135,9 @@ Status Scan::read_step(Lane& lane) {
   if (read_bytes == 0 && brought() < size && lane.range.size() > 0 && queue_.size() > 1)
     reached_ms = time_at(part.partition, backwards ? begin : part.from - 1).value_or(reached_ms);
   lane.reached_ms = reached_ms;
-  const std::int64_t growth = std::clamp<std::int64_t>(step_offsets_max / (brought() + 1), 1, 4);
+  // Among many sites, the first steps cost only their round trips.
+  const std::int64_t growth_max = brought() < std::min<std::int64_t>(size, 64) ? 32 : 4;
+  const std::int64_t growth = std::clamp<std::int64_t>(step_offsets_max / (brought() + 1), 1, growth_max);
   lane.step = std::clamp<std::int64_t>(read_bytes < step_bytes ? size * growth : size / 2, 1, INT64_MAX >> 12);
   return Ok{};
 }

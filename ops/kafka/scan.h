@@ -19,7 +19,7 @@ struct Search {
   bool newest_first = false;
   std::size_t event_bytes_max = SIZE_MAX;
   std::function<bool(const EventView&)> also = {};  // a further condition, for the events that pass the filter
-  // If there are any, each event that matches has the site of one of these keys.
+  // If there are any, each event that matches has a key within one of these paths.
   std::vector<std::string> within = {};
 
   // For Reader::select_sites(). Empty if the events of any site may match.

@@ -167,8 +167,7 @@ Status print_answer(const Question& question, const Query& outline, const Period
   return Ok{};
 }
 
-// If the records of the named sites show that the others matter too, it reads all of them. They also
-// matter if the SELECT is refused, because they may have a field or a type that it needs.
+// If the records of the named sites show that the others matter too, it reads all of them.
 Status read_and_answer(const Question& question, const Query& outline, ops::Cluster& cluster,
                        const std::string& directory) {
   for (std::vector<NamedSites> named = sites_to_read(question, outline);; named.assign(named.size(), {})) {
@@ -177,9 +176,10 @@ Status read_and_answer(const Question& question, const Query& outline, ops::Clus
     const std::string undelivered = undelivered_sites(question, outline.topics(), named, cluster);
     TRY(with_flags(read_period(question, outline, cluster, period, directory),
                    "--scratch, a shorter period or fewer fields"));
+    if (period.is_narrow() && (period.stopped_too_soon() || needs_other_sites(question, outline, named, period)))
+      continue;
     Answer answer(question, period, directory);
     const Status prepared = answer.prepare();
-    if (period.is_narrow() && (!prepared || needs_other_sites(question, outline, named, period))) continue;
     return with_flags(prepared ? print_answer(question, outline, period, answer, undelivered) : prepared,
                       "--memory or --scratch, a shorter period, --window or LIMIT");
   }

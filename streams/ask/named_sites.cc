@@ -2,26 +2,30 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 
-#include "common/sites/selection.h"
+#include "common/sites/key_tags.h"
 #include "common/text/strings.h"
 #include "streams/sql/kinds.h"
 
 namespace edgelog::streams {
 namespace {
 
+constexpr std::string_view like_wildcards = "%_\\";
+
 NamedSites either_of(NamedSites one, NamedSites other) {
   if (one.names.empty() || other.names.empty()) return {};
   one.names.merge(other.names);
   one.by_column |= other.by_column;
+  one.any_case |= other.any_case;
   return one;
 }
 
 // `is_start`: the key only begins with the text.
 NamedSites site_in_literal(const Expression& literal, std::string_view wildcards, bool is_start) {
-  const std::string_view whole = literal_text(literal), site = sites::site_of(whole);
-  if (site.empty() || site.find_first_of(wildcards) != std::string_view::npos || (is_start && site == whole)) return {};
-  std::string name = text::lower_case(site);
+  const std::string_view whole = literal_text(literal), fixed = whole.substr(0, whole.find_first_of(wildcards));
+  std::string name(sites::path_of(fixed));
+  if (name.empty() || ((is_start || fixed != whole) && name == fixed)) return {};
   for (std::size_t at = name.find("''"); at != std::string::npos; at = name.find("''", at + 1)) name.erase(at, 1);
   return {{name}};
 }
@@ -60,6 +64,7 @@ class WhereReader {
     if (!is_site && !is_start && !is_column(subject, "key")) return {};
     NamedSites found = site_in_literal(literal, wildcards, is_start);
     found.by_column = is_site && !found.names.empty();
+    found.any_case = wildcards == like_wildcards;
     return found;
   }
 
@@ -74,7 +79,7 @@ class WhereReader {
     if (condition.name == "or") return either_of(sites_in(left), sites_in(right));
     if (condition.name == "=" || condition.name == "is")
       return is_text_literal(left) ? compared(right, left) : compared(left, right);
-    if (condition.name == "like") return compared(left, right, "%_\\");
+    if (condition.name == "like") return compared(left, right, like_wildcards);
     if (condition.name == "glob") return compared(left, right, "*?[");
     if (condition.name != "in" || right.form != Expression::Form::list || right.operands.empty()) return {};
     NamedSites all = compared(left, right.operands.front());
@@ -100,7 +105,17 @@ void for_each_outer_core(const SelectTree& tree, const std::function<void(const 
 }  // namespace
 
 bool NamedSites::has(std::string_view key) const {
-  return names.empty() || names.contains(text::lower_case(sites::site_of(key)));
+  if (names.empty()) return true;
+  const std::string lower = any_case ? text::lower_case(key) : std::string();
+  if (any_case) key = lower;
+  for (std::size_t end = key.find('/'); end != std::string_view::npos; end = key.find('/', end + 1))
+    if (names.contains(key.substr(0, end))) return true;
+  return names.contains(key);
+}
+
+bool NamedSites::meets(std::string_view site) const {
+  const std::string path = any_case ? text::lower_case(site) : std::string(site);
+  return has(site) || std::ranges::any_of(names, [&](const std::string& name) { return sites::is_within(path, name); });
 }
 
 // Each token with the topic's name must be understood, so a use in any other place makes it read everything.
@@ -126,6 +141,8 @@ NamedSites sites_named(std::string_view sql, std::string_view topic) {
   });
   for (std::size_t i = 0; i + 1 < tokens.size(); ++i)
     if (tokens[i].is_name && tokens[i].text == name && !tokens[i + 1].is(".") && !understood.contains(i)) return {};
+  if (all && all->any_case)
+    for (const std::string& each : std::exchange(all->names, {})) all->names.insert(text::lower_case(each));
   return all.value_or(NamedSites{});
 }
 

@@ -8,11 +8,14 @@
 namespace edgelog::streams {
 
 struct NamedSites {
-  std::set<std::string, std::less<>> names;  // in lower case; empty: any record may count
+  std::set<std::string, std::less<>> names;  // paths, as in common/sites/key_tags.h; empty: any record may count
   bool by_column = false;  // This rests on the column `site`, so it is void if a record has a field of that name.
+  bool any_case = false;   // The names are in lower case, and stand for every other spelling too.
 
   // Whether a record with this key may count.
   bool has(std::string_view key) const;
+  // Whether any record of this site may.
+  bool meets(std::string_view site) const;
 };
 
 // It finds =, IN, LIKE and GLOB on `site` and `key`, joined by AND and OR, in the WHERE of each use of the topic.

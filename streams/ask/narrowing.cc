@@ -29,8 +29,6 @@ bool has_every_window(const Windows& windows, const Period& period) {
 
 std::vector<NamedSites> sites_to_read(const Question& question, const Query& outline) {
   std::vector<NamedSites> named(outline.sources.size());
-  // A saved file declares types that must fit all records.
-  if (!question.save.empty()) return named;
   // Without --from, the period begins with the oldest record of any site.
   const bool shows_start =
       question.window.empty() && std::ranges::count(tokens_of(question.sql), "window_start_ms", &Token::text) > 0;
@@ -43,10 +41,8 @@ bool needs_other_sites(const Question& question, const Query& outline, const std
                        const Period& period) {
   const std::vector<TopicFields> topics = period.topics();
   const auto is_site = [](const Field& field) { return text::lower_case(field.name) == "site"; };
-  for (std::size_t i = 0; i < named.size(); ++i) {
+  for (std::size_t i = 0; i < named.size(); ++i)
     if (named[i].by_column && std::ranges::any_of(topics[i].fields, is_site)) return true;
-    if (!named[i].names.empty() && period.survey(i).has_undecided_words()) return true;
-  }
   return answers_others_windows(question) && !has_every_window(outline.windows, period);
 }
 

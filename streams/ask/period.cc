@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/sites/key_tags.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "streams/ask/in_order.h"
@@ -21,9 +22,18 @@ constexpr std::size_t portion_bytes_max = 1 << 20, portion_plain_bytes = 4 << 20
 
 std::vector<sites::Tag> tags_for(const NamedSites& named) {
   std::vector<sites::Tag> tags;
-  for (const std::string& name : named.names) tags.push_back(sites::tag_of(name));
-  if (named.by_column) tags.push_back(sites::site_field_tag);
+  for (const std::string& name : named.names) {
+    sites::add_reader_tags(name, tags);
+    if (named.any_case) tags.push_back(sites::capitals_tag(name));
+  }
   return tags;
+}
+
+void extend(std::vector<ops::Range>& ranges, const ops::Range& more) {
+  if (!ranges.empty() && ranges.back().partition == more.partition && ranges.back().to == more.from)
+    ranges.back().to = more.to;
+  else
+    ranges.push_back(more);
 }
 
 // How many records like those of this batch fill a portion. Its packed size does not tell, and each core holds one.
@@ -75,17 +85,21 @@ Status Period::read(ops::Cluster& cluster, const std::function<bool()>& suffices
   const std::int64_t total = unread_offsets();
   ProgressLine progress;
   std::uint64_t asked_at = 0;
+  bool stopped = false;
   const auto goes_on = [&] {
     progress.show("Read", total - unread_offsets(), total);
     if (counts_.records <= 8 * asked_at) return true;
     asked_at = counts_.records;
-    return !suffices();
+    stopped = suffices();
+    return !stopped;
   };
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     TRY(turn_to(cluster, outline_.sources[i].topic));
     TRY(read_source(cluster, i, goes_on));
+    TRY(survey_other_sites(cluster, i));
     if (!inputs_[i].heard) TRY(survey_silent_topic(cluster, i));
   }
+  stopped_too_soon_ = stopped && is_narrow() && !suffices();
   return Ok{};
 }
 
@@ -111,7 +125,7 @@ Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std:
   InOrder<std::unique_ptr<Portion>> portions([&](std::unique_ptr<Portion>& portion) -> Status {
     if (has_enough) return Ok{};
     input.survey.merge(portion->survey);
-    input.heard |= portion->counts.records > 0;
+    input.heard |= portion->heard;
     counts_.merge(portion->counts);
     TRY(events_.add(portion->events));
     has_enough = !goes_on();
@@ -137,29 +151,17 @@ Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std:
   };
   for (ops::Range& range : input.unread) {
     for (bounds = range; range.size() > 0 && !has_enough && goes_on();) {
+      const std::int64_t from = range.from, received = reader.received();
       TRY(reader.read_packed(topic, range, take, portion_bytes_max / 2));
       TRY(handed);
+      const ops::Range step{range.partition, from, range.from};
+      extend(input.passed, step);
+      if (reader.received() - received < step.size()) extend(input.thinned, step);
     }
     if (!batches.empty()) TRY(hand_over());
   }
   if (reader.was_overtaken()) shortened_topic_ = topic;
   return portions.finish();
-}
-
-// Without a record, every field would be unknown, so the topic's newest records tell them.
-Status Period::survey_silent_topic(ops::Cluster& cluster, std::size_t source) {
-  constexpr std::int64_t sample_offsets = 1'000;
-  std::string reduced;
-  const ops::Reader::Visit learn = [&](const ops::EventView& view) {
-    if (!asked_event(outline_, source, view).revision.retracted)
-      static_cast<void>(inputs_[source].survey.take(view.value(), reduced));
-    return true;
-  };
-  ops::Reader reader(cluster);
-  for (ops::Range range : inputs_[source].whole)
-    for (range.from = std::max(range.from, range.to - sample_offsets); range.size() > 0;)
-      TRY(reader.read_retrying(outline_.sources[source].topic, range, learn));
-  return Ok{};
 }
 
 std::vector<TopicFields> Period::topics() const {

@@ -35,7 +35,8 @@ class Period {
   bool is_narrow() const {
     return std::ranges::any_of(inputs_, [](const Input& input) { return !input.named.names.empty(); });
   }
-  const Survey& survey(std::size_t source) const { return inputs_[source].survey; }
+  // Whether it stopped early, and the types that it then learned from the other sites have made that a mistake.
+  bool stopped_too_soon() const { return stopped_too_soon_; }
   std::uint64_t records() const { return counts_.records; }
   const Skipped& skipped() const { return counts_.skipped; }
   // Whether some records are results of a query, which later ones may correct.
@@ -50,13 +51,17 @@ class Period {
     Survey survey;
     const NamedSites named;
     std::vector<ops::Range> whole, unread;
-    bool heard = false;  // The period has records of it.
+    std::vector<ops::Range> passed, thinned;  // what was read, and the parts of that in which batches were left out
+    bool heard = false;                       // The period has records of it.
   };
 
   Status plan(ops::Cluster& cluster, std::size_t source);
   Status read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& goes_on);
   Result<std::unique_ptr<Portion>> unpack_portion(std::size_t source, Bytes batches, const ops::Range& range) const;
   std::int64_t unread_offsets() const;
+  // These are in unread_fields.cc.
+  Status survey_other_sites(ops::Cluster& cluster, std::size_t source);
+  Status survey_range(ops::Cluster& cluster, std::size_t source, ops::Range range, Survey& survey);
   Status survey_silent_topic(ops::Cluster& cluster, std::size_t source);
 
   const Question& question_;
@@ -65,6 +70,7 @@ class Period {
   EventStore events_;
   PeriodCounts counts_;
   std::string shortened_topic_;
+  bool stopped_too_soon_ = false;
 };
 
 }  // namespace edgelog::streams

@@ -2,11 +2,15 @@
 
 #include <fmt/format.h>
 
-#include "common/sites/selection.h"
 #include "common/text/uncertain_time.h"
 #include "streams/query/output.h"
 
 namespace edgelog::streams {
+namespace {
+
+bool has_usable_time(const Event& event) { return event.time >= 0 && event.time < end_of_time / 4; }
+
+}  // namespace
 
 void PeriodCounts::merge(const PeriodCounts& later) {
   records += later.records;
@@ -39,23 +43,33 @@ Event asked_event(const Query& query, std::size_t source, const ops::EventView& 
   return event;
 }
 
+bool shapes_columns(const Question& question, const Query& outline, const Event& event) {
+  return has_usable_time(event) && !event.revision.retracted &&
+         event.time >= question.from.value_or(0) - outline.silence && event.time < question.to.value_or(end_of_time);
+}
+
+bool is_in_period(const Question& question, Millis time) {
+  return time >= question.from.value_or(no_time) && time < question.to.value_or(end_of_time);
+}
+
 Status Portion::reduce(const Event& event) {
   if (!event.value) return Error{Code::invalid, "the record has no value"};
-  if (event.time < 0 || event.time >= end_of_time / 4)
-    return Error{Code::invalid, "the record has no usable timestamp"};
+  if (!has_usable_time(event)) return Error{Code::invalid, "the record has no usable timestamp"};
   if (!event.revision.retracted) return survey.take(*event.value, reduced_);
   reduced_ = "{}";
   return Ok{};
 }
 
-// What else a broker sends is dropped here, so the answer is the same with and without an index.
 void Portion::take(const ops::EventView& view) {
-  if (!named_.has(view.key()) && !(named_.by_column && sites::may_have_site_field(view.value()))) return;
   const Event event = asked_event(outline_, source_, view);
-  const Millis from = question_.from.value_or(no_time);
-  const auto is_inside = [&](Millis time) { return time >= from && time < question_.to.value_or(end_of_time); };
-  if (!is_inside(event.time)) {
-    counts.only_arrived += event.arrival_time != no_time && is_inside(event.arrival_time) ? 1U : 0U;
+  const bool is_inside = is_in_period(question_, event.time);
+  if (!named_.has(event.key)) {
+    heard |= shapes_columns(question_, outline_, event) && survey.learn(view.value()) && is_inside;
+    return;
+  }
+  if (!is_inside) {
+    const Millis from = question_.from.value_or(no_time);
+    counts.only_arrived += event.arrival_time != no_time && is_in_period(question_, event.arrival_time) ? 1U : 0U;
     // The period's first step of a counter begins before the period.
     if (event.time < from && event.time >= from - outline_.silence && reduce(event))
       events.add(outline_, event, reduced_);
@@ -64,6 +78,7 @@ void Portion::take(const ops::EventView& view) {
   if (const Status usable = reduce(event); !usable)
     return counts.skipped.add(fmt::format("offset {} of {}-{}: {}", event.offset, outline_.sources[source_].topic,
                                           event.partition, usable.error().what));
+  heard |= !event.revision.retracted;
   ++counts.records;
   counts.has_results |= static_cast<bool>(event.revision);
   counts.oldest = std::min(counts.oldest, event.time);

@@ -37,6 +37,10 @@ struct PeriodCounts {
 // The event that a running query would make of this record.
 Event asked_event(const Query& query, std::size_t source, const ops::EventView& view);
 
+// Whether its fields count for the columns and their types, whichever site it has.
+bool shapes_columns(const Question& question, const Query& outline, const Event& event);
+bool is_in_period(const Question& question, Millis time);
+
 class Portion {
  public:
   Portion(const Question& question, const Query& outline, std::size_t source, const NamedSites& named)
@@ -46,6 +50,7 @@ class Portion {
   Survey survey;
   PeriodCounts counts;
   EventBins events;
+  bool heard = false;  // Some site has a record in the period.
 
  private:
   Status reduce(const Event& event);

@@ -5,8 +5,6 @@
 #include <algorithm>
 
 #include "common/json/writer.h"
-#include "common/text/numbers.h"
-#include "common/text/readings.h"
 #include "common/text/strings.h"
 #include "streams/query/flat_json.h"
 #include "streams/query/tokens.h"
@@ -15,7 +13,23 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::size_t surveyed_fields_max = 1'000, exact_digits_max = 15, names_shown_max = 60, word_shown_max = 40;
+constexpr std::size_t surveyed_fields_max = 1'000, names_shown_max = 60, word_shown_max = 40;
+
+constexpr unsigned bits_of(auto... forms) { return ((1U << static_cast<unsigned>(forms)) | ...); }
+
+// Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5. Words among numbers may be
+// states or names, so they stay unless they are such as "unavailable".
+Type type_for(unsigned forms) {
+  using enum sites::Form;
+  const auto has = [forms](auto... any) { return (forms & bits_of(any...)) != 0; };
+  const bool numbers = has(whole, fraction, wide, huge), texts = has(numeral, code, placeholder, word);
+  if (numbers && has(placeholder) && !has(word, code, wide, huge, boolean, nested)) return Type::reading;
+  if (has(nested) || int{numbers} + int{texts} + int{has(boolean)} > 1) return Type::json;
+  if (has(wide, huge)) return has(fraction, huge) ? Type::json : Type::integer;
+  if (numbers) return Type::number;
+  if (texts) return Type::text;
+  return has(boolean) ? Type::boolean : Type::json;
+}
 
 }  // namespace
 
@@ -31,49 +45,9 @@ Survey::Survey(std::string_view sql) {
   }
 }
 
-void Survey::Seen::note(const json::Value& value) {
-  if (value.kind == json::Kind::string) note_text(value.text);
-  booleans |= value.kind == json::Kind::boolean;
-  nested |= value.kind == json::Kind::nested;
-  if (value.kind != json::Kind::number) return;
-  numbers = true;
-  if (std::ranges::any_of(value.raw, [](char c) { return c == '.' || c == 'e' || c == 'E'; })) {
-    fractions = true;
-  } else if (value.raw.size() > exact_digits_max) {
-    wide = true;
-    beyond_integers |= !text::to_number<std::int64_t>(value.raw);
-  }
-}
-
-void Survey::Seen::note_text(std::string_view value) {
-  texts = true;
-  if (codes) return;
-  if (std::ranges::any_of(value, text::is_digit)) {
-    codes = value.size() > exact_digits_max || !text::is_json_number(value);
-    return;
-  }
-  if (words++ == 0) first_word = value.substr(0, word_shown_max);
-  only_placeholders = only_placeholders && text::stands_for_no_reading(name, value);
-}
-
-// Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5. Words among numbers may be
-// states or names, so they stay unless they are such as "unavailable".
-Type Survey::type_of(const Seen& field) const {
-  const bool has_stray_words = field.numbers && field.words > 0 && !field.codes && !field.wide && !field.booleans;
-  if (has_stray_words && !field.nested && field.only_placeholders) return Type::reading;
-  if (field.nested || int{field.numbers} + int{field.texts} + int{field.booleans} > 1) return Type::json;
-  if (field.wide) return field.fractions || field.beyond_integers ? Type::json : Type::integer;
-  if (field.numbers) return Type::number;
-  if (field.texts) return Type::text;
-  return field.booleans ? Type::boolean : Type::json;
-}
-
-bool Survey::has_undecided_words() const {
-  return std::ranges::any_of(seen_, [this](const Seen& field) {
-    Seen with_number = field;
-    with_number.numbers = true;
-    return !field.numbers && type_of(with_number) == Type::reading;
-  });
+bool Survey::wants(std::string_view name) const {
+  return !name.empty() && name.find('\0') == std::string_view::npos &&
+         ((wants_all_ && seen_.size() < surveyed_fields_max) || words_.contains(text::lower_case(name)));
 }
 
 // The records of a topic mostly have the same members in the same order.
@@ -83,28 +57,33 @@ Survey::Seen* Survey::find(std::string_view name, std::size_t position) {
   if (found == indexes_.end()) {
     const std::string lower = text::lower_case(name);
     if (seen_.size() >= surveyed_fields_max && !words_.contains(lower)) return nullptr;
-    const bool fits = !name.empty() && name.find('\0') == std::string_view::npos;
-    const bool wanted = fits && (wants_all_ || words_.contains(lower));
     found = indexes_.emplace(name, seen_.size()).first;
-    seen_.push_back({std::string(name), lower, json::quoted(name) + ':', wanted});
+    seen_.push_back({std::string(name), lower, json::quoted(name) + ':', wants(name)});
   }
   guesses_.resize(std::max(guesses_.size(), position + 1));
   return &seen_[guesses_[position] = found->second];
 }
 
-Status Survey::take(std::string_view value, std::string& reduced) {
+Status Survey::read_members(std::string_view value) {
   members_.clear();
-  if (!read_flat_object(value, members_)) {
-    const auto members = decoder_.members(value);
-    if (!members) return members.error();
-    members_ = **members;
-  }
+  if (read_flat_object(value, members_)) return Ok{};
+  const auto members = decoder_.members(value);
+  if (!members) return members.error();
+  members_ = **members;
+  return Ok{};
+}
+
+Status Survey::take(std::string_view value, std::string& reduced) {
+  TRY(read_members(value));
   reduced.clear();
   reduced += '{';
   for (std::size_t i = 0; i < members_.size(); ++i) {
     Seen* const seen = find(members_[i].name, i);
     if (seen == nullptr || !seen->wanted) continue;
-    seen->note(members_[i].value);
+    const sites::Form form = sites::form_of(members_[i]);
+    seen->forms |= bits_of(form);
+    if (form == sites::Form::placeholder && seen->words++ == 0)
+      seen->first_word = members_[i].value.text.substr(0, word_shown_max);
     if (reduced.size() > 1) reduced += ',';
     reduced.append(seen->label).append(members_[i].value.raw);
   }
@@ -112,14 +91,49 @@ Status Survey::take(std::string_view value, std::string& reduced) {
   return Ok{};
 }
 
+bool Survey::learn(std::string_view value) {
+  if (!read_members(value)) return false;
+  for (std::size_t i = 0; i < members_.size(); ++i)
+    if (Seen* const seen = find(members_[i].name, i); seen != nullptr && seen->wanted)
+      seen->forms |= bits_of(sites::form_of(members_[i]));
+  return true;
+}
+
+bool Survey::would_learn(std::string_view value) {
+  const auto is_new = [this](const json::Field& member) {
+    const auto found = indexes_.find(member.name);
+    if (found == indexes_.end()) return wants(member.name);
+    const Seen& seen = seen_[found->second];
+    return seen.wanted && (seen.forms & bits_of(sites::form_of(member))) == 0;
+  };
+  return read_members(value) && std::ranges::any_of(members_, is_new);
+}
+
+std::vector<sites::Tag> Survey::tags() const {
+  if (wants_all_ || words_.size() >= sites::tags_max) return {sites::any_field_tag, sites::many_fields_tag};
+  std::vector<sites::Tag> all{sites::many_fields_tag};
+  for (const std::string& word : words_) all.push_back(sites::field_tag(word));
+  return all;
+}
+
+bool Survey::depends_on_order() const {
+  return wants_all_ || std::ranges::any_of(seen_, [this](const Seen& seen) {
+           return seen.wanted && std::ranges::count(seen_, seen.lower, &Seen::lower) > 1;
+         });
+}
+
+void Survey::put_behind(Survey& earlier) {
+  earlier.merge(*this);
+  seen_ = earlier.seen_;
+  indexes_ = earlier.indexes_;
+  guesses_.clear();
+}
+
 void Survey::merge(const Survey& later) {
   for (const Seen& more : later.seen_) {
     Seen* const seen = find(more.name, 0);
     if (seen == nullptr) continue;
-    for (const auto flag : {&Seen::numbers, &Seen::texts, &Seen::booleans, &Seen::nested, &Seen::fractions, &Seen::wide,
-                            &Seen::beyond_integers, &Seen::codes})
-      seen->*flag |= more.*flag;
-    seen->only_placeholders &= more.only_placeholders;
+    seen->forms |= more.forms;
     if (seen->words == 0) seen->first_word = more.first_word;
     seen->words += more.words;
   }
@@ -159,7 +173,7 @@ std::vector<std::string> Survey::stray_words() const {
   std::vector<std::string> lines;
   for (const Seen& seen : seen_) {
     if (!seen.wanted || column_for(seen) != &seen) continue;
-    if (type_of(seen) == Type::reading)
+    if (seen.words > 0 && type_for(seen.forms) == Type::reading)
       lines.push_back(fmt::format(
           "words in {0} count as NULL; the period has {1} of them, which WHERE {0} = '{2}' or its like finds",
           seen.name, seen.words, seen.first_word));
@@ -170,7 +184,7 @@ std::vector<std::string> Survey::stray_words() const {
 std::vector<Field> Survey::fields() const {
   std::vector<Field> wanted;
   for (const Seen& seen : seen_)
-    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, type_of(seen), true});
+    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, type_for(seen.forms), true});
   return wanted;
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/sites/field_tags.h"
 #include "streams/ask/field_use.h"
 #include "streams/query/decoder.h"
 
@@ -18,12 +19,20 @@ class Survey {
 
   // Sets `reduced` to a JSON object of the wanted fields. Fails if `value` is no JSON object.
   Status take(std::string_view value, std::string& reduced);
+  // Learns from a record that the SELECT does not get. False if it is no JSON object.
+  bool learn(std::string_view value);
+  // Whether the record has a wanted field in a form that is still unknown.
+  bool would_learn(std::string_view value);
+  // The tags of the batches in which a wanted field has a new form.
+  std::vector<sites::Tag> tags() const;
+  // Whether it matters which field came first: for *, or to choose between two spellings.
+  bool depends_on_order() const;
+  // Takes the order of the fields from a survey of the same SELECT, and what else that has learned.
+  void put_behind(Survey& earlier);
   // Learns what a survey of the same SELECT has learned from later records.
   void merge(const Survey& later);
   // The wanted fields, each with a type that all its values have.
   std::vector<Field> fields() const;
-  // Whether a wanted field has words such as "unavailable", which one number in another record would turn into NULL.
-  bool has_undecided_words() const;
   // Says which wanted fields SQL cannot reach, because another one has their name.
   std::vector<std::string> hidden_fields() const;
   // Says which fields take the place of site, device or event_time.
@@ -37,17 +46,12 @@ class Survey {
   struct Seen {
     std::string name, lower, label;  // the label is the name in JSON, with its colon
     bool wanted = false;
-    bool numbers = false, texts = false, booleans = false, nested = false;
-    bool fractions = false, wide = false, beyond_integers = false;  // of its numbers; wide: a double may round it
-    // Of its texts. A word has no digit, and a code has one without being a plain number.
-    bool codes = false, only_placeholders = true;
-    std::uint64_t words = 0;
+    unsigned forms = 0;       // a bit for each sites::Form
+    std::uint64_t words = 0;  // placeholders, in the records that the SELECT gets
     std::string first_word = {};
-
-    void note(const json::Value& value);
-    void note_text(std::string_view value);
   };
-  Type type_of(const Seen& field) const;
+  Status read_members(std::string_view value);
+  bool wants(std::string_view name) const;
   // Null if there are too many fields.
   Seen* find(std::string_view name, std::size_t position);
   // The field that the SELECT gets for this one's name; null if that is a column of every record.

@@ -37,7 +37,7 @@ Status read_whole_topic(ops::Cluster& cluster, std::string_view name, const Take
 }
 
 bool is_asked_for(const std::vector<NamedSites>& asked_for, std::string_view site) {
-  return std::ranges::any_of(asked_for, [&](const NamedSites& of_topic) { return of_topic.has(site); });
+  return std::ranges::any_of(asked_for, [&](const NamedSites& of_topic) { return of_topic.meets(site); });
 }
 
 // Empty unless the heartbeat names a site once, and without an escape.
@@ -96,9 +96,9 @@ std::string undelivered_sites(const Question& question, const std::vector<std::s
   std::ranges::stable_sort(sites, {}, [](const fleet::SiteRow& site) { return site.until.value(); });
   std::vector<std::string> named;
   for (const fleet::SiteRow& site : std::span(sites).first(std::min(sites.size(), sites_named_max)))
-    named.push_back(
-        fmt::format("{} ({})", site.site.empty() ? site.slowest_agent : site.site,
-                    site.until.value() == 0 ? "nothing proved" : "complete until " + text::format_iso8601(site.until)));
+    named.push_back(fmt::format(
+        "{} ({})", site.site.empty() ? site.slowest_agent : site.site,
+        site.until.value() == 0 ? "nothing confirmed yet" : "complete until " + text::format_iso8601(site.until)));
   if (sites.size() > named.size()) named.push_back(fmt::format("and {} more", sites.size() - named.size()));
   return fmt::format(
       "the answer may lack events of sites that have not delivered the whole period yet: {}; `edgelog losses --site "

@@ -1,6 +1,7 @@
 """Reading one site gives the answer of a full scan, whoever has written the events and whatever became of the index.
 
 librdkafka's scan of the whole topic is the reference. EDGELOG_SEED chooses another log."""
+import contextlib
 import hashlib
 import json
 import os
@@ -10,30 +11,42 @@ import sys
 
 import pytest
 from confluent_kafka import Producer
+from procs import metrics
 
+from tests.broker.upgrading import build_release
 from tests.cli.world import now_ms, until
 from tests.compat.batches import batch
 from tests.compat.raw import Connection
+from tests.e2e.logs import ApacheKafka, CloudBroker, ThreeBrokers
 from tests.support import harness
 from tests.support.installation import SECONDS, Installation, free_base_port
 
 SEED = int(os.environ.get('EDGELOG_SEED', '1'))
-SITES = ['ams', 'AMS', 'ams-1', 'ams/b', "d'or", 'köln', *(f's{number}' for number in range(20))]
+SITES = ['ams', 'AMS', 'ams-1', 'ams/b', 'nl/ams', 'nl/rot', 'nl/AMS', "d'or", 'köln', *(f's{number}' for number in range(20))]
 HOUR = 3_600_000
+FETCHED = 'edgelog_broker_fetched_bytes_total'
+
+
+def tag_of(path):
+    """As docs/internals/formats.md defines it."""
+    state = 0xcbf29ce484222325
+    for byte in path.encode():
+        state = (state ^ byte) * 0x100000001b3 % 2**64
+    tag = state * 0x9e3779b97f4a7c15 % 2**64 >> 44
+    return tag if tag % 16 else tag + 1
 
 
 def rack_for(site):
-    """As docs/internals/formats.md defines it."""
-    state = 0xcbf29ce484222325
-    for byte in site.encode().lower():
-        state = (state ^ byte) * 0x100000001b3 % 2**64
-    return f'edgelog-sites-1 {2**62} {state * 0x9e3779b97f4a7c15 % 2**64 >> 44}'
+    return f'edgelog-sites-2 {2**62} {tag_of(site)} {tag_of(site) ^ 16}'
 
 
 class Fleet(Installation):
-    def __init__(self):
+    def __init__(self, kind=CloudBroker, broker_bin=None):
         super().__init__(harness.options.bin, base=free_base_port())
-        self.log.process.command += [f'--remote-url={self.folder}/bucket', '--remote-upload-interval=1s']
+        self.log = kind(broker_bin or self.bin, self.folder / 'log', self.port, self.base + 200)
+        self.brokers = self.kafka['bootstrap.servers'] = self.environment['EDGELOG_BROKERS'] = self.log.brokers
+        if kind is CloudBroker:
+            self.log.process.command += [f'--remote-url={self.folder}/bucket', '--remote-upload-interval=1s']
         self.random, self.count, self.sequences = random.Random(SEED), 0, {}
         self.agents = {f'box-{site}': site for site in SITES}
 
@@ -41,11 +54,41 @@ class Fleet(Installation):
         self.start_console()
 
     def create(self, topic):
-        self.run('topic', 'create', topic, '--partitions', 1, 'segment.bytes=150000', 'remote.storage.enable=false')
+        size = 1 << 20 if isinstance(self.log, ApacheKafka) else 150_000
+        self.run('topic', 'create', topic, '--partitions', 1, f'segment.bytes={size}', 'remote.storage.enable=false')
+
+    def leader(self, topic, partition=0):
+        def port():
+            known = client.list_topics(topic, SECONDS)
+            found = known.topics[topic].partitions.get(partition)
+            return found and found.leader in known.brokers and known.brokers[found.leader].port
+        client = Producer(self.kafka)
+        return Connection(until(port, 'the partition has a leader'))
+
+    def append(self, topic, batches):
+        """Each batch is a key, a time and events."""
+        with self.leader(topic) as client:
+            for key, at, events in batches:
+                values = [json.dumps(event).encode() for event in events]
+                made = batch(values, -1, -1, -1, [at] * len(values), [key.encode()] * len(values))
+                assert client.produce(topic, made)['error'] == 0
+
+    def same(self, sql, *flags):
+        """What stands in braces is asked as it is, and again as `(...) IS TRUE`, which hides it from the reader."""
+        narrow, full = (self.run('query', sql.replace('{', '(').replace('}', end), *flags, '--json').stdout
+                        for end in (')', ') IS TRUE'))
+        assert narrow == full, (sql, flags)
+        return [json.loads(line) for line in narrow.splitlines()]
+
+    def fetched_by(self, *words):
+        before = metrics(self.log.admin)[FETCHED]
+        self.run(*words)
+        return metrics(self.log.admin)[FETCHED] - before
 
     def event(self, site):
         self.count += 1
-        key = self.random.choices([f'{site}/room-{self.count % 3}', site, f'/{site}', None], [20, 1, 1, 1])[0]
+        keys = [f'{site}/room-{self.count % 3}', f'{site}/a/b/c/d', site, f'/{site}', None]
+        key = self.random.choices(keys, [20, 2, 1, 1, 1])[0]
         return key and key.encode(), json.dumps({'n': self.count, 'noise': self.random.randbytes(90).hex()}).encode()
 
     def send(self, client, topic, partition, producer, sites, **more):
@@ -54,14 +97,15 @@ class Fleet(Installation):
         self.sequences[topic, partition, producer] = sequence + len(keys)
         made = batch(values, producer, *((0, sequence) if producer >= 0 else (-1, -1)), [now_ms()] * len(keys), keys,
                      compress=self.random.choice([None, 'gzip']), **more)
-        assert client.produce(topic, made, partition)['error'] == 0
+        until(lambda: client.produce(topic, made, partition)['error'] == 0, 'the leader takes the batch')
 
     def write(self, topic, partitions, batches):
         pick = self.random.choice
         application = Producer({**self.kafka, 'transactional.id': 'application', 'retry.backoff.ms': 10})
         application.init_transactions(SECONDS)
         application.list_topics(topic, SECONDS)
-        with Connection(self.port) as client:
+        with contextlib.ExitStack() as opened:
+            clients = [opened.enter_context(self.leader(topic, partition)) for partition in range(partitions)]
             for number in range(batches):
                 if number % 50 == 0:
                     application.begin_transaction()
@@ -86,7 +130,7 @@ class Fleet(Installation):
                 elif turn == 'import':
                     producer = 1 << 61 | self.count
                     more = {'headers': [(b'edgelog.time', b'1120000000000'), (b'edgelog.clock', b'ok')]}
-                self.send(client, topic, name % partitions, producer, sites, **more)
+                self.send(clients[name % partitions], topic, name % partitions, producer, sites, **more)
 
     def steps(self, path, **query):
         found = [self.api(path, **query)]
@@ -96,7 +140,7 @@ class Fleet(Installation):
 
     def compare(self, topic):
         scanned = [(key or '', json.loads(value)['n']) for key, value, _ in self.read(topic)]
-        for site in ('ams', self.random.choice(SITES[1:])):
+        for site in ('ams', 'nl/ams', self.random.choice(SITES[1:])):
             own = sorted(n for key, n in scanned if key.startswith(f'{site}/'))
             assert own or site != 'ams'
             assert sorted(row['value']['n'] for row in self.rows('consume', topic, '--key', f'{site}/')) == own
@@ -114,7 +158,7 @@ class Fleet(Installation):
     def received(self, topic, rack):
         """The records of partition 0 that the broker sends."""
         count, offset = 0, 0
-        with Connection(self.port) as client:
+        with self.leader(topic) as client:
             while batches := client.fetch(topic, offset, rack=rack)['records']:
                 count, offset = count + sum(one[2] for one in batches), batches[-1][1] + 1
         return count
@@ -195,18 +239,15 @@ def test_history_in_the_bucket(fleet):
 
 
 def test_a_question_has_the_answer_of_a_full_scan(fleet):
-    """What stands in braces is asked as it is, and again as `(...) IS TRUE`, which hides it from the reader."""
-    def same(sql, *flags):
-        narrow, full = (fleet.rows('query', sql.replace('{', '(').replace('}', end), *flags) for end in (')', ') IS TRUE'))
-        assert narrow == full, sql
-        return narrow
-
+    same = fleet.same
     fleet.create('events')
     fleet.produce('events', [{'key': 's1/old', 'value': '{"n":0,"rare":1}', 'timestamp': now_ms() - 3 * HOUR}])
     fleet.write('events', 1, 300)
     fleet.await_index('events')
     for condition in ["site IN ('ams', 's2') AND n > 9", "'ams' = site OR key GLOB 's2/*'", "key LIKE 'Ams/%'", "key LIKE 'ams%'",
-                      "key LIKE 's_/%'", "key = 'ams'", "substr(key, 1, 3) = 'ams'", "site = 'ams' OR n < 50", "site <> 'ams'"]:
+                      "key LIKE 's_/%'", "key = 'ams'", "substr(key, 1, 3) = 'ams'", "site = 'ams' OR n < 50", "site <> 'ams'",
+                      "key LIKE 'NL/ams/%'", "key GLOB 'nl/a*'", "key = 'nl/ams/room-1'", "site = 'nl'", "site = 'AMS'",
+                      "site = 'AMS' OR key LIKE 's2/%'", "site = 'ams' COLLATE NOCASE"]:
         assert same(f'SELECT key, sum(n) FROM events WHERE {{{condition}}} GROUP BY key')
     assert same("SELECT count(rare) FROM events WHERE {site = 'ams'}")
     assert same("SELECT count(*), (SELECT count(*) FROM events) FROM events WHERE {site = 'ams'}")
@@ -223,6 +264,105 @@ def test_a_question_has_the_answer_of_a_full_scan(fleet):
     # A field takes the place of the column, also if only another site's event has it.
     fleet.produce('events', [('s9/odd', r'{"n":-1,"\u0053ite":"ams"}')])
     assert same("SELECT n FROM events WHERE {site = 'ams'}") == [{'n': -1}]
+
+
+def test_the_columns_and_their_types_are_those_of_a_full_scan(fleet):
+    """A neighbour's rare value hides in a long log, behind an equal one that is aborted or outside the period."""
+    def usual():
+        fleet.append('events', [(f's{n}/hall', now, [{'n': n}] * fleet.random.randint(700, 900)) for n in range(3)])
+
+    now, own = now_ms(), {'id': 7, 't2': 1, 't': 'unavailable', 'on': True, 'v': 3}
+    odd = [{'id': 10**16}, {'device': 'pump'}, {'T2': 2}, {'t': 21.5}, {'on': 'auto'}, {f'f{n}': n for n in range(9)}]
+    fleet.run('topic', 'create', 'events', '--partitions', 1)
+    application = Producer({**fleet.kafka, 'transactional.id': 'application', 'retry.backoff.ms': 10})
+    application.init_transactions(SECONDS)
+    application.list_topics('events', SECONDS)
+    for number, event in enumerate(fleet.random.sample(odd, len(odd))):
+        usual()
+        if number % 3 == 0:
+            application.begin_transaction()
+            application.produce('events', json.dumps({**event, 'aborted': 1}), 'rot/hall')
+            application.flush(SECONDS)
+            application.abort_transaction(SECONDS)
+        elif number % 3 == 1:
+            fleet.append('events', [('rot/hall', now - 5 * HOUR, [{**event, 'v': 'high'}])])
+        fleet.append('events', [('s1/hall', now, [{'n': 1}] * fleet.random.randint(1, 2_000)), ('rot/hall', now, [event]),
+                                ('ams/hall', now, [own])])
+    for _ in range(60):
+        usual()
+    size = fleet.fetched_by('query', 'SELECT count(*) FROM events')
+    until(lambda: 3 * fleet.fetched_by('query', "SELECT * FROM events WHERE site = 'ams'") < size, 'most of the log is skipped')
+    for flags in ((), ('--from', '1h')):
+        for columns in ('*', 'id / 2', 'device', 'T2', 'count(t), max(t)', 'typeof("on"), typeof(v)', 'count(f8)',
+                        'DISTINCT site'):
+            assert fleet.same(f"SELECT {columns} FROM events WHERE {{site = 'ams'}}", *flags)
+    assert fleet.same("SELECT count(f8) AS k FROM events WHERE {site = 'silent'}") == [{'k': 0}]
+    assert len(fleet.rows('query', "SELECT * FROM events WHERE site = 'ams' LIMIT 2")) == 2
+
+
+def test_odd_values_keep_the_index_small_and_the_answers_equal(fleet):
+    odd = [b'{"deep":' + b'[' * 20_000 + b']' * 20_000 + b'}', b'{"cut":1', b'\xff{\0', b'', b'[1]', b'{"%s":1}' % (b'x' * 500),
+           json.dumps({'large': 'x' * 100_000}).encode(), json.dumps({f'm{n}': n for n in range(3_000)}).encode()]
+    fleet.create('events')
+    fleet.append('events', [('ams/hall', now_ms(), [{'n': 1}] * 3_000)])
+    with fleet.leader('events') as client:
+        fresh = [[b'{"a%d":1,"b%d":2}' % (n, n + i) for i in range(4)] for n in range(0, 8_000, 4)]
+        for values in fresh + [[value] for value in odd]:
+            made = batch(values, timestamps=[now_ms()] * len(values), keys=[b'rot/hall'] * len(values))
+            assert client.produce('events', made)['error'] == 0
+    until(lambda: fleet.received('events', rack_for('s5')) < 100, 'the broker skips other sites')
+    until(lambda: len(fleet.indexes()) >= 3, 'the closed segments have indexes')
+    assert all(10 * path.stat().st_size < path.with_suffix('.log').stat().st_size for path in fleet.indexes())
+    assert fleet.same("SELECT count(n), count(a7000), count(large), count(m2999) FROM events WHERE {site = 'ams'}")
+
+
+def test_sites_with_similar_names_are_skipped(fleet):
+    small, large = ['ams', 'nl/ams', 'eu/nl/ams'], ['AMS', 'nl/rot', 'eu/nl/rot']
+    fleet.run('topic', 'create', 'events', '--partitions', 1)
+    fleet.append('events', [(f'{site}/{device}', now_ms(), [{'n': 1}] * (1 if site in small else 20_000))
+                            for device in ('hall', 'knx/1/2/10') for site in small + large])
+    one_batch = fleet.fetched_by('query', 'SELECT count(*) FROM events') / 6
+    for site in small:
+        assert len(fleet.rows('consume', 'events', '--key', f'{site}/')) == 2
+        until(lambda site=site: fleet.fetched_by('consume', 'events', '--key', f'{site}/') < one_batch / 10, f'only {site}')
+
+
+def compare_on(fleet):
+    fleet.create('events')
+    fleet.write('events', 1, 300)
+    fleet.run('topic', 'set', 'events', '--partitions', 3, '--yes')
+    fleet.write('events', 3, 200)
+    fleet.produce('events', [('s1/odd', {'n': 0, 'rare': 1})], 0)
+    fleet.compare('events')
+    assert 'rare' in fleet.same("SELECT * FROM events WHERE {site = 'ams'}")[0]
+
+
+@pytest.mark.full
+@pytest.mark.needs('apache_kafka')
+def test_on_apache_kafka():
+    with Fleet(ApacheKafka) as fleet:
+        compare_on(fleet)
+
+
+@pytest.mark.full
+def test_on_a_broker_of_0_6():
+    released = harness.options.old or build_release('a06554df') or pytest.skip('needs 0.6 in git, or --old')
+    with Fleet(broker_bin=released) as fleet:
+        compare_on(fleet)
+        assert fleet.received('events', rack_for('s5')) == fleet.received('events', '')
+
+
+@pytest.mark.full
+def test_on_three_brokers_of_which_each_fails():
+    with Fleet(ThreeBrokers) as fleet:
+        compare_on(fleet)
+        fleet.await_index('events')
+        for _ in range(3):
+            fleet.log.kill()
+            fleet.await_console('events')
+            fleet.compare('events')
+            fleet.await_index('events')
+            fleet.log.start()
 
 
 @pytest.mark.full
