@@ -79,7 +79,7 @@ Status Import::Run::read_log(Cluster& cluster) {
   add_offsets(cluster, ends);
   read_to.resize(ranges->size());
   Reader reader(cluster);
-  reader.select_sites({sites::tag_of(options.site + '/')});
+  reader.select_sites(Search{options.topic, {options.site + '/'}}.site_tags());
   const Reader::Visit visit = [this](const EventView& event) {
     earlier->add(event);
     return true;
@@ -105,12 +105,20 @@ Status Import::Run::read_earlier_imports(Cluster& cluster) {
   TRY(records);
   const auto starts = offsets_at(cluster, options.topic, at_start);
   TRY(starts);
+  const bool is_named_by_file = options.file.name.empty() && !file.roles().name.empty();
   for (const auto& [id, other] : *records) {
     if (id == record.id) record.round = std::max<std::int64_t>(0, other.round);
     const auto index = static_cast<std::size_t>(other.partition.value());
     if (other.topic_id != read_topic_id || index >= starts->size()) continue;
     const bool has_expired = (*starts)[index] > other.offset;
     if (id != record.id) {
+      if (is_named_by_file && counts.present == 0 && other.readings == record.readings)
+        return Error{
+            Code::exists,
+            fmt::format(R"(the file's name makes its device "{}", but the same rows were imported for another )"
+                        "device before; if the file was renamed, give that device with --name, and if two "
+                        "devices have the same readings, give this one",
+                        file.roles().name)};
       if (has_expired && other.events > 0 && !options.again) earlier->add_expired(other);
     } else if (!has_expired || counts.present > 0) {
       record = other;

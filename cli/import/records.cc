@@ -27,6 +27,7 @@ ImportRecord record_for(const std::string& site, const std::string& topic, const
   const std::uint64_t id =
       uplink::sha256_prefix(fmt::format("{} {} {} {}", findings.fingerprint, findings.events, topic, site));
   ImportRecord record{fmt::format("{:016x}", id), site, topic, ""};
+  record.readings = fmt::format("{:016x}", findings.readings);
   for (const auto& [name, device] : findings.devices) {
     Period& period =
         record.periods[findings.devices.size() > recorded_devices_max ? ImportRecord::any_device : device_hash(name)];
@@ -53,6 +54,7 @@ Result<std::map<std::string, ImportRecord>> read_records(Cluster& cluster, const
                                           told.count("offset"),
                                           told.count("round"),
                                           told.count("events")};
+    record.readings = told.text("readings");
     const auto numbers = told.array("periods", 3 * recorded_devices_max);
     const auto number = [&](std::size_t at) { return text::number_in<std::int64_t>(numbers[at].raw); };
     for (std::size_t i = 0; i + 2 < numbers.size(); i += 3)
@@ -71,7 +73,7 @@ Status write_record(Cluster& cluster, const ImportRecord& record) {
   json::Builder value;
   value.integer("v", 1).text("site", record.site).text("topic", record.topic).text("topic_id", record.topic_id);
   value.integer("partition", record.partition.value()).integer("offset", record.offset).integer("round", record.round);
-  value.integer("events", record.events).array("periods", periods);
+  value.integer("events", record.events).array("periods", periods).text("readings", record.readings);
   TRY(ensure_table(cluster, watch_topic));
   TableWriter writer(cluster, watch_topic);
   writer.put(std::string(uplink::import_key_prefix) + record.id, value.json());

@@ -17,6 +17,7 @@ struct ImportRecord {
   std::int64_t round = 0;                        // how often --again was needed; the producer's epoch
   std::int64_t events = unknown;                 // unknown until it has finished
   std::map<std::uint32_t, Period> periods = {};  // by device_hash()
+  std::string readings = {};                     // a hash of its events without their devices
 
   ProducerId producer() const;
 };

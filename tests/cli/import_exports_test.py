@@ -102,6 +102,31 @@ def test_a_second_download_is_the_same_device():
         assert world.rows('import', world.folder / name, '--site', 'ams', '--topic', 'twice', '--yes')[0]['written'] == written
 
 
+def test_a_renamed_file_is_no_new_device_unless_it_is_named():
+    def imported(name, *flags, code=0):
+        (world.folder / name).write_text(f'time,card\n{AT},007\n')
+        done = world.run('import', world.folder / name, '--site', 'ams', '--topic', 'renamed', '--yes', *flags, code=code)
+        assert code == 0 or 'if the file was renamed' in done.stderr
+        return [key for key, *_ in world.read('renamed')]
+
+    assert imported('door.csv') == imported('copy.csv', code=1) == imported('copy.csv', '--name', 'door') == ['ams/door']
+    assert imported('gate.csv', '--name', 'gate') == imported('door.csv') == ['ams/door', 'ams/gate']
+
+
+@pytest.mark.parametrize('day, hours, first', [
+    ('2024-10-27', range(1, 26), '2024-10-26T23:00Z'),
+    ('2024-10-27', range(25), '2024-10-26T22:00Z'),
+    ('2024-10-27', [1, 2, *range(2, 25)], '2024-10-26T23:00Z'),
+    ('2024-03-31', range(1, 24), '2024-03-31T00:00Z'),
+    ('2024-03-31', range(23), '2024-03-30T23:00Z'),
+    ('2024-03-31', [0, 1, *range(3, 24)], '2024-03-30T23:00Z'),
+    ('2024-03-31', [1, 2, *range(4, 25)], '2024-03-31T00:00Z'),
+])  # fmt: skip
+def test_counted_hours_and_those_of_the_clock_follow_each_other_when_it_changes(day, hours, first):
+    file = 'Fecha;Hora;kWh\n' + ''.join(f'{day};{hour};1\n' for hour in hours)
+    assert [at for _, at, _ in events(file, *AMSTERDAM)] == [ms(first) + n * 3_600_000 for n in range(len(hours))]
+
+
 def test_a_second_table_does_not_get_the_names_of_the_first():
     file = f'name,time,co2\nair,{AT},600\nname,time,kwh\nmain,{AT},2\n'
     assert ':3: a table with other columns begins' in run(file, code=1).stderr

@@ -80,6 +80,7 @@ Result<bool> EventFile::settle(bool is_whole) {
     return Error{Code::invalid,
                  date + " does not show which number is the day; add --dates day-first or --dates month-first"};
   bool is_settled = date.empty();
+  if (is_whole && !hours_.settle()) is_settled = false;
   std::set<csv::Decimal> signs;
   for (Column* column : columns_.all())
     if (column->field) signs.insert(column->field->numbers().decimal());

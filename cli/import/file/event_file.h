@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "cli/import/file/columns.h"
+#include "cli/import/file/counted_hours.h"
 #include "cli/import/file/times.h"
 
 namespace edgelog::ops::importing {
@@ -46,6 +47,7 @@ struct Findings {
   std::vector<std::string> faults;
   std::vector<Example> examples;
   std::uint64_t fingerprint = 0;  // of the events in their order, however the file spells them
+  std::uint64_t readings = 0;     // the same without their devices
   std::size_t event_bytes_max = 0;
 };
 
@@ -80,6 +82,7 @@ class EventFile {
   // These are in event_rows.cc. Code::invalid makes only the row unusable.
   Status take_row(const Take& take);
   Result<bool> sort_cells();
+  std::optional<std::int64_t> counted_time();
   Status read_time();
   Status append_cell(Column& column, const Cell& cell);
   Status give_event(const Take& take);
@@ -95,6 +98,7 @@ class EventFile {
   Roles roles_;
   Columns columns_{options_, roles_};
   TimeReader times_{firmware::DayOrder::unknown};
+  CountedHours hours_;
   Findings surveyed_;
 
   // Of the present pass.

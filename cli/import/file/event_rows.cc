@@ -5,6 +5,7 @@
 
 #include "cli/import/file/event_file.h"
 #include "common/base/hash.h"
+#include "common/text/numbers.h"
 #include "common/text/wildcard.h"
 
 namespace edgelog::ops::importing {
@@ -42,6 +43,22 @@ Result<bool> EventFile::sort_cells() {
   return named->field.has_value();
 }
 
+// Nothing unless the row's hour counts from the midnight of a day on which the clocks change.
+std::optional<std::int64_t> EventFile::counted_time() {
+  const std::vector<TimeForm>& forms = roles_.time_forms;
+  const auto form = std::ranges::find(forms, TimeForm::hour);
+  // A plain column behind the hour has AM and PM.
+  if (form == forms.end() || forms.back() == TimeForm::plain || roles_.is_utc || !zone_) return std::nullopt;
+  std::vector<std::string_view> cells = time_cells_;
+  const auto hour =
+      text::to_number<std::size_t>(std::exchange(cells[static_cast<std::size_t>(form - forms.begin())], "0"));
+  const std::string joined = joined_time(cells, forms);
+  const std::string_view whole[] = {joined};
+  RowTime time;
+  if (!hour || times_.read(whole, time) != csv::Reading::good || !time.is_local) return std::nullopt;
+  return hours_.take(time.ms, *hour, zone_);
+}
+
 Status EventFile::read_time() {
   constexpr std::int64_t lead_ms_max = 240'000;  // Readers search a period only so far back among the timestamps.
   const auto about = [this](Code code, std::string_view why) {
@@ -50,7 +67,12 @@ Status EventFile::read_time() {
   RowTime time;
   const std::string joined = roles_.time_forms.empty() ? std::string() : joined_time(time_cells_, roles_.time_forms);
   const std::string_view whole[] = {joined};
-  const csv::Reading reading = roles_.time_forms.empty() ? times_.read(time_cells_, time) : times_.read(whole, time);
+  csv::Reading reading = roles_.time_forms.empty() ? times_.read(time_cells_, time) : times_.read(whole, time);
+  if (const auto counted = counted_time()) {
+    time = {*counted, false};
+    reading = csv::Reading::good;
+    found_.has_local_times = true;
+  }
   if (roles_.is_utc) time.is_local = false;
   if (reading == csv::Reading::blank) return refuse(Code::invalid, "it has no time");
   if (reading == csv::Reading::undecided && undecided_date_.empty()) undecided_date_ = about(Code::invalid, "").what;
@@ -107,8 +129,8 @@ Status EventFile::give_event(const Take& take) {
   ++found_.events;
   if (moments_.before_ms != moments_.after_ms) ++found_.clock_changes;
   found_.event_bytes_max = std::max(found_.event_bytes_max, device_.size() + value.size());
-  found_.fingerprint =
-      fnv1a(value, fnv1a(device_, fnv1a("\n", found_.fingerprint ^ static_cast<std::uint64_t>(time_ms))));
+  found_.readings = fnv1a(value, fnv1a("\n", found_.readings ^ static_cast<std::uint64_t>(time_ms)));
+  found_.fingerprint = fnv1a(device_, fnv1a("\n", found_.fingerprint) ^ found_.readings);
   if (found_.examples.size() < examples_max) found_.examples.push_back({device_, time_ms, value});
   Status taken = take ? take({device_, time_ms, value}) : Ok{};
   if (!taken && taken.error().code == Code::invalid)
