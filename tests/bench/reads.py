@@ -3,7 +3,8 @@
 Each site has sent 20,000 events in a week, in small batches that are mixed with the others'. PostgreSQL has an index on
 site and time. Times are medians with finished indexes and a warm page cache.
 They include a new connection, and for `edgelog query` and psql
-the start of the program. Every answer is compared with PostgreSQL's.
+the start of the program. Every answer is compared with PostgreSQL's. Among 100 sites, it then measures the delays of a
+producer and of alarms, without and with a question over the fleet.
 
   ./run bench reads                  100 and 1,000 sites
   ./run bench reads --quick          10 and 100 sites
@@ -24,6 +25,7 @@ from typing import Any
 from console import Console
 from procs import get, programs
 
+from tests.bench.reads_delays import measure_delays
 from tests.cli.world import now_ms, report, site_report
 from tests.connect.databases import Postgres
 from tests.support import harness
@@ -166,7 +168,7 @@ class Readers:
         return times
 
 
-def measure(args: argparse.Namespace, sites: int, before: Path | None) -> dict[str, float]:
+def measure(args: argparse.Namespace, sites: int, before: Path | None, with_delays: bool) -> dict[str, float]:
     settings = {'maintenance_work_mem': '1GB', 'shared_buffers': '512MB'}
     with Installation(args.bin, base=free_base_port()) as log, Postgres(settings) as postgres:
         fleet = Fleet(args, sites, log, postgres)
@@ -179,6 +181,8 @@ def measure(args: argparse.Namespace, sites: int, before: Path | None) -> dict[s
             earlier = Readers(fleet, before.absolute()).measure(1)
             for name in FLEET:
                 print(f'  {name}: now {earlier[name] / times[name]:.1f} times as fast; goal: 3')
+        if with_delays:
+            measure_delays(log, AVERAGE)
         return times
 
 
@@ -191,7 +195,7 @@ def main() -> None:
     args = parser.parse_args()
     args.bin = Path(programs(args.bin, 'edgelog-reads-fleet'))
     sites = 10 if args.quick else 100
-    few, many = measure(args, sites, args.before), measure(args, 10 * sites, None)
+    few, many = measure(args, sites, args.before, not args.quick), measure(args, 10 * sites, None, args.quick)
     print('Among ten times the sites (goal: at most 2):')
     for name in few:
         if name not in FLEET:
