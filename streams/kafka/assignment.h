@@ -22,6 +22,8 @@ struct Environment {
   // Whether the log has been asked for its queries since the files were read. Any thread.
   std::function<bool()> are_links_current = [] { return true; };
   std::int64_t home = 0;  // a hash of the machine and the directory of queries
+  // The id that the log has given to a topic, as text; empty if it is unknown. Any thread.
+  std::function<std::string(const std::string& topic)> topic_id = [](const std::string&) { return std::string(); };
 };
 
 struct Assignment {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "common/base/hash.h"
 #include "common/io/loop.h"
@@ -33,6 +34,23 @@ std::int64_t hash_of_time(const Query& query, const std::string& topic) {
          1;
 }
 
+// A checkpoint from before 0.7 has only the hash of all that the file reads. If another `time` gives that hash, it was
+// the file's.
+bool had_other_time(Query query, std::int64_t reads) {
+  if (reads == 0 || reads == hash_of_reading(query)) return false;
+  std::set<std::string> names{""};
+  for (const Source& source : query.sources)
+    for (const Field& field : source.declared) names.insert(field.name);
+  for (const std::string& name : names) {
+    for (Source& source : query.sources) source.time.name = name;
+    for (const TimeSource each : {TimeSource::record, TimeSource::device, TimeSource::event, TimeSource::arrival}) {
+      query.time_source = each;
+      if (hash_of_reading(query) == reads) return true;
+    }
+  }
+  return false;
+}
+
 bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
   const std::vector<std::string> topics = query.topics();
   return std::ranges::any_of(checkpoints,
@@ -43,7 +61,8 @@ bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
 
 // A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
 void Edits::take(const Place& place, const Checkpoint& checkpoint) {
-  has_other_time_ |= query_.windows && checkpoint.timed != 0 && checkpoint.timed != hash_of_time(query_, place.topic);
+  has_other_time_ |= query_.windows && (checkpoint.timed == 0 ? had_other_time(query_, checkpoint.reads)
+                                                              : checkpoint.timed != hash_of_time(query_, place.topic));
   has_history_ = true;
   has_moved_ |= !checkpoint.to.empty() && checkpoint.to != query_.to;
   if (!checkpoint.grid.empty())

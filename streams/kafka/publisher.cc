@@ -63,6 +63,7 @@ Status Publisher::open(const std::atomic<bool>& stop) {
   TRY(open_as_guaranteed(stop));
   TRY(ensure_result_topic());
   writer_->look_up(query_.to);
+  if (query_.windows) input_ids_.look_up(task_);
   return Ok{};
 }
 
@@ -167,6 +168,7 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
     headers.emplace_back(absence_header, std::to_string(until));
   if (result.corrects) headers.emplace_back(correction_header, "1");
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
+  if (newest && !input_ids_.header().empty()) headers.emplace_back(inputs_header, input_ids_.header());
   if (states_time_) add_time_headers(result, headers);
   const bool repeats = replay_.repeats(result.time);
   if (repeats) headers.emplace_back(again_header, "1");

@@ -8,6 +8,7 @@
 
 #include "common/rdkafka/transactions.h"
 #include "streams/core/replay.h"
+#include "streams/kafka/input_ids.h"
 #include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
@@ -30,6 +31,7 @@ class Publisher {
   Status commit(std::vector<Checkpoint> checkpoints);
   bool exactly_once() const { return transactions_.has_value(); }
   ResultMarks& marks() { return marks_; }
+  const InputIds& input_ids() const { return input_ids_; }  // only with windows
   Replay& replay() { return replay_; }
 
  private:
@@ -60,6 +62,7 @@ class Publisher {
   std::vector<rdkafka::Header> headers_;
   bool states_time_ = false;
   ResultMarks marks_{task_, reader_};
+  InputIds input_ids_;
   Replay replay_;
   std::map<std::int32_t, Prepared> held_;  // the latest result for each partition, which may get the commit's mark
   Instant refresh_at_{};

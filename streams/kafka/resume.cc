@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
@@ -30,23 +32,28 @@ Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata
 
 class Resumption {
  public:
-  Resumption(const Assignment& task, KafkaReader& reader, Select& select)
-      : task_(task), query_(task.query), reader_(reader), select_(select), edits_(task, reader) {}
+  Resumption(const Assignment& task, KafkaReader& reader, Select& select, const InputIds& ids)
+      : task_(task), query_(task.query), reader_(reader), select_(select), ids_(ids), edits_(task, reader) {}
 
   Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, ResultMarks& marks, Outbox& outbox,
                           const std::atomic<bool>& stop) {
     const bool moved =
         query_.windows && std::ranges::any_of(stored, [](const auto& each) { return each.second.metadata.empty(); });
+    if (query_.windows && !select_.uses_previous())
+      for (const Place& place : task_.inputs) unread_topics_.insert(place.topic);
     for (const auto& [place, committed] : stored)
       if (const auto checkpoint = read_lowered(committed.offset, committed.metadata);
-          checkpoint && !committed.metadata.empty())
+          checkpoint && !committed.metadata.empty()) {
         edits_.take(place, *checkpoint);
-    if (select_.uses_previous() || moved || edits_.needs_results()) TRY(read_results(stop));
+        unread_topics_.erase(place.topic);
+      }
+    if (select_.uses_previous() || moved || !unread_topics_.empty() || edits_.needs_results()) TRY(read_results(stop));
     TRY(edits_.check());
     const auto first = offsets_from(reader_, task_.inputs, no_time);
     if (!first) return first.error();
     first_ = *first;
     TRY(stored.empty() ? start_without_offsets(stop) : start_from(stored));
+    if (has_replaced_topic_) keep_earlier_results(outbox);
     TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
@@ -92,6 +99,8 @@ class Resumption {
         !is_early(query_, result)) {
       oldest_result_ = std::min(oldest_result_, result.time);
       newest_result_ = std::max(newest_result_, result.time);
+      for (const std::string& topic : unread_topics_)
+        has_replaced_topic_ |= ids_.is_replaced(topic, reader_.header(record, inputs_header));
     }
     if (!select_.uses_previous()) return Ok{};
     // Records without the header are accepted: that is how an operator corrects a total.
@@ -111,7 +120,7 @@ class Resumption {
     if (!query_.windows || select_.uses_previous()) return start_in_new_topics(next, *replaced);
     const auto recreated = has_recreated_inputs(next, stop);
     if (!recreated) return recreated.error();
-    if (*replaced || *recreated) return start_with_other_inputs(next);
+    if (*replaced || *recreated || has_replaced_topic_) return start_with_other_inputs(next);
     LOG(warning, "{}: no committed offsets; checking the results in topic {}, and continuing after them", task_.name(),
         query_.to);
     TRY(start_at(next));
@@ -148,6 +157,21 @@ class Resumption {
     TRY(start_at(next));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.open = checkpoint.newest = checkpoint.frozen = next;
     return Ok{};
+  }
+
+  // The new topic may have any part of the old one's records, so no window that has results is computed again.
+  void keep_earlier_results(Outbox& outbox) {
+    const Millis next = query_.windows.next(newest_result_);
+    for (Checkpoint& checkpoint : checkpoints_) {
+      checkpoint.frozen = std::max(checkpoint.frozen, next);
+      checkpoint.open = std::max(checkpoint.open, next);
+    }
+    const std::string reason = fmt::format(
+        "an input topic seems to have been created again, so the results before {} stay as they are, whatever it has "
+        "for those "
+        "windows; to compute them from the new topic, give the query a new name and a new topic in `to`",
+        text::format_iso8601(WallMillis{next}));
+    outbox.dead_letters.push_back(dead_letter_json(query_, {reason, *unread_topics_.begin()}));
   }
 
   Status start_at(Millis time) {
@@ -244,6 +268,7 @@ class Resumption {
   }
 
   // Topics that have lost no record, and yet begin after all results, are not those that gave the results.
+  // This serves where the results name no ids.
   Result<bool> has_recreated_inputs(Millis next, const std::atomic<bool>& stop) {
     for (const Place& place : task_.inputs) {
       if (first_.at(place) > 0) return false;
@@ -295,7 +320,10 @@ class Resumption {
   const Query& query_;
   KafkaReader& reader_;
   Select& select_;
+  const InputIds& ids_;
   Edits edits_;
+  std::set<std::string> unread_topics_;  // the inputs without any checkpoint, if windows can be corrected
+  bool has_replaced_topic_ = false;      // Results came from an earlier topic with the name of one of these.
   Positions first_;
   Millis oldest_result_ = end_of_time, newest_result_ = no_time;
   Checkpoints checkpoints_;
@@ -304,9 +332,9 @@ class Resumption {
 }  // namespace
 
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
-                                       Select& select, ResultMarks& marks, Outbox& outbox,
+                                       Select& select, const InputIds& ids, ResultMarks& marks, Outbox& outbox,
                                        const std::atomic<bool>& stop) {
-  return Resumption(task, reader, select).run(stored, marks, outbox, stop);
+  return Resumption(task, reader, select, ids).run(stored, marks, outbox, stop);
 }
 
 }  // namespace edgelog::streams

@@ -4,13 +4,14 @@
 
 #include "common/rdkafka/transactions.h"
 #include "streams/core/checkpoint.h"
+#include "streams/kafka/input_ids.h"
 #include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
 
 // Gives a checkpoint for each input, and fills previous(). Records that retention took are reported in `outbox`.
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
-                                       Select& select, ResultMarks& marks, Outbox& outbox,
+                                       Select& select, const InputIds& ids, ResultMarks& marks, Outbox& outbox,
                                        const std::atomic<bool>& stop);
 
 }  // namespace edgelog::streams

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "streams/runtime/topic_id.h"
 
 namespace edgelog::streams {
 namespace {
@@ -59,6 +60,7 @@ std::vector<Result<Query>> read_queries(const std::vector<std::string>& files,
 Catalog::Catalog(Environment environment, std::string directory, http::Readiness& readiness)
     : environment_(std::move(environment)), directory_(std::move(directory)), readiness_(readiness) {
   environment_.home = home_of(directory_);
+  environment_.topic_id = [this](const std::string& topic) { return topic_id_of(environment_.kafka, topic); };
   environment_.links = [this] { return roster_.links(); };
   environment_.are_links_current = [this] { return roster_.is_current(); };
 }

@@ -54,7 +54,8 @@ Status Task::open() {
   evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = publisher_->committed();
   if (!stored) return stored.error();
-  const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->marks(), evaluator_->outbox(), stop_);
+  const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->input_ids(), publisher_->marks(),
+                                  evaluator_->outbox(), stop_);
   if (!checkpoints) return checkpoints.error();
   doubts_.emplace(*evaluator_, *checkpoints, stored->empty() && query_.start_latest ? io::wall_now().value() : no_time);
   engine_.emplace(*evaluator_, *checkpoints, environment.data,

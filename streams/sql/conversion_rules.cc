@@ -349,7 +349,8 @@ void compute_with_numbers(Draft& draft, const Expression& expression, const Expr
   if (collated) draft.wrap(expression, "(", " COLLATE BINARY)");
   if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos) {
     draft.call("within_integers", operands[0]);
-    if (draft.query.is_question()) draft.call("noted_cast", operands[0]);
+    // A file's warning lasts until it is edited, and nobody misses a fraction of a time's unit.
+    if (draft.query.is_question() || time_unit_of(operands[0]) == TimeUnit::none) draft.call("noted_cast", operands[0]);
   }
   // SQLite's % cuts off fractions.
   if (is_operation(expression, {"%"})) {

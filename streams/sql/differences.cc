@@ -77,15 +77,15 @@ void call_noted_like(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 }  // namespace
 
-void Differences::watch_divisions(sqlite::Database& database) {
+void Differences::watch_in_file(sqlite::Database& database) {
   add_function(database, "noted_quotient", -1, call_noted_quotient, this);
+  add_function(database, "noted_cast", 1, call_noted_cast, this);
+  add_function(database, "noted_truth", 1, call_noted_truth, this);
 }
 
 void Differences::watch(sqlite::Database& database) {
-  watch_divisions(database);
-  add_function(database, "noted_cast", 1, call_noted_cast, this);
+  watch_in_file(database);
   add_function(database, "noted_divisor", 1, call_noted_divisor, this);
-  add_function(database, "noted_truth", 1, call_noted_truth, this);
   add_function(database, "noted_text", 1, call_noted_text, this);
   add_function(database, "like", 2, call_noted_like, this);
 }

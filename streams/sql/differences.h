@@ -19,8 +19,8 @@ struct Differences {
 
   // Adds the functions whose names begin with noted_, and replaces LIKE. This object outlives the database.
   void watch(sqlite::Database& database);
-  // Adds only noted_quotient(), for a query file.
-  void watch_divisions(sqlite::Database& database);
+  // Adds only those for quotients and casts, for a query file.
+  void watch_in_file(sqlite::Database& database);
   std::vector<std::string> sentences() const;
 };
 

@@ -20,17 +20,28 @@ bool rounds_to_multiple(const Draft& draft, const Expression& division) {
          draft.written({next + 1, next + size}) == divisor;
 }
 
-// A file's warning lasts until it is edited, so it is only for ratios and totals, and not for `room / 100`.
+bool is_integer_field(const Query& query, const Expression& value) {
+  if (value.column == nullptr) return false;
+  const auto is_it = [&](const Field& field) {
+    return field.type == Type::integer && value.column->is_of_topic(field.name);
+  };
+  return std::ranges::any_of(query.sources,
+                             [&](const Source& source) { return std::ranges::any_of(source.declared, is_it); });
+}
+
+// A file's warning lasts until it is edited, so it is only for ratios, totals and fields, and not for `hour / 6`.
 bool is_watched_in_file(const Draft& draft, const Expression& division) {
   const bool says_how =
       draft.tokens[division.first - 1].is("(") && draft.tokens[division.first - 2].is_any({"floor", "trunc", "cast"});
   const auto has_fraction = [](const Expression& each) {
     return each.form == Expression::Form::number && each.name.find('.') != std::string::npos;
   };
+  const auto is_amount = [&](const Expression& each) {
+    return calls(each, {"sum", "count"}) || is_integer_field(draft.query, each);
+  };
   return !says_how && std::ranges::count(division.operands, Kind::number, &Expression::kind) == 2 &&
          std::ranges::none_of(division.operands, has_fraction) && !rounds_to_multiple(draft, division) &&
-         (find_part(division, [](const Expression& each) { return calls(each, {"sum", "count"}); }) != nullptr ||
-          plain(division.operands[1]).form == Expression::Form::column);
+         (find_part(division, is_amount) != nullptr || plain(division.operands[1]).form == Expression::Form::column);
 }
 
 // See differences.h. Whoever makes seconds of milliseconds means to lose the fraction.

@@ -100,12 +100,12 @@ void note_compound_order(Draft& draft, const SelectTree& tree) {
 }
 
 Status check_question(Draft& draft, const Expression& expression, const Expression* parent) {
+  if (expression.form == Expression::Form::cast && expression.name.starts_with("bool"))
+    draft.call("noted_truth", expression.operands[0]);
   if (!draft.query.is_question()) return Ok{};
   TRY(check_concatenation(draft, expression));
   TRY(check_random(draft, expression));
   if (is_operation(expression, {"/", "%"})) draft.call("noted_divisor", expression.operands[1]);
-  if (expression.form == Expression::Form::cast && expression.name.starts_with("bool"))
-    draft.call("noted_truth", expression.operands[0]);
   // A modifier such as '3.0 days' is as good as '3 days'.
   if (makes_text(expression) && (parent == nullptr || !is_date_function(*parent)))
     for (const Expression& operand : expression.operands)

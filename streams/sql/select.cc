@@ -40,7 +40,7 @@ Status Select::set_up(const std::string& directory) {
   if (query_.is_question())
     differences_.watch(database_);
   else
-    differences_.watch_divisions(database_);
+    differences_.watch_in_file(database_);
   add_row_check(database_, query_.is_question() ? nullptr : &several_rows_);
   if (query_.strict) TRY(use_zone());
   add_time_values();
@@ -63,12 +63,8 @@ std::string Select::doubt() const {
   for (const Table& table : tables_)
     if (!table.doubt().empty()) return table.doubt();
   if (!several_rows_.empty()) return query_.sql_error(Code::invalid, several_rows_).what;
-  if (query_.is_question() || !differences_.dropped_fraction) return "";
-  return query_
-      .sql_error(Code::invalid,
-                 "a division of two whole numbers dropped its fraction, as 7 / 2 gives 3; write 1.0 * a / b to keep "
-                 "it, or CAST(a / b AS INTEGER) to drop it")
-      .what;
+  const std::vector<std::string> sentences = differences_.sentences();
+  return query_.is_question() || sentences.empty() ? "" : query_.sql_error(Code::invalid, sentences.front()).what;
 }
 
 Millis Select::now() const {

@@ -87,6 +87,23 @@ class Warnings(TwoServices):
         self.assertNotIn('not running', status)
         self.assertRegex(status, '(?s)3 queries running with a warning.*ANTI')
 
+    def test_a_cast_or_a_division_that_changes_a_value_is_named(self):
+        fields = 'from.t = { x = "number", wh = "integer" }'
+        traps = {'cut': ('CAST(x AS INTEGER)', 2, 'cut off a fraction'),
+                 'truth': ('CAST(wh AS BOOLEAN) + 0', 1500, 'neither 0 nor 1'),
+                 'kwh': ('wh / 1000', 1, 'dropped its fraction')}
+        for name, (expression, _, _) in traps.items():
+            self.near.query(name, f'SELECT {expression} AS n FROM t', fields)
+        remedies = 'CAST(floor(x) AS INTEGER) + floor(1.0 * wh / 1000) + CAST(wh / 1000 AS INT)'
+        self.near.query('meant', f'SELECT {remedies} AS n FROM t', fields)
+        self.near.send('t', {'x': 2.7, 'wh': 1500})
+        instance = self.near.start()
+        for name, (_, value, words) in {**traps, 'meant': ('', 4, '')}.items():
+            found = self.near.results(name)
+            eventually(lambda found=found: found.values('n'), [value])
+            self.warns(instance, name, words)
+        self.assertFalse(instance.json('/queries/meant').get('reason'))
+
     def test_windows_that_cut_through_those_of_another_service_are_named(self):
         self.near.query('kept', *COUNT[:2], 'window = "1d"', 'zone = "Asia/Kolkata"')
         self.far.query('days', *TICKS[:2], 'window = "1d"')

@@ -105,7 +105,7 @@ class Traps(sql_test.Queries):
         self.expect([("SELECT key AS r FROM t WHERE v LIKE 'op%'", ['k1'])], *given)
 
     def test_a_file_is_told_of_a_dropped_fraction_unless_it_asks_for_that(self):
-        for value, warns in (('sum(v) / count(*)', True), ('CAST(sum(v) / count(*) AS INTEGER)', False), ('max(v / 3)', False)):
+        for value, warns in (('sum(v) / count(*)', True), ('CAST(sum(v) / count(*) AS INTEGER)', False), ('max(v / 3)', True)):
             self.expect([(f'SELECT {value} AS r FROM t', [1])], sql_test.readings(4, -1), 'v = "integer"', WINDOW)
             self.assertEqual('dropped its fraction' in self.stderr, warns, value)
 
@@ -227,6 +227,21 @@ class Rewordings(live.TestCase):
         self.stage.query(*lines, 'time = "event"')
         instance.reload()
         says(instance, 'counted', 'another `time`.*new topic')
+
+    def test_another_time_is_refused_together_with_the_upgrade(self):
+        lines = 'counted', 'SELECT count(*) AS n FROM t', 'from.t = {}', 'window = "1h"'
+        self.stage.query(*lines)
+        self.stage.send('t', {}, now() - DAY)
+        instance, found = self.stage.start(), self.stage.results('counted')
+        eventually(lambda: found.values('n'), [1])
+        self.assertEqual(instance.stop(), 0)
+        self.stage.drop_from_checkpoints('counted', 't', 'timed')  # Version 0.6 did not store it.
+        self.stage.query(*lines, 'time = "event"')
+        instance.start()
+        says(instance, 'counted', 'another `time`.*new topic')
+        self.stage.query(*lines)
+        instance.reload()
+        instance.await_ready()
 
     def test_a_question_says_what_it_cannot_know(self):
         for hours, headers in ((50, {}), (5, {}), (4, {'edgelog.uncertain': 'clock'})):

@@ -83,14 +83,37 @@ class Sites(live.TestCase):
             ['away', 'other', 'other'],
         )
 
-    def test_a_recreated_topic_shrinks_no_result(self):
-        self.send('ams/a', 3, 3)
-        self.run_query(*COUNT)
-        self.expect('ams/a', {3: 2})
+    def recreate_topic(self):
         self.assertEqual(self.instance.stop(), 0)
         self.stage.admin.delete_topics(['t'], operation_timeout=30)['t'].result(60)
         self.stage = self.open_stage(self.stage.log, 'again')  # Its producer knows nothing of the old topic.
         self.stage.topic('t', 2)
+
+    def keeps_results_beside_old_records(self, *lines):
+        self.send('ams/a', 3, 3)
+        self.run_query(*lines)
+        self.expect('ams/a', {3: 2})
+        self.recreate_topic()
+        self.send('ams/a', 3, 1, 1, 3, 3)
+        self.instance.start()
+        letters = self.stage.results('edgelog.dead-letters')
+        for words in ('created again', 'late'):
+            eventually(lambda words=words: any(words in each['reason'] for _, each in letters.all()))
+        self.expect('ams/a', {3: 2, 1: 2})
+
+    def test_a_recreated_topic_may_begin_with_old_records(self):
+        self.keeps_results_beside_old_records(*COUNT)
+
+    def test_one_of_two_topics_may_be_recreated(self):
+        self.stage.topic('u')
+        both = 'SELECT key, count(*) AS n FROM (SELECT key FROM t UNION ALL SELECT key FROM u) GROUP BY key'
+        self.keeps_results_beside_old_records(both, 'from.u = {}', *COUNT[1:])
+
+    def test_a_recreated_topic_shrinks_no_result(self):
+        self.send('ams/a', 3, 3)
+        self.run_query(*COUNT)
+        self.expect('ams/a', {3: 2})
+        self.recreate_topic()
         self.send('ams/a', 1, 3)
         self.instance.start()
         letters = self.stage.results('edgelog.dead-letters')

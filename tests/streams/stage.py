@@ -143,6 +143,18 @@ class Stage:
         )
         assert any(answer['topics'][0]['partitions'][0]['error'] == 0 for answer in answers)
 
+    def drop_from_checkpoints(self, query, topic, member):
+        """For a log of one broker."""
+        group, indexes = f'edgelog-streams.{query}', list(self.admin.list_topics(topic, 30).topics[topic].partitions)
+        with raw.Connection(int(self.brokers.split(':')[1])) as connection:
+            topics = connection.call('OffsetFetch', 1, group=group, topics=[{'name': topic, 'partitions': indexes}])['topics']
+            for partition in topics[0]['partitions']:
+                checkpoint = json.loads(partition['metadata'])
+                del checkpoint[member], partition['error']
+                partition['metadata'] = json.dumps(checkpoint, separators=(',', ':'))
+            answer = connection.call('OffsetCommit', 2, group=group, generation=-1, member='', topics=topics)
+            assert not any(partition['error'] for partition in answer['topics'][0]['partitions'])
+
     def delete_group(self, group):
         eventually(
             lambda: any(answer['groups'][0]['error'] == 0 for answer in self.ask_each_broker('DeleteGroups', groups=[group]))

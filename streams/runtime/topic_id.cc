@@ -1,0 +1,32 @@
+#include "streams/runtime/topic_id.h"
+
+#include <fmt/format.h>
+
+#include "common/base/log.h"
+#include "common/text/base64.h"
+#include "ops/kafka/options.h"
+
+namespace edgelog::streams {
+namespace {
+
+Result<ops::Topic> described_topic(const KafkaSettings& kafka, const std::string& topic) {
+  const auto addresses = ops::parse_addresses("brokers", fmt::format("{}", fmt::join(kafka.brokers, ",")));
+  if (!addresses) return addresses.error();
+  const auto security = io::read_kafka_security(kafka.properties);
+  if (!security) return security.error();
+  ops::Cluster cluster({*addresses, milliseconds(kafka.request_ms), *security});
+  TRY(cluster.refresh(topic));
+  return cluster.topic(topic);
+}
+
+}  // namespace
+
+std::string topic_id_of(const KafkaSettings& kafka, const std::string& topic) {
+  const auto found = described_topic(kafka, topic);
+  if (found) return found->id == decltype(found->id){} ? std::string() : text::base64url(found->id);
+  LOG(warning, "cannot learn the id of topic {}: {}; the query runs, but may not notice if that topic is created again",
+      topic, found.error().what);
+  return {};
+}
+
+}  // namespace edgelog::streams
