@@ -93,6 +93,8 @@ void CommandLog::put_in_order(const CommandChannel& channel, Open& open, bool is
                     (is_copy && uplink::copy_is_replay(open.logged.id.sent, earlier.logged.id.sent));
   if (open.superseded) return;
   open.newest_sent = std::max(open.newest_sent, earlier.newest_sent);
+  // It may be the copy of a command before the bookmark. The site knows those, so it gets both and decides.
+  if (topics_.at(channel.topic).begin.offset > Offset{0} && open.logged.id.sent < earlier.logged.id.sent) return;
   supersede(line, earlier);
   line.newest.erase(newest);
 }

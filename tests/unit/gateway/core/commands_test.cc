@@ -344,6 +344,15 @@ TEST_F(CommandsTest, ACopyOfAnEarlierCommandSupersedesNoNewerOne) {
   EXPECT_EQ(superseded, (std::vector<bool>{true, true, false, true, true}));
 }
 
+TEST_F(CommandsTest, WhatMayBeACopyFromBeforeTheBookmarkSupersedesNoNewerCommand) {
+  core.begin_at("setpoints", {first_epoch, Offset{end = 5}});
+  for (const int second : {1, 2, 0}) command("ams/office", wall + seconds(second));
+  poll();
+  std::vector<bool> superseded;
+  for (const uplink::Command& one : offered()) superseded.push_back(one.superseded);
+  EXPECT_EQ(superseded, (std::vector<bool>{true, false, false}));
+}
+
 TEST_F(CommandsTest, ASiteThatIsRecordedLaterGetsItsCommandsWithSlashesInOrder) {
   for (const char* key : {"ams/office/west", "ams/annex/hall", "ams/office"}) command(key);
   poll();
