@@ -44,6 +44,16 @@ class Subscribing(harness.TestCase):
         checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
         self.assertEqual(checked.returncode, 0, checked.stderr)
 
+    def test_the_packaged_input_goes_unless_it_has_had_a_server(self):
+        self.retain('zigbee2mqtt/bridge/state')
+        packaged = (Path(__file__).parents[2] / 'deploy/etc/agent.toml').read_text()
+        content = self.config.read_text() + packaged[packaged.index('# Takes JSON'):]
+        for names in ['zigbee2mqtt'], ['site', 'zigbee2mqtt']:
+            write_text(self.config, content)
+            self.assertEqual('Removed the packaged input' in self.subscribe(0), 'site' not in names)
+            self.assertEqual([one['name'] for one in tomllib.loads(self.config.read_text())['input']], names)
+            write_text(self.folder / 'data/mqtt-sessions.json', '{"site":{"server":"127.0.0.1:1883"}}')
+
     def test_a_wrong_login_an_empty_server_and_a_hub_behind_the_proxy_change_nothing(self):
         self.assertIn('password', self.subscribe(1, write_text(self.folder / 'wrong', 'wrong')))
         self.assertIn('the login works, but no hub', self.subscribe(1))

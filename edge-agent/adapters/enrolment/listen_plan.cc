@@ -84,15 +84,8 @@ bool has_never_subscribed(const std::string& data) {
   return notes ? notes->find("\"127.0.0.1:1883\"") == std::string::npos : notes.error().code == Code::not_found;
 }
 
-// The packaged subscriber goes only if nobody has edited it, and it has never had a server.
-std::string without_unused_input(std::string content, const std::string& data) {
-  if (content.ends_with(packaged_input) && has_never_subscribed(data) && try_port(usual_mqtt_port))
-    content.resize(content.size() - packaged_input.size());
-  return content;
-}
-
 Status plan_new_input(ListenPlan& plan, const std::string& content, std::uint16_t port) {
-  std::string kept = without_unused_input(content, plan.data);
+  std::string kept = try_port(usual_mqtt_port) ? without_unused_input(content, plan.data) : content;
   const auto document = config::Document::from_text(kept, plan.config);
   TRY(document);
   const std::vector<config::Table> others = document->root().tables("input");
@@ -139,6 +132,12 @@ Status plan_known_input(ListenPlan& plan, const config::Table& input) {
 }
 
 }  // namespace
+
+std::string without_unused_input(std::string content, const std::string& data) {
+  if (content.ends_with(packaged_input) && has_never_subscribed(data))
+    content.resize(content.size() - packaged_input.size());
+  return content;
+}
 
 Result<ListenPlan> plan_listening(const ListenWish& wish) {
   if (!is_usable_user(wish.user))

@@ -27,6 +27,9 @@ struct ListenPlan {
   std::string password = {};  // empty: the user keeps the old one
 };
 
+// The agent's file without the packaged subscriber, if nobody has edited that and it has never had a server.
+std::string without_unused_input(std::string content, const std::string& data);
+
 // Reads files and tries the port, but changes nothing.
 Result<ListenPlan> plan_listening(const ListenWish& wish);
 

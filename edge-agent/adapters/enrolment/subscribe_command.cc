@@ -14,6 +14,7 @@
 #include "common/io/process.h"
 #include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/listen_plan.h"
 #include "edge-agent/adapters/enrolment/owned_file.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
 #include "edge-agent/adapters/enrolment/subscribe_plan.h"
@@ -104,6 +105,10 @@ Status store_server_password(const std::string& data, const std::string& file, c
   return io::replace_file(file, password + '\n');
 }
 
+bool suits_packaged_input(const io::MqttOptions& server) {
+  return (server.host == "127.0.0.1" || server.host == "localhost") && server.port == 1883 && server.user.empty();
+}
+
 Status subscribe_site(const std::string& file, const enrol::Form& given) {
   const auto wait = config::parse_duration(given.text("wait").empty() ? "3s" : given.text("wait"));
   if (!wait) return Error{Code::invalid, "--wait: expected a duration such as 30s"};
@@ -123,14 +128,20 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
   const std::uint64_t login = fnv1a(fmt::format("{}@{}:{}", server->user, server->host, server->port));
   const std::string password_file =
       server->password.empty() ? "" : fmt::format("{}/mqtt-{:016x}.password", data, login);
-  const auto plan = plan_subscribing(root, *server, password_file, *seen);
+  const std::string kept =
+      suits_packaged_input(*server) || root.has("command") ? *content : without_unused_input(*content, data);
+  const auto remaining = config::Document::from_text(kept, file);
+  TRY(remaining);
+  const auto plan = plan_subscribing(remaining->root(), *server, password_file, *seen);
   TRY(plan);
-  TRY(config::Document::from_text(*content + plan->inputs, file + " with a further [[input]]"));
+  TRY(config::Document::from_text(kept + plan->inputs, file + " with a further [[input]]"));
   const auto store = [&] {
     return command_exit_code("subscribe", store_server_password(data, password_file, server->password));
   };
   if (!password_file.empty() && io::in_child_process(store) != 0) return Error{Code::io, file + " is unchanged"};
-  if (!plan->inputs.empty()) TRY(replace_for_owner(file, *content + plan->inputs, file));
+  if (!plan->inputs.empty()) TRY(replace_for_owner(file, kept + plan->inputs, file));
+  if (!plan->inputs.empty() && kept != *content)
+    fmt::print("Removed the packaged input site, which has never had a server.\n");
   fmt::print("{}\n", plan->report);
 
   if (plan->inputs.empty() && password_file.empty()) return Ok{};

@@ -14,7 +14,8 @@ constexpr std::size_t seen_senders_max = 16;
 constexpr std::string_view announced_mapping = "homeassistant-3";
 
 constexpr std::string_view mosquitto_advice = R"(
-So that messages wait while the agent is away, Mosquitto needs:
+So that messages wait while the agent is away, Mosquitto needs these lines and a restart.
+On Debian, put them into /etc/mosquitto/conf.d/edgelog.conf:
   persistence true
   autosave_interval 60
   max_queued_messages 100000
@@ -23,7 +24,7 @@ So that messages wait while the agent is away, Mosquitto needs:
   queue_qos0_messages true
 )";
 constexpr std::string_view zigbee_advice = R"(
-In Zigbee2MQTT's configuration.yaml:
+In Zigbee2MQTT's configuration.yaml, add these to the sections that it has, and restart it:
   device_options: {qos: 1, retain: true}
   advanced: {last_seen: ISO_8601}
   availability: {enabled: true}
