@@ -318,6 +318,7 @@ Status check(AgentConfig& config) {
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
   for (const InputConfig& input : config.inputs) mention_successor(input.name, input.mapping);
+  for (const std::string& sentence : doubled_inputs(config.inputs)) LOG(warning, "the inputs {}", sentence);
   TRY(check_renewal(config));
   TRY(check_manage(config));
   TRY(choose_proxy(config));

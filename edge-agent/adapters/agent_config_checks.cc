@@ -8,6 +8,7 @@
 
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/line_feed.h"
+#include "edge-agent/adapters/site_inputs.h"
 
 namespace edgelog::agent {
 namespace {
@@ -18,7 +19,31 @@ bool takes_lines(const Mapping& mapping) {
   return rule != nullptr && !rule->ignore;
 }
 
+bool store_the_same(const InputConfig& one, const InputConfig& other) {
+  if (one.kind != "mqtt" || other.kind != "mqtt" || server_name_of(one) != server_name_of(other) ||
+      one.mapping.name != other.mapping.name)
+    return false;
+  for (const std::string& ours : filters_of(one))
+    for (const std::string& theirs : filters_of(other))
+      if (filters_meet(ours, theirs)) return true;
+  return false;
+}
+
 }  // namespace
+
+std::vector<std::string> doubled_inputs(const std::vector<InputConfig>& inputs) {
+  std::vector<std::string> sentences;
+  for (auto input = inputs.begin(); input != inputs.end(); ++input) {
+    const auto first =
+        std::find_if(inputs.begin(), input, [&](const auto& one) { return store_the_same(one, *input); });
+    if (first != input)
+      sentences.push_back(
+          fmt::format("{} and {} subscribe to the same topics with the same mapping, so those messages "
+                      "are stored twice; remove one, or give them separate `filters`",
+                      first->name, input->name));
+  }
+  return sentences;
+}
 
 std::vector<Objection> objections(const InputConfig& input, const std::vector<InputConfig>& others) {
   std::vector<Objection> all;

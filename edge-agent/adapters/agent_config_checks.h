@@ -14,6 +14,8 @@ struct Objection {
 
 // `others`: the inputs before this one.
 std::vector<Objection> objections(const InputConfig& input, const std::vector<InputConfig>& others);
+// A sentence for each subscriber that stores what an earlier one stores. Released agents run so, so it is no objection.
+std::vector<std::string> doubled_inputs(const std::vector<InputConfig>& inputs);
 // A stream that the mapping names after the site, where that makes no Kafka topic; empty: there is none.
 std::string impossible_stream(const Mapping& mapping, const std::string& site);
 

@@ -81,6 +81,9 @@ void SiteHearing::watch(const std::string& input, const MqttProxy& proxy) {
   const std::uint64_t refused = proxy.counts().refused.value();
   if (std::exchange(watched.refused, refused) != refused)
     hearing_.unheard(input, unheard::turned_away, since_last_look());
+  const std::uint64_t missed_wills = proxy.counts().missed_wills.value();
+  if (std::exchange(watched.missed_wills, missed_wills) != missed_wills)
+    hearing_.unheard(input, unheard::disconnected, since_last_look());
   const std::int64_t connections = proxy.counts().connections.value();
   const std::int64_t before = std::exchange(watched.connections, connections);
   const std::uint64_t cut_off = proxy.counts().cut_off.value() - watched.cut_off;

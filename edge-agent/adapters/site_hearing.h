@@ -30,7 +30,7 @@ class SiteHearing {
 
  private:
   struct Watched {
-    std::uint64_t refused = 0, cut_off = 0, wrong_logins = 0;
+    std::uint64_t refused = 0, cut_off = 0, missed_wills = 0, wrong_logins = 0;
     std::int64_t connections = 0;
     std::int64_t connections_max = 0;  // since `back_at`
     std::optional<Instant> back_at;    // when its server could be reached again

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/io/process.h"
+#include "edge-agent/adapters/agent_config_checks.h"
 
 namespace edgelog::agent {
 namespace {
@@ -19,11 +20,11 @@ SessionNotes::Place place_of(const InputConfig& input) {
   return {input.name, input.kind == "socket" ? "socket " + input.path : ""};
 }
 
+}  // namespace
+
 std::string server_name_of(const InputConfig& input) {
   return fmt::format("{}:{}", input.host == "localhost" || input.host == "::1" ? "127.0.0.1" : input.host, input.port);
 }
-
-}  // namespace
 
 std::vector<std::string> filters_of(const InputConfig& input) {
   return input.filters.empty() ? input.mapping.filters() : input.filters;
@@ -38,6 +39,7 @@ SiteInputs::SiteInputs(const AgentConfig& config, Ports ports)
 void SiteInputs::open(std::vector<InputConfig> inputs, const InputRows& rows) {
   if (config_.manage.enabled) recent_bytes_ = std::min(recent_bytes_of_one, recent_bytes_of_all / (inputs.size() + 1));
   if (inputs.size() != 1 || inputs.front().kind != "stdin") hearing_.emplace(ports_.driver, rows);
+  ports_.board.show_doubled_inputs(doubled_inputs(inputs));
   std::vector<SessionNotes::Place> places;
   std::ranges::transform(inputs, std::back_inserter(places), place_of);
   const std::vector<std::string> identities = notes_.identify(places);

@@ -97,5 +97,6 @@ class SiteInputs {
 
 // What a subscriber subscribes to.
 std::vector<std::string> filters_of(const InputConfig& input);
+std::string server_name_of(const InputConfig& input);  // It is the same for all names of this machine.
 
 }  // namespace edgelog::agent

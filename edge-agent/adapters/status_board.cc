@@ -124,6 +124,7 @@ void StatusBoard::remove(const Intake& intake) {
   const std::string& name = intake.options().input;
   std::erase_if(inputs_, [&](const Shown& shown) { return shown.intake == &intake; });
   ready_.clear("input " + name);
+  ready_.note("input " + name, {});
   ready_.clear("mapping of input " + name);
   ready_.note("mapping of input " + name, {});
   const std::lock_guard lock(mutex_);
@@ -147,6 +148,7 @@ void StatusBoard::add(const Intake& intake, const MqttInput* mqtt) {
   metrics.add("edgelog_agent_input_sessions_lost_total", "Sessions that the MQTT server did not keep.",
               mqtt->sessions_lost(), labels);
   show(intake, &mqtt->problem(), std::move(metrics));
+  inputs_.back().subscriber = mqtt;
 }
 
 void StatusBoard::add(const Intake& intake, const HttpInput& input) {
@@ -236,6 +238,7 @@ void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
     const std::string trouble = input.intake->trouble(), name = input.intake->options().input;
     if (input.trouble != nullptr) ready_.report("input " + name, *input.trouble);
     if (input.proxy != nullptr) ready_.note("input " + name, input.proxy->notes());
+    if (input.subscriber != nullptr) ready_.note("input " + name, input.subscriber->notes());
     if (input.mapping_trouble.empty() && !trouble.empty()) LOG(warning, "input {}: {}", name, trouble);
     ready_.report("mapping of input " + name, input.mapping_trouble = trouble);
     ready_.note("mapping of input " + name, mapping_notes(*input.intake));

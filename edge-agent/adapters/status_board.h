@@ -35,6 +35,7 @@ class StatusBoard {
   // Why the certificate is not renewed. That makes the agent unready only while it has no uplink, or once
   // there is a sentence about the `expiry`.
   void show_renewal(const std::string& trouble, const std::string& expiry);
+  void show_doubled_inputs(const std::vector<std::string>& notes) { ready_.note("inputs", notes); }
   void show_data_in_memory(const std::string& folder);
   // Why the site does not run what was ordered, and why it has ignored an order.
   void show_orders(const std::string& trouble, const std::string& ignored);
@@ -54,6 +55,7 @@ class StatusBoard {
     const std::string* trouble;   // null: never any
     std::string mapping_trouble;  // as it was logged
     const MqttProxy* proxy = nullptr;
+    const MqttInput* subscriber = nullptr;
   };
   void counter(const char* name, const char* help, std::uint64_t (*read)(const StatusBoard&));
   void gauge(const char* name, const char* help, std::uint64_t (*read)(const StatusBoard&));

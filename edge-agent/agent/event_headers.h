@@ -18,12 +18,12 @@ inline constexpr std::string_view header_number = "edgelog.number";
 
 class EventHeaders {
  public:
-  // Valid until the next call, while `message` is unchanged. `was_retained`: it was published at an unknown time.
-  std::span<const EventHeader> of(const Mapped& message, bool was_retained = false) {
+  // Valid until the next call, while `message` is unchanged. `doubt`: why it is unknown when it was published.
+  std::span<const EventHeader> of(const Mapped& message, std::string_view doubt = {}) {
     headers_.clear();
     if (message.time.at) headers_.push_back({header_time, time_ = std::to_string(message.time.at->value())});
     if (message.time.trust != ClockTrust::none) headers_.push_back({header_clock, name_of(message.time.trust)});
-    if (was_retained && message.time.trust != ClockTrust::ok) headers_.push_back({text::uncertain_header, "retained"});
+    if (!doubt.empty() && message.time.trust != ClockTrust::ok) headers_.push_back({text::uncertain_header, doubt});
     if (!message.numbered) return headers_;
     if (!message.source.incarnation.empty()) headers_.push_back({header_boot, message.source.incarnation});
     headers_.push_back({header_number, number_ = std::to_string(message.source.number)});

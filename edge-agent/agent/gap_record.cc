@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "common/fleet/hearing.h"
+#include "common/uplink/late_numbers.h"
 #include "edge-agent/agent/json.h"
 
 namespace edgelog::agent {
@@ -53,8 +54,9 @@ std::string gap_value(std::string_view agent, const Gap& gap) {
   if (!gap.source.device.empty()) {
     member(out, "source", gap.source.device);
     member(out, "incarnation", gap.incarnation);
-    if (gap.source_first >= 0) member(out, "source_first", gap.source_first);
-    if (gap.source_last >= 0) member(out, "source_last", gap.source_last);
+    const bool arrived = gap.reason == uplink::late_numbers_reason;
+    if (gap.source_first >= 0) member(out, arrived ? "arrived_first" : "source_first", gap.source_first);
+    if (gap.source_last >= 0) member(out, arrived ? "arrived_last" : "source_last", gap.source_last);
   }
   return out + "}";
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
+#include "common/uplink/late_numbers.h"
 #include "common/uplink/names.h"
 #include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/mapping_secrets.h"
@@ -73,15 +74,16 @@ void Intake::compact_notes() {
 
 // Topics that make no events get no note: a digest would give a PIN away.
 Outcome Intake::deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
-                                   std::uint64_t subscriptions) {
+                                   std::uint64_t subscriptions, bool queued) {
   RetainedVerdict verdict = judge_arrival(notes_, topic, payload.bytes, arrival, subscriptions);
   const bool snapshot = arrival == Arrival::snapshot;
   if ((snapshot || !verdict.entry.empty()) && !translator_.may_make_events(topic)) verdict = {snapshot, {}};
   taken_.notes = verdict.entry;
   first_snapshot_ = verdict.first && !mapping().snapshots;
   is_changed_snapshot_ = snapshot && !verdict.old;
+  was_queued_ = queued && !snapshot;
   const Outcome outcome = deliver(topic, payload.bytes, verdict.old, payload.whole_bytes);
-  is_changed_snapshot_ = false;
+  is_changed_snapshot_ = was_queued_ = false;
   const bool stored_with_events = std::exchange(taken_.notes, {}) != verdict.entry;
   if (stored_with_events) {
     notes_.apply(verdict.entry);
@@ -181,7 +183,21 @@ void Intake::note_unmatched(std::string_view topic) {
   if (!names_a_secret(mapping().secrets, topic)) unmatched_.add(topic, driver_.now().now);
 }
 
+// The core does not see the number of such a message, since it would take it for a repeat.
+void Intake::note_overtaken() {
+  const auto late = sparkplug().take_overtaken();
+  if (!late || tally_.stored == 0 || mapping().source.kind == SourceKind::plain) return;
+  Gap gap;
+  gap.reason = uplink::late_numbers_reason;
+  gap.source = {options_.identity, late->node};
+  gap.incarnation = std::to_string(late->birth);
+  gap.source_first = gap.source_last = static_cast<std::int64_t>(late->number);
+  gap.count = 1;
+  driver_.add_gap(std::move(gap));
+}
+
 void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
+  note_overtaken();
   translator_.release();
   if (outcome == Outcome::blocked) return;  // counted when it comes again
   translator_.device_classes().forget_missed_alarm();
@@ -339,7 +355,7 @@ bool Intake::was_stored(const Mapped& message) const {
 }
 
 Outcome Intake::take_events(Translated& message) {
-  const auto headers = headers_.of(message, is_changed_snapshot_);
+  const auto headers = headers_.of(message, is_changed_snapshot_ ? "retained" : was_queued_ ? "queued" : "");
   contents_.clear();
   for (std::size_t i = 0; i < message.count; ++i)
     contents_.push_back({message.events[i].stream, message.events[i].key, message.events[i].value, headers});

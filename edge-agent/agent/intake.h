@@ -69,8 +69,9 @@ class Intake {
   // the driver after the last of a burst.
   Outcome deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes = 0);
   // The same for a subscriber. A snapshot is an event if its state has changed meanwhile: see retained_states.h.
+  // `queued`: it may have waited at the server for long.
   Outcome deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
-                             std::uint64_t subscriptions);
+                             std::uint64_t subscriptions, bool queued = false);
   bool is_old_snapshot(std::string_view topic, Bytes payload, std::uint64_t subscriptions) const;
   void snapshots_ended(std::uint64_t subscriptions);
   bool follows_all_retained() const { return notes_.values().size() + 1 < retained_topics_max; }
@@ -132,6 +133,7 @@ class Intake {
   void keep_notes(std::string entries);
   void compact_notes();
   void note_fit(std::string_view topic, const Translated& message);
+  void note_overtaken();
   void note_unmatched(std::string_view topic);
   void finish(std::span<const Payload> payloads, Outcome outcome);
   std::string_view objection_to(std::span<const Translated> messages);
@@ -172,7 +174,7 @@ class Intake {
   std::uint64_t line_ = 0;
   // Of the delivery at hand.
   std::string_view topic_;
-  bool first_snapshot_ = false, is_changed_snapshot_ = false;
+  bool first_snapshot_ = false, is_changed_snapshot_ = false, was_queued_ = false;
   Tally tally_;
   std::string refusal_;
   Captures captures_;

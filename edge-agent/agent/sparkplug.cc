@@ -74,12 +74,19 @@ std::optional<std::uint64_t> Sparkplug::Count::place(std::uint64_t next_seq, std
   return number;
 }
 
+std::optional<std::uint64_t> Sparkplug::Count::missing_number(std::uint64_t late_seq) const {
+  const std::uint64_t behind = (seq - late_seq) % seq_modulus;
+  if (behind >= window || behind > number || hashes[(number - behind) % window] != 0) return std::nullopt;
+  return number - behind;
+}
+
 void Sparkplug::restart_count(const std::string& node, std::uint64_t birth, std::uint64_t seq, std::uint32_t hash) {
   if (counts_.size() >= nodes_max && !counts_.contains(node)) counts_.erase(counts_.begin());
   counts_[node] = Count{birth, seq, 0, {hash}};
 }
 
 std::string_view Sparkplug::decode(std::string_view topic, Bytes payload, std::string& json) {
+  overtaken_.reset();
   const Address address = address_of(topic);
   const bool is_birth = address.type.ends_with("BIRTH");
   const SparkplugBirth* known = is_birth ? nullptr : births_.find(address.owner);
@@ -99,11 +106,14 @@ std::string_view Sparkplug::decode(std::string_view topic, Bytes payload, std::s
   if (address.type == "NBIRTH") counts_.erase(node);
   if (address.type == "NBIRTH" && head.seq) restart_count(node, head.timestamp.value_or(0), *head.seq, hash);
   // NDEATH is the node's will: it was written before the birth, so a `seq` in it means nothing.
-  if (const auto count = counts_.find(node); count != counts_.end() && head.seq && address.type != "NDEATH")
+  if (const auto count = counts_.find(node); count != counts_.end() && head.seq && address.type != "NDEATH") {
     if (const auto number = count->second.place(*head.seq, hash)) {
       out.number("birth", count->second.birth);
       out.number("number", *number);
+    } else if (const auto missing = count->second.missing_number(*head.seq)) {
+      overtaken_ = Overtaken{node, count->second.birth, *missing};
     }
+  }
   out.finish();
   return {};
 }

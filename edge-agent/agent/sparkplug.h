@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/base/bytes.h"
 #include "edge-agent/agent/sparkplug_births.h"
@@ -26,6 +27,13 @@ class Sparkplug {
   static bool is_node_birth(std::string_view topic);
   SparkplugBirths& births() { return births_; }
 
+  struct Overtaken {
+    std::string node;
+    std::uint64_t birth = 0, number = 0;
+  };
+  // Reports once that the last payload has filled a hole.
+  std::optional<Overtaken> take_overtaken() { return std::exchange(overtaken_, std::nullopt); }
+
  private:
   // The messages of a node and its devices since the node's birth.
   struct Count {
@@ -35,10 +43,12 @@ class Sparkplug {
 
     // The number of a message. Nothing: it is new, but its number is used up.
     std::optional<std::uint64_t> place(std::uint64_t next_seq, std::uint32_t hash);
+    std::optional<std::uint64_t> missing_number(std::uint64_t late_seq) const;
   };
   void restart_count(const std::string& node, std::uint64_t birth, std::uint64_t seq, std::uint32_t hash);
 
   SparkplugBirths births_;
+  std::optional<Overtaken> overtaken_;
   std::map<std::string, Count, std::less<>> counts_;  // by node
 };
 

@@ -7,8 +7,9 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t undated_spans_max = 16;  // of a lane
-constexpr std::int64_t no_boot = 0;            // A span with it is never solved.
+constexpr std::size_t undated_spans_max = 16;            // of a lane
+constexpr std::int64_t no_boot = 0;                      // A span with it is never solved.
+constexpr Duration unchecked_max = seconds(3 * 86'400);  // By then a poor crystal is almost a minute off.
 
 Lane* lane_with_origin(Stream& stream, ProducerId origin) {
   const auto found = std::ranges::find_if(stream.lanes, [&](const Lane& lane) { return lane.row.origin == origin; });
@@ -84,6 +85,23 @@ void correct_drift(State& state, const Stream& stream, Lane& lane, const Correct
   correct_gaps(state, stream, lane.undated.front());
 }
 
+// A reboot takes away the monotonic clock, by which the drift since `checked` could have been measured.
+void doubt_drifted(State& state, const Stream& stream, Lane& lane, WallMillis checked) {
+  const EventIndex unpublished = first_never_published(lane);
+  EventIndex first = stream.row.next;
+  const auto consider = [&](EventIndex index, WallMillis time) {
+    if (index >= unpublished && index < first && time > checked + unchecked_max && !undated_span(lane, index))
+      first = index;
+  };
+  for (const Batch& batch : lane.batches) consider(batch.row.first, batch.row.newest);
+  for (std::size_t i = 0; i < lane.unsealed.size(); ++i) consider(lane.unsealed[i].index, lane.unsealed[i].timestamp);
+  if (first == stream.row.next) return;
+  const auto next = std::ranges::upper_bound(lane.undated, first, {}, &UndatedSpan::first);
+  const EventIndex end = next == lane.undated.end() ? stream.row.next : next->first;
+  lane.undated.insert(next, {stream.row.id.value(), lane.row.origin, first, end, no_boot});
+  state.times_dirty = state.has_guesses = true;
+}
+
 }  // namespace
 
 void open_times(State& state, Moment moment, const TimesRow& stored) {
@@ -102,6 +120,10 @@ void open_times(State& state, Moment moment, const TimesRow& stored) {
     for (const Batch& batch : lane->batches)
       if (batch.row.published) leave_spans_before(*lane, batch.row.last + 1);
   }
+  if (stored.clock.known && stored.clock.boot != boot)
+    for (auto& [id, stream] : state.streams)
+      for (Lane& lane : stream->lanes)
+        doubt_drifted(state, *stream, lane, WallMillis{stored.clock.base + stored.clock.checked_ms});
   for (const HeededErasure& erasure : stored.erasures)
     if (const auto stream = state.streams.find(StreamId{erasure.stream}); stream != state.streams.end())
       stream->second->erasure_heeded = erasure.at;

@@ -8,6 +8,11 @@ namespace edgelog::agent {
 namespace {
 
 constexpr Duration confirm_again_after = milliseconds(100);
+constexpr std::size_t source_holes_max = 16;
+
+bool may_send_late(const Taken& in) {
+  return in.kind == SourceKind::numbered && in.identity && in.modulus == 0 && in.incarnation.empty();
+}
 
 // How far `number` is ahead of `last`: below 0 it is behind. Numbers modulo `modulus` are behind from half of it on.
 std::int64_t ahead(std::int64_t last, std::int64_t number, std::int64_t modulus) {
@@ -66,9 +71,26 @@ std::span<const Sources::Seen> Sources::recent_of(const Taken& in) const {
   return device->second.recent;
 }
 
+bool Sources::fills_hole(const Taken& in) const {
+  if (!may_send_late(in)) return false;
+  const auto device = devices_.find(in.source);
+  return device != devices_.end() && std::ranges::any_of(device->second.holes, [&](const Verdict& hole) {
+           return hole.missing_first <= in.number && in.number <= hole.missing_last;
+         });
+}
+
+void Sources::track_holes(const Taken& in, const Verdict& verdict, bool starts_again) {
+  std::vector<Verdict>& holes = devices_.at(in.source).holes;
+  if (starts_again) holes.clear();
+  if (verdict.judgement != Judgement::hole) return;
+  if (holes.size() == source_holes_max) holes.erase(holes.begin());
+  holes.push_back(verdict);
+}
+
 // A terminal sends the events that it stored while offline between its live ones.
 bool Sources::is_late(const Taken& in, std::int64_t last) const {
   if (!in.identity || in.modulus > 0 || in.number >= last) return false;
+  if (fills_hole(in)) return true;
   const auto recent = recent_of(in);
   return std::ranges::any_of(recent, [&](const Seen& seen) { return seen.number >= 0 && seen.number < in.number; }) &&
          std::ranges::count(recent, in.number, &Seen::number) == 0;
@@ -149,8 +171,12 @@ void Sources::forget(const Key& key) {
 
 void Sources::take(const Taken& in, const Config& config) {
   if (in.kind == SourceKind::plain) return;
+  const Verdict verdict = may_send_late(in) ? judge(in) : Verdict{};
   Incarnation& state = touch(in.source, in.incarnation, config);
-  if (!is_late(in, state.last)) state.last = in.number;
+  if (!is_late(in, state.last)) {
+    if (may_send_late(in)) track_holes(in, verdict, in.number < state.last);
+    state.last = in.number;
+  }
   state.ring = in.kind == SourceKind::ring;
   if (in.kind == SourceKind::numbered && in.incarnation.empty()) remember(in);
 }

@@ -28,6 +28,8 @@ class Sources {
     std::int64_t missing = 0;
   };
   Verdict judge(const Taken&) const;
+  // Whether a gap of this run has named the message's number.
+  bool fills_hole(const Taken&) const;
   // It is taken: its number is the source's last.
   void take(const Taken&, const Config&);
 
@@ -73,6 +75,7 @@ class Sources {
     std::map<std::string, Incarnation> incarnations;
     std::vector<Seen> recent;  // by slot; sources without an incarnation
     std::size_t next_slot = 0;
+    std::vector<Verdict> holes;  // the latest of the present count, if the source may send late
   };
 
   static std::size_t slot_behind(const std::vector<Seen>& recent, std::int64_t last);
@@ -84,6 +87,7 @@ class Sources {
   const Incarnation* find(const SourceName&, const std::string&) const;
   Incarnation& touch(const SourceName&, const std::string&, const Config&);
   void forget(const Key&);
+  void track_holes(const Taken&, const Verdict&, bool starts_again);
   void remember(const Taken&);
 
   std::map<SourceName, Device> devices_;

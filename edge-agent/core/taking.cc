@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/uplink/late_numbers.h"
 #include "common/uplink/names.h"
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/dating.h"
@@ -42,6 +43,15 @@ void name_hole(State& state, Moment moment, const Taken& in, const Sources::Verd
   gap.source_first = verdict.missing_first;
   gap.source_last = verdict.missing_last;
   gap.count = verdict.missing;
+  add_gap(state, moment, std::move(gap));
+}
+
+void name_late_arrival(State& state, Moment moment, const Taken& in) {
+  Gap gap;
+  gap.reason = uplink::late_numbers_reason;
+  gap.source = in.source;
+  gap.source_first = gap.source_last = in.number;
+  gap.count = 1;
   add_gap(state, moment, std::move(gap));
 }
 
@@ -84,6 +94,7 @@ void append(State& state, Moment moment, const TakenEvent& event) {
 }
 
 Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdict& verdict) {
+  if (state.sources.fills_hole(in)) name_late_arrival(state, moment, in);
   if (verdict.judgement == Sources::Judgement::hole) name_hole(state, moment, in, verdict);
   state.sources.take(in, state.config);
   if (in.identity) state.identities_of(in.source.input).add({*in.identity, 0});

@@ -235,6 +235,13 @@ std::vector<InFlight::Note> InFlight::take_notes(std::uint64_t round) {
   return std::exchange(notes_, {});
 }
 
+std::string InFlight::saved_pubacks() const {
+  RecentPubacks all = pubacks_;
+  for (const auto& [id, mark] : stored_)
+    if (mark.qos == mqtt::Qos::at_least_once) all.add(id, mark.digest);
+  return all.saved();
+}
+
 void InFlight::restore(std::uint16_t id, std::uint64_t digest) {
   Mark mark{id, mqtt::Qos::exactly_once, digest, Client::gone};
   encode(mqtt::Pubrec{{}, id, 0, {}}, mqtt::Version::v311, mark.acknowledgement);  // the same in MQTT 5

@@ -74,6 +74,9 @@ class InFlight {
   // The changes since the last call, which will be durable with `round`.
   std::vector<Note> take_notes(std::uint64_t round);
   void restore(std::uint16_t id, std::uint64_t digest);
+  // The same for QoS 1, but only from a stop to the next start: see RecentPubacks.
+  std::string saved_pubacks() const;
+  void restore_pubacks(std::string_view saved) { pubacks_.restore(saved); }
 
   // Events that are not durable yet. Without any, only the memory of what was stored remains.
   bool idle() const { return waiting_.empty() && taken_.empty(); }

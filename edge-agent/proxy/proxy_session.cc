@@ -64,6 +64,7 @@ void ProxySession::say_goodbye(std::uint8_t reason) {
 void ProxySession::server_closed() {
   if (phase_ == Phase::connecting) return refuse(mqtt::reason::server_unavailable);
   if (phase_ >= Phase::closing) return;
+  if (will_is_event_ && successor_ == Successor::none) missed_will_ = true;
   in_flight_->drop_unanswered();
   enter(Phase::closing);
 }
@@ -203,6 +204,8 @@ void ProxySession::publish_will() {
 void ProxySession::server_publishes_will() {
   if (will_is_event_ && will_at() == since_ && (will_topic_allowed_ || !asks_))
     keep_event(will_packet(), hello_.will->topic, 0);
+  else
+    missed_will_ = will_is_event_;
   will_is_event_ = false;
 }
 

@@ -65,6 +65,8 @@ class ProxySession {
   bool translates() const { return server_version_ != hello_.version(); }
   bool version_refused() const { return version_refused_; }  // of a translated CONNECT: connect(false) may follow
   bool device_gone() const { return device_gone_; }
+  // The server may have published a will on an event topic, which is not stored for lack of a verdict.
+  bool has_missed_will() const { return missed_will_; }
   bool drained() const;
   bool waits_for_server() const { return stalled_; }  // input_bytes() begin with a packet that cannot pass yet
   std::size_t input_bytes() const { return input_.size(); }
@@ -153,7 +155,8 @@ class ProxySession {
   // The end.
   Successor successor_ = Successor::none;
   std::uint32_t session_expiry_s_ = 0;
-  bool will_is_event_ = false;              // and is neither published nor withdrawn
+  bool will_is_event_ = false;  // and is neither published nor withdrawn
+  bool missed_will_ = false;
   bool will_topic_allowed_ = false;         // the server accepted the device's last publish on it
   Buffer last_to_server_, last_to_device_;  // DISCONNECT, if any
 };

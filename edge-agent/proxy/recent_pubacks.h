@@ -5,6 +5,8 @@
 // its ids up.
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace edgelog::agent {
@@ -20,6 +22,9 @@ class RecentPubacks {
   void connected();
   // Whether it may ever know a message that is sent again.
   bool helps() const { return counts_up() && !(now_.empty() && before_.empty()); }
+  // What the client may send again on its next connection, for the agent's next run. Empty: nothing could be known.
+  std::string saved() const;
+  void restore(std::string_view saved);
 
  private:
   static constexpr std::size_t remembered = 64;

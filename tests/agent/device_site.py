@@ -40,3 +40,9 @@ class DeviceCase(LinkCase):
             events = self.events(topic)
             return are_enough(events) and events
         return harness.until(probe, what, 2 * PATIENCE, pause=1)
+
+    def await_note(self, words):
+        def described():
+            answer = self.call('edgelog', 'agent', 'describe', 'a1', '--brokers', f'127.0.0.1:{self.kafka}')
+            return ' '.join(answer.stdout.split())
+        harness.until(lambda: words in described(), f'the server shows "{words}"', PATIENCE, pause=1)

@@ -5,6 +5,7 @@ import json
 import secrets
 import shutil
 import socket
+import subprocess
 
 import pytest
 
@@ -76,6 +77,33 @@ class Logins(Case):
             camera.request('POST', '/events/locked/front', '{}', {'Authorization': 'Bearer last-years'})
             self.assertEqual(camera.getresponse().status, 401)
         self.assertEqual(self.await_period('unheard', 'wrong_login')['subject'], 'locked')
+
+    def test_a_device_whose_password_a_new_box_lacks_is_on_record(self):
+        self.site = site = self.enterContext(MissedSite(self.args, 'alone'))
+        subprocess.run(['mosquitto_passwd', '-b', '-c', site.folder / 'users', 'devices', 'new'], check=True, timeout=60)
+        site.start_agent()
+        with contextlib.closing(Client(site.ports['alone'])) as device:
+            self.assertEqual(device.ask(device.hello('front', 'devices', password='old'))[1], b'\0\4')
+        self.assertEqual(self.await_period('unheard', 'wrong_login')['subject'], 'alone')
+
+
+class Wills(Case):
+    def connect(self, port, name):
+        device = self.enterContext(contextlib.closing(Client(self.site.ports[port])))
+        device.ask(device.hello(name, 'devices', will=Message(f'events/proxy/{name}', '{"online":false}', 1)))
+        return device
+
+    def test_a_will_that_is_no_event_lies_in_an_unheard_period(self):
+        site = self.begin('proxy')
+        devices = [self.connect('proxy', name) for name in 'abc']
+        until(lambda: site.agent.metric('proxy_connections') == len(devices), 'the agent has counted the devices')
+        self.connect('subscriber', 'a')  # The server ends the other connection of this client.
+        self.assertEqual(self.await_period('unheard', 'disconnected')['subject'], 'proxy')
+        site.agent.stop()
+        stopped_ms = now_ms()
+        site.start_agent()
+        self.await_period('unheard', 'stopped', stopped_ms)
+        self.assertEqual(site.read('proxy'), [])
 
 
 @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')

@@ -121,6 +121,28 @@ class Clocks(Outage):
         self.assertEqual([(self.hours_off(event), 'edgelog.uncertain' in event['headers']) for event in self.events('doors', 2)],
                          [(-3, True), (0, False)])
 
+    def test_messages_that_have_waited_at_the_sites_server_for_long_are_marked(self):
+        def ring(turn):
+            door.complete(Message('events/doors/one', json.dumps({'turn': turn}), 1))
+
+        (self.folder / 'boot').write_text('first')
+        self.start_agent('--uplink-port', self.mqtt, settings=f'[[input]]\nmapping = "json"\nport = {self.mqtt}\n')
+        door = self.enterContext(contextlib.closing(Client(self.mqtt)))
+        door.ask(door.hello('door', 'door'))
+        self.await_ready()
+        ring(0)
+        for turn, boot, ahead_s in (1, 'first', 0), (2, 'second', 120):
+            self.events('doors', turn)
+            self.agent.stop()
+            ring(turn)
+            (self.folder / 'boot').write_text(boot)
+            self.set_clock('site', ahead_s)
+            self.agent.start()
+        self.await_ready()
+        ring(3)
+        self.assertEqual([event['headers'].get('edgelog.uncertain') for event in self.events('doors', 4)],
+                         [None, None, 'queued', None])
+
     def deliver_one(self):
         self.boot()
         self.send('doors', turn=0)
@@ -178,6 +200,41 @@ class Clocks(Outage):
         self.send('doors', turn=2)
         self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'turn': 2}])
         self.wait(lambda: 'erased' in self.edgelog('consume', 'edgelog.gaps', '--from', 'start'), 'a gap says so')
+
+
+class FewerPartitions(Outage):
+    def make_again(self, delete):
+        """The agent has chosen a partition that the new topic lacks."""
+        self.wait(lambda: 'Created' in self.edgelog('topic', 'create', 'doors', '--partitions', '7'), 'the topic is there')
+        self.start_mosquitto()
+        gateway = self.start_gateway()
+        self.start_agent('--uplink-port', self.mqtt)
+        self.send('doors', turn=0)
+        self.assertGreater(self.events('doors', 1)[0]['partition'], 0)
+        self.await_acknowledged(1)
+        self.events('edgelog.sites', 1)
+        gateway.stop()
+        delete()
+        self.assertIn('Created', self.edgelog('topic', 'create', 'doors', '--partitions', '1'))
+        gateway.start()
+        self.send('doors', turn=1)
+
+    @pytest.mark.full
+    def test_after_our_deletion_the_site_chooses_again(self):
+        self.make_again(lambda: self.edgelog('topic', 'delete', 'doors', '--yes'))
+        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'turn': 1}])
+
+    @pytest.mark.full
+    def test_after_another_tools_deletion_status_names_the_remedy(self):
+        def blocked():
+            return [alert for alert in json.loads(self.edgelog('status', '--json'))['alerts'] if alert['kind'] == 'blocked']
+
+        from confluent_kafka.admin import AdminClient
+        admin = AdminClient({'bootstrap.servers': f'127.0.0.1:{self.kafka}'})
+        self.make_again(lambda: admin.delete_topics(['doors'])['doors'].result(PATIENCE))
+        harness.until(lambda: 'topic set doors --partitions' in str(blocked()), 'status names the command', PATIENCE, pause=1)
+        self.edgelog('topic', 'set', 'doors', '--partitions', '7', '--yes')
+        self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'turn': 1}])
 
 
 class SmallDisk(Outage):

@@ -88,6 +88,31 @@ class Retained(DeviceCase):
         ring_twice(4, '-r')
         self.assertEqual(history(), [1, 1, 2, 2, 3, 3, 4, 4, 4])
 
+    def test_a_mapping_that_takes_old_states_stores_each_once_whatever_its_filters(self):
+        for number, door in enumerate(('front', 'back')):
+            self.publish(f'events/doors/{door}', json.dumps({'n': number}), '-r', '-q', '1')
+        write_text(self.folder / 'all.toml', 'name = "all"\nextends = "json"\nsnapshots = true\n')
+        filters = 'filters = ["events/doors/+", "events/+/front"]'
+        self.start_site(f'[[input]]\nmapping = "{self.folder}/all.toml"\nport = {self.site_port}\n{filters}\n', ['doors'])
+        self.assertCountEqual(self.stored('doors', 'events/doors/{}'), [('front', {'n': 0}), ('back', {'n': 1})])
+
+    def test_two_inputs_that_store_the_same_are_named_at_the_site_and_at_the_server(self):
+        self.start_site(''.join(f'[[input]]\nname = "{name}"\nmapping = "json"\nport = {self.site_port}\n' for name in 'ab'),
+                        ['doors'])
+        checked = self.call('edgelog-agent', '--check-config', '--id', 'a1', '--config', self.folder / 'agent.toml')
+        self.assertEqual(checked.returncode, 0)
+        self.assertIn('a and b subscribe to the same topics', checked.stderr)
+        self.await_note('a and b subscribe to the same topics')
+
+    def test_a_detector_beyond_the_limit_is_named_at_the_server(self):
+        self.subscribe('esphome-2', 'esphome')
+        hub = Client(self.site_port)
+        self.addCleanup(hub.close)
+        hub.ask(hub.hello('hub', ''))
+        hub.complete(*(Message(f'homeassistant/binary_sensor/d{n}/config', json.dumps({'dev_cla': 'smoke', 'stat_t': f'd{n}'}))
+                       for n in range(5001)))
+        self.await_note('homeassistant-3 reads more: homeassistant/binary_sensor/d5000/config')
+
     def test_a_stop_in_the_middle_of_a_backlog_doubles_nothing(self):
         self.subscribe('json', 'doors')
         numbers = list(range(60_000))

@@ -27,6 +27,13 @@ class Stops(DeviceCase):
         self.assertEqual(len(events), last + 1)
         self.assertEqual([value['n'] for _, value, _ in events], list(range(last + 1)))
 
+    def start_proxy(self):
+        port, users = harness.free_port(), self.folder / 'users'
+        subprocess.run(['mosquitto_passwd', '-b', '-c', users, 'door', 'secret'], check=True, timeout=60)
+        self.start_site(f'[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\nlisten = "127.0.0.1:{port}"\nserver = "none"\n'
+                        f'users_file = "{users}"\n', ['doors'])
+        return port
+
     def connect_to_socket(self):
         sender = self.enterContext(socket.socket(socket.AF_UNIX))
         sender.connect(str(self.folder / 'lines'))
@@ -55,10 +62,7 @@ class Stops(DeviceCase):
         def event(number):
             return device.publish(Message('events/doors/front', json.dumps({'n': number}), 1))
 
-        port, users, window = harness.free_port(), self.folder / 'users', 20
-        subprocess.run(['mosquitto_passwd', '-b', '-c', users, 'door', 'secret'], check=True, timeout=60)
-        self.start_site(f'[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\nlisten = "127.0.0.1:{port}"\nserver = "none"\n'
-                        f'users_file = "{users}"\n', ['doors'])
+        port, window = self.start_proxy(), 20
         device, acknowledged = connect(), 0
         device.send(*map(event, range(window)))
         with contextlib.suppress(OSError):  # As in libmosquitto, a failed write ends the connection.
@@ -73,3 +77,17 @@ class Stops(DeviceCase):
         device = connect()
         device.ask(event(acknowledged))
         self.assert_stored_through(acknowledged)
+
+    def test_a_device_that_has_missed_its_last_acknowledgements_resends_without_doubles(self):
+        port = self.start_proxy()
+        for numbers, resends in (range(50), False), (range(30, 55), True):
+            device = self.enterContext(contextlib.closing(Client(port)))
+            device.ask(device.hello('front', 'door', clean=False))
+            device.last_id = numbers[0]
+            for number in numbers:
+                event = Message('events/doors/front', json.dumps({'n': number}), 1)
+                self.assertEqual(device.ask(device.publish(event, duplicate=resends))[0], PUBACK)
+            device.close()
+            self.agent.signal(signal.SIGTERM)
+            self.restart()
+        self.assert_stored_through(54)

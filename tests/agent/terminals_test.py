@@ -59,6 +59,19 @@ class Posts(DeviceCase):
         self.assertEqual([(gap['reason'], gap['source_first'], gap['source_last']) for _, gap, _ in gaps],
                          [('source_hole', 10, 11)])
 
+    def test_skipped_entries_that_come_later_are_no_loss(self):
+        def ask(*words):
+            return self.call('edgelog', *words, '--json', '--brokers', f'127.0.0.1:{self.kafka}').stdout
+
+        self.start_input()
+        for serials, lost in ((1, 5), [3]), ((3, 6), [2]), ((4, 2), []):
+            self.assertEqual([self.send(entry(serial)) for serial in serials], [200, 200])
+            self.wait(lambda lost=lost: [json.loads(row)['events'] for row in ask('losses').splitlines()] == lost,
+                      f'the losses are {lost}')
+            self.assertEqual('"kind":"lost_events"' in ask('status'), bool(lost))
+        self.assertEqual([period for period in json.loads(ask('losses', '--site', 'a1'))['periods'] if period['state'] == 'lost'],
+                         [])
+
     def test_an_input_names_the_charset_and_the_base_topic(self):
         self.start_input('charset = "gb18030"\nbase_topic = "east/doors"')
         name = '张三\u4e57'  # the last character ends with the byte of a backslash

@@ -1,9 +1,14 @@
 #include "edge-agent/adapters/inputs/message_copies.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "common/base/hash.h"
 #include "common/mqtt/filter_ids.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "edge-agent/agent/topic_pattern.h"
 
 namespace edgelog::agent {
@@ -28,8 +33,22 @@ std::uint64_t digest(const mqtt::Publish& packet) { return 31 * fnv1a(packet.top
 void MessageCopies::subscribed_together(const std::vector<std::string>& filters) {
   for (const std::string& one : filters)
     for (const std::string& other : filters)
-      if (one != other && filters_meet(without_share(one), without_share(other)))
+      if (one != other && filters_meet(without_share(one), without_share(other))) {
+        overlapping_.insert(one);
         overlaps_.emplace(mqtt::filter_id(one), mqtt::filter_id(other));
+        replaced_.erase({mqtt::filter_id(one), mqtt::filter_id(other)});
+      }
+}
+
+void MessageCopies::replacing(const std::string& former, const std::string& filter) {
+  replaced_.emplace(mqtt::filter_id(former), mqtt::filter_id(filter));
+}
+
+std::vector<std::string_view> MessageCopies::fitting(std::string_view topic) const {
+  std::vector<std::string_view> found;
+  for (const std::string& filter : overlapping_)
+    if (filters_meet(without_share(filter), topic)) found.emplace_back(filter);
+  return found;
 }
 
 void MessageCopies::adding(const std::string& filter) { adding_.insert(filter); }
@@ -43,6 +62,7 @@ bool MessageCopies::is_copy(const mqtt::Publish& packet) const {
   const LastMessage& last = last_.at(qos_of(packet));
   const std::uint32_t filter = filter_of(packet);
   return !last.filters.empty() && overlaps_.contains({last.filters.front(), filter}) &&
+         !replaced_.contains({last.filters.front(), mqtt::only_subscription_id(packet.properties)}) &&
          std::ranges::count(last.filters, filter) == 0 && digest(packet) == last.digest;
 }
 
@@ -51,9 +71,29 @@ void MessageCopies::passed(const mqtt::Publish& packet) {
   LastMessage& last = last_.at(qos_of(packet));
   if (!is_copy(packet)) {
     last.filters.clear();
-    last.digest = digest(packet);
+    const std::uint64_t before = std::exchange(last.digest, digest(packet));
+    const std::vector<std::string_view> filters = fitting(packet.topic);
+    last.fitting = filters.size();
+    if (before == last.digest && filters.size() > 1 && doubted_.empty() &&
+        mqtt::subscription_ids(packet.properties).count == 0)
+      doubted_ = fmt::format("{} and {}", filters[0], filters[1]);
   }
   last.filters.push_back(filter_of(packet));
+}
+
+std::string MessageCopies::awaited() const {
+  const LastMessage& last = last_.back();
+  if (last.filters.empty() || last.filters.size() >= last.fitting || last.filters.front() == 0) return {};
+  return fmt::format("{} {} {}", last.digest, last.fitting, fmt::join(last.filters, " "));
+}
+
+void MessageCopies::restore(std::string_view awaited) {
+  if (overlaps_.empty()) return;
+  const auto next = [&] { return text::to_number<std::uint64_t>(text::take_until(awaited, ' ')).value_or(0); };
+  LastMessage& last = last_.back();
+  last.digest = next();
+  last.fitting = static_cast<std::size_t>(next());
+  while (!awaited.empty()) last.filters.push_back(static_cast<std::uint32_t>(next()));
 }
 
 }  // namespace edgelog::agent

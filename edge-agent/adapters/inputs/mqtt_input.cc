@@ -7,6 +7,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/text/numbers.h"
 
 namespace edgelog::agent {
 namespace {
@@ -61,6 +62,10 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
     for (const std::string& filter : filters_) copies_.adding(filter);
   }
   copies_.subscribed_together(old_and_new);
+  if (const SessionNote* before = notes_.find(identity_))
+    for (const std::string& former : before->filters)
+      for (const std::string& filter : filters_)
+        if (!listed(filters_, former) && !listed(before->filters, filter)) copies_.replacing(former, filter);
   if (const SessionNote* before = notes_.find(identity_);
       before != nullptr && before->others_drop && before->dropped > 0U)
     queue_.assume_others_drop(received_at_);
@@ -70,8 +75,40 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
 MqttInput::~MqttInput() { driver_.remove_input(identity_); }
 
 void MqttInput::restore(const InputRows& rows) {
-  for (const NotesRow& row : rows.notes)
+  for (const NotesRow& row : rows.notes) {
     if (row.input == packets_name_) packets_.restore(row.entries);
+    if (row.input == place_name_) place_ = row.entries;
+  }
+  InputNotes place;
+  place.apply(place_);
+  copies_.restore(place.find("copies"));
+  if (notes_.find(identity_) == nullptr) return;
+  const Moment now = driver_.now();
+  const auto time = driver_.core().true_time(now);
+  const WallMillis read_until{
+      text::to_number<std::int64_t>(place.find("read")).value_or(driver_.last_run().last_event.value())};
+  const std::int64_t long_ms = to_millis(QueueAge::tolerated);
+  const std::int64_t away_ms =
+      time ? std::clamp<std::int64_t>(time->value() - read_until.value(), 0, long_ms) : long_ms;
+  queue_age_.waited(received_at_ + milliseconds(-away_ms), received_at_);
+}
+
+void MqttInput::note_place() {
+  std::string place;
+  if (const std::string awaited = copies_.awaited(); !awaited.empty() && last_acknowledged_was_stored_)
+    place += InputNotes::entry("copies", awaited);
+  if (!read_until_.empty()) place += InputNotes::entry("read", read_until_);
+  if (place == place_) return;
+  place_ = place;
+  driver_.keep_notes({place_name_, std::move(place), true});
+}
+
+std::vector<std::string> MqttInput::notes() const {
+  if (copies_.doubted_filters().empty()) return {};
+  return {
+      fmt::format("messages may be stored twice: equal ones in a row fit the filters {}, and {} has no subscription "
+                  "identifiers; set `filters` that do not overlap",
+                  copies_.doubted_filters(), address_)};
 }
 
 io::SessionLinkHandlers MqttInput::handlers() {
@@ -83,7 +120,10 @@ io::SessionLinkHandlers MqttInput::handlers() {
     evaluate_test();
   };
   out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) { published(ticket, reason); };
-  out.session.granted = [this](const std::string& filter) { copies_.granted(filter); };
+  out.session.granted = [this](const std::string& filter) {
+    copies_.granted(filter);
+    if (!intake_.mapping().snapshots) snapshots_.granted(filter);
+  };
   out.disconnected = [this](const std::string& why) { ended(why); };
   out.received = [this] { received(); };
   return out;
@@ -149,6 +189,11 @@ void MqttInput::stop() {
   // Only with the second SUBSCRIBE is the answer known to come behind the snapshots.
   if (session_.tells_retained()) snapshots_ended();
   stopping_ = true;
+  const Instant now = io::boottime_now();
+  if (!has_session_ || session_.blocked()) queue_age_.waited(received_at_, now);
+  if (const auto time = driver_.core().true_time(driver_.now()))
+    read_until_ = std::to_string(time->value() - to_millis(queue_age_.age(now)));
+  note_place();
 }
 
 void MqttInput::tend() {
@@ -159,6 +204,7 @@ void MqttInput::tend() {
     notes_.put(identity_, std::move(note));
   }
   follow_announced();
+  if (session_.ready() && !session_.blocked()) queue_age_.review(io::boottime_now(), session_.unacknowledged());
   if (stopping_ && all_acknowledged()) link_.leave();
 }
 
@@ -201,11 +247,17 @@ void MqttInput::subscribe_to_discovery() {
 void MqttInput::received() {
   if (auto change = packets_.take_change())
     driver_.keep_notes({packets_name_, std::move(change->entries), change->replaces});
+  note_place();
   driver_.hold_commits(false);
+  if (!session_.subscribing()) snapshots_.clear();
   follow_announced();
   driver_.settle();
   const Instant now = io::boottime_now(), before = std::exchange(received_at_, now);
-  if (session_.accepted() && !std::exchange(has_session_, true)) queue_.waited(away_since_, now);
+  if (session_.accepted() && !std::exchange(has_session_, true)) {
+    queue_.waited(away_since_, now);
+    queue_age_.waited(away_since_.value_or(before), now);
+  }
+  waits_for_commit_ = driver_.core().is_busy();
   if (session_.blocked()) queue_.waited(before, now);
   queue_.received(now, std::exchange(arrived_, 0));
   if (session_.last_message() == asked_) return;
@@ -218,21 +270,37 @@ void MqttInput::received() {
 bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
   // Test messages are all equal, and a second one does no harm.
   const bool is_copy = copies_.is_copy(packet) && !is_test(packet.topic, as_text(packet.payload));
-  if (stopping_ && !is_copy) return false;  // The next run could not tell that a copy is one.
+  if (stopping_ && !is_copy) return false;
+  if (!has_session_) queue_age_.waited(away_since_.value_or(received_at_), io::boottime_now());
   // An old snapshot was not published just now, so it has no copies. The intake still notes that the server retains it.
   const bool is_old =
-      session_.is_snapshot(packet) && intake_.is_old_snapshot(packet.topic, packet.payload, subscriptions_digest());
+      is_snapshot(packet) && intake_.is_old_snapshot(packet.topic, packet.payload, subscriptions_digest());
   const bool may_come_again = packet.qos != mqtt::Qos::at_most_once && options_.session_expiry.value() > 0;
   const std::uint64_t content = may_come_again ? mqtt::digest_of(packet.topic, packet.payload) : 0;
   const StoredPackets::Packet mark{packet.id, static_cast<std::uint32_t>(content), packet.duplicate};
   if (may_come_again) driver_.hold_commits(true);  // until received() has put the packet ids beside the events
   const bool is_repeat = may_come_again && packets_.has(mark);
   if (is_repeat || !is_copy) was_stored_ = is_repeat;
-  if (!is_repeat && (is_old || !is_copy) && !take(packet, payload_bytes)) return false;
+  if (!is_repeat && !(is_old ? take_old_snapshot(packet, payload_bytes) : is_copy || take(packet, payload_bytes)))
+    return false;
   if (may_come_again) packets_.passed(mark, was_stored_);
   if (is_copy || !is_old) copies_.passed(packet);
-  if (!session_.is_snapshot(packet)) ++arrived_;
+  if (!is_copy && !is_old && packet.qos != mqtt::Qos::at_most_once) last_acknowledged_was_stored_ = was_stored_;
+  queue_age_.received();
+  if (is_snapshot(packet))
+    snapshots_.passed(packet);
+  else
+    ++arrived_;
   return true;
+}
+
+bool MqttInput::is_snapshot(const mqtt::Publish& packet) const {
+  return session_.is_snapshot(packet) && !snapshots_.is_new(packet);
+}
+
+// Each filter that fits its topic brings it.
+bool MqttInput::take_old_snapshot(const mqtt::Publish& packet, std::size_t payload_bytes) {
+  return stored_snapshots_.contains(mqtt::digest_of(packet.topic, packet.payload)) || take(packet, payload_bytes);
 }
 
 bool MqttInput::take(const mqtt::Publish& packet, std::size_t payload_bytes) {
@@ -242,17 +310,20 @@ bool MqttInput::take(const mqtt::Publish& packet, std::size_t payload_bytes) {
   const Arrival arrival = arrival_of(packet);
   if (arrival == Arrival::snapshot) await_snapshots();
   const std::uint64_t subscriptions = arrival == Arrival::snapshot ? subscriptions_digest() : 0;
-  if (intake_.deliver_subscribed(packet.topic, {packet.payload, payload_bytes}, arrival, subscriptions) ==
-      Outcome::blocked)
+  if (intake_.deliver_subscribed(packet.topic, {packet.payload, payload_bytes}, arrival, subscriptions,
+                                 queue_age_.is_old()) == Outcome::blocked)
     return false;
   // What makes no event gets no digest, which would give a PIN away.
   was_stored_ = intake_.tally().stored + intake_.tally().dropped > 0;
+  if (was_stored_ && arrival == Arrival::snapshot && intake_.mapping().snapshots &&
+      stored_snapshots_.size() < retained_topics_max)
+    stored_snapshots_.insert(mqtt::digest_of(packet.topic, packet.payload));
   window_.received(io::boottime_now(), session_.unacknowledged());
   return true;
 }
 
 Arrival MqttInput::arrival_of(const mqtt::Publish& packet) const {
-  if (session_.is_snapshot(packet)) return Arrival::snapshot;
+  if (is_snapshot(packet)) return Arrival::snapshot;
   if (packet.retain) return Arrival::retained;
   return session_.tells_retained() ? Arrival::passing : Arrival::maybe_retained;
 }
@@ -293,7 +364,10 @@ void MqttInput::durable(std::uint64_t message) {
 }
 
 void MqttInput::resume() {
-  if (session_.blocked() && !stopping_) link_.resume();
+  if (!session_.blocked() || stopping_) return;
+  // A slow commit holds up a busy input all the time, but only for moments.
+  if (!waits_for_commit_) queue_age_.waited(received_at_, io::boottime_now());
+  link_.resume();
 }
 
 void MqttInput::subscribed(bool kept) {
@@ -312,6 +386,7 @@ void MqttInput::subscribed(bool kept) {
              {address_, filters_, known ? before->dropped : server_total_, "", queue_.others_drop(io::boottime_now())});
   LOG(info, "input {}: connected to {}{}", name_, address_,
       session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
+  queue_age_.review(io::boottime_now(), session_.unacknowledged());
   await_snapshots();
   send_test_messages();
 }
@@ -360,6 +435,7 @@ void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
   const auto test = tests_.find(topic);
   if (test == tests_.end() || as_text(payload) != options_.server.client_id) return;  // another agent's
   tests_cut_off_ = 0;
+  queue_age_.emptied();  // It has passed through the queue.
   tests_.erase(test);
   evaluate_test();
 }
@@ -410,6 +486,8 @@ void MqttInput::ended(const std::string& why) {
     }
   }
   packets_.disconnected();
+  snapshots_.clear();
+  stored_snapshots_.clear();
   // A connection that dies in silence was last known to work when something came.
   if (std::exchange(has_session_, false)) away_since_ = received_at_;
   if (!outage_) outage_ = Outage{received_at_};

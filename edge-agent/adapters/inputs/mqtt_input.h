@@ -12,6 +12,8 @@
 #include "common/base/metrics.h"
 #include "common/mqtt/io/session_link.h"
 #include "edge-agent/adapters/inputs/message_copies.h"
+#include "edge-agent/adapters/inputs/queue_age.h"
+#include "edge-agent/adapters/inputs/seen_snapshots.h"
 #include "edge-agent/adapters/inputs/session_notes.h"
 #include "edge-agent/adapters/inputs/window_guess.h"
 #include "edge-agent/agent/intake.h"
@@ -45,6 +47,7 @@ class MqttInput : public Inlet {
   void resume() override;
 
   const std::string& problem() const { return problem_; }
+  std::vector<std::string> notes() const;  // what is off, but works
   // Messages that the server dropped since its queue for some client was full: it does not say for which.
   const Counter& dropped() const { return dropped_; }
   const Counter& sessions_lost() const { return sessions_lost_; }  // that the server did not keep
@@ -67,6 +70,9 @@ class MqttInput : public Inlet {
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
+  bool is_snapshot(const mqtt::Publish& packet) const;
+  bool take_old_snapshot(const mqtt::Publish& packet, std::size_t payload_bytes);
+  void note_place();
   Arrival arrival_of(const mqtt::Publish& packet) const;
   bool is_unwanted_discovery(std::string_view topic) const;
   void subscribed(bool kept);
@@ -92,13 +98,20 @@ class MqttInput : public Inlet {
   io::Alarm test_timeout_, test_again_, snapshots_end_;
   WindowGuess window_;
   MessageCopies copies_;
+  SeenSnapshots snapshots_;
+  std::set<std::uint64_t> stored_snapshots_;  // their digests on this connection, if the mapping stores old ones
+  QueueAge queue_age_;
+  // What the next run needs to know about the server's queue: docs/internals/formats.md.
+  const std::string place_name_ = identity_ + "/place";
+  std::string place_, read_until_;
   StoredPackets packets_;
   const std::string packets_name_ = identity_ + "/packets";
+  bool last_acknowledged_was_stored_ = true;
   bool was_stored_ = false;              // the last message that was no copy
   AnnouncedEntities::Topics announced_;  // subscribed to beside the filters
   std::uint64_t announced_version_ = 0;
   std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called
-  bool stopping_ = false;
+  bool stopping_ = false, waits_for_commit_ = false;
   // Messages to this client that show whether the server lets it read: by topic, the ticket.
   std::map<std::string, std::uint64_t, std::less<>> tests_;
   Instant test_ends_ = never;

@@ -214,6 +214,7 @@ bool MqttProxy::idle() const {
 
 void MqttProxy::leave() {
   work();
+  store_.save_pubacks();
   leaving_ = leaving_ || idle();
   if (!leaving_) return;
   for (const auto& [number, c] : connections_) {
@@ -398,6 +399,7 @@ void MqttProxy::end(Connection& c) {
   c.close_device();
   release_successor(c);
   if (c.client) store_.disconnected(c.client);
+  if (c.session.has_missed_will()) counts_.missed_wills.add();
   if (own_) own_->closed(number);
   if (const auto newest = newest_.find(c.login); newest != newest_.end() && newest->second == number)
     newest_.erase(newest);

@@ -36,10 +36,11 @@ struct MqttProxyOptions {
 
 struct MqttProxyCounts {
   Gauge connections, waiting_bytes;
-  Counter refused;  // connections above the limit
-  Counter faults;   // connections that were ended for what the device sent, or for not sending it
-  Counter cut_off;  // connections that the server ended while the device used them
-  Counter denied;   // events that the server refused
+  Counter refused;       // connections above the limit
+  Counter faults;        // connections that were ended for what the device sent, or for not sending it
+  Counter cut_off;       // connections that the server ended while the device used them
+  Counter missed_wills;  // that the server may have published, but that are no events
+  Counter denied;        // events that the server refused
 };
 
 class MqttProxy : public Inlet {

@@ -1,11 +1,15 @@
 #include "edge-agent/adapters/inputs/proxy_store.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "common/text/numbers.h"
 
 namespace edgelog::agent {
 namespace {
 constexpr std::size_t gone_clients_max = 10'000;  // whose unacknowledged events are remembered
-}
+constexpr std::size_t saved_pubacks_bytes_max = 256 << 10;
+}  // namespace
 
 ProxyStore::ProxyStore(ProxyStoreOptions options, Intake& intake, Driver& driver, Inlet& inlet)
     : options_(std::move(options)), intake_(intake), driver_(driver), inlet_(inlet), bridged_(options_.bridged_path) {}
@@ -14,18 +18,45 @@ ProxyStore::ProxyStore(ProxyStoreOptions options, Intake& intake, Driver& driver
 
 // A note's key is an entry of user and client id, followed by the packet id. Numbers are decimal.
 void ProxyStore::restore(const InputRows& rows) {
-  for (const NotesRow& row : rows.notes)
+  for (const NotesRow& row : rows.notes) {
     if (row.input == notes_name_) notes_.apply(row.entries);
+    if (row.input == pubacks_name_ && !row.entries.empty()) restore_pubacks(row.entries);
+  }
   for (const auto& [key, value] : notes_.values()) {
     std::string_view rest = key, user, client_id;
     if (!InputNotes::next_entry(rest, user, client_id)) continue;
     const auto id = text::to_number<std::uint16_t>(rest);
     const auto digest = text::to_number<std::uint64_t>(value);
-    if (!id || !digest) continue;
-    const ProxyClient::Name name(user, client_id);
-    if (!clients_.contains(name)) gone_.push_back(name);
-    find(name)->in_flight.restore(*id, *digest);
+    if (id && digest) restored_client(user, client_id)->in_flight.restore(*id, *digest);
   }
+}
+
+ProxyStore::ClientRef ProxyStore::restored_client(std::string_view user, std::string_view client_id) {
+  const ProxyClient::Name name(user, client_id);
+  if (!clients_.contains(name)) gone_.push_back(name);
+  return find(name);
+}
+
+// They hold only for each client's next connection, so they leave the log with the first commit.
+void ProxyStore::restore_pubacks(std::string_view entries) {
+  for (std::string_view key, saved, user, client_id; InputNotes::next_entry(entries, key, saved);)
+    if (InputNotes::next_entry(key, user, client_id))
+      restored_client(user, client_id)->in_flight.restore_pubacks(saved);
+  driver_.keep_notes({pubacks_name_, "", true});
+}
+
+void ProxyStore::save_pubacks() {
+  if (!rounds_.empty() || std::exchange(pubacks_saved_in_, round_) == round_) return;
+  std::vector<const ProxyClient*> latest_first;
+  for (const auto& [name, client] : clients_) latest_first.push_back(client.get());
+  std::ranges::sort(latest_first, std::greater<>(), &ProxyClient::last_round);
+  std::string entries;
+  for (const ProxyClient* client : latest_first) {
+    if (entries.size() >= saved_pubacks_bytes_max) break;
+    if (const std::string saved = client->in_flight.saved_pubacks(); !saved.empty())
+      entries += InputNotes::entry(InputNotes::entry(client->name.first, client->name.second), saved);
+  }
+  if (!entries.empty()) driver_.keep_notes({pubacks_name_, std::move(entries), true});
 }
 
 // True if there were any.
@@ -213,6 +244,7 @@ void ProxyStore::resume() {
 void ProxyStore::durable(std::uint64_t round, const std::function<void(std::uint64_t, Bytes)>& acknowledge) {
   for (; !rounds_.empty() && rounds_.front().first <= round; rounds_.pop_front()) {
     ProxyClient& client = *rounds_.front().second;
+    client.last_round = round;
     Buffer acks;
     client.in_flight.durable(round, acks);
     if (client.connection != 0) acknowledge(client.connection, acks);

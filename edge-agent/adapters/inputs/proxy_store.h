@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -23,6 +24,7 @@ struct ProxyClient {
   std::string host;  // of its latest connection
   InFlight in_flight;
   std::uint64_t connection = 0;  // 0: none
+  std::uint64_t last_round = 0;  // that has made something of it durable
   std::size_t counted_bytes = 0;
   bool overdue = false;  // to be forgotten once its events are durable
   enum class Queue : std::uint8_t { none, ready, blocked } queue = Queue::none;
@@ -56,12 +58,16 @@ class ProxyStore {
   std::uint64_t commit_soon();
   void durable(std::uint64_t round, const std::function<void(std::uint64_t connection, Bytes acks)>& acknowledge);
   void save_at_times(Instant now);
+  // Call it repeatedly during a stop. A client that has not read its last PUBACKs resends those events to the next run.
+  void save_pubacks();
 
   bool idle() const { return ready_.empty() && blocked_.empty() && rounds_.empty(); }
   std::size_t bytes() const { return bytes_; }
 
  private:
   bool store(const ClientRef& client);
+  ClientRef restored_client(std::string_view user, std::string_view client_id);
+  void restore_pubacks(std::string_view entries);
   bool store_notes(ProxyClient& client);
   void forget(ProxyClient& client);
   bool needs_commit_now(const ProxyClient& client);
@@ -80,7 +86,9 @@ class ProxyStore {
   BridgedState bridged_;
   std::unique_ptr<ReadAhead> read_ahead_;  // while clients wait for room
   const std::string notes_name_ = intake_.options().identity + "/qos2";
-  InputNotes notes_;  // of all clients: see InFlight::Note
+  const std::string pubacks_name_ = intake_.options().identity + "/pubacks";
+  std::optional<std::uint64_t> pubacks_saved_in_;  // a round
+  InputNotes notes_;                               // of all clients: see InFlight::Note
   std::map<ProxyClient::Name, ClientRef> clients_;
   std::deque<ProxyClient::Name> gone_;  // the longest gone first
   std::deque<ClientRef> ready_, blocked_;

@@ -137,6 +137,21 @@ TEST_F(Times, TheDriftOfWeeksOfflineIsSpreadOverThem) {
   expect_true(deliver(), 100);
 }
 
+TEST_F(Times, DriftThatARebootMakesUnknowableIsMarked) {
+  boot(1, 0);
+  deliver();
+  for (int turn = 0; turn < 4; ++turn) {
+    door();
+    pass(seconds(2 * 86'400));
+  }
+  boot(2, 0);
+  boot(3, 0);
+  door();
+  std::vector<bool> marks;
+  for (const Record& record : deliver()) marks.push_back(record.uncertain);
+  EXPECT_EQ(marks, (std::vector<bool>{false, false, true, true, false}));
+}
+
 TEST_F(Times, APausedMachineDatesWhatCameBeforeAndAfter) {
   boot(1, 0);
   deliver();

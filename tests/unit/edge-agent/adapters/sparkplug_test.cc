@@ -226,13 +226,16 @@ TEST(Sparkplug, EveryBirthBeginsANewCountWhateverItsTimestamp) {
   EXPECT_EQ(b.driver->core().counts().gaps, 0u);
 }
 
-TEST(Sparkplug, SwappedMessagesAreStoredAndCostOneNumber) {
+TEST(Sparkplug, SwappedMessagesAreStoredAndTheirHoleIsTakenBack) {
   Bench b("sparkplug");
   play_node(b, {1, 3, 2, 4});
   EXPECT_EQ(b.stored().size(), 5u);
   const auto gaps = b.log->store->read_all()->gaps;
-  ASSERT_EQ(gaps.size(), 1u);
+  ASSERT_EQ(gaps.size(), 2u);
   EXPECT_EQ(gaps[0].gap.count, 1);
+  Gap arrival = gaps[0].gap;
+  arrival.reason = "arrived_late";
+  EXPECT_TRUE(gaps[1].gap == arrival);
 }
 
 TEST(Sparkplug, ANodeThatNeverCountsLosesNothing) {

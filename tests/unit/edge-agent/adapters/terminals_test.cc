@@ -41,7 +41,8 @@ struct Terminal : Bench {
     std::vector<std::string> ranges;
     const auto rows = log->store->read_all();
     for (const auto& row : rows->gaps)
-      ranges.push_back(fmt::format("{}-{}", row.gap.source_first, row.gap.source_last));
+      ranges.push_back(fmt::format("{}{}-{}", row.gap.reason == "arrived_late" ? "late " : "", row.gap.source_first,
+                                   row.gap.source_last));
     return ranges;
   }
 
@@ -159,11 +160,18 @@ TEST(Terminals, StoredEventsBetweenLiveOnesMakeNoFurtherGaps) {
   terminal.enter({100, 300});
   for (int serial = 101; serial < 200; ++serial) terminal.enter({serial});
   terminal.enter({301, 200, 302});
-  EXPECT_THAT(terminal.gaps(), ElementsAre("101-299"));
+  EXPECT_THAT(terminal.gaps(), ElementsAre("101-299", "late 101-200"));
 
   Terminal first_contact;
   first_contact.enter({300, 101, 102, 301, 103, 302});
   EXPECT_THAT(first_contact.gaps(), IsEmpty());
+}
+
+TEST(Terminals, ANewCountFillsNoHoleOfTheOldOne) {
+  Terminal terminal;
+  terminal.enter({1, 4});
+  terminal.enter({1, 2, 3}, 30);
+  EXPECT_THAT(terminal.gaps(), ElementsAre("2-3"));
 }
 
 TEST(Terminals, AnOddNumberDoesNotCostTheEntry) {
