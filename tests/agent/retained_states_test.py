@@ -3,6 +3,7 @@ tested in tests/unit/edge-agent/adapters/retained_states_test.cc."""
 import json
 import subprocess
 
+import pytest
 from procs import find_mosquitto, metrics, port_answers, write_text
 
 from tests.agent.device_site import DeviceCase
@@ -91,7 +92,7 @@ class Retained(DeviceCase):
     def test_a_mapping_that_takes_old_states_stores_each_once_whatever_its_filters(self):
         for number, door in enumerate(('front', 'back')):
             self.publish(f'events/doors/{door}', json.dumps({'n': number}), '-r', '-q', '1')
-        write_text(self.folder / 'all.toml', 'name = "all"\nextends = "json"\nsnapshots = true\n')
+        write_text(self.folder / 'all.toml', 'mapping = 1\nname = "all"\nextends = "json"\nsnapshots = true\n')
         filters = 'filters = ["events/doors/+", "events/+/front"]'
         self.start_site(f'[[input]]\nmapping = "{self.folder}/all.toml"\nport = {self.site_port}\n{filters}\n', ['doors'])
         self.assertCountEqual(self.stored('doors', 'events/doors/{}'), [('front', {'n': 0}), ('back', {'n': 1})])
@@ -104,6 +105,7 @@ class Retained(DeviceCase):
         self.assertIn('a and b subscribe to the same topics', checked.stderr)
         self.await_note('a and b subscribe to the same topics')
 
+    @pytest.mark.full
     def test_a_detector_beyond_the_limit_is_named_at_the_server(self):
         self.subscribe('esphome-2', 'esphome')
         hub = Client(self.site_port)

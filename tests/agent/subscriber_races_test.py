@@ -1,6 +1,8 @@
 """Messages that meet a subscriber's start or stop. The site's server is a script, which chooses the order of packets."""
 import socket
 
+import pytest
+
 from tests.agent.device_site import PATIENCE, DeviceCase
 from tests.agent.mqtt_wire import PUBACK, Client, packet, short, sized, text
 
@@ -108,6 +110,7 @@ class Races(DeviceCase):
             server.ring(2, identifier)
         self.assertEqual(self.stored(), [1, 2, 2])
 
+    @pytest.mark.full
     def test_copies_without_identifiers_are_kept_and_reported(self):
         server = self.restart(ALL, FRONT, identifies=False)
         for identifier in [server.grant(ALL)] * 2:
