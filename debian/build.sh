@@ -14,6 +14,11 @@ mkdir "$stage/edgelog"
 cp -rL "$bin" "$stage/edgelog/bin"
 cp -r "$tree"/{debian,deploy,docs,examples,edge-agent/mappings,edge-agent/bacnet} "$stage/edgelog"
 
+# The manual links to the changelog, and to the exact rules beside the code.
+mkdir "$stage/edgelog/pages"
+(cd "$tree" && find ./*.md cli cloud-broker connect console deploy edge-agent enrol examples streams watch -name '*.md' \
+  -exec cp --parents --target-directory "$stage/edgelog/pages" {} +)
+
 for library in libcli11-dev nlohmann-json3-dev; do
   { printf '\n==== %s ====\n\n' "$library"; cat "/usr/share/doc/$library/copyright"; } >>"$stage/edgelog/debian/copyright"
 done
@@ -26,7 +31,7 @@ version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' "$tree/CMakeLis
 cat >"$stage/edgelog/debian/changelog" <<E2
 edgelog ($version+deb$release) stable; urgency=medium
 
-  * /usr/share/doc/edgelog/docs/upgrade.md lists what changed.
+  * CHANGELOG.md and docs/upgrade.md in /usr/share/doc/edgelog list what changed.
 
  -- $(sed -n 's/^Maintainer: //p' "$tree/debian/control")  $(date -uRd "@$time")
 E2
