@@ -28,8 +28,11 @@ is_in_memory() {
     END {
       at = mount_of(folder)
       overlay = type[at] == "overlay"
-      if (overlay && match(options[at], /upperdir=[^,]*/))
+      if (overlay && match(options[at], /upperdir=[^,]*/)) {
+        # A container sees the path of its host there, which may only seem to lie on its own tmpfs. The size tells.
+        if (memory + 0 > 0 && size / 2 > memory + 0) exit 1
         at = mount_of(substr(options[at], RSTART + 9, RLENGTH - 9))
+      }
       # Raspberry Pi OS hides the tmpfs under its overlay. That has half of the memory, and hardly any disk is so small.
       if (overlay && place[at] == "/" && size + 0 > 0 && size / 51 <= memory / 100) exit 0
       exit !(type[at] ~ /^(tmpfs|ramfs|devtmpfs|rootfs)$/ || source[at] ~ /^\/dev\/z?ram/)
