@@ -38,6 +38,9 @@ function ask({ title, text, fields = [], confirm, act }, { reload }) {
   if (!dialog.querySelector('[required], [autofocus]')) submit.focus();
 }
 
+// Over another page, a form would seem to be about that page's site.
+addEventListener('hashchange', () => document.querySelector('dialog')?.close());
+
 let announcement = 0;
 function announce(text) {
   const done = document.getElementById('done');
