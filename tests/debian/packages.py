@@ -2,6 +2,7 @@
 
   quick-start  docs/install.md, from packages to a site's first event; a cut link, a power cut, setup again, workers, purge,
                and a backup that is restored
+  hub          docs/install.md: a site that has begun with --listen gets Mosquitto, and the messages of Zigbee2MQTT
   backups      docs/backup.md: the timer, a mail about a full disk, and an encrypted file on a new machine
   cluster      docs/cluster.md: a server with data grows to three; the first is lost and replaced
   upgrade      docs/upgrade.md: an installation from source of the last release, with data and a backlog
@@ -170,6 +171,26 @@ def check_copyright(system):
             assert all(holder in notices for holder in ('edgelog developers', 'Cincinnati', 'Lohmann')), package
 
 
+def check_manual(server):
+    docs = server.root / 'usr/share/doc/edgelog/docs'
+    linked = {target for page in docs.glob('*.md') for target in re.findall(r'\]\(([\w./-]+\.md)', page.read_text())}
+    assert '../CHANGELOG.md' in linked
+    assert not (missing := [target for target in linked if not (docs / target).exists()]), missing
+
+
+def check_consent(server, site, install):
+    """An installer adds the copies of the keys, which a consent of 0.6 lacks, and never changes what was decided."""
+    consent, copies = '/etc/edgelog/agent.upgrades', '/etc/edgelog/agent.upgrades-keys /etc/.edgelog-agent.upgrades-keys'
+    site.write('release.pub', server.type('openssl ecparam -genkey -noout -name prime256v1 | openssl pkey -pubout'))
+    for words, mode, count in (('on --key release.pub', 644, 2), ('on', 666, 0), ('off', 644, 2)):
+        site.type(f'sudo edgelog-agent upgrades {words} --no-start; sudo rm {copies}; sudo chmod {mode} {consent}')
+        decided = site.type(f'cat {consent}; stat -c %a {consent}')
+        site.type(install)
+        assert site.type(f'cat {consent}; stat -c %a {consent}') == decided
+        assert site.attempt(f'readlink {copies}').stdout.count('BEGIN PUBLIC KEY') == count, words
+        site.type(f'sudo chmod 644 {consent}')
+
+
 def check_workers(server, events):
     server.type(f'sudo apt install ./edgelog-{{connect,streams}}_*.deb; sudo edgelog setup {SERVER}')
     server.type('sudo tee -a /etc/edgelog/connect.toml',
@@ -196,6 +217,7 @@ def quick_start(base, packages):
         print(f'from packages to the first event: {time.monotonic() - began:.0f} s', flush=True)
         check_secured(server, site)
         check_copyright(server)
+        check_manual(server)
 
         events = Events(login=f'-u devices -P {password}')
         site.link('down')
@@ -227,6 +249,7 @@ def quick_start(base, packages):
         events.send(site)
         events.check(server)
         check_workers(server, events)
+        check_consent(server, site, 'sudo apt install --reinstall ./edgelog-agent_*.deb')
 
         before = server.type('systemctl show -p MainPID edgelog-broker')
         server.type(INSTALL_SERVER + ' --reinstall')
@@ -244,6 +267,27 @@ def quick_start(base, packages):
         events.send(site)
         server.type('\n'.join(restore))
         events.check(server)
+
+
+def hub(base, packages):
+    (_, (install,)), (_, (subscribe,)), (_, reads) = blocks('install.md', 'A site with a hub')
+    with booted(base, SERVER, 'site-1') as (server, site):
+        for system in (server, site):
+            system.receive(packages)
+        type_quick_start(server, site)
+        site.type(r"sudo sed -i '/^\[\[input/,$d' /etc/edgelog/agent.toml; sudo systemctl stop edgelog-agent")
+        site.type(install)
+        site.type('mosquitto_pub -q 1 -r -s -t zigbee2mqtt/bridge/state', '{"state":"online"}')
+        printed = re.findall(r'^  (\w+ \w+)$', site.type(subscribe), re.M)
+        assert printed == blocks('inputs.md', 'The agent subscribes')[1][1], printed
+        site.write('/etc/mosquitto/conf.d/edgelog.conf', '\n'.join(printed) + '\n')
+        await_ready(site, 9590)
+
+        site.type('sudo systemctl stop edgelog-agent; sudo systemctl restart mosquitto')
+        site.type('mosquitto_pub -s -t zigbee2mqtt/office', '{"temperature":21.5}')  # QoS 0 waits only with those settings.
+        site.type('sudo systemctl start edgelog-agent')
+        for read in reads:
+            until(read, lambda read=read: 'office' in server.attempt(read).stdout, site.journal)
 
 
 def run_backup_timer(server):
@@ -488,6 +532,7 @@ def archive(base, packages, agent):
         site.boot()
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
         assert 'Restarted the service' in site.type(commands[1])
+        check_consent(server, site, commands[1])
         send_and_check('/opt/edgelog-agent/lib/edgelog-agent')
 
         site.type('sudo /opt/edgelog-agent/install --remove; sudo mv /var/lib/edgelog-agent /srv/events; '
@@ -536,7 +581,7 @@ def packaged(*flags):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     scenarios = {'quick-start': quick_start, 'cluster': cluster, 'upgrade': upgrade, 'arm64': arm64, 'archive': archive,
-                 'bacnet': bacnet, 'backups': backups}
+                 'bacnet': bacnet, 'backups': backups, 'hub': hub}
     parser.add_argument('scenario', choices=scenarios)
     parser.add_argument('--packages', type=Path, help='their folder (default: packages the preset release)')
     parser.add_argument('--arm64', type=Path, help="the folder of that agent's package (default: builds it)")
