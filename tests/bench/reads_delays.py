@@ -75,4 +75,4 @@ def measure_delays(log: Installation, sql: str) -> None:
         posted_at(hook, 's0/first')
         measure_phase('without a long read', client, hook, 's1')
         with reading(log, sql):
-            measure_phase("with the fleet's average", client, hook, 's2')
+            measure_phase('with a long read', client, hook, 's2')
