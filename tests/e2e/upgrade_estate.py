@@ -14,6 +14,7 @@ from sites import Link
 from tests.e2e.upgrade_world import BASE_PORT, TIMEOUT, TOPIC, Installation, http_input
 from tests.enrol.enrolled_server import EnrolledServer
 from tests.support.alerting import Webhook
+from tests.support.thermostat import command_table
 
 # An agent's name differs from its building's, since 0.5 chose viewers by the first, and later versions know both.
 BUILDINGS = {'box-1': 'north', 'box-2': 'south', 'spare-3': 'east', 'box-4': 'west'}
@@ -81,7 +82,7 @@ server = "127.0.0.1:{self.server_port}"
 
 class Estate(Installation):
     names = tuple(REGIONS)
-    site_tables = ''  # further ones for each agent's file
+    has_commands = False
 
     def __init__(self, bin_dir: Path, folder: Path) -> None:
         super().__init__(bin_dir, folder, history=True)
@@ -116,6 +117,8 @@ class Estate(Installation):
     def start_gateways(self) -> None:
         for topic in QUIET_TOPICS:
             self.edgelog('topic', 'create', topic)
+        if self.has_commands:  # An agent is not ready before the topic of its commands exists.
+            self.edgelog('topic', 'create', 'setpoints', '--commands', '12h')
         for index in range(3):
             server = EnrolledServer(self.bin, self.folder / f'server{index + 1}', BASE_PORT + 100 + 10 * index,
                                     self.brokers.bootstrap, serve_flags=['--lifetime', LIFETIME],
@@ -133,7 +136,7 @@ class Estate(Installation):
         return self.servers[0].run('invite', name, '--site', BUILDINGS.get(name, name), '--code-only')
 
     def make_site(self, k: int, name: str) -> EnrolledSite:
-        site = EnrolledSite(self.bin, self.folder, k, name, self.site_tables)
+        site = EnrolledSite(self.bin, self.folder, k, name, command_table(expires='12h') if self.has_commands else '')
         site.enrol(self.invite(name))
         return site
 

@@ -38,10 +38,11 @@ class Audience:
                 return {}
             raise
 
-    def events(self, console: str, topic: str) -> list[dict]:
-        pages = [self.ask(console, f'topics/{topic}/messages')]
+    def events(self, console: str, topic: str, from_ms: int = 0) -> list[dict]:
+        path = f'topics/{topic}/messages?limit=200' + (f'&order=newest&from_ms={from_ms}' if from_ms else '')
+        pages = [self.ask(console, path)]
         while cursor := pages[-1].get('next'):
-            pages.append(self.ask(console, f'topics/{topic}/messages?cursor={urllib.parse.quote(cursor)}'))
+            pages.append(self.ask(console, f'{path}&cursor={urllib.parse.quote(cursor)}'))
         return [row for page in pages for row in page.get('messages', ())]
 
     def sees(self, console: str) -> Sight:
@@ -50,6 +51,16 @@ class Audience:
         rows = {'devices': self.ask(console, 'devices').get('devices', ())}
         rows |= {events_of_topic(topic): self.events(console, topic) for topic in QUIET_TOPICS}
         return sight | {(place, row['key'].partition('/')[0]) for place, each in rows.items() for row in each}
+
+    def reach(self, console: str, starts_ms: dict[str, int]) -> Sight:
+        """Tries each topic from its start, and every building, also by the routes that 0.6 lacks."""
+        found = {(topic, (row['key'] or '').partition('/')[0])
+                 for topic, from_ms in starts_ms.items() for row in self.events(console, topic, from_ms)}
+        for building in EVERYWHERE:
+            site, losses, logbook = (self.ask(console, f'{route}/{building}') for route in ('sites', 'losses', 'logbook'))
+            if site or losses or logbook:
+                found |= {(place, building) for place in ('sites', *logbook.get('topics', ()))}
+        return found
 
 
 def events_of_topic(topic: str) -> str:
@@ -65,3 +76,5 @@ VIEWERS = (Audience('by-agent', ('south',), QUIET_TOPICS, 'box-2'),
 VIEWERS_OF_06 = (Audience('by-building', ('south',), QUIET_TOPICS, 'south'),
                  Audience('by-pattern', ('north',), ('alarms',), 'no*'),
                  Audience('by-label', ('north', 'east'), ('climate',), 'region=coast'))
+# Its pattern would also fit a topic that the upgrade adds.
+OF_ALL_TOPICS = Audience('all-topics', ('south',), ('*',), 'south')

@@ -26,10 +26,10 @@ from sites import Site
 from tests.broker.tiered_test import remote_flags, tier_metric
 from tests.broker.upgrading import build_release, stop_for_upgrade
 from tests.e2e.upgrade_estate import QUIET_TOPICS, EnrolledSite, Estate
-from tests.e2e.upgrade_sight import EVERYWHERE, PASSWORD, TOKENS, VIEWERS, VIEWERS_OF_06, Audience
-from tests.e2e.upgrade_world import TIMEOUT, TOPIC, WINDOW_MS, Installation, post
+from tests.e2e.upgrade_sight import EVERYWHERE, OF_ALL_TOPICS, PASSWORD, TOKENS, VIEWERS, VIEWERS_OF_06, Audience, Sight
+from tests.e2e.upgrade_world import QUERIES, TIMEOUT, TOPIC, WINDOW_MS, Installation, post
 from tests.support import buckets, harness, lake_readers
-from tests.support.thermostat import Thermostats, command_table
+from tests.support.thermostat import Thermostats
 
 pytestmark = [pytest.mark.full, pytest.mark.apart]
 
@@ -384,12 +384,14 @@ class EstateUpgrade(Upgrade):
 class ViewersUpgrade(EstateUpgrade):
     """A release with logins and alarms."""
 
+    def add_viewer(self, viewer: Audience) -> None:
+        self.world.edgelog('user', 'add', viewer.name, '--role', 'viewer', '--sites', viewer.sites, '--topics',
+                           ','.join(viewer.topics), '--password-file', write_text(self.folder / 'viewer.password', PASSWORD))
+
     def furnish(self) -> None:
         self.world.use_logins()
-        password = write_text(self.folder / 'viewer.password', PASSWORD)
         for viewer in (each for each in self.audiences if each.sites):
-            self.world.edgelog('user', 'add', viewer.name, '--role', 'viewer', '--sites', viewer.sites, '--topics',
-                               ','.join(viewer.topics), '--password-file', password)
+            self.add_viewer(viewer)
         super().furnish()
         self.await_alarms(*SMOKE)
 
@@ -401,7 +403,7 @@ class From06(ViewersUpgrade):
 
     def setUp(self) -> None:
         super().setUp()
-        self.world.site_tables = command_table(expires='12h')
+        self.world.has_commands = True
         self.world.roles['gateway'] = ('--role', 'gateway', '--topics', ','.join((TOPIC, *QUIET_TOPICS, 'setpoints')))
         self.commanded: list[str] = []  # the keys
         self.thermostats: dict[str, Thermostats] = {}  # by building
@@ -420,13 +422,43 @@ class From06(ViewersUpgrade):
         harness.until(lambda: wanted <= set(self.obeyed()), lambda: f'{wanted - set(self.obeyed())} arrive', TIMEOUT)
 
     def furnish(self) -> None:
-        self.world.edgelog('topic', 'create', 'setpoints', '--commands', '12h')
         for site in self.world.sites:
             self.thermostats[self.world.building(site)] = thermostats = Thermostats(site.server_port)
             self.addCleanup(thermostats.close)
         super().furnish()
+        self.add_viewer(OF_ALL_TOPICS)
         self.command_all()
         self.await_commands(None)
+
+    def reach_of_viewers(self) -> dict[str, Sight]:
+        starts_ms, errors = dict.fromkeys(self.world.answer('topic', 'list', '--show', 'all', '--names').split(), 0), []
+        starts_ms |= dict.fromkeys((TOPIC, *QUERIES), time.time_ns() // 1_000_000)  # To read these whole would take minutes.
+        for _ in range(2):  # The first event may have been on its way already.
+            self.world.await_flow(without=self.world.sites[-1])
+
+        def ask_all() -> dict[str, Sight]:
+            try:
+                return {viewer.name: viewer.reach(self.world.consoles[0].url, starts_ms)
+                        for viewer in (*VIEWERS_OF_06, OF_ALL_TOPICS)}
+            except OSError as error:
+                errors.append(error)
+                return {}
+        return harness.until(ask_all, lambda: errors[-1], TIMEOUT, 1)
+
+    def prepare(self) -> None:
+        self.former_reach = self.reach_of_viewers()
+        self.assertIn((TOPIC, 'south'), self.former_reach[OF_ALL_TOPICS.name])
+        super().prepare()
+
+    def check_reach(self) -> None:
+        for name, reach in self.reach_of_viewers().items():
+            self.assertEqual(reach, self.former_reach[name], name)
+            say(f'the viewer {name} reaches what it did before: {sorted(reach)}')
+
+    def check_commands(self) -> None:
+        self.command_all()  # Commands keep their order, so a repeat would come before these.
+        self.await_commands(None)
+        self.assert_once('the thermostats', self.obeyed(), self.commanded)
 
     def upgrade(self, process: Process) -> None:
         self.command_all()
@@ -436,11 +468,13 @@ class From06(ViewersUpgrade):
         super().check_step(offline)
         self.await_commands(offline)
 
+    def finish(self) -> None:
+        self.perform('let the viewers try every topic and site', self.check_reach)
+        super().finish()
+        self.perform('count the commands', self.check_commands)
+
     def test_events_alarms_commands_and_viewers_are_kept(self) -> None:
         self.run_upgrade()
-        self.command_all()  # Commands keep their order, so a repeat would come before these.
-        self.await_commands(None)
-        self.assert_once('the thermostats', self.obeyed(), self.commanded)
 
 
 class From05(ViewersUpgrade):
@@ -451,6 +485,8 @@ class From05(ViewersUpgrade):
         pairs = [(self.world.building(site), site.agent_id) for site in self.world.sites]
         harness.until(lambda: all(re.search(rf'^{building}\s.*\s{agent}\s', self.world.answer('site', 'list'), re.M)
                                   for building, agent in pairs), lambda: self.world.answer('site', 'list'), TIMEOUT, 1)
+        follow('Run `edgelog audit --enable` once all servers are upgraded')
+        self.world.edgelog('audit', '--enable')
         super().finish_servers()
 
     def test_events_alarms_and_viewers_are_kept(self) -> None:
