@@ -69,8 +69,9 @@ class Posts(DeviceCase):
             self.wait(lambda lost=lost: [json.loads(row)['events'] for row in ask('losses').splitlines()] == lost,
                       f'the losses are {lost}')
             self.assertEqual('"kind":"lost_events"' in ask('status'), bool(lost))
-        self.assertEqual([period for period in json.loads(ask('losses', '--site', 'a1'))['periods'] if period['state'] == 'lost'],
-                         [])
+        self.wait(lambda: '"a1"' in ask('site', 'list'), "the agent's first report has named its site")
+        periods = json.loads(ask('losses', '--site', 'a1'))['periods']
+        self.assertEqual([period for period in periods if period['state'] == 'lost'], [])
 
     def test_an_input_names_the_charset_and_the_base_topic(self):
         self.start_input('charset = "gb18030"\nbase_topic = "east/doors"')
