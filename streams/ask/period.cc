@@ -191,7 +191,7 @@ std::vector<std::string> Period::notes() const {
   }
   if (counts_.uncertain > 0)
     all.push_back(fmt::format(
-        "the time of {} events is a guess, because their site had no clock; WHERE time_uncertain finds them",
+        "the time of {} events is a guess, because their agent could not date them; WHERE time_uncertain finds them",
         counts_.uncertain));
   // A few such events are usual at the start of a period. If they are most, a clock is probably wrong.
   if (counts_.only_arrived > counts_.records)

@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/base/log.h"
 #include "common/text/base64.h"
+#include "common/text/strings.h"
 #include "ops/kafka/options.h"
+#include "ops/kafka/topics.h"
 
 namespace edgelog::streams {
 namespace {
@@ -16,7 +20,16 @@ Result<ops::Topic> described_topic(const KafkaSettings& kafka, const std::string
   if (!security) return security.error();
   ops::Cluster cluster({*addresses, milliseconds(kafka.request_ms), *security});
   TRY(cluster.refresh(topic));
-  return cluster.topic(topic);
+  auto found = cluster.topic(topic);
+  TRY(found);
+  // An undeleted topic has a new id, but continues the first one of this setting.
+  const auto settings = ops::topic_settings(cluster, topic);
+  if (!settings && settings.error().code == Code::timeout) return settings.error();
+  if (const auto* const ids = settings ? ops::find_named(*settings, "edgelog.previous.ids") : nullptr) {
+    const std::string first = text::from_hex(ids->value.substr(0, 2 * found->id.size())).value_or("");
+    if (first.size() == found->id.size()) std::ranges::copy(as_bytes(first), found->id.begin());
+  }
+  return found;
 }
 
 }  // namespace
@@ -24,7 +37,9 @@ Result<ops::Topic> described_topic(const KafkaSettings& kafka, const std::string
 std::string topic_id_of(const KafkaSettings& kafka, const std::string& topic) {
   const auto found = described_topic(kafka, topic);
   if (found) return found->id == decltype(found->id){} ? std::string() : text::base64url(found->id);
-  LOG(warning, "cannot learn the id of topic {}: {}; the query runs, but may not notice if that topic is created again",
+  LOG(warning,
+      "cannot learn the id of topic {}: {}; the query runs, but cannot tell whether that topic was created again, so "
+      "repeat any seek that preceded this start",
       topic, found.error().what);
   return {};
 }

@@ -191,6 +191,21 @@ class Readers(Reading, Single):
     def test_readers_go_on_after_an_undelete(self):
         self.readers_go_on_after_an_undelete()
 
+    def test_a_seek_after_an_undelete_computes_old_windows_again(self):
+        streams = self.run_queries('streams')
+        self.send([1, 2])
+        self.await_results(2)
+        streams.stop()
+        self.await_upload(2)
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        wait_until(lambda: 'history' not in self.edgelog('topic', 'list'), 'the topic is gone', TIMEOUT)
+        self.edgelog('topic', 'undelete', 'history')
+        query = self.folder / 'queries/sums.toml'
+        query.write_text(query.read_text().replace('sum(n)', '10 * sum(n)'))
+        self.edgelog('group', 'seek', 'edgelog-streams.sums', '--to', 'start', '--yes')
+        streams.start()
+        wait_until(lambda: {10, 20} <= {n for n, _ in self.results('sums')}, 'the new formula applies', TIMEOUT)
+
     def test_queries_compute_lost_results_again_and_other_holes_are_named(self):
         self.create('alarms', 3, 'retention.ms=-1')
         self.create('copy', 1, 'retention.ms=-1')
