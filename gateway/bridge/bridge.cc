@@ -249,7 +249,7 @@ void Bridge::schedule() {
   // A turn later, so that what is answered together is told together.
   if (ports_.uplink.connected())
     at = std::min({at, outbox_.deadline(), list_ ? list_retry_at_ : never, read_check_.deadline(ports_.timer.now()),
-                   std::max(sites_.send_due(), sites_retry_at_)});
+                   std::max({sites_.send_due(), sites_retry_at_, courier_.erasures_due()})});
   ports_.timer.wake_at(at);
   due_ = at <= ports_.timer.now();
 }
@@ -481,6 +481,8 @@ void Bridge::perform(const Read& effect) {
 
 void Bridge::perform(const PublishTopics& effect) {
   auto broadcast = sites_.polled(ports_.timer.now(), ports_.wall(), effect.list);
+  // A list that names a new topic without the erasure of the old one would let its events return.
+  if (sites_.send_due() <= ports_.timer.now()) courier_.refresh_erasures();
   if (!broadcast) return;
   list_ = std::move(broadcast);
   list_retry_at_ = {};
@@ -490,7 +492,7 @@ Duration Bridge::spread() const { return milliseconds(fleet_.metrics().agents.va
 
 void Bridge::tell_sites() {
   const Instant now = ports_.timer.now();
-  if (sites_.send_due() > now) return;
+  if (std::max(sites_.send_due(), courier_.erasures_due()) > now) return;
   const bool sent = sites_.send(now, {ports_.wall(), spread(), &assemblies_, &courier_.erasures()},
                                 [this](const std::string& agent, Bytes payload) {
                                   return ports_.uplink.answer(uplink::ack_topic(agent), payload);

@@ -81,6 +81,13 @@ void Courier::write_bookmark(const std::string& topic, const fleet::Bookmark& ne
   if (next != bookmark(topic)) sites_.write(fleet::bookmark_key(topic), fleet::encode(next));
 }
 
+void Courier::refresh_erasures() {
+  constexpr Duration wait_max = seconds(2);
+  if (!sites_.exists() || sites_.is_refreshing()) return;
+  sites_.refresh();
+  erasures_due_ = ports_.timer.now() + wait_max;
+}
+
 void Courier::erasure_record(const OwnTopic::Record& record) {
   constexpr std::size_t erasures_max = 10'000;
   const std::string topic(record.key.substr(fleet::erased_topic_prefix.size()));

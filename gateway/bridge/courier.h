@@ -70,6 +70,9 @@ class Courier {
   void write_bookmark(const std::string& topic, const fleet::Bookmark& next);
   // When topics were deleted for good, by name.
   const std::map<std::string, WallMillis>& erasures() const { return erasures_; }
+  // Reads edgelog.sites on. erasures_due() lies ahead until that is done, or has taken too long for sites to wait.
+  void refresh_erasures();
+  Instant erasures_due() const { return sites_.is_refreshing() ? erasures_due_ : Instant{}; }
   // Empty until it has been read.
   const std::string& command_secret() const { return command_secret_; }
   const CourierMetrics& metrics() const { return metrics_; }
@@ -108,6 +111,7 @@ class Courier {
   Declarations declarations_;
   std::map<std::string, fleet::Bookmark> bookmarks_;
   std::map<std::string, WallMillis> erasures_;
+  Instant erasures_due_{};
   std::string command_secret_;
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;

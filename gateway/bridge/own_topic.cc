@@ -40,8 +40,14 @@ void OwnTopic::tick(WallMillis wall) {
   if (timer_.now() >= flush_at_ && !waiting_.empty()) flush(wall);
 }
 
+void OwnTopic::refresh() {
+  polls_awaited_ = poll_at_ == never ? 2 : 1;
+  if (poll_at_ != never) poll_at_ = timer_.now();
+}
+
 void OwnTopic::rest() {
-  poll_at_ = timer_.now() + own_poll_period;
+  polls_awaited_ = std::max(0, polls_awaited_ - 1);
+  poll_at_ = polls_awaited_ > 0 ? timer_.now() : timer_.now() + own_poll_period;
   events_.changed();
 }
 

@@ -34,6 +34,10 @@ class OwnTopic {
   void tick(WallMillis wall);
   Instant deadline() const;
   bool exists() const;
+  // Polls at once, or right after the poll that is under way. is_refreshing() holds until that has ended, also in
+  // failure.
+  void refresh();
+  bool is_refreshing() const { return exists() && polls_awaited_ > 0; }
   bool is_replicated() const;
   // As of the last time that it asked for the end.
   LeaderEpoch leader_epoch() const { return leader_epoch_; }
@@ -66,6 +70,7 @@ class OwnTopic {
   const Events events_;
   Offset next_{-1};    // to read; -1: not known yet
   Instant poll_at_{};  // `never` during a poll
+  int polls_awaited_ = 0;
   LeaderEpoch leader_epoch_{-1};
   struct Waiting {
     std::string key, value;
