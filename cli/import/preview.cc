@@ -22,8 +22,8 @@ std::string first_of(std::vector<std::string> names, std::size_t shown_max) {
 
 std::string time_role_text(const EventFile& file) {
   std::string text = fmt::format("\"{}\"", fmt::join(file.roles().time, "\" and \""));
-  if (file.day_order() != firmware::DayOrder::unknown)
-    text += file.day_order() == firmware::DayOrder::day_first ? ", day first" : ", month first";
+  if (file.day_order() != csv::DayOrder::unknown)
+    text += file.day_order() == csv::DayOrder::day_first ? ", day first" : ", month first";
   if (file.roles().is_utc) text += ", in UTC";
   return file.findings().has_local_times ? fmt::format("{}, in {}", text, file.options().zone) : text;
 }

@@ -1,40 +1,17 @@
 #include "edge-agent/agent/mapping_secrets.h"
 
 #include <algorithm>
-#include <array>
 
 #include "common/text/numbers.h"
+#include "common/text/secrets.h"
 #include "common/text/strings.h"
-#include "common/text/wildcard.h"
 #include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/json_text.h"
 
 namespace edgelog::agent {
 namespace {
 
-// Words such as `code`, `key` and `pin` are secrets for one maker and harmless for the next, so they are not here.
-constexpr std::array common_secrets{
-    // Logins. A topic's level may be a name that somebody chose, such as "Password safe", so it must fit more closely.
-    "*password*:", "*passwd*:", "*password", "*password#", "*password_#", "*_password_*", "*passwd", "*passphrase",
-    "*pwd:", "*secret:", "*secret_key", "*secretkey", "ha1:", "*access_token", "*accesstoken", "*auth_token",
-    "*authtoken", "*api_key", "*apikey",
-    // What opens a door or disarms an alarm.
-    "*pin_code", "*pincode", "*passcode", "*alarm_code", "*action_code", "*admin_code", "*user_code", "*master_code",
-    "pairing_code*", "qrcode*:",
-    // Keys of radio networks.
-    "*appkey*", "app_key", "app_s_key", "appskey", "nwk_key", "*nwk_s_*key", "nwkskey", "aeskey", "network_key"};
-
-char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
-bool fits_pattern(std::string_view pattern, std::string_view text) {
-  return text::matches_wildcards(pattern, text, [](char wanted, char found) {
-    return wanted == '#' ? text::is_digit(found) : ascii_lower(wanted) == ascii_lower(found);
-  });
-}
-
-std::string_view field_pattern(std::string_view secret) {
-  return secret.ends_with(':') ? secret.substr(0, secret.size() - 1) : secret;
-}
+using text::ascii_lower, text::common_secrets, text::field_pattern, text::fits_pattern;
 
 bool is_secret_field(const std::vector<std::string>& secrets, std::string_view name) {
   return std::ranges::any_of(secrets, [&](const std::string& one) { return fits_pattern(field_pattern(one), name); });

@@ -9,13 +9,15 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/csv/moment.h"
 #include "common/csv/number.h"
 #include "common/csv/table_file.h"
 #include "firmware-sim/core/source.h"
-#include "firmware-sim/table/moment.h"
 
 namespace edgelog::firmware {
 
+using csv::DayOrder, csv::Moment, csv::TimeColumn, csv::TimeFormat, csv::day_order, csv::write_moment;
+using csv::Decimal, csv::NumberColumn, csv::Reading, csv::decimal_sign;
 using csv::Form, csv::Source, csv::TableFile, csv::find_column, csv::read_members;
 
 struct ReplayField {

@@ -38,8 +38,7 @@ Status EventFile::read_flags() {
   TRY(read_bound(options_.from, "from", from_ms_));
   TRY(read_bound(options_.to, "to", to_ms_));
   if (options_.dates == "day-first" || options_.dates == "month-first")
-    times_ =
-        TimeReader(options_.dates == "day-first" ? firmware::DayOrder::day_first : firmware::DayOrder::month_first);
+    times_ = TimeReader(options_.dates == "day-first" ? csv::DayOrder::day_first : csv::DayOrder::month_first);
   else if (!options_.dates.empty())
     return Error{Code::invalid, fmt::format(R"(--dates: expected day-first or month-first, got "{}")", options_.dates)};
   if (!options_.encoding.empty()) {
@@ -76,7 +75,7 @@ Status EventFile::pass(const Take& take, const Progress& progress, std::int64_t 
 // the other columns agree.
 Result<bool> EventFile::settle(bool is_whole) {
   const std::string date = std::exchange(undecided_date_, {});
-  if (is_whole && !date.empty() && day_order() == firmware::DayOrder::unknown)
+  if (is_whole && !date.empty() && day_order() == csv::DayOrder::unknown)
     return Error{Code::invalid,
                  date + " does not show which number is the day; add --dates day-first or --dates month-first"};
   bool is_settled = date.empty();

@@ -70,7 +70,7 @@ class EventFile {
   const Roles& roles() const { return roles_; }
   const Columns& columns() const { return columns_; }
   const std::string& format() const { return shape_.format; }
-  firmware::DayOrder day_order() const { return times_.order(); }
+  csv::DayOrder day_order() const { return times_.order(); }
 
  private:
   Status read_flags();
@@ -97,7 +97,7 @@ class EventFile {
   Rows::Shape shape_;
   Roles roles_;
   Columns columns_{options_, roles_};
-  TimeReader times_{firmware::DayOrder::unknown};
+  TimeReader times_{csv::DayOrder::unknown};
   CountedHours hours_;
   Findings surveyed_;
 

@@ -52,14 +52,14 @@ TimeKind time_kind_of(std::string_view cell) {
   return written->clock ? TimeKind::date_and_clock : TimeKind::date;
 }
 
-csv::Reading TimeReader::read_written(std::string_view cell, firmware::Moment& moment) {
+csv::Reading TimeReader::read_written(std::string_view cell, csv::Moment& moment) {
   const csv::Reading reading = column_.read(cell, moment);
   if (reading != csv::Reading::other) return reading;
   if (const std::string spelled = with_separators(cell); !spelled.empty()) return column_.read(spelled, moment);
   const auto written = csv::read_written_time(cell);
   if (!written) return reading;
   if (written->date && written->date->short_year && written->date->either_order && !written->date->dots &&
-      order() == firmware::DayOrder::unknown)
+      order() == csv::DayOrder::unknown)
     return csv::Reading::undecided;
   if (!written->clock || written->clock->hour != 24) return reading;
   // Meters end their day at 24:00.
@@ -79,9 +79,9 @@ csv::Reading TimeReader::read(std::span<const std::string_view> cells, RowTime& 
       return csv::Reading::good;
     }
   }
-  firmware::Moment whole;
+  csv::Moment whole;
   for (const std::string_view cell : cells) {
-    firmware::Moment part;
+    csv::Moment part;
     csv::Reading reading = misleads(cell) ? csv::Reading::other : read_written(cell, part);
     if (reading == csv::Reading::other) reading = read_written(respelled_time(cell), part);
     if (reading != csv::Reading::good) return reading;

@@ -3,7 +3,7 @@
 #include <span>
 
 #include "common/base/result.h"
-#include "firmware-sim/table/moment.h"
+#include "common/csv/moment.h"
 #include "ops/adapters/local_times.h"
 
 namespace edgelog::ops::importing {
@@ -20,16 +20,16 @@ struct RowTime {
 // Learns the order of day and month from the cells that it reads.
 class TimeReader {
  public:
-  explicit TimeReader(firmware::DayOrder order) : column_(firmware::TimeFormat::iso8601, order) {}
+  explicit TimeReader(csv::DayOrder order) : column_(csv::TimeFormat::iso8601, order) {}
 
   // `cells` are one time, or a date and a time of day.
   csv::Reading read(std::span<const std::string_view> cells, RowTime& time);
-  firmware::DayOrder order() const { return column_.order(); }
+  csv::DayOrder order() const { return column_.order(); }
 
  private:
-  csv::Reading read_written(std::string_view cell, firmware::Moment& moment);
+  csv::Reading read_written(std::string_view cell, csv::Moment& moment);
 
-  firmware::TimeColumn column_;
+  csv::TimeColumn column_;
 };
 
 // When summer time ends, an hour occurs twice. The order of one device's rows tells which of the two is meant.

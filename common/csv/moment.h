@@ -9,9 +9,7 @@
 #include "common/base/time.h"
 #include "common/csv/number.h"
 
-namespace edgelog::firmware {
-
-using csv::Decimal, csv::NumberColumn, csv::Reading, csv::decimal_sign;
+namespace edgelog::csv {
 
 enum class TimeFormat : unsigned char {
   none,
@@ -56,4 +54,4 @@ std::string write_moment(const Moment& moment, TimeFormat format);
 // What the cell alone proves of its column's order of day and month.
 DayOrder day_order(std::string_view cell);
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

@@ -1,4 +1,4 @@
-#include "firmware-sim/table/moment.h"
+#include "common/csv/moment.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 #include "common/text/iso8601.h"
 #include "common/text/strings.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 namespace {
 
 constexpr std::int64_t day_seconds = 86'400, last_second = 253'402'300'799;  // of the year 9999
@@ -27,7 +27,7 @@ struct Spelled {
 
 // Chooses between the two readings of a date. A year of two digits needs dots, a month's name or a known order, since
 // any of the three numbers could be the year.
-bool choose_day(const csv::WrittenDate& written, DayOrder order, Spelled& out) {
+bool choose_day(const WrittenDate& written, DayOrder order, Spelled& out) {
   const bool day_first = is_date(written.date);
   const bool month_first = written.either_order && !written.dots && is_date(written.month_first());
   if (!day_first && !month_first) return false;
@@ -42,10 +42,10 @@ bool choose_day(const csv::WrittenDate& written, DayOrder order, Spelled& out) {
 }
 
 bool spelled(std::string_view cell, DayOrder order, Spelled& out) {
-  const auto written = csv::read_written_time(cell);
+  const auto written = read_written_time(cell);
   if (!written || (written->date && !choose_day(*written->date, order, out))) return false;
   if (!written->clock) return true;
-  const csv::WrittenClock& clock = *written->clock;
+  const WrittenClock& clock = *written->clock;
   out.moment.second = (clock.hour * 60 + clock.minute) * 60 + clock.second.value_or(0);
   out.moment.fraction = clock.fraction;
   out.moment.offset_minutes = clock.offset_minutes;
@@ -134,4 +134,4 @@ DayOrder day_order(std::string_view cell) {
   return spelled(cell, DayOrder::unknown, out) ? out.moment.proof : DayOrder::unknown;
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/csv/moment.h"
 #include "common/csv/number.h"
-#include "firmware-sim/table/moment.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 namespace {
 
 // The cells of one column in turn; what is no number as its reason.
@@ -116,4 +116,4 @@ TEST(TimeColumn, OtherFormats) {
 }
 
 }  // namespace
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv
