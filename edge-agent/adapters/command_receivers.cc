@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/io/loop.h"
-#include "edge-agent/agent/hub_status.h"
+#include "edge-agent/agent/hubs/hub_status.h"
 #include "edge-agent/commands/dispatcher.h"
 
 namespace edgelog::agent {

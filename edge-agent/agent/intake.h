@@ -14,7 +14,7 @@
 #include "common/base/metrics.h"
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/agent/event_headers.h"
-#include "edge-agent/agent/hub_watch.h"
+#include "edge-agent/agent/hubs/hub_watch.h"
 #include "edge-agent/agent/intake_topics.h"
 #include "edge-agent/agent/last_events.h"
 #include "edge-agent/agent/mapping.h"

@@ -7,7 +7,7 @@
 
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
-#include "edge-agent/agent/announcement.h"
+#include "edge-agent/agent/hubs/announcement.h"
 #include "edge-agent/agent/mapping_lists.h"
 #include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"

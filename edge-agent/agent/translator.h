@@ -10,7 +10,7 @@
 
 #include "edge-agent/agent/device_classes.h"
 #include "edge-agent/agent/device_models.h"
-#include "edge-agent/agent/entities.h"
+#include "edge-agent/agent/hubs/entities.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/sparkplug.h"
 

@@ -6,9 +6,9 @@
 #include "common/base/assert.h"
 #include "common/text/strings.h"
 #include "edge-agent/adapters/json_parser.h"
-#include "edge-agent/agent/hub_status.h"
+#include "edge-agent/agent/hubs/hub_status.h"
+#include "edge-agent/agent/hubs/renamed_detectors.h"
 #include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/renamed_detectors.h"
 #include "edge-agent/agent/translator.h"
 #include "edge-agent/mappings/shipped.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "edge-agent/agent/announcement.h"
+#include "edge-agent/agent/hubs/announcement.h"
 #include "edge-agent/agent/mapping_secrets.h"
 
 namespace edgelog::agent {

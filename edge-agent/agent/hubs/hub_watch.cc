@@ -1,4 +1,4 @@
-#include "edge-agent/agent/hub_watch.h"
+#include "edge-agent/agent/hubs/hub_watch.h"
 
 #include <fmt/format.h>
 

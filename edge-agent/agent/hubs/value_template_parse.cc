@@ -5,8 +5,8 @@
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "edge-agent/agent/hubs/value_template.h"
 #include "edge-agent/agent/json_text.h"
-#include "edge-agent/agent/value_template.h"
 
 namespace edgelog::agent {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "edge-agent/agent/announced_entities.h"
+#include "edge-agent/agent/hubs/announced_entities.h"
 
 namespace edgelog::agent {
 

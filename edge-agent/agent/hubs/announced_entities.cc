@@ -1,4 +1,4 @@
-#include "edge-agent/agent/announced_entities.h"
+#include "edge-agent/agent/hubs/announced_entities.h"
 
 #include <fmt/format.h>
 
@@ -8,8 +8,8 @@
 #include "common/json/object.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "edge-agent/agent/announcement.h"
-#include "edge-agent/agent/entity_privacy.h"
+#include "edge-agent/agent/hubs/announcement.h"
+#include "edge-agent/agent/hubs/entity_privacy.h"
 #include "edge-agent/agent/mapping.h"
 
 namespace edgelog::agent {

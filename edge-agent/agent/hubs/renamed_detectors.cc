@@ -1,4 +1,4 @@
-#include "edge-agent/agent/renamed_detectors.h"
+#include "edge-agent/agent/hubs/renamed_detectors.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "edge-agent/agent/entity_model.h"
+#include "edge-agent/agent/hubs/entity_model.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <cmath>
 
 #include "common/json/builder.h"
-#include "edge-agent/agent/entity_privacy.h"
+#include "edge-agent/agent/hubs/entity_privacy.h"
 #include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "edge-agent/agent/entity_model.h"
-#include "edge-agent/agent/value_template.h"
+#include "edge-agent/agent/hubs/entity_model.h"
+#include "edge-agent/agent/hubs/value_template.h"
 
 namespace edgelog::agent {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "edge-agent/agent/hubs/statestream.h"
 #include "edge-agent/agent/mapping.h"
-#include "edge-agent/agent/statestream.h"
 
 namespace edgelog::agent {
 

@@ -1,4 +1,4 @@
-#include "edge-agent/agent/statestream.h"
+#include "edge-agent/agent/hubs/statestream.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/text/strings.h"
-#include "edge-agent/agent/entity_privacy.h"
+#include "edge-agent/agent/hubs/entity_privacy.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/mapping_secrets.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "edge-agent/agent/entity_model.h"
+#include "edge-agent/agent/hubs/entity_model.h"
 #include "edge-agent/agent/input_notes.h"
 
 namespace edgelog::agent {

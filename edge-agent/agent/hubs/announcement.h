@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "edge-agent/agent/entity_model.h"
+#include "edge-agent/agent/hubs/entity_model.h"
 
 namespace edgelog::agent {
 

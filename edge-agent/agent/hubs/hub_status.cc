@@ -1,4 +1,4 @@
-#include "edge-agent/agent/hub_status.h"
+#include "edge-agent/agent/hubs/hub_status.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "edge-agent/agent/entity_privacy.h"
+#include "edge-agent/agent/hubs/entity_privacy.h"
 
 #include <algorithm>
 

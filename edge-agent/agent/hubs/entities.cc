@@ -1,11 +1,11 @@
-#include "edge-agent/agent/entities.h"
+#include "edge-agent/agent/hubs/entities.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
 #include "common/text/strings.h"
-#include "edge-agent/agent/hub_status.h"
+#include "edge-agent/agent/hubs/hub_status.h"
 
 namespace edgelog::agent {
 namespace {

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "edge-agent/agent/hub_status.h"
+#include "edge-agent/agent/hubs/hub_status.h"
+#include "edge-agent/agent/hubs/renamed_detectors.h"
 #include "edge-agent/agent/intake.h"
-#include "edge-agent/agent/renamed_detectors.h"
 
 namespace edgelog::agent {
 namespace {

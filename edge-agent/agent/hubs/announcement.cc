@@ -1,4 +1,4 @@
-#include "edge-agent/agent/announcement.h"
+#include "edge-agent/agent/hubs/announcement.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include "common/json/object.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
-#include "edge-agent/agent/entity_privacy.h"
+#include "edge-agent/agent/hubs/entity_privacy.h"
 #include "edge-agent/agent/mapping_secrets.h"
 
 namespace edgelog::agent {

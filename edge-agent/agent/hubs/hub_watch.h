@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "common/base/time.h"
-#include "edge-agent/agent/entity_model.h"
+#include "edge-agent/agent/hubs/entity_model.h"
 #include "edge-agent/agent/mapping.h"
 
 namespace edgelog::agent {

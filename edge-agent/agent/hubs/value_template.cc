@@ -1,4 +1,4 @@
-#include "edge-agent/agent/value_template.h"
+#include "edge-agent/agent/hubs/value_template.h"
 
 #include <fmt/format.h>
 
