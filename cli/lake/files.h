@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/csv/writer.h"
-#include "connect/lake/rows/eraser.h"
+#include "common/lake/rows/eraser.h"
 #include "connect/lake/settings/settings.h"
 
 namespace edgelog::ops::cli {

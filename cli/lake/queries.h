@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "connect/lake/requests/request.h"
+#include "common/lake/requests/request.h"
 #include "ops/kafka/cluster.h"
 #include "ops/model/log.h"
 

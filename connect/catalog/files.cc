@@ -8,9 +8,9 @@
 
 #include "common/base/log.h"
 #include "common/bucket/signature.h"
+#include "common/lake/iceberg/metadata.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "connect/lake/iceberg/metadata.h"
 
 namespace edgelog::catalog {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "common/base/log.h"
 #include "common/json/writer.h"
+#include "common/lake/iceberg/metadata.h"
 #include "common/text/strings.h"
 #include "connect/catalog/files.h"
-#include "connect/lake/iceberg/metadata.h"
 
 namespace edgelog::catalog {
 namespace {

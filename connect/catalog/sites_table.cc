@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <tuple>
 
+#include "common/lake/iceberg/small_table.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "connect/catalog/tokens.h"
-#include "connect/lake/iceberg/small_table.h"
 
 namespace edgelog::catalog {
 namespace {

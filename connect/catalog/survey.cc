@@ -6,6 +6,7 @@
 #include "common/fleet/records.h"
 #include "common/io/loop.h"
 #include "common/json/writer.h"
+#include "common/lake/iceberg/metadata.h"
 #include "common/rdkafka/reader.h"
 #include "common/text/host.h"
 #include "common/uplink/names.h"
@@ -16,7 +17,6 @@
 #include "connect/catalog/service.h"
 #include "connect/catalog/sites_table.h"
 #include "connect/catalog/unheard_table.h"
-#include "connect/lake/iceberg/metadata.h"
 
 namespace edgelog::catalog {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "common/lake/iceberg/small_table.h"
 #include "connect/catalog/tokens.h"
-#include "connect/lake/iceberg/small_table.h"
 
 namespace edgelog::catalog {
 namespace {

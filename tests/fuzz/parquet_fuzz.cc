@@ -4,14 +4,14 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
-#include "connect/lake/iceberg/manifest.h"
-#include "connect/lake/parquet/encodings.h"
-#include "connect/lake/parquet/reader.h"
-#include "connect/lake/parquet/writer.h"
-#include "connect/lake/requests/request.h"
-#include "connect/lake/rows/eraser.h"
-#include "connect/lake/rows/fixed_columns.h"
-#include "connect/lake/rows/row_maker.h"
+#include "common/lake/iceberg/manifest.h"
+#include "common/lake/parquet/encodings.h"
+#include "common/lake/parquet/reader.h"
+#include "common/lake/parquet/writer.h"
+#include "common/lake/requests/request.h"
+#include "common/lake/rows/eraser.h"
+#include "common/lake/rows/fixed_columns.h"
+#include "common/lake/rows/row_maker.h"
 
 namespace {
 

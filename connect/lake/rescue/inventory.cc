@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "common/lake/rows/fixed_columns.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "connect/lake/rescue/accounting.h"
-#include "connect/lake/rows/fixed_columns.h"
 
 namespace edgelog::lake {
 namespace {

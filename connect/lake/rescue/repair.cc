@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "connect/lake/rows/fixed_columns.h"
+#include "common/lake/rows/fixed_columns.h"
 #include "connect/lake/tables/records.h"
 
 namespace edgelog::lake {

@@ -7,7 +7,7 @@
 
 #include "common/base/time.h"
 #include "common/bucket/open.h"
-#include "connect/lake/rows/rows.h"
+#include "common/lake/rows/rows.h"
 
 namespace edgelog::lake {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "common/base/hash.h"
-#include "connect/lake/parquet/bytes.h"
-#include "connect/lake/parquet/reader.h"
-#include "connect/lake/parquet/writer.h"
-#include "connect/lake/rows/fixed_columns.h"
+#include "common/lake/parquet/bytes.h"
+#include "common/lake/parquet/reader.h"
+#include "common/lake/parquet/writer.h"
+#include "common/lake/rows/fixed_columns.h"
 
 namespace edgelog::lake {
 namespace {

@@ -2,8 +2,8 @@
 // Reads, writes and rewrites the data files of a topic's table. Nothing here commits.
 #include <functional>
 
-#include "connect/lake/iceberg/table.h"
-#include "connect/lake/rows/eraser.h"
+#include "common/lake/iceberg/table.h"
+#include "common/lake/rows/eraser.h"
 #include "connect/lake/tables/merge_plan.h"
 
 namespace edgelog::lake {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "connect/lake/iceberg/small_table.h"
+#include "common/lake/iceberg/small_table.h"
 #include "connect/lake/tables/data_files.h"
 
 namespace edgelog::lake {

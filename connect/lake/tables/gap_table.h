@@ -6,7 +6,7 @@
 #include <string>
 #include <tuple>
 
-#include "connect/lake/iceberg/folder.h"
+#include "common/lake/iceberg/folder.h"
 
 namespace edgelog::lake {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <map>
 
-#include "connect/lake/iceberg/table.h"
+#include "common/lake/iceberg/table.h"
 
 namespace edgelog::lake {
 namespace {

@@ -2,7 +2,7 @@
 // Decides which of a table's files become one, and which have outlived the retention.
 #include <vector>
 
-#include "connect/lake/iceberg/manifest.h"
+#include "common/lake/iceberg/manifest.h"
 
 namespace edgelog::lake {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "connect/lake/rows/eraser.h"
+#include "common/lake/rows/eraser.h"
 
 namespace edgelog::lake {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/bucket/bucket.h"
-#include "connect/lake/requests/request.h"
+#include "common/lake/requests/request.h"
 
 namespace edgelog::lake {
 

@@ -2,7 +2,7 @@
 // Decides where a table goes on in a partition, from its stored position and what the log says.
 #include <optional>
 
-#include "connect/lake/iceberg/metadata.h"
+#include "common/lake/iceberg/metadata.h"
 
 namespace edgelog::lake {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "connect/lake/rows/fixed_columns.h"
+#include "common/lake/rows/fixed_columns.h"
 
 namespace edgelog::lake {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "connect/lake/iceberg/table.h"
-#include "connect/lake/requests/request.h"
-#include "connect/lake/rows/row_maker.h"
+#include "common/lake/iceberg/table.h"
+#include "common/lake/requests/request.h"
+#include "common/lake/rows/row_maker.h"
 #include "connect/lake/tables/data_files.h"
 
 namespace edgelog::lake {

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "common/bucket/bucket.h"
+#include "common/lake/requests/request.h"
 #include "common/rdkafka/writer.h"
-#include "connect/lake/requests/request.h"
 #include "connect/lake/writer/side_reader.h"
 
 namespace edgelog::lake {

@@ -4,9 +4,9 @@
 #include <algorithm>
 
 #include "common/io/loop.h"
+#include "common/lake/rows/fixed_columns.h"
 #include "common/text/iso8601.h"
 #include "common/text/job_warning.h"
-#include "connect/lake/rows/fixed_columns.h"
 #include "connect/lake/writer/topic_copy.h"
 
 namespace edgelog::lake {

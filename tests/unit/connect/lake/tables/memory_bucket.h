@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "connect/lake/parquet/reader.h"
-#include "connect/lake/rows/fixed_columns.h"
+#include "common/lake/parquet/reader.h"
+#include "common/lake/rows/fixed_columns.h"
 #include "connect/lake/tables/topic_table.h"
 
 namespace edgelog::lake {

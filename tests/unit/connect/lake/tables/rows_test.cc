@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 
 #include "common/base/prng.h"
-#include "connect/lake/parquet/writer.h"
-#include "connect/lake/requests/exact_numbers.h"
+#include "common/lake/parquet/writer.h"
+#include "common/lake/requests/exact_numbers.h"
 #include "tests/unit/connect/lake/tables/memory_bucket.h"
 
 namespace edgelog::lake {

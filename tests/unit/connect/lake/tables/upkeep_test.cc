@@ -1,7 +1,7 @@
 // What time does to a table: merging, expiry and retention.
 #include <gmock/gmock.h>
 
-#include "connect/lake/iceberg/small_table.h"
+#include "common/lake/iceberg/small_table.h"
 #include "connect/lake/tables/resume.h"
 #include "tests/unit/connect/lake/tables/memory_bucket.h"
 
