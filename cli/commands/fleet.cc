@@ -173,7 +173,8 @@ Status status(Call& call) {
   ask_workers(workers_in_use(*workers), *snapshot);
   snapshot->former_logs = find_former_logs(snapshot->nodes);
   snapshot->alerts = alerts_of(*snapshot);
-  if (!snapshot->alerts.empty() || !snapshot->alarms.empty()) call.exit_code = 1;
+  const auto fails = [](const Alert& alert) { return class_of_fault(alert.kind) > AlertClass::record; };
+  if (std::ranges::any_of(snapshot->alerts, fails) || !snapshot->alarms.empty()) call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
   print_alarms(*snapshot);
   if (!snapshot->alerts.empty() || snapshot->alarms.empty()) print_alerts(snapshot->alerts);

@@ -16,138 +16,6 @@
 namespace edgelog::ops {
 namespace {
 
-struct Rule {
-  const char* kind;
-  const char* title;  // {} is the count with its noun
-  const char* noun;
-  const char* link;
-  const char* remedy;
-};
-
-// clang-format off
-constexpr Rule critical_rules[] = {
-    {"log_down", "The log does not answer", "", "",
-     "Start the brokers, or correct the address or login that is used for them. Sites keep their events."},
-    {"no_gateway", "No gateway carries events to the log", "", "",
-     "Start edgelog-gateway and edgelog-mqtt; if both run, the gateway's /readyz names the cause. "
-     "Sites keep their events meanwhile."},
-    {"gateway", "No heartbeats through {}", "gateway", "agents?show=offline",
-     "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
-    {"paused", "Alarms are paused after a restore", "", "",
-     "Unless this is a rehearsal, run `sudo edgelog restore --take-over` on the restored server."},
-    {"two_clusters", "Two clusters claim one bucket", "", "topics",
-     "Stop the copy, and run `edgelog restore --take-over` on the cluster that stays. Neither deletes until then."},
-    {"held_name", "Events wait for a deleted topic", "", "topics",
-     "They may be alarms. Sites keep them until you undelete the topic, or create it afresh."},
-    {"hole", "A recovery has left a hole in what a group wrote", "", "groups",
-     "If it writes there, stop its consumers, and move it back to before the hole with `edgelog group seek`. This alert ends after a week."},
-    {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
-     "Start the brokers that hold them. Sites keep their events meanwhile."},
-    {"node_offline", "{} offline", "broker", "",
-     "Start the broker, or check that its advertised address can be reached from here."},
-    {"disk_full", "Disk full on {}", "broker", "topics?sort=-bytes",
-     "It refuses writes. Add space, shorten a retention with `edgelog topic set`, or delete a topic."},
-    {"audit", "The audit trail cannot be written", "", "",
-     "The console shows no events meanwhile. Free disk space, start the brokers, or run `edgelog audit --enable`."},
-    {"log_full", "Log full on {}", "agent", "agents?show=attention",
-     "New events are being rejected. Free disk space at the site or raise the stream's limit."},
-    {"blocked", "{} blocked", "agent", "agents?show=attention",
-     "Run the command that it names. Without one, check the topic, the gateway's `topics` and the gateway's log."},
-    {"unwell", "Trouble at {}", "agent", "agents?show=attention",
-     "The site names the cause. Its journal has more, or `edgelog agent logs NAME` if it is managed."},
-    {"twin", "Two machines use the name of {}", "agent", "agents?show=attention",
-     "An enrolled image was cloned. Stop the copy, empty its data folder and enrol it under a name of its own."},
-    {"misplaced", "Wrong site on {}", "agent", "agents?show=attention",
-     "If it has moved or replaces another, confirm that with the command above. Otherwise correct its setting `site`."},
-    {"register_lost", "Viewers see nothing", "", "sites",
-     "Alarms are still sent, by the sites that the agents report. Run `edgelog site rebuild --dry-run`."},
-    {"muted", "A caretaker has muted alarms at {}", "site", "",
-     "They are sent when the mute ends, if they are still on. `edgelog alert unmute` ends it early."},
-    {"destination_paused", "No alarm reaches {}", "destination", "",
-     "It limits how many messages it takes. Its messages wait, so pass on what is urgent."},
-    {"hub", "A hub is offline at {}", "site", "devices?show=silent",
-     "Its detectors are not heard. Start it; if it is gone for good, run `edgelog device forget SITE/HUB`."},
-    {"stuck", "A detector may hide a second fire at {}", "site", "",
-     "It has sent no all-clear for an hour, so it cannot raise a new alarm. Check the room, and then reset it."},
-    {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
-     "`edgelog losses --site SITE` says when, and `edgelog consume edgelog.gaps` names each range."},
-    {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
-     "Start the consumers or raise the retention. `edgelog group delete` removes an unused group."},
-};
-constexpr Rule warning_rules[] = {
-    {"unreadable", "Figures are incomplete", "", "", "Check the brokers."},
-    {"offline", "{} offline", "agent", "agents?show=offline",
-     "Check the site's link and power, and whether it was revoked. `edgelog agent forget` removes a closed site."},
-    {"silent", "No heartbeat from {}", "agent", "agents?show=offline",
-     "Check the site's link and any firewall on it, the gateways and their MQTT server, and this machine's clock."},
-    {"site_silent", "No events from the devices of {}", "site", "devices?show=site_silent",
-     "The agent is well, but all its devices fell silent together. Check their hub or their MQTT server."},
-    {"devices", "Too many devices at {}", "site", "devices",
-     "Further ones are not watched. Correct the mapping's device names, then run `edgelog device forget SITE/`."},
-    {"detector", "A field looks like an alarm, but raises none", "", "devices?show=detectors",
-     "Say what it means: `edgelog device set DEVICE --field FIELD --alarm KIND --when VALUE`, or `--alarm none`."},
-    {"watch", "Alerts or devices are not watched", "", "",
-     "See the log of `edgelog watch`. `edgelog alert test` tries the destinations of alerts."},
-    {"catching_up", "Backlog at {}", "agent", "agents?show=backlog",
-     "If it does not drain and no other alert says why, the site's link is too slow for its events."},
-    {"order", "New settings failed at {}", "agent", "agents?show=attention",
-     "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
-    {"upgrade", "An upgrade failed at {}", "agent", "agents?show=attention",
-     "The site runs its earlier version. Remove the cause, and run `edgelog fleet upgrade` again. Or give the "
-     "version up with `edgelog fleet upgrade --withdraw`."},
-    {"throttled", "{} held to the site rate", "agent", "agents?show=attention",
-     "Its backlog waits at the site. Find the device that sends so much, or raise `site_rates` at the gateways."},
-    {"limit", "Clients refused by a limit of {}", "broker", "",
-     "Correct the client that it names, or raise that setting of the broker."},
-    {"clock", "Wrong clock on {}", "agent", "agents?show=clock",
-     "Set up NTP at the site. Without it, events between two power cuts offline get uncertain times."},
-    {"server_clock", "Wrong clock on {}", "server", "agents?show=clock",
-     "Set that server's clock, and do not expire topics meanwhile. If it is right, check the sites' NTP server."},
-    {"receiver", "Commands wait at {}", "agent", "agents",
-     "Start the hub or device that takes them, or correct the site's [[command]] table. They wait until they expire."},
-    {"in_memory", "Events wait in memory at {}", "agent", "agents",
-     "A power cut loses them. Mount a writable partition at the agent's data folder."},
-    {"under_replicated", "{} under-replicated", "topic", "topics?show=attention",
-     "Restart no further broker until the replicas are in sync."},
-    {"disk", "Disk almost full on {}", "broker", "topics?sort=-bytes",
-     "Add space, or shorten the retention with `edgelog topic set`."},
-    {"backup", "The last backup failed", "", "", "Remove the cause that it names, and run the backup again."},
-    {"backup_overdue", "A backup is overdue", "", "",
-     "See `journalctl -u edgelog-backup`, or your own job. If you back up less often, say so with `edgelog backup --every`."},
-    {"restored", "The server may have lost recent changes", "", "",
-     "Repeat what you did after its copy was made: removals of users, new passwords, revocations, moves of agents, and "
-     "`edgelog fleet upgrade --withdraw`. This alert ends after a day."},
-    {"former_log", "A restore has left {} on this machine", "former log", "",
-     "Retention and deletions do not reach the events in it. Delete the folder once all is well."},
-    {"unmarked_viewers", "Viewers from version 0.5 are not marked as upgraded", "", "",
-     "Run `edgelog audit --enable` once all servers are upgraded."},
-    {"bucket", "The bucket needs attention", "", "topics",
-     "Remove the cause that it names. Records stay on the brokers' disks until they are uploaded."},
-    {"overdue", "Events past their retention in {}", "topic", "topics",
-     "A long stop, a restore or a jump of the clock did not count. `edgelog topic expire` erases them."},
-    {"leaving", "{} being removed", "broker", "",
-     "`edgelog broker remove` shows the progress; `edgelog broker readmit` cancels it."},
-    {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
-     "Start or add consumers; a group without any loses its offsets, by default after 7 days. "
-     "`edgelog group delete` removes an unused group."},
-    {"group_expiring", "The offsets of {} are about to expire", "idle group", "groups",
-     "Its consumers would then repeat or skip events. Start one, or raise the brokers' `group.offsets_retention`. "
-     "`edgelog group delete` removes an unused group."},
-    {"unheard", "{} could not hear for 15 min or more in the last 24 h", "agent", "sites",
-     "What devices sent then may be missing. `edgelog losses --site SITE` names each period."},
-    {"dead_letters", "Dead letters in the last 24 h", "", "losses?show=dead_letters",
-     "Follow each reason: correct the device, mapping, destination or retention. The dead-letter topic has details."},
-    {"connector", "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
-    {"query", "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
-    {"connector_warning", "{} running with a warning", "connector", "connectors", "Follow its advice."},
-    {"query_warning", "{} running with a warning", "query", "queries", "Follow its advice; its results may mislead."},
-    {"corrections", "Corrected results count twice in {}", "sink", "connectors",
-     "Give the sink a new name and a new table, or accept the further rows with rows = \"all\"."},
-    {"worker", "No status from {}", "worker", "connectors",
-     "Start edgelog-connect or edgelog-streams there, or correct the address in `workers`."},
-};
-// clang-format on
-
 using Findings = std::vector<Finding>;
 
 // An agent chooses the name, and an operator pastes it into a shell.
@@ -368,9 +236,8 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
   }
 }
 
-void add_alert(const Rule& rule, bool critical, const Findings& findings, std::int64_t examples_max,
-               std::vector<Alert>& alerts) {
-  Alert alert{rule.kind, critical, "", "", rule.remedy, fmt::format("#/{}", rule.link)};
+void add_alert(const FaultRow& rule, const Findings& findings, std::int64_t examples_max, std::vector<Alert>& alerts) {
+  Alert alert{rule.kind, rule.level == Level::critical, "", "", rule.action, fmt::format("#/{}", rule.link)};
   std::int64_t count = 0;
   std::set<std::string_view> subjects;
   for (const Finding& finding : findings) {
@@ -409,15 +276,13 @@ Gateways gateways_of(const Snapshot& snapshot) {
 }
 
 bool is_critical(std::string_view kind) {
-  return std::ranges::any_of(critical_rules, [kind](const Rule& rule) { return rule.kind == kind; });
+  const FaultRow* const row = find_fault_row(kind);
+  return row != nullptr && row->level == Level::critical;
 }
 
 std::string title_of(std::string_view kind, std::int64_t subjects) {
-  for (const std::span<const Rule> rules :
-       {std::span<const Rule>(critical_rules), std::span<const Rule>(warning_rules)})
-    for (const Rule& rule : rules)
-      if (rule.kind == kind) return fmt::format(fmt::runtime(rule.title), plural(subjects, rule.noun));
-  return label(kind);
+  const FaultRow* const row = find_fault_row(kind);
+  return row ? fmt::format(fmt::runtime(row->title), plural(subjects, row->noun)) : label(kind);
 }
 
 std::vector<Finding> findings_of(const Snapshot& snapshot) {
@@ -435,8 +300,8 @@ std::vector<Finding> findings_of(const Snapshot& snapshot) {
 
 std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max) {
   std::vector<Alert> alerts;
-  for (const Rule& rule : critical_rules) add_alert(rule, true, findings, examples_max, alerts);
-  for (const Rule& rule : warning_rules) add_alert(rule, false, findings, examples_max, alerts);
+  for (const FaultRow& row : fault_rows()) add_alert(row, findings, examples_max, alerts);
+  std::ranges::stable_sort(alerts, std::greater{}, [](const Alert& alert) { return class_of_fault(alert.kind); });
   return alerts;
 }
 

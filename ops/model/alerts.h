@@ -30,7 +30,7 @@ bool is_critical(std::string_view kind);
 // "3 agents offline"
 std::string title_of(std::string_view kind, std::int64_t subjects);
 
-// The critical ones first. Each names at most `examples_max` of its subjects.
+// The most urgent class first. Each names at most `examples_max` of its subjects.
 std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max);
 std::vector<Alert> alerts_of(const Snapshot& snapshot);
 

@@ -5,6 +5,7 @@
 
 #include "common/fleet/records.h"
 #include "common/json/reader.h"
+#include "ops/model/alert_kinds.h"
 #include "ops/model/document.h"
 #include "ops/model/event.h"
 #include "ops/model/log.h"
@@ -20,10 +21,6 @@ inline constexpr std::string_view unusable_kind = "detector";
 inline constexpr std::string_view muted_kind = "muted";
 // The fault by which the other destinations hear that one has asked for a long pause.
 inline constexpr std::string_view long_pause_kind = "destination_paused";
-
-// In order of urgency.
-enum class Level : std::uint8_t { warning, critical, alarm };
-inline constexpr std::string_view level_names[] = {"warning", "critical", "alarm"};
 
 // What only an alarm has.
 struct AlarmFacts {
