@@ -6,19 +6,25 @@ from pathlib import Path
 
 import includes
 
-# Every file has passed lint at this commit. A release moves it, after `./run test --full lint`.
-LINTED = 'a06554df05e5d6210d116ce02820260555579863'
+# The last release, which has passed lint. The gate of the next one reads every file.
+LINTED = '77fea16d137556b1f8b23ca21f745389878a08dd'
+# The files of this commit have no bound on the complexity of their functions, also after they have moved.
+DENSE = '77fea16d137556b1f8b23ca21f745389878a08dd'
 
 
-def since(root: Path, commit: str) -> set[Path] | None:
+def since(root: Path, commit: str, flags: tuple[str, ...] = ('--no-renames',)) -> set[Path] | None:
     """New, changed and deleted files, committed or not; None where git or that commit is not at hand."""
     try:
         names = ''.join(subprocess.check_output(['git', *words], cwd=root, text=True, stderr=subprocess.DEVNULL) for words in (
-            ['diff', '-z', '--name-only', '--no-renames', '--relative', commit, '--'],
+            ['diff', '-z', '--name-only', *flags, '--relative', commit, '--'],
             ['ls-files', '-z', '--others', '--exclude-standard']))
     except (OSError, subprocess.CalledProcessError):
         return None
     return {Path(name) for name in names.split('\0') if name}
+
+
+def bounded_in_complexity(root: Path) -> set[Path]:
+    return since(root, DENSE, ('--find-renames', '--diff-filter=A')) or set()
 
 
 def to_lint(root: Path, files: list[Path], included: Callable[[Path, Path], includes.Includes]) -> list[Path]:

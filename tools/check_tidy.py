@@ -6,6 +6,7 @@ in changes.py, or name a changed header themselves. EDGELOG_LINT=all makes it re
 
 Half of a unit's time would go to the standard library. So units share a run where their names cannot collide."""
 import functools
+import json
 import re
 import subprocess
 from dataclasses import dataclass
@@ -19,6 +20,11 @@ import sources
 
 FLAGS = ['-std=c++20', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
          '-w', '-DEDGELOG_VERSION=""']
+COMPLEXITY = 'readability-function-cognitive-complexity'
+# This check holds only for some files of a unit, which .clang-tidy cannot say. So it warns, and `too_complex` decides.
+CONFIG = json.dumps({'InheritParentConfig': True, 'Checks': COMPLEXITY, 'WarningsAsErrors': f'-{COMPLEXITY}',
+                     'CheckOptions': {f'{COMPLEXITY}.Threshold': 15, f'{COMPLEXITY}.IgnoreMacros': True,
+                                      f'{COMPLEXITY}.DescribeBasicIncrements': False}})
 SOURCE = re.compile(r'^#include "(.+\.cc)"\n', re.M)
 NAMESPACE = re.compile(r'^namespace (edgelog(?:::\w+)?)', re.M)
 SHARED_BYTES_MAX = 400_000  # of the sources in one run, which limits its memory
@@ -66,8 +72,12 @@ def runs_of(units: list[Unit]) -> list[list[Path]]:
     return [[unit.path for unit in run] for run in runs]
 
 
-def complaints_in(output: str) -> list[str]:
-    return [line.replace(f'{Path.cwd()}/', '') for line in output.splitlines() if ': error: ' in line or ': warning: ' in line]
+def complaints_in(output: str, root: Path) -> list[str]:
+    return [line.replace(f'{root}/', '') for line in output.splitlines() if ': error: ' in line or ': warning: ' in line]
+
+
+def too_complex(complaints: list[str], bounded: set[Path]) -> list[str]:
+    return [line for line in complaints if COMPLEXITY in line and Path(line.partition(':')[0]) in bounded]
 
 
 def units_of(root: Path, files: list[Path]) -> list[Path]:
@@ -99,7 +109,8 @@ def narrowed(root: Path, unit: Path, wanted: set[Path]) -> Path | None:
 
 def check(root: Path) -> list[str]:
     tidy = sources.tool('clang-tidy-22', 'clang-tidy-19', 'clang-tidy')
-    rules = subprocess.check_output([tidy, '--version']) + ' '.join(FLAGS).encode() + (root / '.clang-tidy').read_bytes()
+    rules = subprocess.check_output([tidy, '--version']) + f'{FLAGS}{CONFIG}'.encode() + (root / '.clang-tidy').read_bytes()
+    bounded = changes.bounded_in_complexity(root)
     files = new_files.new_files(root, '.cc')
     wanted = set(changes.to_lint(root, files, includes.direct))
     whole_of = {part: unit for unit in units_of(root, files) if (part := narrowed(root, unit, wanted))}
@@ -110,17 +121,20 @@ def check(root: Path) -> list[str]:
         if len(paths) > 1:
             path = Path('build/tidy', f'with_{path.name}')
             (root / path).write_text(''.join(f'#include "{each}"\n' for each in paths))
-        run = subprocess.run([tidy, '--quiet', r'--header-filter=\.cc$', str(path), '--', *FLAGS], cwd=root,
-                             capture_output=True, text=True, check=False)
+        run = subprocess.run([tidy, '--quiet', f'--config={CONFIG}', r'--header-filter=\.cc$', str(path), '--', *FLAGS],
+                             cwd=root, capture_output=True, text=True, check=False)
+        complaints = complaints_in(run.stdout, root)
+        dense = too_complex(complaints, bounded)
         if run.returncode == 0:
-            for each in paths:
+            for each in [] if dense else paths:
                 marks[each].touch()
-            return []
+            return dense
         if len(paths) > 1:  # Only what a unit shows alone counts.
             return [line for each in paths for line in look([each])]
         if 'clang-diagnostic-error' in run.stdout and whole_of.get(path, path) != path:
             return look([whole_of[path]])  # A file may rely on what its neighbours include.
-        return complaints_in(run.stdout) or [f'{path}:1: clang-tidy failed: {run.stderr[-300:]}']
+        mistakes = [line for line in complaints if COMPLEXITY not in line]
+        return dense + mistakes or [f'{path}:1: clang-tidy failed: {run.stderr[-300:]}']
 
     runs = runs_of([describe(root, part) for part, whole in whole_of.items()
                     if not marks[part].exists() and not marks[whole].exists()])

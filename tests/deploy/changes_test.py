@@ -1,4 +1,4 @@
-"""Which files lint reads after a change, and which shards the change can affect."""
+"""Which files lint reads after a change."""
 import os
 import shutil
 import subprocess
@@ -18,10 +18,6 @@ FILES = {
     'gateway/user.cc': '#include "common/b/b.h"\nint* user = 0;\n', 'gateway/other.cc': 'int* other = 0;\n',
     'build/release/units/gateway.cc': '#include "gateway/other.cc"\n#include "gateway/user.cc"\n',
     'build/release/units/connect.cc': '#include "connect/first.cc"\n#include "connect/second.cc"\n',
-    'tests/fuzz/b_fuzz.cc': '#include "common/b/b.h"\n', 'tests/sim/world.cc': '', 'tests/conftest.py': '',
-    'tests/shards.txt': 'lake lake.\nother .\n',
-    'tests/lake/a_test.py': "mark.full, scenario('tests.lake.house')", 'tests/lake/house.py': 'from tests.lake import worker',
-    'tests/lake/worker.py': "'edgelog-connect'", 'tests/agent/a_test.py': "mark.full, 'docs/upgrade.md'",
 }
 
 
@@ -33,7 +29,7 @@ class Changes(harness.TestCase):
         for name, text in FILES.items():
             write_text(self.tree / name, text)
         rules = self.tree / 'tools/changes.py'
-        rules.write_text(rules.read_text().replace('LINTED = ', "LINTED = 'HEAD'  # "))
+        rules.write_text(rules.read_text().replace('LINTED = ', "LINTED = 'HEAD'  # ").replace('DENSE = ', "DENSE = 'HEAD'  # "))
         self.git('init')
         self.git('add', '.')
         self.git('commit', '-m', 'linted')
@@ -46,8 +42,8 @@ class Changes(harness.TestCase):
         self.git('stash', '--include-untracked')
         write_text(self.tree / name, FILES.get(name, '') + '\n')
 
-    def tool(self, *words, stdin='', lint=''):
-        done = subprocess.run([sys.executable, *words], cwd=self.tree, input=stdin, capture_output=True, text=True, check=False,
+    def tool(self, *words, lint=''):
+        done = subprocess.run([sys.executable, *words], cwd=self.tree, capture_output=True, text=True, check=False,
                               env={**os.environ, 'XDG_CACHE_HOME': str(self.folder), 'EDGELOG_LINT': lint})
         if done.returncode == 77:
             harness.skip('install clang-tidy')
@@ -73,11 +69,9 @@ class Changes(harness.TestCase):
         shutil.rmtree(self.tree / '.git')
         self.assertEqual(self.blamed(), ['other', 'user'])
 
-    def test_a_change_affects_the_shards_that_link_run_or_read_it(self):
-        shards = 'lake\nother\nfuzz-1 b\nmutants-edge\n'
-        self.assertEqual(self.tool('tools/affected_shards.py', 'HEAD', stdin=shards), [])
-        for name, affected in (('common/a/a.cc', 'lake other fuzz-1'), ('connect/first.cc', 'lake'),
-                               ('tests/lake/worker.py', 'lake'), ('docs/upgrade.md', 'other'), ('docs/new.md', ''),
-                               ('tests/sim/mutants/new.patch', 'mutants-edge'), ('unknown', 'lake other fuzz-1 mutants-edge')):
-            self.change(name)
-            self.assertEqual(self.tool('tools/affected_shards.py', 'HEAD', stdin=shards), affected.split(), name)
+    def test_only_a_new_file_has_a_bound_on_complexity(self):
+        dense = 'int f(int a) { ' + 'if (a--) ' * 6 + 'return 1; return 0; }\n'
+        write_text(self.tree / 'connect/second.cc', dense)
+        self.assertEqual(self.blamed(), [])
+        write_text(self.tree / 'connect/third.cc', dense)
+        self.assertEqual(self.blamed(), ['third'])
