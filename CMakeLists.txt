@@ -11,7 +11,7 @@ option(EDGELOG_FUZZ "build the fuzzers (clang's libFuzzer) and nothing else of t
 option(EDGELOG_TESTS "define the tests' targets" ON)
 option(EDGELOG_DEBIAN_ONLY "ignore libraries under /usr/local and LD_LIBRARY_PATH, as ./run does" OFF)
 option(EDGELOG_UNITY "compile each folder as one unit; turn off for an editor that needs a command for each file" ON)
-option(EDGELOG_WERROR "treat warnings as errors, as CI does" OFF)
+option(EDGELOG_WERROR "treat warnings as errors" OFF)
 set(EDGELOG_HOT_FLAGS "" CACHE STRING "more compiler flags for the folders marked HOT")
 set(EDGELOG_SANITIZE "" CACHE STRING "what goes to -fsanitize=, empty for none")
 

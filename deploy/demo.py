@@ -135,8 +135,8 @@ class Demo:
 
     def await_tools(self):
         if self.tools.build.running():
-            left = self.tools.time_left() or ', which can take some minutes'
-            self.tell(f'waiting for the compiler to finish the other programs{left}')
+            # The compiler has given way to the devices so far, so its estimate would be far too long.
+            self.tell('waiting for the compiler to finish the other programs, which can take some minutes')
         while not self.tools.started:
             self.screen.status(f'compiling{self.tools.time_left()}')
             time.sleep(0.5)

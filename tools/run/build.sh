@@ -27,25 +27,30 @@ with_tests() {  # with_tests PRESET
 # Ninja notices changed CMake files, but neither a changed preset nor new libraries. In a copy of the checkout it would
 # compile the original's sources.
 configure() {
-  local preset=$1 werror=OFF tests=OFF inputs
-  [ "${CI:-}" != true ] || werror=ON
+  local preset=$1 tests=OFF inputs
   ! with_tests "$preset" || tests=ON
   if ! writable "build/$preset"; then
     say "cannot write $PWD/build/$preset: it needs free space, and must belong to this user (did root build here before?)"
     return 1
   fi
-  inputs="$werror $tests $PWD ${LD_LIBRARY_PATH:-}"
+  inputs="$tests $PWD ${LD_LIBRARY_PATH:-}"
   inputs+=" $({ cat CMakePresets.json /var/lib/dpkg/status; ls "$unpacked" /usr/local/{include,lib}; } 2>/dev/null | cksum || true)"
   if [ -f "build/$preset/build.ninja" ] && [ "$(cat "build/$preset/configured" 2>/dev/null)" = "$inputs" ]; then return; fi
-  stage "configuring $preset" run_cmake "$preset" "-DEDGELOG_WERROR=$werror" "-DEDGELOG_TESTS=$tests" \
+  stage "configuring $preset" run_cmake "$preset" -DEDGELOG_WERROR=OFF "-DEDGELOG_TESTS=$tests" \
     -DEDGELOG_DEBIAN_ONLY=ON && echo "$inputs" >"build/$preset/configured"
 }
 
 run_ninja() {  # run_ninja JOBS PRESET TARGET...; Ninja itself, since cmake --build does not pass on a SIGTERM
-  local log="build/$2/build.log"
+  local log="build/$2/build.log" code=0
+  [ "${CI:-}" != true ] || "$python" tools/run/compiler_warnings.py repeat "build/$2"
   # A compiler spends much of its time in page faults, unless its heap grows in large steps and in huge pages.
   GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864} \
-    awaited "$python" tools/run/progress.py "build/$2" -j "$1" "${@:3}" && return
+    awaited "$python" tools/run/progress.py "build/$2" -j "$1" "${@:3}" || code=$?
+  if ! "$python" tools/run/compiler_warnings.py note "build/$2" && [ "${CI:-} $code" = "true 0" ]; then
+    say "with CI=true these warnings are errors; $log has their context"
+    return 1
+  fi
+  [ $code != 0 ] || return 0
   [ -t 2 ] || grep -E -A15 '^FAILED|error:' "$log" | head -80 >&2 || tail -40 "$log" >&2
   return 1
 }

@@ -14,6 +14,7 @@ from pathlib import Path
 STEP = re.compile(r'(\[\d+/\d+\]) (.*)')
 HEADER_BYTES = 20_000  # The system's headers take as long to compile as this much of a unit's own text.
 PAUSE_SECONDS = 10  # between two lines in a pipe
+PACE_SECONDS = 60  # The pace of this last stretch counts, since other work on the machine comes and goes.
 ENVIRONMENT = {**os.environ, 'NINJA_STATUS': '[%f/%t] '}
 
 
@@ -44,17 +45,25 @@ def planned_work(folder: Path, command: list[str]) -> dict[str, int]:
 
 
 def time_left(done: int, left: int, seconds: float) -> str:
-    """Nothing is said before a tenth of the work is done."""
-    if not left or done * 9 < left or seconds < 20:
+    """The time for the work that is `left`, if `done` took `seconds`. Too small a sample says nothing."""
+    if not left or done * 30 < left or seconds < 20:
         return ''
     expected = seconds * left / done
     return f', about {round(expected / 60)} min left' if expected > 90 else f', about {math.ceil(expected / 10) * 10} s left'
 
 
+def recent_pace(history: list[tuple[float, int]]) -> tuple[int, float]:
+    """The work and the seconds of the last stretch. `history` has times, and the work that was done by then."""
+    now, done = history[-1]
+    then, done_then = max((each for each in history if each[0] <= now - PACE_SECONDS), default=history[0])
+    return done - done_then, now - then
+
+
 def main(folder: Path, arguments: list[str]) -> int:
     command = ['ninja', '-C', str(folder), *arguments]
     due, done = planned_work(folder, command), 0
-    began = next_line = time.monotonic()
+    next_line = time.monotonic()
+    history = [(next_line, done)]
     erase = '\r\x1b[K' if sys.stderr.isatty() else ''
     with ((folder / 'build.log').open('w', buffering=1) as log,
           subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=ENVIRONMENT,
@@ -64,8 +73,10 @@ def main(folder: Path, arguments: list[str]) -> int:
             if step := STEP.match(line):
                 done += due.pop(step[2], 0)
                 now = time.monotonic()
+                history.append((now, done))
                 if not line.startswith('[0/') and (erase or now >= next_line):
-                    status = f'{step[1]} {re.split("[/ ]", step[2])[-1]}{time_left(done, sum(due.values()), now - began)}'
+                    work, seconds = recent_pace(history)
+                    status = f'{step[1]} {re.split("[/ ]", step[2])[-1]}{time_left(work, sum(due.values()), seconds)}'
                     print(f'{erase}   {status}', end='' if erase else '\n', file=sys.stderr, flush=True)
                     next_line = now + PAUSE_SECONDS
             elif erase and not line.startswith('ninja: Entering'):

@@ -38,32 +38,21 @@ def copy_tree(to):
             path.unlink()
 
 
-def configure(tree, strict, *more):
-    return run(['cmake', '--preset', 'release', f'-DEDGELOG_WERROR={"ON" if strict else "OFF"}', '-DEDGELOG_DEBIAN_ONLY=ON',
-                *more], tree)
-
-
-def is_strict(tree):
-    """Whether warnings are errors in its release build."""
-    cache = tree / 'build/release/CMakeCache.txt'
-    return cache.exists() and 'EDGELOG_WERROR:BOOL=ON' in cache.read_text()
+def configure(tree, *more):
+    """With the flags of ./run, so that ccache has the objects of the release build."""
+    return run(['cmake', '--preset', 'release', '-DEDGELOG_WERROR=OFF', '-DEDGELOG_DEBIAN_ONLY=ON', *more], tree)
 
 
 def build(tree, jobs):
-    """A variant may cause warnings. Allowing them recompiles everything, so that waits until one does."""
-    built = run(['cmake', '--build', 'build/release', '-j', str(jobs), '--target', 'edgelog-sim'], tree)
-    if built.returncode and '[-Werror' in built.stdout and is_strict(tree) and configure(tree, False).returncode == 0:
-        return build(tree, jobs)
-    return built
+    return run(['cmake', '--build', 'build/release', '-j', str(jobs), '--target', 'edgelog-sim'], tree)
 
 
 def prepare(tree, patches, jobs):
     """Builds the tree without a variant. The files that the patches change leave their folders' units, so that a variant
     compiles one file instead of its whole folder."""
     changed = {name for patch, _ in patches for name in re.findall(r'^\+\+\+ b/(\S+\.cc)', patch.read_text(), re.M)}
-    strict = os.environ.get('CI') == 'true'  # With the flags of ./run, ccache has the other objects of the release build.
     for alone in sorted(changed), []:
-        ready = configure(tree, strict, f'-DEDGELOG_COMPILED_ALONE={";".join(alone)}')
+        ready = configure(tree, f'-DEDGELOG_COMPILED_ALONE={";".join(alone)}')
         if ready.returncode == 0:
             ready = build(tree, jobs)
         if ready.returncode == 0 or not alone:
