@@ -37,7 +37,7 @@ class Arguments(unittest.TestCase):
         for wrong, said in ((['dmeo'], 'unknown command "dmeo"'), ([], ''), (['help', 'dmeo'], 'unknown command "dmeo"'),
                             (['build', 'fast'], 'unknown preset "fast"'), (['test', '--ful'], 'unknown arguments: --ful'),
                             (['sim', 'fog'], 'unknown simulator "fog"'), (['lint', '--fix'], 'unknown arguments: --fix'),
-                            (['test', '--shards', 'no-such'], 'expected a commit'),
+                            (['test', '--shards', 'no-such'], 'unknown arguments: no-such'),
                             (['package', '--arch', 'z80'], 'unknown arguments: --arch z80'),
                             (['up', '--secure', '--brokers', 'log:9092'], 'expected one of them'),
                             (['fmt', 'run'], 'unknown arguments: run'), (['e2e', 'mouse'], 'mouse: expected one of house'),

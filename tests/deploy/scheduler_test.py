@@ -11,7 +11,8 @@ SHORT_SUITES = {'path': 'first', 'a': 'check', 'b': 'check', 'c': 'check'}
 TESTS = {
     'release': {'unit': 'unit', 'slow': 'unit;slow', 'sim': 'sim', 'seeds': 'seeds', 'compat.x': 'compat', 'tidy': 'lint',
                 'year': 'full'},
-    'release/suites': {**SHORT_SUITES, 'x:full': 'full;shard-one', 'y:full': 'full;shard-two', 'z:full': 'full;shard-other'},
+    'release/suites': {**SHORT_SUITES, 'x:full': 'full;shard-one;gate', 'y:full': 'full;shard-two',
+                       'z:full': 'full;shard-other'},
     'dev': {'unit': 'unit', 'decoder': 'unit;decoders'}, 'dev/suites': SHORT_SUITES,
     'tsan': {'unit': 'unit'}, 'tsan/suites': SHORT_SUITES,
     'fuzz': {'fuzz.mqtt': 'fuzz'},
@@ -88,6 +89,42 @@ class Scheduler(Checkout):
         self.assertEqual(self.outcome('test', '--full', 'tsan-1', 'tsan-2', 'unit'),
                          (1, '1 passed, 1 failed, 0 skipped', ['release/year']))
 
+    def gate(self, *words, commit='a', scripts=None):
+        self.fake('git', f'[ "$1" != rev-parse ] || echo {commit}')
+        code, _, ran = self.outcome('test', '--gate', *words, scripts=scripts)
+        return code, ran
+
+    def test_the_gate_repeats_what_failed_or_skipped_and_asks_what_a_change_affects(self):
+        code, ran = self.gate(scripts={'release/seeds': 'exit 1', 'release/suites/x:full': 'echo SKIPPED: no hub'})
+        self.assertEqual(code, 1)
+        self.assertLessEqual({'dev/unit', 'dev/suites/a', 'release/slow', 'release/tidy', 'release/suites/path'}, set(ran))
+        self.assertNotIn('release/suites/y:full', ran)
+        self.assertEqual(self.gate(), (0, ['release/seeds', 'release/suites/x:full']))
+        self.assertEqual(self.gate(commit='b'), (2, []))
+        self.assertEqual(self.gate('misspelt', commit='b'), (2, []))
+        self.assertEqual(self.gate('^path', commit='b'), (0, ['dev/suites/path', 'release/suites/path']))
+        self.assertIn('2 suites have passed whole at b', self.said)
+
+    def test_the_gate_does_not_forget_the_report_of_a_sanitizer(self):
+        for _ in range(2):
+            self.assertEqual(self.gate(scripts={'dev/unit': 'echo overflow >"${ASAN_OPTIONS##*=}.1"'})[0], 1)
+
+    def test_a_warning_of_an_earlier_build_fails_ci_without_new_flags(self):
+        self.fake('cmake', 'touch "build/$2/build.ninja"; echo >>configured')
+        self.fake('ninja', '[ ! -e "$2/a.o" ] || exit 0; touch "$2/a.o"\n'
+                           'echo "[1/1] Building CXX object a.o"; echo "a.cc:1:1: warning: unused [-Wunused]"')
+        self.assertEqual([self.run_script('build', CI=ci).returncode for ci in ('', 'true', 'true', '')], [0, 1, 1, 0])
+        self.assertEqual((self.tree / 'configured').read_text(), '\n')
+
+
+def test_a_suite_without_a_seat_waits_until_the_processor_has_spare_time(tmp_path, monkeypatch):
+    from tools.run import admit
+    monkeypatch.setattr(admit, 'SAMPLE_SECONDS', 0)
+    admit.await_room(tmp_path, 1, iter([(0, 0)]).__next__)
+    samples = iter([(0, 0), (10, 100), (10, 100), (90, 200), 'unread'])
+    admit.await_room(tmp_path, 1, samples.__next__)
+    assert list(samples) == ['unread']
+
 
 class Progress(harness.TestCase):
     def test_the_time_left_goes_by_the_size_of_the_sources_that_are_still_due(self):
@@ -102,6 +139,10 @@ class Progress(harness.TestCase):
         small, large = sorted(progress.planned_work(self.folder, ninja).values())
         self.assertEqual(progress.time_left(small, large, 60), ', about 6 min left')
         self.assertEqual(progress.time_left(large, small, 60), ', about 10 s left')
+
+    def test_the_pace_forgets_a_time_in_which_the_machine_was_busy(self):
+        from tools.run import progress
+        self.assertEqual(progress.recent_pace([(0, 0), (100, 1), (130, 31), (160, 61)]), (60, 60))
 
     def test_a_header_weighs_once_however_it_is_reached(self):
         from tools.run import progress

@@ -1,4 +1,4 @@
-"""Upgrades a whole installation of 0.3 to 0.6 under traffic, one program at a time, as docs/upgrade.md says.
+"""Upgrades a whole installation of 0.3 to 0.7 under traffic, one program at a time, as docs/upgrade.md says.
 
 Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
 lake and in the tier. One site is offline throughout, and is upgraded with its backlog. From 0.4 the sites are enrolled, open
@@ -475,6 +475,10 @@ class From06(ViewersUpgrade):
 
     def test_events_alarms_commands_and_viewers_are_kept(self) -> None:
         self.run_upgrade()
+
+
+class From07(From06):
+    commit = '77fea16d'
 
 
 class From05(ViewersUpgrade):

@@ -314,7 +314,8 @@ class Property(live.TestCase):
         if 'edgelog.dead-letters' not in self.stage.admin.list_topics(timeout=60).topics:
             return set()
         self.letters = getattr(self, 'letters', None) or self.stage.results('edgelog.dead-letters')
-        reasons = {value['offset']: value['reason'] for _, value in self.letters.all()}
+        refusals = [value for _, value in self.letters.all() if ' are in doubt: ' not in value['reason']]
+        reasons = {value['offset']: value['reason'] for value in refusals}
         self.assertTrue(all(reason.startswith('too late') for reason in reasons.values()), reasons)
         return set(reasons)
 

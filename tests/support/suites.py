@@ -54,12 +54,25 @@ def keeps_network(items):
     return any(item.get_closest_marker('network') for item in items)
 
 
-def labels(suite):
-    """The tier, the folder, and for a long suite the first row of tests/shards.txt that fits."""
+def row_of(suite, table):
+    """The first word of the first row in this file of tests/ whose patterns fit the suite."""
+    rows = re.findall(r'^([a-z]\S*) (.+)', (ROOT / 'tests' / table).read_text(), re.M)
+    return next(name for name, patterns in rows if re.match('|'.join(patterns.split()), suite.name))
+
+
+def proves_guarantee(suite, item):
+    """Whether docs/guarantees.md cites the test, and this suite is no repetition of it with other options."""
+    words = item.originalname.removeprefix('test_').replace('_', ' ')
+    return suite == next(of(item)) and f'[{words}](../{item.path.relative_to(ROOT)})' in (ROOT / 'docs/guarantees.md').read_text()
+
+
+def labels(suite, items):
+    """The tier and the folder; for a long suite also its shard, and whether the gate runs it."""
     yield from (suite.tier, suite.name.partition('.')[0])
     if suite.tier == 'full':
-        rows = re.findall(r'^([a-z]\S*) (.+)', (ROOT / 'tests/shards.txt').read_text(), re.M)
-        yield next(f'shard-{name}' for name, patterns in rows if re.match('|'.join(patterns.split()), suite.name))
+        yield f'shard-{row_of(suite, "shards.txt")}'
+        if row_of(suite, 'gate.txt') == 'in' or any(proves_guarantee(suite, item) for item in items):
+            yield 'gate'
 
 
 class Writer:
@@ -81,7 +94,8 @@ class Writer:
         if needs := postponed_files.get(suite.path) or downloads(suite, items):
             command[:0] = [sys.executable, '-m', 'tests.support.downloads', *needs, '--']
         # It ends a suite that hangs before ctest does, which would lose the output.
-        return [sys.executable, ROOT / 'tools/failures.py', 'first', MINUTES[suite.tier] * 60, *command]
+        command[:0] = [sys.executable, ROOT / 'tools/failures.py', 'first', MINUTES[suite.tier] * 60]
+        return [sys.executable, ROOT / 'tools/run/admit.py', self.folder / 'seats', *command]
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session):
@@ -96,12 +110,12 @@ class Writer:
         lines = []
         for suite, items in self.suites.items():
             properties = {
-                'LABELS': ';'.join(labels(suite)),
-                'TIMEOUT': (MINUTES[suite.tier] + 1) * 60,
+                'LABELS': ';'.join(labels(suite, items)),
+                'TIMEOUT': (MINUTES[suite.tier] + MINUTES['full']) * 60,  # It includes the wait for a seat.
                 'WORKING_DIRECTORY': ROOT,
                 'ENVIRONMENT': f'PYTHONPATH={PYTHONPATH}',
-                # Two suites share a core, but some of Kafka's tools allow themselves only ten seconds.
-                'PROCESSORS': 2 if suite.tier == 'full' and 'apache_kafka' in downloads(suite, items) else '',
+                # Some of Kafka's tools allow themselves only ten seconds.
+                'PROCESSORS': 3 if suite.tier == 'full' and 'apache_kafka' in downloads(suite, items) else '',
                 'RESOURCE_LOCK': 'network' if keeps_network(items) else '',
             }
             lines.append(f'add_test({" ".join(f"[=[{word}]=]" for word in [suite.name, *self.command(suite, items)])})')

@@ -12,18 +12,21 @@ usage() {
 T
     ;;
     test) cat <<'T'
-./run test [TEST ARGS... | --full [SHARD...]]   builds and runs tests; the last line is "N passed, N failed, N skipped"
+./run test [TEST ARGS... | --gate [PATTERN] | --full [SHARD...]]   builds and runs tests; the last line is "N passed, N failed, N skipped"
   Without arguments: the unit tests, a few seeds of each simulator, and one real path through each program, with killed
   processes and a real Kafka client. The programs are unoptimised, unless CI=true.
   TEST     a folder of C++ tests with flags of GoogleTest; another folder or a NAME_test.py with arguments of pytest;
            or a scenario program, such as tests/connect/run.py, with its own arguments
+  --gate   the tests that a release must pass, as root; it takes hours, and continues where it was stopped.
+           After a change, PATTERN names the passed tests that must run again
   --full   adds ./run check and every shard of the long tests, which takes many hours; or runs only the named shards
-  --shards [COMMIT]   lists their names, or only those that the changes since COMMIT can affect
+  --shards lists their names
   ./run test
   ./run test tests/unit/common/record --gtest_filter='Batch*'
   ./run test tests/cli/backup_test.py -k report
   ./run test --full lake
-  ./run test --shards origin/main | xargs -r ./run test --full
+  ./run test --gate
+  ./run test --gate '^(cli|lint)'
   CI=true ./run test        warnings are errors, and a skipped test fails unless tests/skips.toml lists its reason
 T
     ;;

@@ -3,6 +3,7 @@
     pool.py tests SLOTS FOLDER "ENV-ARGUMENTS" CTEST-FLAG...   the tests that these flags select in build/FOLDER
     pool.py command SLOTS KIND-NAME COMMAND...                 one command; those of one kind take turns"""
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -34,8 +35,11 @@ def print_tests(slots: int, folder: str, environment: list[str], flags: list[str
         if name.startswith('e2e.soak:'):
             properties['COST'] = 100_000  # The longest starts first.
         # ctest names no command for a program that is missing. tests/skips.toml reads a name up to its first colon.
-        command = ['env', *environment, *([] if sanitized else WITHOUT_REPORTS), *test.get('command', [f'{name} is not built'])]
-        print_test(f'{name}:{preset}' if sanitized else name, command, properties)
+        command = test.get('command', [f'{name} is not built'])
+        name = f'{name}:{preset}' if sanitized else name
+        if 'EDGELOG_GATE' in os.environ:
+            command = [sys.executable, Path(__file__).absolute().with_name('gate.py'), 'run', name, *command]
+        print_test(name, ['env', *environment, *([] if sanitized else WITHOUT_REPORTS), *command], properties)
     return bool(tests['tests'])
 
 

@@ -15,15 +15,6 @@ shards() {
   for preset in dev tsan; do echo "$preset-unit"; seq -f "$preset-%g" $sanitized_parts; done
 }
 
-list_shards() {  # list_shards [COMMIT]
-  local shard
-  [ $# != 0 ] || { shards; return; }
-  [ $# = 1 ] && git rev-parse --quiet --verify "$1^{commit}" >/dev/null || refuse "--shards: expected a commit of this checkout, got \"$*\""
-  for shard in $(shards); do
-    if [[ $shard = fuzz-* ]]; then echo "$shard" $(fuzzers_of "${shard#*-}"); else echo "$shard"; fi
-  done | "$python" tools/affected_shards.py "$1"
-}
-
 counted() { if awaited "$@" >&2; then passed=$((passed + 1)); else note_failure "$* failed"; return 1; fi; }
 
 # Many shards need the same build. It runs, and counts as a failure, only the first time.
@@ -37,7 +28,8 @@ once() {  # once COMMAND...
 pool=build/pool/CTestTestfile.cmake
 add_to_pool() { "$python" tools/run/pool.py "$@" >>"$pool" || { note_failure "no tests for the pool: $*"; return 1; }; }
 
-# A core has two slots. A test that computes takes both, and one that mostly waits takes one.
+# A test that computes takes all slots of a core, and one that mostly waits takes one.
+slots_per_core=6
 pool_tests() {  # pool_tests SLOTS FOLDER "label|label" [ctest flags]
   add_to_pool tests "$1" "$2" "$(without_proxies "$3")" -L "^($3)\$" "${@:4}"
 }
@@ -71,24 +63,30 @@ prepare_python_shard() {  # prepare_python_shard NAME
 prepare_shard() {  # prepare_shard NAME CORES; the cores are for a shard that is one parallel command
   local group=${1%%-*} part=${1#*-} names
   case "$1" in
-    unit) once build_or_fail release all && pool_tests 2 release full ;;
-    lint) once build_or_fail release programs test_helpers && pool_tests $(($2 * 2)) release lint ;;
+    unit) once build_or_fail release all && pool_tests $slots_per_core release full ;;
+    lint) once build_or_fail release programs test_helpers && pool_tests $(($2 * slots_per_core)) release lint ;;
     used-machine) need used; counted tests/deploy/used_machine.sh ;;  # It builds, and has a pool of its own.
-    mutants-*) add_to_pool command $(($2 * 2)) "$1" "$python" tests/sim/mutants/run.py --kind "$part" --jobs "$2" ;;
+    mutants-*) add_to_pool command $(($2 * slots_per_core)) "$1" "$python" tests/sim/mutants/run.py --kind "$part" --jobs "$2" ;;
     fuzz-*)
       names=$(fuzzers_of "$part")
-      build_or_fail fuzz $(printf ' fuzz_%s' $names) && pool_tests 2 fuzz fuzz -R "^fuzz\.(${names//$'\n'/|})\$"
+      build_or_fail fuzz $(printf ' fuzz_%s' $names) && pool_tests $slots_per_core fuzz fuzz -R "^fuzz\.(${names//$'\n'/|})\$"
       ;;
-    dev-unit | tsan-unit) build_or_fail "$group" all && pool_tests 2 "$group" "unit|compat" ;;
+    dev-unit | tsan-unit) build_or_fail "$group" all && pool_tests $slots_per_core "$group" "unit|compat" ;;
     dev-* | tsan-*) prepare_suites "$group" && pool_tests 2 "$group/suites" "first|check" -I "$part,,$sanitized_parts" ;;
     *) prepare_python_shard "$1" ;;
   esac
 }
 
+empty_pool() { mkdir -p build/pool && : >"$pool"; }
+
+run_pool() {  # run_pool TITLE
+  [ -s "$pool" ] || return 0
+  EDGELOG_LINT=all EDGELOG_FUZZ_SECONDS=600 stage "$1" sanitized pool ctest_stage pool full -j "$(side_by_side $slots_per_core)" || true
+}
+
 test_shards() {  # test_shards NAME...
   local shard cores=$(($# == 1 ? jobs : (jobs + 1) / 2))
-  mkdir -p build/pool && : >"$pool"
+  empty_pool
   for shard in "$@"; do stage "preparing shard $shard" once prepare_shard "$shard" "$cores" || true; done
-  [ -s "$pool" ] || return 0
-  EDGELOG_LINT=all EDGELOG_FUZZ_SECONDS=600 stage "the tests of $*" sanitized pool ctest_stage pool full -j "$(side_by_side)" || true
+  run_pool "the tests of $*"
 }

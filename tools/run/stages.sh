@@ -7,7 +7,7 @@ note_failure() { failed=$((failed + 1)) failures+=$1$'\n\n'; }  # note_failure S
 
 # Paho up to 1.3.13 ignores no_proxy. Tests keep only the proxies that their downloads may need.
 without_proxies() {  # without_proxies "label|label": prints arguments of env
-  case "$1" in full) ;; unit*) echo -u http_proxy -u https_proxy ;; *) echo -u http_proxy ;; esac
+  case "$1" in full | *gate) ;; unit*) echo -u http_proxy -u https_proxy ;; *) echo -u http_proxy ;; esac
 }
 
 # Sets `ctest` to a command and `report` to the file that it writes.
@@ -87,8 +87,10 @@ sanitized() {
   return $code
 }
 
-# Tests with real processes mostly wait, so two share a core where each can have a network of its own.
-side_by_side() { if tests/alone.sh --possible 2>/dev/null; then echo $((jobs * 2)); else echo 1; fi; }
+# How many suites may run at most; admit.py starts fewer on a busy processor. Each needs a network of its own.
+side_by_side() {  # side_by_side SUITES-PER-CORE
+  if tests/alone.sh --possible 2>/dev/null; then echo $((jobs * $1)); else echo 1; fi
+}
 
 build_or_fail() { build "$@" || { note_failure "./run build $* failed"; return 1; }; }
 

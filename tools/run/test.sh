@@ -3,7 +3,7 @@
 # Real processes mostly wait, so they run while the unit tests compile.
 test_short() {  # test_short PRESET
   build_or_fail "$1" programs || return 0
-  ! find_suites "$1" || begin_beside 0 "$1/suites" first -j "$(side_by_side)"
+  ! find_suites "$1" || begin_beside 0 "$1/suites" first -j "$(side_by_side 2)"
   if build_or_fail "$1" all; then
     stage "unit tests and simulators" ctest_stage "$1" "unit|sim" -LE '^slow$' -j "$((jobs + 1))" || true
   fi
@@ -15,7 +15,7 @@ check() {
   if build_or_fail release all benchmarks; then
     stage "slow unit tests, and the gateway with a real broker" ctest_stage release "slow|compat" -j "$jobs" || true
     begin_beside 10 release "lint|seeds" -j "$jobs"
-    stage "real processes and clients that we did not write" suites_stage release check -j "$(side_by_side)" || true
+    stage "real processes and clients that we did not write" suites_stage release check -j "$(side_by_side 4)" || true
   fi
   if build_or_fail dev decoders; then
     stage "decoders, sanitized" sanitized dev ctest_stage dev decoders -j "$jobs" || true
