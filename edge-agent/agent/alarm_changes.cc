@@ -1,6 +1,7 @@
 #include "edge-agent/agent/alarm_changes.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -35,6 +36,11 @@ bool is_amount(const json::Value& value) {
 }
 
 }  // namespace
+
+bool tells_of_door(std::string_view value) {
+  constexpr std::array fields{R"("open")", R"("contact")", R"("door")", R"("locked")", R"("lock_state")", R"("event")"};
+  return std::ranges::any_of(fields, [&](const char* field) { return value.find(field) != std::string_view::npos; });
+}
 
 bool AlarmChanges::read(std::string_view key, std::string_view value, Question question) {
   fields_.clear();

@@ -11,6 +11,9 @@
 
 namespace edgelog::agent {
 
+// The event has a field of doors and locks. Older mappings put those into one stream with their readings.
+bool tells_of_door(std::string_view value);
+
 class AlarmChanges {
  public:
   // Call it for each event that is stored. A field that was not seen before counts as having been false.

@@ -81,11 +81,12 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
 
 void Driver::classify(Taken& message, std::span<const Content> contents) {
   message.proxied = proxied_;
-  message.alarm = false;
+  message.alarm = message.door = false;
   if (!core_.lacks_room(message)) return;
   follows_alarms_ = true;
   message.alarm =
       std::ranges::any_of(contents, [this](const Content& one) { return alarms_.may_change(one.key, one.value); });
+  message.door = std::ranges::any_of(contents, [](const Content& one) { return tells_of_door(one.value); });
 }
 
 Outcome Driver::begin_group(std::vector<TakenEvent> events, std::span<const Content> contents, bool awaited) {
@@ -252,12 +253,15 @@ void Driver::committed(CommitDone done) {
 
 void Driver::tell_usage() {
   const LogUsage usage = ports_.log.usage();
-  core_.step(ports_.clock(), Usage{usage.log_bytes, usage.short_of_space, usage.takes_alarms, usage.disk_bytes_max},
-             effects_);
+  core_.step(
+      ports_.clock(),
+      Usage{usage.log_bytes, usage.short_of_space, usage.takes_alarms, usage.disk_bytes_max, usage.reserve_bytes},
+      effects_);
   const bool full = core_.is_disk_full();
   if (std::exchange(short_of_space_, full) != full)
     LOG(warning, "{}",
-        full ? "disk full: the remaining space is kept for alarms" : "disk space available; reading inputs");
+        full ? "disk full: the remaining space is kept for alarms, and for events that can be sent at once"
+             : "disk space available; reading inputs");
 }
 
 void Driver::report_drops() {

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "common/base/assert.h"
+#include "common/text/time_bounds.h"
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
 #include "edge-agent/agent/json.h"
@@ -67,6 +68,24 @@ void Sealer::begin(const BatchRow& row) {
   origin_ = uplink::encode(uplink::OriginMark{row.origin, row.first});
 }
 
+// A message that had waited at its server has its own lower bound, or none. That is of no use without an upper one.
+void Sealer::note_doubts(const Dating& dating) {
+  const auto lacks = [&](std::string_view name) {
+    return std::ranges::none_of(headers_, [&](const auto& h) { return is(h, name); });
+  };
+  const auto put = [&](const char* name, std::string& value, std::int64_t ms) {
+    if (lacks(name)) headers_.push_back({name, as_bytes(value = std::to_string(ms))});
+  };
+  if (dating.skew_ms != 0) put(text::skew_header, skew_, dating.skew_ms);
+  if (!dating.uncertain) return;
+  if (lacks(text::uncertain_header)) {
+    headers_.push_back({text::uncertain_header, as_bytes(std::string_view(text::uncertain_value))});
+    if (dating.earliest.value() >= 0) put(text::earliest_header, lower_bound_, dating.earliest.value());
+  }
+  if (dating.latest.value() < 0) std::erase_if(headers_, [](const auto& h) { return is(h, text::earliest_header); });
+  if (!lacks(text::earliest_header)) put(text::latest_header, upper_bound_, dating.latest.value());
+}
+
 // `headers_` has the record's own headers; the transport's are added here.
 void Sealer::add(const BatchRow& row, EventIndex index, WallMillis time, std::optional<Bytes> key,
                  std::optional<Bytes> value, const Marking& marking) {
@@ -75,8 +94,7 @@ void Sealer::add(const BatchRow& row, EventIndex index, WallMillis time, std::op
   };
   time = marking.dating.correction.of(time);
   if (marking.dating.correction.shift_ms != 0) judge_device_time_again(headers_, time);
-  if (marking.dating.uncertain && !has(text::uncertain_header))
-    headers_.push_back({text::uncertain_header, as_bytes(std::string_view(text::uncertain_value))});
+  note_doubts(marking.dating);
   if (earliest_.value() < 0) earliest_ = time;
   latest_ = time;
   if (index < marking.late_before && !has(uplink::header_late)) headers_.push_back({uplink::header_late, Bytes{}});

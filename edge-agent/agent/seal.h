@@ -45,6 +45,7 @@ class Sealer {
   void begin(const BatchRow& row);
   void add(const BatchRow& row, EventIndex index, WallMillis time, std::optional<Bytes> key, std::optional<Bytes> value,
            const Marking& marking);
+  void note_doubts(const Dating& dating);
   Buffer finish(const BatchRow& row);
 
   record::Codec codec_;
@@ -53,8 +54,8 @@ class Sealer {
   record::Scratch scratch_;
   std::vector<record::HeaderView> headers_;  // of the record that is being added
   Buffer origin_;
-  std::string taken_;
-  WallMillis earliest_{-1}, latest_{-1};  // when the first and the last event of the batch were taken
+  std::string taken_, lower_bound_, upper_bound_, skew_;  // values of headers
+  WallMillis earliest_{-1}, latest_{-1};                  // when the first and the last event of the batch were taken
 };
 
 // Splits a run before `index`: no byte is copied or changed. Code::corrupt where the run does not reach there.

@@ -167,7 +167,7 @@ void Agent::step(Moment moment, const Input& input, Effects& out) {
 
 bool Agent::lacks_room(const Taken& message) const {
   const auto decide = message.events.size() > 1 ? room_for_group : room_for;
-  return !is_busy() && decide(parts_->state, message) != Outcome::taken;
+  return exceeds_limit(parts_->state, message) || (!is_busy() && decide(parts_->state, message) != Outcome::taken);
 }
 
 Outcome Agent::begin_group(const Taken& all) {

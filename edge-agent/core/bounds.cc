@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "edge-agent/core/gaps.h"
+#include "edge-agent/core/loans.h"
 #include "edge-agent/core/room.h"
 
 namespace edgelog::agent {
@@ -120,17 +121,51 @@ void enforce_age(State& state, Moment moment, Stream& stream) {
   }
 }
 
-void enforce_log(State& state, Moment moment) {
-  const std::int64_t limit = log_limit(state);
-  if (state.usage.log_bytes <= limit) return;
-  if (!state.journal.is_durable(state.log_dropped_in)) return;  // what was dropped last still counts
-  std::int64_t wanted = std::max(state.usage.log_bytes - limit, limit / 16);
-  for (auto id = state.by_priority.rbegin(); id != state.by_priority.rend() && wanted > 0; ++id) {
-    Stream& stream = state.stream(*id);
-    if (stream.row.topic != uplink::gaps_topic && stream.settings.when_full == WhenFull::drop_oldest)
-      wanted -= drop_oldest(state, moment, stream, wanted, gap_reason::overflow);
+namespace {
+
+std::int64_t drop_borrowed(State& state, Moment moment, std::int64_t bytes) {
+  const Borrowed borrowed = find_borrowed(state, bytes);
+  for (const BorrowedBatch& one : borrowed.batches) {
+    Stream& stream = state.stream(one.stream);
+    Lane& lane = stream.lanes[one.lane];
+    const auto at = std::ranges::partition_point(lane.batches, [&](const Batch& b) { return b.row.first < one.first; });
+    ASSERT(at != lane.batches.end() && stream.urgency != safety_urgency);  // A13
+    Drop{state, moment, stream, gap_reason::overflow}.batch(lane, at);
+    state.urgent = true;
   }
+  return borrowed.bytes;
+}
+
+enum class Holding : std::uint8_t { readings, doors_and_alarms };
+
+std::int64_t drop_by_priority(State& state, Moment moment, std::int64_t bytes, Holding holding) {
+  std::int64_t freed = 0;
+  for (auto id = state.by_priority.rbegin(); id != state.by_priority.rend() && freed < bytes; ++id) {
+    Stream& stream = state.stream(*id);
+    if ((stream.urgency == safety_urgency) == (holding == Holding::doors_and_alarms) && droppable_bytes(stream) > 0)
+      freed += drop_oldest(state, moment, stream, bytes - freed, gap_reason::overflow);
+  }
+  return freed;
+}
+
+}  // namespace
+
+void enforce_log(State& state, Moment moment) {
+  const std::int64_t limit = log_limit(state), over = state.usage.log_bytes - limit;
+  if (over <= 0) return;
+  if (!state.journal.is_durable(state.log_dropped_in)) return;  // what was dropped last still counts
+  if (std::ranges::none_of(state.streams, [](const auto& one) { return droppable_bytes(*one.second) > 0; })) return;
+  const std::int64_t wanted = std::max(over, limit / 16);
+  std::int64_t freed = drop_borrowed(state, moment, wanted);
+  for (const Holding holding : {Holding::readings, Holding::doors_and_alarms})
+    if (freed < over) freed += drop_by_priority(state, moment, wanted - freed, holding);
   state.log_dropped_in = state.journal.open_id();
+}
+
+void reclaim_borrowed(State& state, Moment moment) {
+  const std::int64_t limit = log_limit(state), over = state.usage.log_bytes - limit;
+  if ((over <= 0 && !state.usage.short_of_space) || !state.journal.is_durable(state.log_dropped_in)) return;
+  if (drop_borrowed(state, moment, std::max(over, limit / 16)) > 0) state.log_dropped_in = state.journal.open_id();
 }
 
 }  // namespace edgelog::agent

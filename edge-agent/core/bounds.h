@@ -9,7 +9,10 @@ namespace edgelog::agent {
 std::int64_t drop_oldest(State&, Moment, Stream&, std::int64_t bytes, const char* reason);
 void enforce_bytes(State&, Moment, Stream&);
 void enforce_age(State&, Moment, Stream&);
-// The log takes more on disk than it may: from the streams that drop their oldest, the least priority first.
+// The log takes more on disk than it may: from the streams that drop their oldest, the least priority first, and doors
+// and alarms last. Borrowed room gives way before any of them.
 void enforce_log(State&, Moment);
+// A stream has taken an event within its limit. If the log is full, borrowed room gives way.
+void reclaim_borrowed(State&, Moment);
 
 }  // namespace edgelog::agent

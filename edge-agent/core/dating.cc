@@ -36,7 +36,9 @@ void note_guess(State& state, Stream& stream) {
   const ClockRow& clock = state.site_clock.row();
   UndatedSpan span{stream.row.id.value(), lane.row.origin, stream.row.next,
                    UndatedSpan::open_end, clock.boot,      clock.base};
+  if (!clock.known) span.earliest = clock.last_known;
   if (lane.undated.size() >= undated_spans_max) {
+    span.earliest = lane.undated.back().earliest;
     span.first = lane.undated.back().first;
     span.boot = no_boot;
     lane.undated.pop_back();
@@ -102,6 +104,19 @@ void doubt_drifted(State& state, const Stream& stream, Lane& lane, WallMillis ch
   state.times_dirty = state.has_guesses = true;
 }
 
+// The site's time minus the gateways', or 0 while that is tolerated or not known.
+std::int64_t skew_ms(const State& state, Moment moment) {
+  if (!state.site_clock.is_certain() || !state.clock.known() || state.clock.is_doubted()) return 0;
+  const std::int64_t skew = state.site_clock.time(moment).value() - state.clock.time(moment.now).value();
+  return std::abs(skew) > SiteClock::skew_tolerated_ms ? skew : 0;
+}
+
+void open_loans(State& state, const std::vector<Loan>& loans) {
+  for (const Loan& loan : loans)
+    if (const auto stream = state.streams.find(StreamId{loan.stream}); stream != state.streams.end())
+      stream->second->loans.push_back(loan);
+}
+
 }  // namespace
 
 void open_times(State& state, Moment moment, const TimesRow& stored) {
@@ -127,6 +142,7 @@ void open_times(State& state, Moment moment, const TimesRow& stored) {
   for (const HeededErasure& erasure : stored.erasures)
     if (const auto stream = state.streams.find(StreamId{erasure.stream}); stream != state.streams.end())
       stream->second->erasure_heeded = erasure.at;
+  open_loans(state, stored.loans);
   review_time(state, moment);
 }
 
@@ -137,6 +153,7 @@ void collect_times(State& state, std::vector<Op>& ops) {
   for (const auto& [id, stream] : state.streams) {
     for (const Lane& lane : stream->lanes) row.spans.insert(row.spans.end(), lane.undated.begin(), lane.undated.end());
     if (stream->erasure_heeded.value() >= 0) row.erasures.push_back({id.value(), stream->erasure_heeded});
+    row.loans.insert(row.loans.end(), stream->loans.begin(), stream->loans.end());
   }
   ops.push_back(PutTimes{std::move(row)});
 }
@@ -171,12 +188,22 @@ WallMillis timestamp_now(State& state, Moment moment, Stream& stream) {
   return floor.value() - time.value() > SiteClock::tolerance_ms ? time : std::max(floor, time);
 }
 
-Dating date_batch(State& state, Lane& lane, BatchRow& row) {
+bool needs_dating(const State& state, Moment moment, const Lane& lane, const BatchRow& row) {
+  return undated_span(lane, row.first) != nullptr || skew_ms(state, moment) != 0;
+}
+
+Dating date_batch(State& state, Moment moment, Lane& lane, BatchRow& row) {
   const UndatedSpan* const span = undated_span(lane, row.first);
-  if (span == nullptr) return {};
+  Dating dating{.skew_ms = skew_ms(state, moment)};
+  if (span == nullptr) return dating;
   // Version 0.6 may have stamped it anew, or sealed it across the span's end.
   const bool fits = span->solved && row.taken == row.oldest && row.last < span->end;
-  const Dating dating = fits ? Dating{span->correction, false} : Dating{{}, true};
+  if (fits) dating.correction = span->correction;
+  dating.uncertain = !fits;
+  if (dating.uncertain && state.site_clock.is_certain()) {
+    dating.earliest = span->earliest;
+    dating.latest = state.site_clock.time(moment);
+  }
   for (WallMillis* time : {&row.oldest, &row.newest, &row.taken}) *time = dating.correction.of(*time);
   leave_spans_before(lane, row.last + 1);
   state.times_dirty = true;

@@ -15,7 +15,9 @@ void gateway_told_time(State&, Moment, WallMillis gateway_time);
 
 // The timestamp of the stream's next event, which the caller appends to the current lane.
 WallMillis timestamp_now(State&, Moment, Stream&);
+// The batch's records need a correction or a header before their first publish.
+bool needs_dating(const State&, Moment, const Lane&, const BatchRow&);
 // Corrects the times of a batch that is about to be published, and returns what its Reseal must do to the records.
-Dating date_batch(State&, Lane&, BatchRow&);
+Dating date_batch(State&, Moment, Lane&, BatchRow&);
 
 }  // namespace edgelog::agent

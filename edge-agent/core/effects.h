@@ -93,6 +93,8 @@ struct Seal {
 struct Dating {
   Correction correction = {};
   bool uncertain = false;
+  WallMillis earliest{-1}, latest{-1};  // the bounds of uncertain times; -1: not known
+  std::int64_t skew_ms = 0;             // for the header edgelog.skew; 0: none
 };
 // The batch at (stream, first) is decoded; `parts`, disjoint subranges of it, take its place, each encoded as in
 // Seal. Records in no part are gone.

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
+#include "edge-agent/core/dating.h"
 #include "edge-agent/core/delivered.h"
 #include "edge-agent/core/doubt.h"
 #include "edge-agent/core/large_batches.h"
@@ -114,7 +115,7 @@ bool mark_next(State& state, Moment moment, Stream& stream) {
     begin_recovery(state, moment, stream, {too_old});
     return false;
   }
-  if (batch->row.anew || old || undated_span(lane, batch->row.first) != nullptr)
+  if (batch->row.anew || old || needs_dating(state, moment, lane, batch->row))
     seal_anew(state, moment, stream, lane, *batch);
   const std::uint64_t number = stream.window.admit();
   stream.window.defer(number);

@@ -55,6 +55,7 @@ struct Taken {
   std::string notes = {};                     // NotesRow::entries of its input, which are stored with its events
   Proxied proxied = Proxied::no;
   bool alarm = false;  // it begins or ends one; only needed where room is short
+  bool door = false;   // it tells of a door or a lock; likewise
 };
 
 // What became of a Taken, at once. The driver keeps the payloads of what was taken until the transaction that
@@ -126,6 +127,7 @@ struct Usage {
   bool short_of_space = false;              // what is left is for marks and deletions
   bool takes_alarms = false;                // and it is enough for alarms too
   std::int64_t disk_bytes_max = INT64_MAX;  // what the disk allows the log
+  std::int64_t reserve_bytes = 0;           // the size of the disk's reserve
 };
 
 // Somebody waits for what was taken, and sends nothing more before it is durable: no linger.

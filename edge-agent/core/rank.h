@@ -1,6 +1,5 @@
 #pragma once
-// Which stream is sent first when the link cannot take all at once. What a full log drops depends on the priority
-// alone.
+// Which stream is sent first when the link cannot take all at once.
 #include <algorithm>
 #include <array>
 #include <compare>

@@ -89,7 +89,7 @@ void seal_anew(State& state, Moment moment, Stream& stream, Lane& lane, Batch& b
   ASSERT(!batch.row.published);  // A4
   BatchRow& row = batch.row;
   row.anew = false;
-  const Dating dating = date_batch(state, lane, row);
+  const Dating dating = date_batch(state, moment, lane, row);
   const WallMillis stamp = stamp_for(state, moment, lane, row.first, row.oldest, row.newest);
   if (stamp.value() >= 0) row.oldest = row.newest = stamp;
   ++state.counts.batches_resealed;

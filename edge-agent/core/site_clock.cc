@@ -7,7 +7,8 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::int64_t one_hour_ms = 3'600'000, message_delay_max_ms = 60'000;
-constexpr std::int64_t drift_one_in = 5000;  // 200 ppm, several times what a cheap crystal does
+constexpr std::int64_t drift_one_in = 5000;       // 200 ppm, several times what a cheap crystal does
+constexpr std::int64_t plain_offset_ms = 10'000;  // more than drift or the usual delay explains
 constexpr Duration lone_source_wins_after = seconds(600), server_wins_after = seconds(86'400);
 constexpr WallMillis latest_told_time{9'000'000'000'000};  // Nanoseconds cannot hold a later one.
 
@@ -20,8 +21,11 @@ bool bases_agree(std::int64_t a, std::int64_t b) { return std::abs(a - b) <= Sit
 void SiteClock::open(Moment moment, const ClockRow& stored, std::int64_t boot, WallMillis floor) {
   const std::int64_t now_ms = monotonic_ms(moment);
   row_ = stored;
+  const WallMillis last_known =
+      stored.known ? std::max(floor, WallMillis{stored.base + stored.checked_ms}) : stored.last_known;
+  const std::int64_t guess = std::max(moment.wall, floor).value() - now_ms;
   if (stored.boot != boot)
-    row_ = {boot, false, false, std::max(moment.wall, floor).value() - now_ms, wall_base_of(moment), now_ms};
+    row_ = {boot, false, false, guess, wall_base_of(moment), now_ms, stored.server_agreed, last_known};
   changed_ = true;
 }
 
@@ -33,6 +37,7 @@ WallMillis SiteClock::time(Moment moment) const {
 }
 
 void SiteClock::observe(Moment moment) {
+  observed_ = moment;
   const std::int64_t wall = wall_base_of(moment);
   if (moment.synchronised) return set(moment, wall, true);
   stepped_ = !bases_agree(wall, row_.wall_base) && !bases_agree(wall, row_.base);
@@ -40,8 +45,11 @@ void SiteClock::observe(Moment moment) {
 
 void SiteClock::told(Moment moment, WallMillis gateway_time, Duration delay_max) {
   observe(moment);
-  if (moment.synchronised || gateway_time < WallMillis{0} || gateway_time > latest_told_time) return;
+  if (gateway_time < WallMillis{0} || gateway_time > latest_told_time) return;
   const std::int64_t gateway = gateway_time.value() - monotonic_ms(moment), wall = wall_base_of(moment);
+  compare(moment, gateway);
+  if (moment.synchronised) return;
+  if (outweighs(moment, gateway)) return set(moment, row_.base, row_.confirmed);
   const std::int64_t delay_ms = std::min(to_millis(delay_max), message_delay_max_ms);
   const auto fits = [&](std::int64_t base) {
     return base >= gateway - tolerance_ms && base <= gateway + delay_ms + tolerance_ms;
@@ -51,11 +59,36 @@ void SiteClock::told(Moment moment, WallMillis gateway_time, Duration delay_max)
     leads_since_ = never;
     return set(moment, wall, true);
   }
-  if (holds) return set(moment, row_.base - lasting_lead_ms(moment.now, row_.base - gateway), row_.confirmed);
+  if (holds) return follow_drift(moment, gateway);
   // A time that only a gateway has told is as late as that message was.
   const std::int64_t explained_ms = drift_max_ms(moment) + (row_.confirmed ? 0 : message_delay_max_ms);
   if (!row_.known || std::abs(gateway - row_.base) <= explained_ms) return set(moment, gateway, row_.confirmed);
   dispute(moment, gateway);
+}
+
+void SiteClock::note_agreement(bool agrees) {
+  if (std::exchange(row_.server_agreed, agrees) != agrees) changed_ = true;
+}
+
+void SiteClock::compare(Moment moment, std::int64_t gateway_base) {
+  const std::int64_t wall = wall_base_of(moment);
+  if (bases_agree(wall, gateway_base) || (row_.confirmed && bases_agree(row_.base, gateway_base)))
+    note_agreement(true);
+  else if (moment.synchronised && std::abs(wall - gateway_base) > plain_offset_ms)
+    note_agreement(false);
+}
+
+// Only a server that was seen to be right corrects less than a minute, such as the length of a reboot.
+bool SiteClock::outweighs(Moment moment, std::int64_t gateway_base) const {
+  const bool is_own_time = row_.confirmed || bases_agree(row_.base, wall_base_of(moment));
+  return !row_.server_agreed && is_own_time && !stepped_ && std::abs(row_.base - gateway_base) <= skew_tolerated_ms;
+}
+
+void SiteClock::follow_drift(Moment moment, std::int64_t gateway_base) {
+  const std::int64_t lead_ms = lasting_lead_ms(moment.now, row_.base - gateway_base);
+  const bool server_has_moved = row_.confirmed && row_.server_agreed && lead_ms > plain_offset_ms;
+  if (server_has_moved) note_agreement(false);
+  set(moment, row_.base - (server_has_moved ? 0 : lead_ms), row_.confirmed);
 }
 
 std::int64_t SiteClock::drift_max_ms(Moment moment) const {
@@ -70,7 +103,7 @@ void SiteClock::set(Moment moment, std::int64_t base, bool confirmed) {
   if (moved) leads_since_ = never;
   changed_ = changed_ || moved || !row_.known || confirmed != row_.confirmed || !bases_agree(wall, row_.wall_base) ||
              now_ms / one_hour_ms != row_.checked_ms / one_hour_ms;
-  row_ = {row_.boot, true, confirmed, base, wall, now_ms};
+  row_ = {row_.boot, true, confirmed, base, wall, now_ms, row_.server_agreed, row_.last_known};
   stepped_ = false;
   disputed_since_ = never;
 }
@@ -87,6 +120,7 @@ std::int64_t SiteClock::lasting_lead_ms(Instant now, std::int64_t lead_ms) {
 }
 
 void SiteClock::dispute(Moment moment, std::int64_t gateway_base) {
+  if (row_.confirmed && !stepped_) note_agreement(false);
   disputed_since_ = std::min(disputed_since_, moment.now);
   if (moment.now - disputed_since_ >= (row_.confirmed && !stepped_ ? server_wins_after : lone_source_wins_after))
     set(moment, gateway_base, false);

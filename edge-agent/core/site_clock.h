@@ -10,6 +10,8 @@ namespace edgelog::agent {
 class SiteClock {
  public:
   static constexpr std::int64_t tolerance_ms = 1000;
+  // Within this, nobody can tell whether the site's clock or the server's is the wrong one.
+  static constexpr std::int64_t skew_tolerated_ms = 60'000;
 
   // Continues with `stored` if that is of this boot. Otherwise it guesses, and no earlier than `floor`.
   void open(Moment, const ClockRow& stored, std::int64_t boot, WallMillis floor);
@@ -19,6 +21,7 @@ class SiteClock {
   void told(Moment, WallMillis gateway_time, Duration delay_max);
 
   WallMillis time(Moment) const;
+  WallMillis last_time() const { return time(observed_); }  // as of the last observe()
   bool is_certain() const { return row_.known && !stepped_ && (row_.confirmed || disputed_since_ == never); }
   const ClockRow& row() const { return row_; }
   // Each of these reports once what has happened since its last call.
@@ -27,11 +30,16 @@ class SiteClock {
 
  private:
   std::int64_t drift_max_ms(Moment) const;
+  void compare(Moment, std::int64_t gateway_base);
+  bool outweighs(Moment, std::int64_t gateway_base) const;
+  void follow_drift(Moment, std::int64_t gateway_base);
+  void note_agreement(bool agrees);
   void set(Moment, std::int64_t base, bool confirmed);
   std::int64_t lasting_lead_ms(Instant now, std::int64_t lead_ms);
   void dispute(Moment, std::int64_t gateway_base);
 
   ClockRow row_;
+  Moment observed_{};
   bool stepped_ = false, changed_ = false;
   Correction drift_;
   Instant disputed_since_ = never;

@@ -14,6 +14,7 @@ bool Stream::has_earlier_lanes(std::int64_t opening) const {
 
 void account(Stream& stream, std::int64_t bytes) {
   stream.bytes += bytes;
+  if (bytes < 0) stream.reserve_bytes = std::max<std::int64_t>(0, stream.reserve_bytes + bytes);
   ASSERT(stream.bytes >= 0);  // A2
 }
 

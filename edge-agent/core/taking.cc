@@ -9,6 +9,7 @@
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/dating.h"
 #include "edge-agent/core/gaps.h"
+#include "edge-agent/core/loans.h"
 #include "edge-agent/core/pace.h"
 #include "edge-agent/core/refusals.h"
 #include "edge-agent/core/room.h"
@@ -74,6 +75,16 @@ void drop_newest(State& state, Moment moment, const Taken& in) {
   }
 }
 
+// `beyond_limit`: of the whole message, since the driver has looked for doors and alarms only then.
+void note_room(State& state, const Taken& in, const TakenEvent& event, bool beyond_limit) {
+  Stream& stream = state.stream(event.stream);
+  const std::int64_t bytes = event.bytes + state.config.event_overhead;
+  const bool is_reading = !in.alarm && !in.door && stream.urgency != safety_urgency;
+  const bool borrows = beyond_limit && stream.settings.borrows && (in.awaited || in.proxied != Proxied::no);
+  note_tenure(state, stream, is_reading && borrows && exceeds_limit(stream, bytes) ? Tenure::borrowed : Tenure::owned);
+  if (needs_reserve(state, stream, bytes)) stream.reserve_bytes += bytes;
+}
+
 void append(State& state, Moment moment, const TakenEvent& event) {
   Stream& stream = state.stream(event.stream);
   Lane& lane = current_lane(state, stream);
@@ -99,7 +110,12 @@ Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdi
   state.sources.take(in, state.config);
   if (in.identity) state.identities_of(in.source.input).add({*in.identity, 0});
   if (!in.notes.empty()) state.journal.add(PutNotes{{in.source.input, in.notes}});
-  for (const TakenEvent& event : in.events) append(state, moment, event);
+  const bool beyond_limit = exceeds_limit(state, in);
+  for (const TakenEvent& event : in.events) {
+    note_room(state, in, event, beyond_limit);
+    append(state, moment, event);
+  }
+  if (!beyond_limit || state.usage.log_bytes > state.config.log_bytes_max) reclaim_borrowed(state, moment);
   for (const TakenEvent& event : in.events) {
     Stream& stream = state.stream(event.stream);
     seal_full(state, moment, stream, current_lane(state, stream));

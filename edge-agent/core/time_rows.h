@@ -16,6 +16,9 @@ struct ClockRow {
   bool confirmed = false;  // by NTP, or by the system's clock and a gateway's together
   std::int64_t base = 0;
   std::int64_t wall_base = 0, checked_ms = 0;  // the system's base and the monotonic clock at the latest check
+  // These two outlast a boot.
+  bool server_agreed = false;  // The gateways' time matched a confirmed clock when the two were last compared.
+  WallMillis last_known{-1};   // the last true time of an earlier boot
 };
 
 // What to add to timestamps. If a clock has drifted, that grows evenly from nothing at `from` to all of it at `to`.
@@ -41,6 +44,7 @@ struct UndatedSpan {
   std::int64_t boot = 0, base = 0;   // by which they were stamped
   bool solved = false;               // `correction` is known
   Correction correction = {};
+  WallMillis earliest{-1};  // None of them came before it; -1: not known.
 };
 
 // The latest erasure of a stream's topic that the agent has dealt with.
@@ -49,10 +53,19 @@ struct HeededErasure {
   WallMillis at;
 };
 
+// Events in borrowed room (loans.h).
+struct Loan {
+  static constexpr EventIndex open_end{INT64_MAX};
+
+  std::int32_t stream = 0;
+  EventIndex first, end = open_end;  // `end` is not included
+};
+
 struct TimesRow {
   ClockRow clock;
   std::vector<UndatedSpan> spans;  // in the order of their events
   std::vector<HeededErasure> erasures;
+  std::vector<Loan> loans = {};
 };
 
 }  // namespace edgelog::agent

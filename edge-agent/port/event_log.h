@@ -43,6 +43,7 @@ struct LogUsage {
   bool short_of_space = false;  // the reserve was given back: what is taken now might leave no room to delete in
   bool takes_alarms = false;    // though half of the reserve is left
   std::int64_t disk_bytes_max = INT64_MAX;  // what the disk allows `log_bytes`
+  std::int64_t reserve_bytes = 0;
 };
 
 class EventLog {

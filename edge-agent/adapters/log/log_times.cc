@@ -20,6 +20,14 @@ void describe_span(auto& v, auto& s) {
 
 void describe_erasure(auto& v, auto& e) { visit_fields(v, e.stream, e.at); }
 
+void describe_loan(auto& v, auto& l) { visit_fields(v, l.stream, l.first, l.end); }
+
+// Version 0.8 has appended these and the loans.
+void describe_bounds(auto& v, auto& row) {
+  visit_fields(v, row.clock.server_agreed, row.clock.last_known);
+  for (auto& span : row.spans) v.field(span.earliest);
+}
+
 Buffer encode_times(const TimesRow& row) {
   Buffer out;
   wire::Encoder encoder(out, 0, false);
@@ -28,6 +36,9 @@ Buffer encode_times(const TimesRow& row) {
   for (const UndatedSpan& span : row.spans) describe_span(encoder, span);
   encoder.field(static_cast<std::int32_t>(row.erasures.size()));
   for (const HeededErasure& erasure : row.erasures) describe_erasure(encoder, erasure);
+  describe_bounds(encoder, row);
+  encoder.field(static_cast<std::int32_t>(row.loans.size()));
+  for (const Loan& loan : row.loans) describe_loan(encoder, loan);
   return out;
 }
 
@@ -38,6 +49,10 @@ bool decode_times(Bytes bytes, TimesRow& row) {
   std::int32_t count = 0;
   for (decoder.field(count); count > 0 && decoder.ok(); --count) describe_span(decoder, row.spans.emplace_back());
   for (decoder.field(count); count > 0 && decoder.ok(); --count) describe_erasure(decoder, row.erasures.emplace_back());
+  row.clock.server_agreed = row.clock.confirmed;
+  if (decoder.left() == 0) return decoder.ok();
+  describe_bounds(decoder, row);
+  for (decoder.field(count); count > 0 && decoder.ok(); --count) describe_loan(decoder, row.loans.emplace_back());
   return decoder.ok();
 }
 

@@ -57,6 +57,7 @@ struct SqliteLog::State {
   std::deque<std::function<void()>> work;
   bool stopping = false;
   std::optional<DiskReserve> reserve;
+  std::int64_t reserve_bytes = 0;     // constant once the thread runs
   std::optional<DamageMark> unnamed;  // the former log was damaged, and no gap says so yet
   std::atomic<std::int64_t> bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
   std::atomic<bool> short_of_space{false}, takes_alarms{false}, tending{false};
@@ -68,6 +69,7 @@ struct SqliteLog::State {
   void push(std::function<void()> job);
   void measure();
   void shrink_if_due();
+  Status tend_wal();
   Status read(const LogOptions& options, Persisted& out);
   Status begin_again(const LogOptions& options, const std::string& why, Persisted& out);
   Result<Salvaged> salvage(const LogOptions& options);
@@ -129,6 +131,16 @@ void SqliteLog::State::shrink_if_due() {
   if (!done && done.error().code != Code::full) fail(done.error());
 }
 
+// Events go on passing through a full disk, and their WAL must not grow into the room for alarms.
+Status SqliteLog::State::tend_wal() {
+  constexpr std::int64_t page_bytes_max = 4096;
+  const bool is_large = store->database().wal_pages() * page_bytes_max > reserve_bytes / 16;
+  if (!is_large || !short_of_space.load(std::memory_order_relaxed)) return store->tend();
+  Status status = store->checkpoint();
+  if (!status && status.error().code == Code::full) return Ok{};
+  return status;
+}
+
 // A full disk gets the reserve once: without it nothing could be deleted either, since SQLite writes deletions too.
 Status SqliteLog::State::apply(CommitWork& job, CommitDone& result) {
   Status status = writer->apply(job, result);
@@ -183,7 +195,7 @@ void SqliteLog::State::commit(CommitWork& job, std::function<void(CommitDone)>& 
   // A checkpoint takes two more syncs, and nobody who waits for this commit needs them.
   if (!durable) return;
   shrinking.written();
-  if (auto tended = store->tend(); !tended) fail(tended.error());
+  if (auto tended = tend_wal(); !tended) fail(tended.error());
 }
 
 Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
@@ -270,6 +282,7 @@ Result<SqliteLog::Opened> SqliteLog::open(const LogOptions& options, Post post, 
   state->post = std::move(post);
   state->fatal = std::move(fatal);
   if (options.reserve_bytes > 0) state->reserve.emplace(reserve_of(options), options.reserve_bytes);
+  state->reserve_bytes = options.reserve_bytes;
   state->measure();
   opened.log.reset(new SqliteLog(std::move(state)));
   return opened;
@@ -302,9 +315,9 @@ void SqliteLog::read_batch(StreamId stream, EventIndex first, std::function<void
 }
 
 LogUsage SqliteLog::usage() const {
-  return {state_->bytes.load(std::memory_order_relaxed), state_->disk_free.load(std::memory_order_relaxed),
+  return {state_->bytes.load(std::memory_order_relaxed),          state_->disk_free.load(std::memory_order_relaxed),
           state_->short_of_space.load(std::memory_order_relaxed), state_->takes_alarms.load(std::memory_order_relaxed),
-          state_->disk_bytes_max.load(std::memory_order_relaxed)};
+          state_->disk_bytes_max.load(std::memory_order_relaxed), state_->reserve_bytes};
 }
 
 void SqliteLog::tend() {

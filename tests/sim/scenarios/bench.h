@@ -28,6 +28,7 @@ class Bench {
   std::vector<agent::ConfirmDevice> confirmed;
   std::vector<agent::Gap> gaps;
   std::vector<Store::Applied::Gone> gone;
+  agent::Dating last_dating;  // of the batch that was sealed anew last
 
   void open(std::uint64_t seed = 7) {
     batches.clear(), fences.clear(), looks.clear(), under_way_.reset();
@@ -131,6 +132,8 @@ class Bench {
   void commit(const agent::Transaction& transaction) {
     Store::Applied applied = store.apply(transaction, taken_);
     ASSERT_EQ(applied.broken, "");
+    for (const agent::Op& op : transaction.ops)
+      if (const auto* reseal = std::get_if<agent::Reseal>(&op)) last_dating = reseal->dating;
     gaps.insert(gaps.end(), applied.gaps.begin(), applied.gaps.end());
     gone.insert(gone.end(), applied.gone.begin(), applied.gone.end());
     step(agent::Committed{transaction.id, applied.sealed_bytes});

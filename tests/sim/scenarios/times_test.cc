@@ -117,12 +117,57 @@ TEST_F(Times, ARightGuessCostsNoSecondSeal) {
 }
 
 TEST_F(Times, AClockThatIsHalfAMinuteAheadIsNotTakenForASlowLink) {
-  boot(1, 30'000);
+  boot(1, 0);
+  deliver();
+  boot(2, 30'000);
   door();
   expect_true(deliver());
   pass(seconds(100));
   gateway_says(0);
   EXPECT_EQ(error_ms(), 0);
+}
+
+TEST_F(Times, AServerThatIsFortySecondsOffMovesNoRightTime) {
+  std::int64_t boots = 0;
+  for (const std::int64_t off_ms : {40'000, -40'000, 40'000}) {
+    boot(++boots, 0);
+    if (boots > 1) gateway_says(0);
+    for (int hour = 0; hour < 100; ++hour) {
+      if (hour == 79) door();
+      if (hour == 80) boot(++boots, 0);
+      gateway_says(off_ms);
+      ASSERT_EQ(error_ms(), 0) << off_ms << " in hour " << hour;
+      ASSERT_TRUE(core->true_time(moment()));
+      pass(seconds(3600));
+    }
+  }
+}
+
+TEST_F(Times, BeyondAMinuteAnEventKeepsTheTimeOfNtpAndNotesTheDifference) {
+  synchronised = true;
+  for (const std::int64_t off_ms : {-three_hours_ms, std::int64_t{40'000}}) {
+    boot(1, off_ms);
+    door();
+    const Record record = deliver().back();
+    EXPECT_EQ(record.timestamp.value(), true_times.back().value() + off_ms);
+    EXPECT_EQ(last_dating.skew_ms, off_ms < 0 ? off_ms : 0);
+    EXPECT_FALSE(record.uncertain);
+    last_dating = {};
+  }
+}
+
+TEST_F(Times, ABootThatNeverLearntTheTimeLiesBetweenTwoKnownTimes) {
+  boot(1, 0);
+  door();
+  deliver();
+  boot(2, -three_hours_ms);
+  boot(3, -three_hours_ms);
+  door();
+  pass(seconds(60));
+  boot(4, -three_hours_ms);
+  EXPECT_TRUE(deliver().back().uncertain);
+  EXPECT_EQ(last_dating.earliest, true_times.front());
+  EXPECT_EQ(last_dating.latest, cloud_time());
 }
 
 TEST_F(Times, TheDriftOfWeeksOfflineIsSpreadOverThem) {
