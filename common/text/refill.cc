@@ -4,24 +4,22 @@
 #include <array>
 #include <charconv>
 #include <optional>
+#include <utility>
+
+#include "common/base/hash.h"
+#include "common/text/strings.h"
 
 namespace edgelog::text {
 namespace {
 
-constexpr std::size_t restores_max = 8;
+constexpr std::size_t lost_ranges_max = 130, marked_inputs_max = 64;
 constexpr std::int64_t leap_min = 1'000;  // A restore advances the leader epoch at least this far.
 
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), part.size() + 1));
-  return part;
-}
-
 template <std::size_t Count>
-std::optional<std::array<std::int64_t, Count>> colon_separated(std::string_view text) {
+std::optional<std::array<std::int64_t, Count>> split_numbers(std::string_view text, char separator = ':') {
   std::array<std::int64_t, Count> numbers{};
   for (std::int64_t& number : numbers) {
-    const std::string_view digits = take_until(text, ':');
+    const std::string_view digits = take_until(text, separator);
     const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
     if (error != std::errc{} || end != digits.data() + digits.size() || number < 0) return std::nullopt;
   }
@@ -37,26 +35,56 @@ void append_item(std::string& list, std::initializer_list<std::int64_t> numbers)
   }
 }
 
+std::int64_t input_number(std::string_view task, std::int64_t input_id) {
+  return static_cast<std::int64_t>(fnv1a(std::to_string(input_id) + ' ' + std::string(task)) >> 24) + 1;
+}
+
 }  // namespace
 
 std::string refill_value(std::span<const FormerPlace> places) {
   if (places.empty()) return no_former_place;
   std::string value;
-  for (const FormerPlace& place : places) append_item(value, {place.epoch, place.offset});
+  for (const FormerPlace& place : places) {
+    append_item(value, {place.epoch, place.offset});
+    if (!place.is_exact) value[value.rfind(':')] = '~';
+  }
   return value;
 }
 
 std::vector<FormerPlace> former_places(std::string_view refill_value) {
   std::vector<FormerPlace> places;
+  if (refill_value.find('@') != std::string_view::npos) return places;
   while (!refill_value.empty())
-    if (const auto n = colon_separated<2>(take_until(refill_value, ','))) places.push_back({(*n)[0], (*n)[1]});
+    if (const auto n = split_numbers<2>(take_until(refill_value, ','))) places.push_back({(*n)[0], (*n)[1]});
   return places;
 }
 
+std::string refill_value_of_result(std::string_view task, std::int64_t input_id, std::string_view value_of_input) {
+  if (value_of_input == no_former_place || value_of_input.find('@') != std::string_view::npos) return no_former_place;
+  return std::string(value_of_input) + '@' + std::to_string(input_number(task, input_id));
+}
+
 LostReads::LostReads(std::string_view text) {
-  while (!text.empty())
-    if (const auto n = colon_separated<4>(take_until(text, ',')))
-      ranges_.push_back({(*n)[0], (*n)[1], (*n)[2], (*n)[3]});
+  while (!text.empty()) {
+    const std::string_view item = take_until(text, ',');
+    if (const auto n = split_numbers<5>(item)) ranges_.push_back({(*n)[0], (*n)[1], (*n)[2], (*n)[3], (*n)[4]});
+    if (const auto n = split_numbers<2>(item)) input_ends_[(*n)[0]] = (*n)[1];
+  }
+}
+
+// An input with windows has further numbers, and is left out: its results replace their earlier rows anyway.
+void LostReads::note_mark(std::string_view mark) {
+  constexpr int sections_before_inputs = 3;
+  const std::string_view task = mark.substr(0, mark.rfind(' '));
+  mark.remove_prefix(task.size());
+  if (!mark.starts_with(" 1,")) return;
+  for (int i = 0; i < sections_before_inputs; ++i) take_until(mark, ';');
+  while (!mark.empty()) {
+    const auto n = split_numbers<2>(take_until(mark, ';'), ',');
+    if (!n) continue;
+    const std::int64_t input = input_number(task, (*n)[0]);
+    if (input_ends_.size() < marked_inputs_max || input_ends_.contains(input)) input_ends_[input] = (*n)[1];
+  }
 }
 
 // Each restore gives the same offsets out again, so a range holds only for the epochs of the log that was read. Those
@@ -65,25 +93,34 @@ void LostReads::add(const Restore& restore) {
   const std::int64_t read_in = restore.read_in_epoch;
   if (read_in < 0 || restore.fork < 0 || restore.fork >= restore.next) return;
   const std::int64_t after_former = ranges_.empty() ? 0 : std::min(ranges_.back().last_epoch + 1, read_in);
-  const bool leapt = restore.present_epoch - read_in >= leap_min;
-  ranges_.push_back({std::max(after_former, read_in - leap_min + 1), leapt ? read_in + leap_min - 1 : read_in,
-                     restore.fork, restore.next});
-  if (ranges_.size() > restores_max) ranges_.erase(ranges_.begin());
+  const std::int64_t first_epoch = std::max(after_former, read_in - leap_min + 1);
+  const std::int64_t last_epoch = restore.present_epoch - read_in >= leap_min ? read_in + leap_min - 1 : read_in;
+  // An older backup also takes what had survived the earlier restores.
+  for (Range& range : ranges_) range.first_offset = std::min(range.first_offset, restore.fork);
+  for (const auto& [input, end] : std::exchange(input_ends_, {}))
+    ranges_.push_back({first_epoch, last_epoch, 0, end, input});
+  ranges_.push_back({first_epoch, last_epoch, restore.fork, restore.next});
+  while (ranges_.size() > lost_ranges_max) ranges_.erase(ranges_.begin());
 }
 
 bool LostReads::has(std::string_view refill_value) const {
-  return std::ranges::any_of(former_places(refill_value), [this](const FormerPlace& place) {
+  std::string places(take_until(refill_value, '@'));
+  std::ranges::replace(places, '~', ':');
+  const auto input = split_numbers<1>(refill_value.empty() ? "0" : refill_value);
+  const auto was_read = [&](const FormerPlace& place) {
     return std::ranges::any_of(ranges_, [&](const Range& range) {
-      return range.first_epoch <= place.epoch && place.epoch <= range.last_epoch &&
+      return range.input == input->front() && range.first_epoch <= place.epoch && place.epoch <= range.last_epoch &&
              range.first_offset <= place.offset && place.offset < range.end_offset;
     });
-  });
+  };
+  return input && std::ranges::any_of(former_places(places), was_read);
 }
 
 std::string LostReads::text() const {
   std::string list;
   for (const Range& range : ranges_)
-    append_item(list, {range.first_epoch, range.last_epoch, range.first_offset, range.end_offset});
+    append_item(list, {range.first_epoch, range.last_epoch, range.first_offset, range.end_offset, range.input});
+  for (const auto& [input, end] : input_ends_) append_item(list, {input, end});
   return list;
 }
 

@@ -2,6 +2,7 @@
 // The header of an event that a site has sent again after a restore, and how a reader tells whether it has read that
 // event before. docs/internals/decisions/refill.md gives the reasons. Pure.
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,15 +14,21 @@ namespace edgelog::text {
 inline constexpr const char* refill_header = "edgelog.refill";
 inline constexpr const char* no_former_place = "unknown";
 
-// Under this leader epoch, the partition had the event at this offset. Rarely, the offset is only an upper bound.
+// Under this leader epoch, the partition had the event at this offset.
 struct FormerPlace {
   std::int64_t epoch = 0, offset = 0;
+  bool is_exact = true;  // Otherwise the offset is an upper bound, as in "3~1200".
   bool operator==(const FormerPlace&) const = default;
 };
 
 std::string refill_value(std::span<const FormerPlace> places);
-// Leaves out whatever is not a place.
+// Only the exact places of the record itself.
 std::vector<FormerPlace> former_places(std::string_view refill_value);
+
+// A query's result has no former place of its own. It names those of its input record, and the task and input as the
+// task's marks do (streams/core/marks.h).
+inline constexpr const char* result_mark_header = "edgelog.mark";
+std::string refill_value_of_result(std::string_view task, std::int64_t input_id, std::string_view value_of_input);
 
 // The parts of one partition that a reader had read, and that restores then took from the log. The reader stores text()
 // in the same transaction as its position.
@@ -35,7 +42,9 @@ class LostReads {
   LostReads() = default;
   explicit LostReads(std::string_view text);
 
-  // Only the latest eight restores are remembered.
+  // Takes the header edgelog.mark of a record that was read. It says how far the results of a query's inputs have come.
+  void note_mark(std::string_view mark);
+  // Only the latest restores are remembered.
   void add(const Restore& restore);
   // Whether the reader has read the record with this value of the header. False for an empty value.
   bool has(std::string_view refill_value) const;
@@ -46,8 +55,10 @@ class LostReads {
  private:
   struct Range {
     std::int64_t first_epoch = 0, last_epoch = 0, first_offset = 0, end_offset = 0;
+    std::int64_t input = 0;  // The offsets are those of this input of a query; 0: of the partition itself.
   };
   std::vector<Range> ranges_;
+  std::map<std::int64_t, std::int64_t> input_ends_;
 };
 
 }  // namespace edgelog::text
