@@ -77,6 +77,8 @@ std::string properties_json(const Metadata& metadata) {
   for (const auto& [id, outcome] : metadata.progress.erased)
     erased.raw(id, fmt::format("[{},{}]", outcome.complete, encode(Reply{outcome.rows, outcome.elsewhere})));
   json::Builder properties;
+  for (const auto& [partition, at] : metadata.progress.positions)
+    if (!at.lost_reads.empty()) properties.text("edgelog.lost-reads." + std::to_string(partition), at.lost_reads);
   for (const auto& [id, outcome] : metadata.progress.erased)
     if (outcome.missed_at_ms > 0) properties.text("edgelog.missed-at-ms." + id, std::to_string(outcome.missed_at_ms));
   if (const auto retention = metadata.progress.own_retention_ms)
@@ -109,9 +111,11 @@ bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress&
   for (const auto& [partition, value] : tree.object(tree.text(properties, "edgelog.positions"))) {
     const auto parts = tree.array(value.raw);
     if (parts.size() != 4) return false;
+    const std::string lost_reads = "edgelog.lost-reads." + std::string(partition);
     progress.positions[static_cast<std::int32_t>(tree.integer(partition))] = {
         tree.integer(parts[0].text), tree.integer(parts[1].text),
-        static_cast<std::uint64_t>(tree.integer(parts[2].text)), tree.integer(parts[3].text)};
+        static_cast<std::uint64_t>(tree.integer(parts[2].text)), tree.integer(parts[3].text),
+        properties.has(lost_reads) ? std::string(tree.text(properties, lost_reads)) : ""};
   }
   for (const auto& [id, value] : tree.object(tree.text(properties, "edgelog.erased"))) {
     const auto parts = tree.array(value.raw);

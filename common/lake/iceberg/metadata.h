@@ -23,9 +23,10 @@ namespace edgelog::lake {
 // How far a table has read a partition. `next` also passes fences and transaction markers.
 struct Position {
   std::int64_t next = 0;
-  std::int64_t last = -1;   // The offset of the last record that was read, or -1.
-  std::uint64_t hash = 0;   // Of that record. It tells a recreated topic from the old one.
-  std::int64_t epoch = -1;  // The leader epoch in which the position was last checked, or -1.
+  std::int64_t last = -1;       // The offset of the last record that was read, or -1.
+  std::uint64_t hash = 0;       // Of that record. It tells a recreated topic from the old one.
+  std::int64_t epoch = -1;      // The leader epoch in which the position was last checked, or -1.
+  std::string lost_reads = {};  // The text of a text::LostReads.
   bool operator==(const Position&) const = default;
 };
 

@@ -57,10 +57,10 @@ bool Eraser::applies(const Erasure& erasure, const Rows& rows, std::size_t row) 
   const bool is_result = request.results || results_.has_query_header(rows, row);
   const ResultSpan span = request.results.value_or(ResultSpan{});
   const Reach earlier_events{.arrived_by = WallMillis{request.made.value() + span.back_ms}};
-  // Nor do they say anything of an import, which may bring the same past again.
+  // Nor do they say anything of an import or a refill, which may bring the same past again.
   const auto time_us = rows.cell(fixed::event_time, row);
-  const bool is_earlier_history =
-      time_us.value_or(0) / 1000 <= request.made.value() && results_.has_import_header(rows, row);
+  const bool is_earlier_history = time_us.value_or(0) / 1000 <= request.made.value() &&
+                                  (results_.has_import_header(rows, row) || results_.has_refill_header(rows, row));
   if (!erasure.reach.has(rows, row) && !is_earlier_history && !(is_result && earlier_events.has(rows, row)))
     return false;
   if (!request.from && !request.to) return true;

@@ -97,6 +97,10 @@ bool ResultColumns::has_import_header(const Rows& rows, std::size_t row) const {
   return text_in(rows, headers_, row).find(R"("edgelog.import":")") != std::string_view::npos;
 }
 
+bool ResultColumns::has_refill_header(const Rows& rows, std::size_t row) const {
+  return text_in(rows, headers_, row).find(R"("edgelog.refill":")") != std::string_view::npos;
+}
+
 std::optional<std::int64_t> ResultColumns::window_end_ms(const Rows& rows, std::size_t row) const {
   const auto cell = rows.cell(window_end_, row);
   if (!cell) return std::nullopt;

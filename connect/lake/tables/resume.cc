@@ -2,7 +2,18 @@
 
 #include <algorithm>
 
+#include "common/text/refill.h"
+
 namespace edgelog::lake {
+namespace {
+
+Position at_fork(const Position& stored, const LogFacts& log) {
+  text::LostReads lost(stored.lost_reads);
+  lost.add({stored.epoch, log.epoch, log.fork, stored.next});
+  return {.next = log.fork, .lost_reads = lost.text()};
+}
+
+}  // namespace
 
 Resumption resume(std::optional<Position> stored, const LogFacts& log) {
   if (!stored) return {Resumption::goes_on, {.next = log.first, .epoch = log.epoch}};
@@ -11,7 +22,7 @@ Resumption resume(std::optional<Position> stored, const LogFacts& log) {
   // A broker whose directory was only moved also reports a fork, but it still has the last record.
   const bool intact = log.same_record == true && stored->last >= log.fork && stored->next <= log.end;
   if (log.fork >= 0 && log.fork < stored->next && !intact)
-    next = {Resumption::restored, {.next = log.fork}};
+    next = {Resumption::restored, at_fork(*stored, log)};
   else if (stored->next > log.end || log.same_record == false)
     return {Resumption::replaced, *stored};
   next.position.epoch = log.epoch;

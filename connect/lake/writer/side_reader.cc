@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/io/loop.h"
+#include "common/text/refill.h"
 
 namespace edgelog::lake {
 namespace {
@@ -64,7 +65,11 @@ Result<std::map<std::int32_t, LogFacts>> SideReader::facts(const std::string& to
     if (stored.last >= range.first && stored.last < range.end) last_records[partition] = {stored.last, stored.last + 1};
   }
   TRY(read(topic, last_records, [&](std::int32_t partition, const rdkafka::Record& record) {
-    facts[partition].same_record = hash_of(record) == positions.at(partition).hash;
+    // A refill may bring the same event to the same offset, behind other records than before.
+    const std::int64_t fork = facts[partition].fork;
+    const bool is_refilled =
+        fork >= 0 && record.offset >= fork && !reader_->header(record, text::refill_header).empty();
+    facts[partition].same_record = !is_refilled && hash_of(record) == positions.at(partition).hash;
   }));
   return facts;
 }

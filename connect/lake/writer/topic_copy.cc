@@ -4,6 +4,7 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/text/refill.h"
 
 namespace edgelog::lake {
 namespace {
@@ -23,6 +24,11 @@ void view_headers(const rdkafka::Record& record, std::vector<EventHeader>& views
   for (std::size_t size = 0; !rd_kafka_header_get_all(list, views.size(), &name, &value, &size);)
     views.push_back(
         {name, value ? std::optional(std::string_view(static_cast<const char*>(value), size)) : std::nullopt});
+}
+
+std::string_view header_in(const std::vector<EventHeader>& headers, std::string_view name) {
+  const auto found = std::ranges::find(headers, name, &EventHeader::name);
+  return found == headers.end() ? "" : found->value.value_or("");
 }
 
 std::int64_t erased_rows(const Progress& progress) {
@@ -129,12 +135,16 @@ void TopicCopy::take(const rdkafka::KafkaReader& reader, std::span<const rdkafka
   const std::int32_t partition = reader.place(records[0].place).partition;
   if (!end_offsets_at_start_.contains(partition)) return;
   Position& position = table_->pending().positions[partition];
+  text::LostReads lost(position.lost_reads);
   for (const rdkafka::Record& record : records) {
     if (record.offset < position.next) continue;  // A client may repeat records after a leader has changed.
     view_headers(record, headers_);
-    table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_});
+    lost.note_mark(header_in(headers_, text::result_mark_header));
+    if (lost.empty() || !lost.has(header_in(headers_, text::refill_header)))
+      table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_});
     position.next = record.offset + 1;
   }
+  position.lost_reads = lost.text();
   position.last = records.back().offset;
   position.hash = hash_of(records.back());
 }
