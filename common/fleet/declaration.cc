@@ -65,7 +65,8 @@ std::string decode_command_secret(std::string_view value) {
 // With `early`, the final result replaces the early ones, and is the command.
 std::optional<std::string> command_in(std::string_view value, const std::function<bool(std::string_view)>& has_header) {
   const bool early = has_header("edgelog.early");
-  if (has_header("edgelog.again") || has_header("edgelog.correction") || (has_header("edgelog.replaces") && !early))
+  if (has_header("edgelog.again") || has_header("edgelog.refill") || has_header("edgelog.correction") ||
+      (has_header("edgelog.replaces") && !early))
     return std::nullopt;
   const auto result = value.starts_with(R"({"window_start_ms":)") ? json::Object::parse(value) : std::nullopt;
   if (!result || !has_header("edgelog.query")) return std::string(value);

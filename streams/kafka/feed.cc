@@ -6,6 +6,8 @@
 
 #include "common/io/loop.h"
 #include "common/text/history.h"
+#include "common/text/refill.h"
+#include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
 namespace {
@@ -62,6 +64,21 @@ Status Feed::step(Duration wait, const std::function<Status()>& between) {
   return reader_.usable();
 }
 
+void Feed::note_refill(std::size_t input, const Record& record) {
+  if (const std::string value = reader_.header(record, text::refill_header); !value.empty())
+    refills_[{input, record.offset}] = text::refill_value_of_result(task_.name(), input_id(task_.inputs[input]), value);
+}
+
+// Results do not tell which record they come from, so those of a refilled record are sent by themselves.
+Status Feed::switch_refill(std::size_t input, std::int64_t offset) {
+  if (refills_.empty() && replay_->refill().empty()) return Ok{};
+  const auto refill = refills_.extract({input, offset});
+  std::string value = refill ? std::move(refill.mapped()) : std::string();
+  if (value != replay_->refill()) TRY(send_());
+  replay_->set_refill(std::move(value));
+  return Ok{};
+}
+
 Status Feed::take_records(const std::function<Status()>& between) {
   if (reader_.outages() != outages_) return records_.empty() ? reader_.usable() : back_from_outage();
   const Millis now = io::wall_now().value();
@@ -70,6 +87,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
       TRY(send_());
       replay_->turn();
     }
+    TRY(switch_refill(input, event.offset));
     if (event.revision.replaces && !task_.query.windows) TRY(recall_(event.time));
     TRY(engine_.take(input, event, now));
     return between();
@@ -90,6 +108,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
     }
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
     if (passes_on && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
+    if (passes_on) note_refill(input, record);
     if (merge_)
       merge_->add(input, event, now);
     else

@@ -2,6 +2,7 @@
 // Reads a task's input partitions into its engine, and advances those that are read to their end: by the clock, or by
 // the progress of the queries that write them. One thread.
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -59,6 +60,8 @@ class Feed {
   void follow_new_writer();
   bool merge_waits_for_probe() const;
   Status pace();
+  void note_refill(std::size_t input, const Record& record);
+  Status switch_refill(std::size_t input, std::int64_t offset);
   Status probe();
   Status check_topics_exist();
   void advance();
@@ -75,6 +78,8 @@ class Feed {
   std::vector<Partition> partitions_;
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;
+  // The header for the results of each refilled record that is not taken yet, by input and offset.
+  std::map<std::pair<std::size_t, std::int64_t>, std::string> refills_;
   Instant probed_{}, followed_{};
   std::string problem_, warning_;
 };

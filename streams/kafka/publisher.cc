@@ -8,6 +8,7 @@
 #include "common/text/event_columns.h"
 #include "common/text/iso8601.h"
 #include "common/text/personal.h"
+#include "common/text/refill.h"
 #include "common/uplink/names.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
@@ -170,6 +171,7 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
   if (newest && !input_ids_.header().empty()) headers.emplace_back(inputs_header, input_ids_.header());
   if (states_time_) add_time_headers(result, headers);
+  if (!replay_.refill().empty()) headers.emplace_back(text::refill_header, replay_.refill());
   const bool repeats = replay_.repeats(result.time);
   if (repeats) headers.emplace_back(again_header, "1");
   // Without its window, the retraction of an old result would end today's alarm.
@@ -217,7 +219,7 @@ Status Publisher::send_results(const std::vector<Output>& results) {
         partition < last.size() && last[partition] == &result)
       held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
     else if (!is_newest && !states_time_ && !rests_on_absence_ && result.source == 0 && result.row == 0 &&
-             result.replaces == 0 && !result.corrects && !replay_.repeats(result.time))
+             result.replaces == 0 && !result.corrects && !replay_.repeats(result.time) && replay_.refill().empty())
       TRY(send(result, record, headers_));
     else
       TRY(send(result, record, headers_of(result, is_newest)));

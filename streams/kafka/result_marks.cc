@@ -17,12 +17,12 @@ namespace {
 constexpr std::size_t marked_partitions_max = 32;
 constexpr std::int64_t recovery_leap_min = 1'000;  // docs/internals/decisions/backup.md
 
+}  // namespace
+
 std::int64_t input_id(const Place& place) {
   constexpr std::int64_t topics = 997;
   return place.partition * topics + uplink::murmur2(place.topic) % topics;
 }
-
-}  // namespace
 
 ResultMarks::ResultMarks(const Assignment& task, KafkaReader& reader) : task_(task), reader_(reader) {
   for (const Place& place : task.inputs) ids_.push_back(input_id(place));

@@ -13,6 +13,9 @@
 
 namespace edgelog::streams {
 
+// Names an input partition in marks.
+std::int64_t input_id(const Place& place);
+
 class ResultMarks {
  public:
   ResultMarks(const Assignment& task, KafkaReader& reader);
