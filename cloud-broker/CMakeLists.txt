@@ -1,7 +1,7 @@
 edgelog_library(cloud-broker/log DEPENDS common_text common_record common_port common_wire)
 edgelog_library(cloud-broker/producers DEPENDS common_record common_wire)
 edgelog_library(cloud-broker/partition DEPENDS common_text cloud-broker_log cloud-broker_producers)
-edgelog_library(cloud-broker/sites HOT DEPENDS cloud-broker_partition common_json common_sites)
+edgelog_library(cloud-broker/sites HOT DEPENDS cloud-broker_partition common_sites)
 edgelog_library(cloud-broker/controller DEPENDS common_text common_wire common_record)
 edgelog_library(cloud-broker/tier DEPENDS cloud-broker_controller cloud-broker_log cloud-broker_producers)
 edgelog_library(cloud-broker/tier/drivers DEPENDS cloud-broker_tier cloud-broker_partition)

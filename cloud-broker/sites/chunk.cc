@@ -12,8 +12,8 @@ namespace {
 constexpr std::size_t entry_bytes = 8, chunk_entries_max = 16 << 10;
 constexpr int position_bits = 23, offset_bits = 20, width_bits = 5;
 
-constexpr std::uint32_t directory_magic = 0x454c5332;  // "ELS2"
-constexpr std::size_t directory_chunk_bytes = 3 * 8 + list_count * 8;
+constexpr std::uint32_t directory_magic = 0x454c5333;  // "ELS3"
+constexpr std::size_t directory_chunk_bytes = 3 * 8 + list_count * 8 + TimeSpans::count_max * 16;
 constexpr std::size_t directory_fixed_bytes = 8 + record::header_bytes + Directory::trailer_bytes;
 
 std::uint64_t take_bits(std::uint64_t& from, int bits) {
@@ -33,6 +33,15 @@ T take_number(Bytes& from) {
   const T number = load_big<T>(from.data());
   from = from.subspan(sizeof number);
   return number;
+}
+
+void put_times(Buffer& to, const TimeSpans& times) {
+  constexpr TimeSpans::Span unused{0, -1};
+  for (std::size_t i = 0; i < TimeSpans::count_max; ++i) {
+    const TimeSpans::Span span = i < times.all().size() ? times.all()[i] : unused;
+    put_number(to, span.first);
+    put_number(to, span.last);
+  }
 }
 
 }  // namespace
@@ -97,6 +106,7 @@ Buffer Directory::encode() const {
       put_number(bytes, list.bytes);
       put_number(bytes, list.crc);
     }
+    put_times(bytes, chunk.times);
   }
   put_number(bytes, static_cast<std::uint32_t>(chunks.size()));
   put_number(bytes, directory_magic);
@@ -121,6 +131,8 @@ std::optional<Directory> Directory::decode(Bytes bytes) {
     Chunk chunk{take_number<std::uint64_t>(bytes), Offset{take_number<std::int64_t>(bytes)},
                 Offset{take_number<std::int64_t>(bytes)}, directory.stored_at()};
     for (Chunk::List& list : chunk.lists) list = {take_number<std::uint32_t>(bytes), take_number<std::uint32_t>(bytes)};
+    for (std::size_t i = 0; i < TimeSpans::count_max; ++i)
+      chunk.times.add({take_number<std::int64_t>(bytes), take_number<std::int64_t>(bytes)});
     directory.chunks.push_back(chunk);
   }
   return directory;

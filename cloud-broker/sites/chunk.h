@@ -29,6 +29,7 @@ struct Chunk {
   Offset base, end;
   std::uint64_t stored_at = 0;  // in the index file, where its lists follow each other
   std::array<List, list_count> lists{};
+  TimeSpans times = {};  // of all its records (S6)
 
   std::uint64_t list_at(std::size_t list) const;
   // Appends the batches of `entries`, which is its list of that number, that have one of the sorted tags.
@@ -43,7 +44,6 @@ struct OpenChunk {
   Chunk chunk;
   std::array<Buffer, list_count> entries;
   std::size_t count = 0;
-  RecentForms forms;
 
   bool has_room(const record::BatchHeader& header, std::uint64_t position) const;
   // Without `tags`, every reader gets the batch.

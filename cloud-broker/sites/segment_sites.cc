@@ -111,8 +111,8 @@ bool SegmentSites::add_batches(Bytes window, const PartitionLog& log, const Segm
     const bool is_large = header->total_bytes() > indexed_batch_bytes_max;
     if (!is_large && (batch.size() < header->total_bytes() || record::compute_crc(batch) != header->crc)) break;
     if (!open_.has_room(*header, position_) && !store_open_chunk()) break;
-    const bool is_sparse = open_.count * log_bytes_per_entry <= position_ - open_.chunk.position;
-    open_.add(*header, position_, is_large ? nullptr : tags.find(batch, *header, open_.forms, is_sparse));
+    if (is_large) open_.chunk.times.add(TimeSpans::any_time);
+    open_.add(*header, position_, is_large ? nullptr : tags.find(batch, *header, open_.chunk.times));
     directory_.last_position = position_;
     std::ranges::copy(batch.first(record::header_bytes), directory_.last_header.begin());
     position_ += header->total_bytes();
@@ -142,6 +142,11 @@ Status SegmentSites::store_open_chunk() {
   else
     directory_.chunks.pop_back();
   return written;
+}
+
+const Chunk& SegmentSites::chunk_at(Offset from) const {
+  const auto chunk = std::ranges::upper_bound(directory_.chunks, from, {}, &Chunk::end);
+  return chunk == directory_.chunks.end() ? open_.chunk : *chunk;
 }
 
 std::optional<Offset> SegmentSites::find(Offset from, std::span<const sites::Tag> tags, WarmReads& reads,

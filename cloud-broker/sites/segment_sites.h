@@ -22,6 +22,8 @@ class SegmentSites {
   bool extend(PartitionLog& log, const Segment& segment, WarmReads& reads, record::Scratch& scratch);
   Offset end() const { return end_; }
 
+  // The first chunk that ends after `from`, which is below end().
+  const Chunk& chunk_at(Offset from) const;
   // Sets `hits` to the batches with these sorted tags in the first chunk that ends after `from`, which is below end().
   // Returns the chunk's end. Nothing: it waits for `reads`, or the file was damaged and is discarded.
   std::optional<Offset> find(Offset from, std::span<const sites::Tag> tags, WarmReads& reads, std::vector<Hit>& hits);

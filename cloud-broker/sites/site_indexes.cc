@@ -17,7 +17,7 @@ constexpr Duration sweep_interval = seconds(3), step_interval = milliseconds(2);
 constexpr int step_waits_max = 4;  // where memory is so short that nothing stays cached
 
 struct PartitionSites {
-  bool wanted = false;                                       // Agents write to it, or somebody has read a site from it.
+  bool wanted = false;                                       // Agents write to it, or somebody has selected from it.
   std::size_t producers = 0;                                 // when it was last searched for agents
   std::map<disklog::FileCache::Key, SegmentSites> segments;  // A segment that is rewritten gets a new key.
   std::set<disklog::FileCache::Key> resting;                 // until the next sweep
@@ -134,7 +134,7 @@ SiteIndexes::Selected SiteIndexes::read(Partition& partition, const sites::Selec
     if (*waits) loaded();
   };
   WarmReads reads(state.disk, loaded ? resume : nullptr);
-  site_index::SelectedRead selected(log, {selection.tags, from, selection.end, bytes_max}, reads);
+  site_index::SelectedRead selected(log, {selection.tags, from, selection.end, bytes_max, selection.period}, reads);
   bool may_extend = !state.store.full();
   for (const Segment& segment : log.segments()) {
     if (segment.info.end <= from) continue;

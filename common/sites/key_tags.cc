@@ -11,7 +11,7 @@ namespace {
 // They leave the tags of a path in one list of the index.
 constexpr Tag below_bit = tag_lists, capitals_bit = 2 * tag_lists;
 
-// List 0 is that of the fields.
+// List 0 is that of `unplaced_tag`.
 Tag path_tag(std::string_view path) {
   const Tag tag = tag_hash(path);
   return tag % tag_lists == 0 ? tag + 1 : tag;

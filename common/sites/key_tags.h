@@ -9,6 +9,8 @@
 namespace edgelog::sites {
 
 inline constexpr std::size_t path_parts_max = 8;
+// The tag of a batch with a record whose key may not tell its site: the key has no slash, or a query has written it.
+inline constexpr Tag unplaced_tag = 0;
 
 // The part of a key before its last slash, or all of it.
 constexpr std::string_view path_of(std::string_view key) { return key.substr(0, key.rfind('/')); }

@@ -69,7 +69,7 @@ Result<Reader::Fetched> Reader::fetch(const std::string& topic, const Range& ran
   wire::FetchRequest request;
   request.isolation_level = static_cast<std::int8_t>(isolation_);
   request.min_bytes = 1;
-  if (!tags_.empty()) request.rack_id = sites::as_rack({tags_, Offset{range.to}});
+  if (!tags_.empty() || period_.has_end()) request.rack_id = sites::as_rack({tags_, Offset{range.to}, period_});
   request.max_wait_ms =
       wire::Millis{std::min(static_cast<std::int32_t>(to_millis(wait)), cluster_.timeout_ms().value() / 2)};
   request.topics.emplace_back().topic = topic;

@@ -45,6 +45,8 @@ class Reader {
   // Lets the broker leave out batches that have none of these tags. It may send any, so the caller still checks each
   // key. Without tags, or with too many, all batches are read.
   void select_sites(std::vector<sites::Tag> tags);
+  // Lets the broker leave out batches that have no event in the period. The caller still checks each time.
+  void select_period(sites::Period period) { period_ = period; }
   // How many offsets of the ranges the broker has sent, rather than left out.
   std::int64_t received() const { return received_; }
   // Whether retention has deleted a part of a range before it was read.
@@ -74,6 +76,7 @@ class Reader {
   std::optional<Instant> bucket_deadline_;
   std::optional<std::int64_t> bucket_end_;
   std::vector<sites::Tag> tags_;
+  sites::Period period_;
   std::int64_t received_ = 0;
   bool was_overtaken_ = false;
   bool skips_copies_ = false;

@@ -42,6 +42,7 @@ std::vector<sites::Tag> Search::site_tags() const {
 Scan::Scan(Cluster& cluster, Search search, const std::vector<Range>& ranges)
     : cluster_(cluster), reader_(cluster), search_(std::move(search)) {
   reader_.select_sites(search_.site_tags());
+  reader_.select_period(search_.period());
   for (const Range& range : ranges) {
     if (range.size() > 0) queue_.emplace(unread, lanes_.size());
     lanes_.push_back({range});

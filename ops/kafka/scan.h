@@ -21,9 +21,14 @@ struct Search {
   std::function<bool(const EventView&)> also = {};  // a further condition, for the events that pass the filter
   // If there are any, each event that matches has a key within one of these paths.
   std::vector<std::string> within = {};
+  sites::Period happened = {};  // Each event that matches has its event_time in this period.
 
   // For Reader::select_sites(). Empty if the events of any site may match.
   std::vector<sites::Tag> site_tags() const;
+  // For Reader::select_period().
+  sites::Period period() const {
+    return happened == sites::Period{} ? sites::Period{filter.from_ms, filter.to_ms} : happened;
+  }
   bool matches(const EventView& event) const { return filter.matches(event) && (!also || also(event)); }
 };
 
