@@ -1,7 +1,7 @@
 edgelog_library(streams/core DEPENDS common_json)
 edgelog_library(streams/query HOT DEPENDS streams_core common_config common_csv ${CCTZ_LIBRARY})
 edgelog_library(streams/sql HOT DEPENDS streams_query common_sqlite common_io)
-edgelog_library(streams/engine HOT DEPENDS streams_sql)
+edgelog_library(streams/engine HOT DEPENDS streams_sql common_meter)
 edgelog_library(streams/kafka HOT DEPENDS streams_engine common_rdkafka common_uplink)
 edgelog_library(streams/runtime DEPENDS streams_kafka common_worker common_http ops_kafka)
 edgelog_library(streams/trial DEPENDS streams_kafka)

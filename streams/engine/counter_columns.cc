@@ -2,35 +2,39 @@
 
 #include <algorithm>
 #include <cmath>
+#include "common/meter/counter.h"
 #include "common/text/numbers.h"
-#include "streams/query/counter.h"
 
 namespace edgelog::streams {
 namespace {
 
-// A view may have kept more earlier rows than Counter::history, or one row for each of several counters. Neither may
+// A view may have kept more earlier rows than meter::history, or one row for each of several counters. Neither may
 // change the result.
-Counter counter_after(std::span<const StoredRow> earlier, std::size_t field) {
-  std::vector<std::pair<Millis, double>> readings;
-  for (std::size_t i = earlier.size(), zeros = 0, others = 0; i-- > 0 && others < Counter::history;) {
+std::vector<meter::Reading> last_readings(std::span<const StoredRow> earlier, std::size_t field) {
+  std::vector<meter::Reading> readings;
+  for (std::size_t i = earlier.size(), zeros = 0, others = 0; i-- > 0 && others < meter::history;) {
     if (i > 0 && earlier[i].order() == earlier[i - 1].order()) continue;
     const auto value = counter_reading(earlier[i], field);
-    if (value && ++(*value == 0 ? zeros : others) <= Counter::history) readings.emplace_back(earlier[i].time(), *value);
+    if (value && ++(*value == 0 ? zeros : others) <= meter::history) readings.push_back({earlier[i].time(), *value});
   }
-  Counter counter;
-  for (auto each = readings.rbegin(); each != readings.rend(); ++each) counter.take(each->first, each->second);
-  return counter;
+  std::ranges::reverse(readings);
+  return readings;
 }
 
-std::vector<Counter::Step> steps_of(std::span<const StoredRow> rows, std::size_t field, Counter counter) {
-  std::vector<Counter::Step> steps(rows.size());
-  Counter::Step* newest = nullptr;
+// One for each row, also for those without a reading.
+std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source& source, std::size_t field,
+                                  std::vector<meter::Reading> readings) {
+  const std::size_t first_own = readings.size();
+  std::vector<std::size_t> places;
   for (std::size_t i = 0; i < rows.size(); ++i)
     if (const auto value = counter_reading(rows[i], field)) {
-      newest = &steps[i];
-      *newest = counter.take(rows[i].time(), *value);
+      readings.push_back({rows[i].time(), *value});
+      places.push_back(i);
     }
-  if (newest != nullptr && counter.is_undecided()) newest->in_doubt = true;
+  std::vector<meter::Step> found = meter::steps_of(readings, first_own, source.declared[field].name);
+  if (found.size() == rows.size()) return found;
+  std::vector<meter::Step> steps(rows.size());
+  for (std::size_t i = 0; i < found.size(); ++i) steps[places[i]] = found[i];
   return steps;
 }
 
@@ -53,9 +57,9 @@ Status pass_on_with_counters(const Source& source, std::span<const StoredRow> ro
   const auto first = std::ranges::lower_bound(rows, window, {}, &StoredRow::time);
   const std::span<const StoredRow> earlier(rows.begin(), first), own(first, rows.end());
   if (own.empty()) return Ok{};
-  std::vector<std::vector<Counter::Step>> counters;
+  std::vector<std::vector<meter::Step>> counters;
   for (const std::size_t field : source.counters)
-    counters.push_back(steps_of(own, field, counter_after(earlier, field)));
+    counters.push_back(steps_of(own, source, field, last_readings(earlier, field)));
   std::string cells;
   for (std::size_t i = 0; i < own.size(); ++i) {
     if (own[i].before_start) continue;
@@ -66,8 +70,8 @@ Status pass_on_with_counters(const Source& source, std::span<const StoredRow> ro
         add_cell(cells, *steps[i].used);
       else
         cells += Cell::is_null;
-      add_cell(cells, std::int64_t{steps[i].in_doubt});
-      doubts += steps[i].in_doubt ? 1U : 0U;
+      add_cell(cells, std::int64_t{steps[i].in_doubt()});
+      doubts += steps[i].in_doubt() ? 1U : 0U;
     }
     row.cells = cells;
     TRY(take(own[i].source, row));

@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "common/meter/counter.h"
 #include "streams/engine/last_rows.h"
 #include "streams/engine/row_sorter.h"
-#include "streams/query/counter.h"
 #include "streams/query/scratch.h"
 
 namespace edgelog::streams {
@@ -52,7 +52,7 @@ class View {
   const std::size_t index_;
   const Source& source_;
   const Millis memory_span_ = source_.last + source_.silence;  // how long a key's newest rows count
-  const std::size_t depth_ = source_.counters.empty() ? 1 : Counter::history;
+  const std::size_t depth_ = source_.counters.empty() ? 1 : meter::history;
   std::uint64_t steps_in_doubt_ = 0;
   Parts parts_;
   Millis first_pane_ = no_time;  // earlier rows are dropped, or are in `dropped_`

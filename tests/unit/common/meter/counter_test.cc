@@ -1,0 +1,83 @@
+#include "common/meter/counter.h"
+
+#include <gtest/gtest.h>
+
+#include <random>
+
+namespace edgelog::meter {
+namespace {
+
+constexpr std::int64_t hour_ms = 3'600'000;
+
+std::vector<Reading> hourly(const std::vector<double>& kwh) {
+  std::vector<Reading> readings;
+  readings.reserve(kwh.size());
+  for (const double one : kwh) readings.push_back({std::ssize(readings) * hour_ms, one * 1'000});
+  return readings;
+}
+
+// As a query does it: each window knows only a few earlier readings, and no later one.
+std::vector<double> windows_of(std::span<const Reading> readings, std::int64_t hours) {
+  std::vector<double> sums;
+  for (std::size_t from = 0, to = 0; from < readings.size(); from = to) {
+    const auto window_of = [&](std::size_t index) { return readings[index].time_ms / (hours * hour_ms); };
+    while (to < readings.size() && window_of(to) == window_of(from)) ++to;
+    const std::size_t earlier = std::min(from, history);
+    double& sum = sums.emplace_back();
+    for (const Step& step : steps_of(readings.subspan(from - earlier, to - from + earlier), earlier, "energy_wh"))
+      sum += step.used.value_or(0) / 1'000;
+  }
+  return sums;
+}
+
+double total_of(std::span<const Reading> readings, std::int64_t hours) {
+  const std::vector<double> sums = windows_of(readings, hours);
+  return std::accumulate(sums.begin(), sums.end(), 0.0);
+}
+
+TEST(Counter, AHeatersUseStaysInItsHour) {
+  EXPECT_EQ(windows_of(hourly({20, 20, 20, 22, 22}), 1), (std::vector<double>{0, 0, 0, 2, 0}));
+}
+
+TEST(Counter, AStrayValueOfAnIdleRegisterGivesNoHourAnyUse) {
+  EXPECT_EQ(windows_of(hourly({9293, 9293, 10289, 9293, 9293}), 1), std::vector<double>(5));
+}
+
+TEST(Counter, ASmallStrayValueIsTakenBackInItsWindowOrInALaterOne) {
+  const std::vector<Reading> readings = hourly({20, 21, 60, 22, 23});
+  EXPECT_EQ(steps_of(readings, 0, "energy_wh")[2].used, 0);
+  EXPECT_EQ(steps_of(readings, 3, "energy_wh")[1].doubt, Doubt::correction);
+  EXPECT_EQ(total_of(readings, 1), 3);
+}
+
+TEST(Counter, AHugeRiseCountsInItsPlaceOnceThreeReadingsConfirmIt) {
+  const std::vector<Reading> readings = hourly({8000, 8001, 9000, 9001, 9002, 9003});
+  const Step early = steps_of(std::span(readings).first(5), 0, "energy_wh")[2];
+  EXPECT_EQ(std::pair(early.used.has_value(), early.doubt), std::pair(false, Doubt::unconfirmed));
+  const Step late = steps_of(readings, 0, "energy_wh")[2];
+  EXPECT_EQ(std::pair(late.used.value_or(0), late.doubt), std::pair(999'000.0, Doubt::huge_rise));
+}
+
+TEST(Counter, ADailyResetTakesNothingBack) {
+  EXPECT_EQ(total_of(hourly({0, 3, 5, 1, 3, 6, 1, 4, 7, 0, 2}), 1'000), 20);
+}
+
+TEST(Counter, HoursDaysAndMonthsGiveTheLastReadingMinusTheFirst) {
+  for (unsigned seed = 0; seed < 100; ++seed) {
+    std::mt19937 chance(seed);
+    const auto below = [&chance](unsigned end) { return static_cast<int>(chance() % end); };
+    std::vector<Reading> readings;
+    Reading truth{0, 8e6};
+    for (int n = 0; n < 1'000; ++n) {
+      const double strays[] = {0, 2'000, truth.value + 1e8};
+      readings.push_back({truth.time_ms, n % 20 == 10 && seed % 2 == 1 ? strays[below(3)] : truth.value});
+      truth.time_ms += below(50) == 0 ? below(336) * hour_ms : hour_ms / 3;
+      if (n < 990 && below(3) == 0) truth.value += below(below(30) == 0 ? 900'000 : 3'000);
+    }
+    for (const int hours : {1, 24, 730, 1'000'000})
+      ASSERT_NEAR(total_of(readings, hours), truth.value / 1'000 - 8'000, 1e-6) << seed << " by " << hours;
+  }
+}
+
+}  // namespace
+}  // namespace edgelog::meter
