@@ -1,4 +1,4 @@
-edgelog_library(cli/backup DEPENDS ops_kafka cloud-broker_restore_drivers common_enrol)
+edgelog_library(cli/backup DEPENDS ops_kafka cloud-broker_restore_drivers common_enrol connect_lake_rescue)
 edgelog_library(cli/fleet DEPENDS ops_adapters common_csv common_enrol common_fleet common_release edge-agent_agent edge-agent_mappings)
 edgelog_library(cli/lake DEPENDS ops_adapters common_csv connect_lake_rescue connect_lake_settings)
 edgelog_library(cli/import/file HOT DEPENDS ops_adapters common_csv)

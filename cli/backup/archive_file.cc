@@ -8,7 +8,6 @@
 #include <fstream>
 
 #include "cli/backup/folders.h"
-#include "cli/backup/room.h"
 #include "common/io/files.h"
 #include "common/record/check.h"
 #include "common/record/crc32c.h"
@@ -51,6 +50,10 @@ ArchiveWriter::~ArchiveWriter() {
 Status ArchiveWriter::begin(const std::vector<std::string>& recipients) {
   if (!may_replace(path_, !recipients.empty()))
     return Error{Code::exists, path_ + " exists and is not an earlier backup; name another file, or remove it"};
+  return begin_replacing(recipients);
+}
+
+Status ArchiveWriter::begin_replacing(const std::vector<std::string>& recipients) {
   io::OwnedDescriptor file(::open(partial_.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
   // It is not created: where a disk is not mounted, the backup would lie beside what it is to protect.
   if (!file && errno == ENOENT)
@@ -78,11 +81,15 @@ Status ArchiveWriter::begin(const std::vector<std::string>& recipients) {
 }
 
 Status ArchiveWriter::add(const Frame& frame) {
-  if (const auto* const batches = std::get_if<restore::Batches>(&frame)) TRY(check_batches(*batches));
+  if (const auto* const batches = std::get_if<restore::Batches>(&frame)) {
+    TRY(check_batches(*batches));
+    log_bytes_ += std::ssize(batches->batches);
+  }
   // Newer brokers may have metadata that only their own version can restore.
   if (Status fits = outline_.add(frame); !fits && fits.error().code != Code::unsupported) return fits;
   const Buffer out = restore::encode_frame(frame, checksum_);
-  if (free_bytes_min_ > 0) TRY(check_room_for(partial_, {std::ssize(out), free_bytes_min_}));
+  constexpr std::int64_t in_age_bytes_max = 1 << 20;  // what it has taken and not yet put out
+  if (make_room_) TRY(make_room_(std::ssize(out) + (age_ ? in_age_bytes_max : 0)));
   return write(as_text(out));
 }
 

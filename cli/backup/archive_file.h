@@ -24,15 +24,18 @@ class ArchiveWriter {
 
   // Refuses a path that holds something other than an earlier backup. With recipients, as for Age, it encrypts.
   Status begin(const std::vector<std::string>& recipients = {});
-  // Makes the backup fail before its disk has less free space than this.
-  void leave_free(std::int64_t bytes) { free_bytes_min_ = bytes; }
+  // As begin(), in a folder where every file is ours.
+  Status begin_replacing(const std::vector<std::string>& recipients);
+  // `make_room` gets the size of each frame before it is written, and may fail the backup.
+  void before_writing(std::function<Status(std::int64_t)> make_room) { make_room_ = std::move(make_room); }
   Status add(const Frame& frame);
   // Makes the file durable, reads it back from the disk, and only then gives it its name.
   Status finish();
   // Makes finish() use another name.
   void rename_to(std::string path) { path_ = std::move(path); }
   const std::string& path() const { return path_; }
-  std::int64_t bytes() const { return bytes_; }
+  // Of the batches so far, before compression.
+  std::int64_t log_bytes() const { return log_bytes_; }
 
  private:
   Status write(std::string_view plain);
@@ -44,7 +47,8 @@ class ArchiveWriter {
   restore::Outline outline_;
   io::OwnedDescriptor file_;
   std::uint32_t checksum_ = 0, stored_checksum_ = 0;
-  std::int64_t bytes_ = 0, stored_bytes_ = 0, free_bytes_min_ = 0;
+  std::int64_t bytes_ = 0, stored_bytes_ = 0, log_bytes_ = 0;
+  std::function<Status(std::int64_t)> make_room_;
 };
 
 // `identity` is the file with the private key, which only an encrypted backup needs.

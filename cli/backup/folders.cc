@@ -24,6 +24,22 @@ Status move_entries(const std::vector<std::string>& names, const Path& from, con
 
 }  // namespace
 
+Path real_path(const Path& path) {
+  std::error_code failure;
+  Path real = std::filesystem::weakly_canonical(std::filesystem::absolute(path, failure), failure);
+  if (failure) real = path.lexically_normal();
+  return real.has_filename() ? real : real.parent_path();
+}
+
+bool lies_within(const Path& inner, const Path& outer) {
+  const Path wanted = real_path(outer);
+  std::error_code ignored;
+  for (Path path = real_path(inner);; path = path.parent_path()) {
+    if (path == wanted || std::filesystem::equivalent(path, wanted, ignored)) return true;
+    if (!path.has_relative_path()) return false;
+  }
+}
+
 Status sync_folder(const Path& folder) {
   const io::OwnedDescriptor opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   return opened && ::fsync(opened.get()) == 0 ? Status(Ok{}) : io::system_error("sync", folder);

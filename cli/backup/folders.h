@@ -11,6 +11,11 @@ namespace edgelog::backup {
 
 using Path = std::filesystem::path;
 
+// Absolute, without links and without a final slash. It need not exist.
+Path real_path(const Path& path);
+// Also true for the same folder, and where a link or a mount gives it a second name.
+bool lies_within(const Path& inner, const Path& outer);
+
 Status sync_folder(const Path& folder);
 // The names in a folder, sorted, without those that a restore made. A missing folder has none.
 Result<std::vector<std::string>> content_of(const Path& folder);

@@ -71,6 +71,7 @@ Status Restoration::check() {
   }
   read_present_log();
   draw_balance();
+  find_lakes();
   return options_.joins() ? Ok{} : check_room();
 }
 
@@ -87,15 +88,17 @@ Result<std::int64_t> check_archive_file(const RestoreOptions& options, ServerFil
   const auto bytes = static_cast<std::int64_t>(std::filesystem::file_size(path, failure));
   if (failure)  // a pipe could not be read twice
     return Error{Code::io, fmt::format("{}: expected a backup file: {}", path, failure.message())};
+  std::int64_t log_bytes = 0;
   TRY(read_archive_file(path, options.identity, [&](const Frame& frame, std::int64_t position) -> Status {
     progress("Checking", position, bytes);
+    if (const auto* const batches = std::get_if<restore::Batches>(&frame)) log_bytes += std::ssize(batches->batches);
     const auto* const file = std::get_if<ServerFile>(&frame);
     const Status added = file ? files.add(*file) : outline.add(frame);
     return added ? added
                  : Error{added.error().code == Code::unsupported ? Code::unsupported : Code::corrupt,
                          path + ": " + added.error().what};
   }));
-  return bytes;
+  return log_bytes;
 }
 
 Status Restoration::read_file() {
@@ -139,6 +142,14 @@ Status Restoration::find_bucket() {
   if (found.error().code != Code::not_found)
     report_.push_back("The bucket may have later events, but cannot be read: " + found.error().what);
   return Ok{};
+}
+
+void Restoration::find_lakes() {
+  const auto named = local_lakes(options_.root, files_.text(connect_settings));
+  if (!named) return report_.push_back("No lake was restored: " + named.error().what);
+  for (const LocalLake& local : *named)
+    lakes_.emplace_back(local, local.copy_in(real_path(options_.file).parent_path(), outline_.heading.cluster_id),
+                        options_.identity);
 }
 
 void Restoration::read_present_log() {
@@ -221,6 +232,9 @@ Result<std::vector<std::string>> Restoration::carry_out() {
   draw_balance();
   if (const Status swapped = swap_in(); !swapped)
     return Error{Code::io, swapped.error().what + ". The restore is incomplete: run it again"};
+  for (LakeRestore& each : lakes_)
+    if (const Path aside = each.carry_out(progress_); !aside.empty())
+      report_.push_back(fmt::format("Kept until you delete it: {}", aside.string()));
   return report_;
 }
 

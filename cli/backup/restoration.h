@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/backup/lake_restore.h"
 #include "cli/backup/present_log.h"
 #include "cli/backup/remote_settings.h"
 #include "cli/backup/server_files.h"
@@ -48,6 +49,7 @@ class Restoration {
   bool uses_bucket() const { return findings_.has_value(); }
   // The time until which another cluster may be using the history that the plan takes over, or 0.
   Result<WallMillis> in_use_until() const;
+  const std::vector<LakeRestore>& lakes() const { return lakes_; }
   bool restores_settings() const { return !files_.folders().empty(); }
 
   // No broker may run on the data directory. Returns what went back, in sentences.
@@ -62,6 +64,7 @@ class Restoration {
   Status survey();
   restore::Sources sources() const;
   Status check_room() const;
+  void find_lakes();
   void read_present_log();
   void draw_balance();
   Status leave_cluster(const Path& staging) const;
@@ -84,12 +87,13 @@ class Restoration {
   std::unique_ptr<PresentLog> present_;  // null: there is none, or it cannot be read
   std::string uncounted_;
   std::vector<restore::Balance> balance_;
+  std::vector<LakeRestore> lakes_;
 };
 
 // The data directory of the broker whose settings are under `root`.
 Path data_directory(const Path& root);
 
-// Reads and checks a whole backup file, and returns its size.
+// Reads and checks a whole backup file, and returns the size of its log.
 Result<std::int64_t> check_archive_file(const RestoreOptions& options, ServerFiles& files, restore::Outline& outline,
                                         const Restoration::Progress& progress);
 

@@ -22,9 +22,23 @@ Status check_room_for(const Path& path, RoomNeeded needed) {
   if (missing == 0) return Ok{};
   const std::string why =
       needed.by_log > 0 ? ", since " + ops::size_text(needed.by_log) + " stay free for the log" : "";
-  return Error{Code::full, fmt::format("the disk of {} is too full for the backup (it lacks {}{}). Make room, or back "
-                                       "up to another disk",
-                                       path.string(), ops::size_text(missing), why)};
+  return Error{Code::full,
+               fmt::format("the disk of {} is too full for the backup (it lacks at least {}{}). Make room, or back "
+                           "up to another disk",
+                           path.string(), ops::size_text(missing), why)};
+}
+
+std::int64_t margin_of_disk(const Path& path) {
+  constexpr std::uintmax_t gib = 1 << 30;
+  std::error_code failure;
+  const std::uintmax_t capacity = std::filesystem::space(path, failure).capacity;
+  return static_cast<std::int64_t>(failure ? gib : std::clamp(capacity / 10, gib, 20 * gib));
+}
+
+std::int64_t size_of(const Path& file) {
+  std::error_code failure;
+  const std::uintmax_t bytes = std::filesystem::file_size(file, failure);
+  return failure ? 0 : static_cast<std::int64_t>(bytes);
 }
 
 bool are_on_one_disk(const Path& one, const Path& other) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/backup/room.h"
 #include "cloud-broker/restore/drivers/histories.h"
 #include "cloud-broker/restore/drivers/survey.h"
 #include "common/io/process.h"
@@ -13,7 +14,7 @@ namespace edgelog::backup {
 Status SavedTopic::open(const std::string& name) {
   const auto bytes = check_archive_file(options_, files_, outline_, progress_);
   if (!bytes) return bytes.error();
-  file_bytes_ = *bytes;
+  file_bytes_ = size_of(options_.file);
   TRY(find_topic(name));
   const auto needs_bucket = [](const auto& part) { return part.second.start < part.second.in_file; };
   if (std::ranges::any_of(parts_, needs_bucket) && !options_.without_history)

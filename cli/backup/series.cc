@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <set>
 
 #include "common/io/files.h"
 #include "common/record/crc32c.h"
@@ -28,13 +29,21 @@ bool was_written_before(const Path& one, const Path& other) {
 
 }  // namespace
 
-Series::Series(Path folder, const std::string& cluster_id, WallMillis now)
-    : folder_(std::move(folder)),
-      prefix_(fmt::format("edgelog-{:08x}-", record::crc32c(as_bytes(cluster_id)))),
-      now_(now) {}
+std::string prefix_of_cluster(const std::string& cluster_id) {
+  return fmt::format("edgelog-{:08x}-", record::crc32c(as_bytes(cluster_id)));
+}
 
-Path Series::next_name(bool encrypted) const {
-  std::string stamp = text::format_iso8601(now_).substr(0, std::string_view("2026-01-01T02:00:00").size());
+Series::Series(Path folder, const std::string& cluster_id, WallMillis now)
+    : folder_(std::move(folder)), prefix_(prefix_of_cluster(cluster_id)), now_(now) {}
+
+Path Series::next_name(bool encrypted) const { return name_at(now_, encrypted); }
+
+std::string Series::day_of(const Path& file) const {
+  return file.filename().string().substr(prefix_.size(), std::string_view("2026-01-01").size());
+}
+
+Path Series::name_at(WallMillis at, bool encrypted) const {
+  std::string stamp = text::format_iso8601(at).substr(0, std::string_view("2026-01-01T02:00:00").size());
   std::erase(stamp, ':');  // scp and Windows shares take no colons
   return folder_ / fmt::format("{}{}Z.backup{}", prefix_, stamp, encrypted ? ".age" : "");
 }
@@ -51,29 +60,75 @@ Result<std::vector<Path>> Series::oldest_first() const {
   return files;
 }
 
-Status Series::make_room(RoomNeeded needed) {
+// A day's further files go before any day does.
+Result<std::vector<Path>> Series::least_needed_first() const {
   auto files = oldest_first();
-  TRY(files);
+  if (!files || files->empty()) return files;
   // If it is today's clock that is wrong, the latest name is the newest file after all.
-  if (const auto latest = std::ranges::max_element(*files); latest != files->end())
-    std::rotate(latest, latest + 1, files->end());
+  std::vector<Path> last{written_};
+  if (written_.empty()) last = {std::ranges::max(*files), files->back()};
+  if (last.front() == last.back()) last.resize(1);
+  std::set<std::string> days;
+  std::vector<Path> order, firsts;
+  for (const Path& file : *files)
+    if (std::ranges::find(last, file) == last.end())
+      (days.insert(day_of(file)).second ? firsts : order).push_back(file);
+  order.insert(order.end(), firsts.begin(), firsts.end());
+  order.insert(order.end(), last.begin(), last.end());
+  return order;
+}
+
+Path Series::last_good() const {
+  const auto files = least_needed_first();
+  return files && !files->empty() ? files->back() : Path();
+}
+
+Status Series::make_room(RoomNeeded needed) {
   std::int64_t missing = missing_room(folder_, needed);
+  if (missing == 0) return Ok{};
+  const auto files = least_needed_first();
+  TRY(files);
   std::size_t count = 0;
-  for (; missing > 0 && count + files_spared < files->size(); ++count) {
-    std::error_code failure;
-    const std::uintmax_t bytes = std::filesystem::file_size((*files)[count], failure);
-    if (!failure) missing -= static_cast<std::int64_t>(bytes);
-  }
+  for (; missing > 0 && count + files_spared < files->size(); ++count) missing -= size_of((*files)[count]);
   if (missing > 0) return check_room_for(folder_, needed);
   for (std::size_t i = 0; i < count; ++i) TRY(remove((*files)[i]));
   return Ok{};
 }
 
-Status Series::keep(std::int64_t count, const Path& newest) {
-  auto others = oldest_first();
-  TRY(others);
-  std::erase(*others, newest);
-  for (auto file = others->begin(); others->end() - file >= count; ++file) TRY(remove(*file));
+Status Series::give_way(std::int64_t reserve) {
+  auto older = least_needed_first();
+  TRY(older);
+  if (older->empty()) return Ok{};
+  older->pop_back();
+  // A file from the future may be the last good one, if it is today's clock that is wrong.
+  if (written_.empty() && !older->empty() && older->back() > next_name(true)) older->pop_back();
+  std::int64_t bytes = 0;
+  for (const Path& file : *older) bytes += size_of(file);
+  // Some file systems show freed room late, so it is counted: each byte becomes free, and no longer needs two.
+  std::int64_t missing = missing_room(folder_, {2 * bytes, reserve});
+  for (auto file = older->begin(); missing > 0 && file != older->end(); ++file) {
+    missing -= 3 * size_of(*file);
+    TRY(remove(*file));
+  }
+  return Ok{};
+}
+
+Status Series::keep(Kept kept, const Path& newest) {
+  constexpr std::int64_t hour_ms = 3'600'000, slack_hours = 2;  // for daylight saving time, and a timer that was late
+  written_ = newest;
+  auto files = oldest_first();
+  TRY(files);
+  std::erase(*files, newest);
+  files->push_back(newest);
+  std::set<std::string> days;
+  for (const Path& file : *files) days.insert(day_of(file));
+  // A backup by hand may begin a day before the nightly one is due, and must not end the oldest day early.
+  const Path young = name_at(WallMillis{now_.value() - (kept.days * 24 - slack_hours) * hour_ms}, false);
+  for (auto file = files->begin(); files->end() - file > kept.files; ++file) {
+    const bool begins_day = days.erase(day_of(*file)) > 0;
+    const bool is_recent = std::ssize(days) < kept.days || (young < *file && *file < newest);
+    if (!begins_day || !is_recent) TRY(remove(*file));
+  }
   return Ok{};
 }
 

@@ -9,6 +9,14 @@
 
 namespace edgelog::backup {
 
+// A series keeps its newest files, and the first file of each of its last days (in UTC).
+struct Kept {
+  std::int64_t files = 7, days = 7;
+};
+
+// "edgelog-MARK-", with which all of a cluster's names in a folder begin.
+std::string prefix_of_cluster(const std::string& cluster_id);
+
 class Series {
  public:
   Series(Path folder, const std::string& cluster_id, WallMillis now);
@@ -16,19 +24,28 @@ class Series {
   Path next_name(bool encrypted) const;
   // Of the last incomplete backup, which is deleted along with the first complete one that followed it.
   Path incomplete_name() const { return folder_ / (prefix_ + "last.incomplete"); }
-  // Deletes the oldest files if that makes the room, but never the newest two.
+  // The file that was written last, or an empty path.
+  Path last_good() const;
+  // Deletes files if that makes the room, but never the last two.
   Status make_room(RoomNeeded needed);
-  // Deletes the oldest files beyond `count`. `newest` stays whatever its name says, since a clock may go back.
-  Status keep(std::int64_t count, const Path& newest);
+  // For the log's own disk. Deletes files, but never the last good one, until the disk has `reserve` bytes free and
+  // also twice what the older files take. So those have at most a third of the disk, and shrink as it fills.
+  Status give_way(std::int64_t reserve);
+  // Deletes the files beyond `kept`. `newest` stays whatever its name says, since a clock may go back.
+  Status keep(Kept kept, const Path& newest);
   const std::vector<std::string>& deleted() const { return deleted_; }
 
  private:
+  Path name_at(WallMillis at, bool encrypted) const;
+  std::string day_of(const Path& file) const;
   Result<std::vector<Path>> oldest_first() const;
+  Result<std::vector<Path>> least_needed_first() const;
   Status remove(const Path& file);
 
   const Path folder_;
   const std::string prefix_;
   const WallMillis now_;
+  Path written_;  // by this run
   std::vector<std::string> deleted_;
 };
 

@@ -1,17 +1,17 @@
 // edgelog backup: arguments, progress and the last words. cli/backup does the work.
+#include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/file.h>
 
 #include "cli/backup/cut.h"
+#include "cli/backup/destination.h"
+#include "cli/backup/lake_backup.h"
 #include "cli/backup/restoration.h"
-#include "cli/backup/series.h"
+#include "cli/commands/backup_record.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/recovery.h"
-#include "cli/lake/files.h"
 #include "common/config/quantity.h"
-#include "common/config/table.h"
 #include "common/io/files.h"
-#include "common/worker/pause.h"
-#include "ops/kafka/table_writer.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -36,134 +36,174 @@ std::string omissions_text(const backup::Cut& cut) {
   return text;
 }
 
-struct BackupOptions {
-  backup::Path root, target = {};
-  bool is_series = true;  // The target is a folder.
-  std::int64_t keep = 7;
-  std::vector<std::string> recipients = {};
-};
-constexpr std::int64_t backups_kept_max = 10'000;
-
-Status read_backup_settings(BackupOptions& options) {
-  const std::string path = options.root / backup::settings_folder / "backup.toml";
-  const auto document = config::Document::from_file(path);
-  TRY(document);
-  const config::Table table = document->root();
-  options.target = table.required_text("folder");
-  options.keep = table.integer("keep", options.keep, {1, backups_kept_max});
-  options.recipients = table.texts("encrypt_to", {});
-  TRY(document->finish());  // A misspelt `encrypt_to` must not give a plain file.
-  if (options.target.is_absolute()) return Ok{};
-  return Error{Code::invalid, path + ": expected a full path as `folder`"};
+Result<backup::Destination> backup_destination(const Call& call, const backup::Path& root) {
+  backup::Request request{.recipients = call.texts("encrypt-to")};
+  if (!call.words.empty()) request.target = call.words[0];
+  if (call.has("keep")) TRY(call.number("keep", request.keep.emplace(), {1, backup::backups_kept_max}));
+  auto destination = backup::find_destination(root, request);
+  if (destination && request.keep && *request.keep < destination->kept.days)
+    tell(fmt::format("This folder keeps {}, as backup.toml says.", plural(destination->kept.days, "day")));
+  return destination;
 }
 
-Result<BackupOptions> backup_options(const Call& call, const backup::Path& root) {
-  BackupOptions options{root};
-  if (call.words.empty()) {
-    TRY(read_backup_settings(options));
-  } else {
-    options.target = call.words[0];
-    std::error_code ignored;
-    options.is_series =
-        call.has("keep") || call.words[0].ends_with('/') || std::filesystem::is_directory(options.target, ignored);
+std::string contents_text(const backup::Destination& destination, const std::vector<std::string>& folders) {
+  if (folders.empty())
+    return "This machine has no settings, CAs or register, so the file has none: back up on a server.";
+  return "It has " + joined(folders) +
+         (destination.recipients.empty() ? ", with keys and passwords: keep it secret." : ", and is encrypted.");
+}
+
+// One backup, from the moment at which the brokers have fixed its cut.
+class BackupRun {
+ public:
+  BackupRun(const backup::Path& root, const backup::Destination& to, backup::Cut& cut, const backup::Heading& heading)
+      : root_(root),
+        to_(to),
+        cut_(cut),
+        heading_(heading),
+        series_(to.folder(), heading.cluster_id, heading.at),
+        is_beside_log_(backup::are_on_one_disk(to.folder(), backup::data_directory(root))) {}
+
+  Status run(Call& call, backup::ArchiveWriter& archive, BackupOutcome& outcome) {
+    const Status written = write_file(archive);
+    cut_.finish();
+    note_file_beside_log(outcome);
+    if (!written) return Error{written.error().code, written.error().what + deletions_text(". Deleted ")};
+    if (is_complete()) outcome.backups.newest_ms = heading_.at.value();
+    const std::int64_t bytes = outcome.backups.bytes = backup::size_of(archive.path());
+    copy_lakes(bytes);
+    outcome.backups.failure = shortened_list(failures_);
+    if (!failures_.empty()) call.exit_code = 1;
+    const auto partitions = static_cast<std::int64_t>(cut_.partitions());
+    return call.done(fmt::format("{}: {}, {} as of {}. {}", archive.path(), size_text(bytes),
+                                 plural(partitions, "partition"), local_time_text(heading_.at.value()), text_),
+                     {{"bytes", bytes},
+                      {"partitions", partitions},
+                      {"time_ms", heading_.at.value()},
+                      {"offline_partitions", std::ssize(cut_.offline())}});
   }
-  if (options.target.empty()) return Error{Code::invalid, "expected a file or a folder, got an empty word"};
-  TRY(call.number("keep", options.keep, {1, backups_kept_max}));
-  if (call.has("encrypt-to")) options.recipients = call.texts("encrypt-to");
-  return options;
-}
 
-// Nobody watches a series grow, so it leaves the log room to double.
-backup::RoomNeeded room_needed(const BackupOptions& options, std::int64_t log_bytes) {
-  const backup::Path folder = options.is_series ? options.target : options.target.parent_path() / ".";
-  if (!backup::are_on_one_disk(folder, backup::data_directory(options.root))) return {log_bytes, 0};
-  return {log_bytes, options.is_series ? std::max<std::int64_t>(log_bytes, 1 << 30) : (128 << 20) + log_bytes / 10};
-}
+ private:
+  bool is_complete() const { return cut_.offline().empty(); }
+  bool joins_series() const { return to_.is_series() && is_complete(); }
+  std::int64_t free_bytes_min() const { return is_beside_log_ ? (128 << 20) + cut_.bytes() / 10 : 0; }
+  std::string deletions_text(const std::string& lead) const {
+    return series_.deleted().empty() ? "" : lead + shortened_list(series_.deleted());
+  }
 
-std::string contents_text(const BackupOptions& options, const std::vector<std::string>& folders) {
-  std::string text = "This machine has no settings, CAs or register, so the file has none: back up on a server.";
-  if (!folders.empty())
-    text = "It has " + joined(folders) +
-           (options.recipients.empty() ? ", with keys and passwords: keep it secret." : ", and is encrypted.");
-  const auto lakes = read_lake_settings(options.root / backup::settings_folder / "connect.toml");
-  if (lakes && !lakes->empty())
-    text += " It does not have the lake: back that up with `edgelog lake copy DESTINATION`.";
-  return text;
-}
+  // Older files stay only while the log has room to double, which is also room for the next backup.
+  Status give_way() {
+    if (!is_beside_log_ || !to_.is_series()) return Ok{};
+    return series_.give_way(cut_.bytes() + std::max(free_bytes_min(), backup::margin_of_disk(to_.folder())));
+  }
 
-Status write_backup(Call& call, const BackupOptions& options, backup::ArchiveWriter& archive, backup::Cut& cut,
-                    Backups& outcome) {
-  const auto heading = cut.take();
-  TRY(heading);
-  const bool is_complete = cut.offline().empty(), joins_series = options.is_series && is_complete;
-  backup::Series series(options.target, heading->cluster_id, heading->at);
-  const backup::RoomNeeded room = room_needed(options, cut.bytes());
-  if (joins_series) TRY(series.make_room(room));
-  archive.leave_free(room.by_log);
-  TRY(archive.add(*heading));
-  const auto folders = backup::add_server_files(options.root, archive);
-  TRY(folders);
-  ByteProgress progress;
-  const std::int64_t total = archive.bytes() + cut.bytes();
-  TRY(cut.copy(archive, [&](const std::string& name) { progress("Copying " + name, archive.bytes(), total); }));
-  if (joins_series) archive.rename_to(series.next_name(!options.recipients.empty()));
-  if (!is_complete) {
-    call.exit_code = 1;
-    outcome.failure = "it lacks partitions that have no leader or are damaged (" + shortened_list(cut.offline()) + ")";
+  Status make_room(std::int64_t bytes) {
+    if (joins_series() && !is_beside_log_) return series_.make_room({bytes, 0});
+    return backup::check_room_for(to_.folder(), {bytes, free_bytes_min()});
+  }
+
+  Status write_file(backup::ArchiveWriter& archive) {
+    TRY(give_way());
+    // The last file is the best guess of the compressed size.
+    if (joins_series() && !is_beside_log_) TRY(make_room(std::min(cut_.bytes(), backup::size_of(series_.last_good()))));
+    archive.before_writing(std::bind_front(&BackupRun::make_room, this));
+    TRY(archive.add(heading_));
+    const auto folders = backup::add_server_files(root_, archive);
+    TRY(folders);
+    TRY(cut_.copy(archive,
+                  [&](const std::string& name) { progress_("Copying " + name, archive.log_bytes(), cut_.bytes()); }));
+    choose_name(archive);
+    TRY(archive.finish());
+    if (joins_series()) TRY(series_.keep(to_.kept, archive.path()));
+    TRY(give_way());
+    text_ = contents_text(to_, *folders) + omissions_text(cut_);
+    if (!series_.deleted().empty()) text_ += deletions_text(" Deleted ") + ".";
+    return Ok{};
+  }
+
+  void choose_name(backup::ArchiveWriter& archive) {
+    if (joins_series()) archive.rename_to(series_.next_name(!to_.recipients.empty()));
+    if (is_complete()) return;
+    failures_.push_back("it lacks partitions that have no leader or are damaged (" + shortened_list(cut_.offline()) +
+                        ")");
     // The earlier backup may be all that is left of those partitions.
-    if (options.is_series)
-      archive.rename_to(series.incomplete_name());
+    if (to_.is_series())
+      archive.rename_to(series_.incomplete_name());
     else if (io::file_exists(archive.path()))
       archive.rename_to(archive.path() + ".incomplete");
   }
-  TRY(archive.finish());
-  if (is_complete) outcome.newest_ms = heading->at.value();
-  outcome.bytes = archive.bytes();
-  if (joins_series) TRY(series.keep(options.keep, archive.path()));
-  const auto partitions = static_cast<std::int64_t>(cut.partitions());
-  return call.done(fmt::format("{}: {}, {} as of {}. {}{}{}", archive.path(), size_text(archive.bytes()),
-                               plural(partitions, "partition"), local_time_text(heading->at.value()),
-                               contents_text(options, *folders), omissions_text(cut),
-                               series.deleted().empty() ? "" : " Deleted " + shortened_list(series.deleted()) + "."),
-                   {{"bytes", archive.bytes()},
-                    {"partitions", partitions},
-                    {"time_ms", heading->at.value()},
-                    {"offline_partitions", std::ssize(cut.offline())}});
-}
+
+  void note_file_beside_log(BackupOutcome& outcome) const {
+    if (to_.kind == backup::Destination::Kind::nightly_series) outcome.beside_log = "";
+    const backup::Path file = is_beside_log_ && to_.is_series() ? series_.last_good() : "";
+    if (!file.empty()) outcome.beside_log = fmt::format("{} ({})", file.string(), size_text(backup::size_of(file)));
+  }
+
+  void copy_lakes(std::int64_t file_bytes) {
+    const auto lakes = backup::present_lakes(root_);
+    if (!lakes) return fail_lake(lakes.error().what);
+    for (const backup::LocalLake& local : *lakes) {
+      const bool is_other_disk = !is_beside_log_ && !backup::are_on_one_disk(to_.folder(), local.folder);
+      if (!to_.is_series() || !is_other_disk)
+        text_ += fmt::format(
+            " It does not have the lake {}, which needs a folder on another disk, or `edgelog lake copy`.", local.name);
+      else if (backup::is_paused(root_))
+        text_ += fmt::format(" It does not have the lake {}, which waits for the take-over.", local.name);
+      else
+        copy_lake(local, file_bytes);
+    }
+  }
+
+  void copy_lake(const backup::LocalLake& local, std::int64_t file_bytes) {
+    const backup::Path copy = local.copy_in(to_.folder(), heading_.cluster_id);
+    if (!io::file_exists(local.folder) && !io::file_exists(copy)) return;  // Its worker has never run.
+    // Two runs would delete each other's new files.
+    const io::OwnedDescriptor lock(::open((root_ / backup::settings_folder).c_str(), O_RDONLY | O_CLOEXEC));
+    if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+      return fail_lake("another backup is copying it");
+    const auto saved = backup::back_up_lake(local, {copy, to_.lake_recipients, 2 * file_bytes, progress_});
+    if (!saved) return fail_lake(saved.error().what);
+    text_ += fmt::format(" {} has {} of the lake; {} added {}.", copy.filename().string(),
+                         plural(saved->tables, "table"), plural(saved->files, "new file"), size_text(saved->bytes));
+    if (!saved->refusals.empty()) fail_lake(shortened_list(saved->refusals));
+  }
+
+  void fail_lake(const std::string& why) {
+    failures_.push_back("the log is saved, but not the whole lake: " + why);
+    text_ += " The lake's copy is NOT up to date: " + why + ".";
+  }
+
+  const backup::Path& root_;
+  const backup::Destination& to_;
+  backup::Cut& cut_;
+  const backup::Heading& heading_;
+  backup::Series series_;
+  const bool is_beside_log_;
+  ByteProgress progress_;
+  std::string text_;                   // the last words
+  std::vector<std::string> failures_;  // of a run that has written its file
+};
 
 // A mistake on this machine is named even while the log is down.
-Status attempt_backup(Call& call, const backup::Path& root, const Status& connected, Backups& outcome) {
-  const auto options = backup_options(call, root);
-  TRY(options);
-  if (call.words.empty()) call.words.push_back(options->target);
-  backup::ArchiveWriter archive(options->is_series ? options->target / "edgelog-backup" : options->target);
-  TRY(archive.begin(options->recipients));
+Status attempt_backup(Call& call, const backup::Path& root, const backup::Destination& to, const Status& connected,
+                      BackupOutcome& outcome) {
+  if (call.words.empty()) call.words.push_back(to.target);
+  TRY(backup::check_mounted(root, to.folder()));
+  backup::ArchiveWriter archive(to.is_series() ? to.target / "edgelog-backup" : to.target);
+  TRY(archive.begin(to.recipients));
   TRY(connected);
   backup::Cut cut(call.cluster());
-  Status written = write_backup(call, *options, archive, cut, outcome);
-  cut.finish();
-  return written;
-}
-
-Status record_backup(Call& call, const Backups& outcome) {
-  TRY(ensure_table(call.cluster(), std::string(fleet::sites_topic)));
-  TableWriter table(call.cluster(), std::string(fleet::sites_topic));
-  const auto put = [&](std::string_view key) { table.put(std::string(key), outcome.encode(key)); };
-  if (outcome.newest_ms >= 0) put(Backups::newest_key);
-  if (call.has("every")) put(Backups::period_key);
-  if (outcome.failure.empty())
-    table.put(std::string(Backups::failure_key), std::nullopt);
-  else
-    put(Backups::failure_key);
-  return table.flush();
+  const auto heading = cut.take();
+  TRY(heading);
+  return BackupRun(root, to, cut, *heading).run(call, archive, outcome);
 }
 
 // A rehearsal may have the real server's folder mounted, and would replace its backups one by one.
-Status check_nightly(const backup::Path& settings) {
-  if (!io::file_exists(settings / "backup.toml"))
-    return Error{Code::invalid,
-                 "backup expects a FILE or a FOLDER, since there is no " + (settings / "backup.toml").string()};
-  if (!io::file_exists(settings / worker::pause_file)) return Ok{};
+Status check_nightly(const backup::Path& root) {
+  if (!backup::has_nightly_backups(root))
+    return Error{Code::invalid, "backup expects a FILE or a FOLDER, since there is no " +
+                                    (root / backup::settings_folder / "backup.toml").string()};
+  if (!backup::is_paused(root)) return Ok{};
   return Error{Code::locked, "nightly backups are paused after a restore, until `sudo edgelog restore --take-over`"};
 }
 
@@ -173,17 +213,20 @@ Status backup_command(Call& call) {
   const auto root = folder_flag(call, "root", "/");
   TRY(root);
   if (!io::file_exists(*root)) return Error{Code::invalid, "--root: there is no folder " + root->string()};
-  if (call.words.empty()) TRY(check_nightly(*root / backup::settings_folder));
+  const auto to = backup_destination(call, *root);
+  if (call.words.empty() || (to && to->kind == backup::Destination::Kind::nightly_series)) TRY(check_nightly(*root));
   const auto period = config::parse_duration(call.text("every", "1d"));
   if (!period) return Error{Code::invalid, "--every: " + period.error().what};
-  Backups outcome{.period_ms = to_millis(*period)};
+  BackupOutcome outcome{{.period_ms = to_millis(*period)}};
+  if (backup::has_nightly_backups(*root)) outcome.schedule = BackupOutcome::Schedule::nightly;
+  if (call.has("every")) outcome.schedule = BackupOutcome::Schedule::stated;
   const Status connected = call.await_cluster();
-  Status written = attempt_backup(call, *root, connected, outcome);
+  Status written = to ? attempt_backup(call, *root, *to, connected, outcome) : to.error();
   // Apache Kafka can never be backed up this way, so nothing could end that alert.
   if (!connected || (!written && written.error().code == Code::unsupported)) return written;
-  if (!written) outcome.failure = written.error().what;
-  outcome.failed_ms = io::wall_now().value();
-  if (const Status recorded = record_backup(call, outcome); !recorded && written)
+  if (!written) outcome.backups.failure = written.error().what;
+  outcome.backups.failed_ms = io::wall_now().value();
+  if (const Status recorded = record_backup(call.cluster(), outcome); !recorded && written)
     tell("`edgelog status` will not know of this backup: " + recorded.error().what);
   return written;
 }

@@ -237,9 +237,9 @@ std::vector<Command> backup_commands() {
   constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
   return {
     {"backup", "[FILE|FOLDER]", "Save the log, settings, CAs and sites in one file, without an outage", backup_command,
-     {{"keep", "N", "how many backups the FOLDER keeps; default: 7. Without either word, /etc/edgelog/backup.toml counts"},
+     {{"keep", "N", "how many files the FOLDER keeps; default: 7 days. The nightly folder obeys /etc/edgelog/backup.toml"},
       {"encrypt-to", "KEY", "a public key of age, or a file of such keys; may be repeated"},
-      {"every", "DURATION", "how often backups are due from now on, for the alert; at first 1d, and 0 means never"}, root_flag},
+      {"every", "DURATION", "how often backups are due from now on, for the alert; 0 means never"}, root_flag},
      {"/backup/edgelog.backup", "/backup --keep 14 --encrypt-to backup.pub", "/backup --every 7d"}},
     {"restore", "[FILE|BUCKET]", "Bring back this server from a backup file and its bucket, or one topic", restore_command,
      {{"topic", "TOPIC", "only copy this topic of FILE into a new topic of the running cluster"},

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include "cli/backup/folders.h"
+#include "cli/backup/lake_backup.h"
 #include "cli/commands/alert.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
@@ -139,6 +140,9 @@ void print_totals(const Snapshot& snapshot) {
                          size_text(sum.bytes), rate_text(sum.events_per_s)));
   print_unerased(snapshot.topics);
   print_line("Backup    " + snapshot.backups.text(snapshot.at_ms));
+  for (const std::string& name : backup::lakes_without_copy("/"))
+    print_line("          The lake " + name +
+               " has no copy. Name another disk: sudo edgelog setup HOST --backup FOLDER");
   print_line(fmt::format("Groups    {} of lag, at most {}", plural(sum.lag, "event"), duration_text(sum.lag_ms)));
   std::int64_t uncounted = 0;
   for (const Loss& loss : snapshot.losses) uncounted += loss.uncounted;

@@ -306,7 +306,8 @@ Status LakeErasure::report(Lakes& lakes) const {
   std::ranges::move(notes_on_other_topics(lakes), std::back_inserter(sentences));
   std::ranges::move(other_tables(lakes), std::back_inserter(sentences));
   for (const std::string& url : copies)
-    sentences.push_back(fmt::format("The copy in {} has the rows until `edgelog lake copy` runs again.", url));
+    sentences.push_back(
+        fmt::format("The copy in {} has the rows until its backup or `edgelog lake copy` runs again.", url));
   for (const std::string& table : tables_) {
     const LogRemains log = remains_in_log(call_.cluster(), table);
     sentences.push_back(log.sentence);

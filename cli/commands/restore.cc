@@ -79,7 +79,12 @@ std::vector<std::string> next_steps(const backup::RestoreOptions& options, const
                            ? "This broker now holds everything. On each other server: sudo edgelog restore --join"
                            : "This broker now holds everything. If this is a rehearsal, leave the other servers alone. "
                              "Otherwise, on each other server: sudo edgelog restore --join");
-  lines.emplace_back("Sites report the events that were lost: edgelog losses. Restart your own Kafka clients.");
+  lines.push_back(fmt::format(
+      "Erased data may be BACK. Repeat each `edgelog lake erase`, and each purge or deletion of a topic, since {}.",
+      second_text(restoration.plan().heading.at.value())));
+  lines.emplace_back(
+      "Sites with agent 0.8 or later send their last three days again; `edgelog status` shows their progress.");
+  lines.emplace_back("Sites report the events that stay lost: edgelog losses. Restart your own Kafka clients.");
   if (restoration.restores_settings() && !options.choices.take_over)
     lines.emplace_back(
         "Alarms, alerts, connectors and queries are PAUSED. Unless this is a rehearsal: sudo edgelog restore "
@@ -122,6 +127,17 @@ std::vector<std::string> table_lines(const backup::Restoration& restoration) {
   return lines;
 }
 
+// Returns whether there are any.
+bool add_lake_failures(Consequences& all, const backup::Restoration& restoration) {
+  std::vector<std::string> failures;
+  for (const backup::LakeRestore& each : restoration.lakes())
+    failures.insert(failures.end(), each.failures().begin(), each.failures().end());
+  if (failures.empty()) return false;
+  all.warn("The lake is NOT restored in full:");
+  all.list(failures);
+  return true;
+}
+
 Consequences consequences_of(const backup::RestoreOptions& options, const backup::Restoration& restoration) {
   const restore::Plan& plan = restoration.plan();
   Consequences all;
@@ -154,6 +170,9 @@ Consequences consequences_of(const backup::RestoreOptions& options, const backup
       takes_over);
   add_events(all, plan.left_in_file, "These are not restored, and stay in the file:", false);
   for (const std::string& note : plan.notes) all.tell(note);
+  for (const backup::LakeRestore& each : restoration.lakes())
+    each.replaces() ? all.warn(each.plan()) : all.tell(each.plan());
+  add_lake_failures(all, restoration);
   return all;
 }
 
@@ -195,6 +214,10 @@ Status carry_out_and_report(Call& call, const backup::RestoreOptions& options, b
   }
   if (!options.joins()) add_verdict(call, restoration, promised, lines);
   lines.insert(lines.end(), report->begin(), report->end());
+  if (Consequences lakes; add_lake_failures(lakes, restoration)) {
+    lines.insert(lines.end(), lakes.lines().begin(), lakes.lines().end());
+    call.exit_code = 1;
+  }
   Status started = backup::start_services(*services);
   if (started && !services->empty()) lines.push_back("Started: " + joined(*services) + ". Check: edgelog status");
   for (std::string& line : next_steps(options, restoration, !services->empty())) lines.push_back(std::move(line));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <istream>
 
+#include "common/record/compress.h"
 #include "common/record/crc32c.h"
 
 namespace edgelog::restore {
@@ -12,6 +13,16 @@ namespace {
 
 constexpr std::size_t frame_head_bytes = 9;  // kind, length, and the checksum up to here
 constexpr std::uint32_t frame_bytes_max = (1U << 30) + 4096;
+constexpr std::string_view uncompressed_first_line = "edgelog backup 1\n";
+constexpr std::byte compressed_bit{0x80};  // of a frame's kind
+
+// A live site sends one event in a batch, so most of a log is headers that repeat.
+void compress_payload(Buffer& frame) {
+  Buffer packed(frame_head_bytes);
+  record::Compressor().compress(record::Codec::zstd, Bytes(frame).subspan(frame_head_bytes), packed);
+  packed[0] = frame[0] | compressed_bit;
+  if (packed.size() < frame.size()) frame = std::move(packed);
+}
 
 // It grows with what it gets, so that a wrong length in a short file takes no memory.
 std::string read_bytes(std::istream& in, std::size_t count) {
@@ -61,7 +72,7 @@ class ArchiveReader {
     const std::string line = read_bytes(in_, archive_first_line.size());
     if (in_.bad()) return truncated();
     position_ = std::ssize(line);
-    if (line == archive_first_line) return Ok{};
+    if (line == archive_first_line || line == uncompressed_first_line) return Ok{};
     if (line.empty()) return Error{Code::corrupt, path_ + " is empty"};
     if (archive_first_line.starts_with(line)) return truncated();
     if (line.starts_with(archive_magic))
@@ -83,7 +94,10 @@ class ArchiveReader {
     const Bytes payload = as_bytes(body_).first(size);
     checksum_ = record::crc32c(payload, checksum_);
     if (checksum_ != load_big<std::uint32_t>(payload.data() + size)) return damaged();
-    auto frame = decode_frame(static_cast<std::size_t>(fields[0]), payload);
+    const auto codec = (fields[0] & compressed_bit) == compressed_bit ? record::Codec::zstd : record::Codec::none;
+    const auto plain = decompressor_.decompress(codec, payload, frame_bytes_max, plain_);
+    if (!plain) return damaged();
+    auto frame = decode_frame(static_cast<std::size_t>(fields[0] & ~compressed_bit), *plain);
     if (!frame) return damaged();
     position_ += std::ssize(head) + std::ssize(body_);
     return std::move(*frame);
@@ -102,6 +116,8 @@ class ArchiveReader {
   const std::string& path_;
   std::istream& in_;
   std::string body_;
+  record::Decompressor decompressor_;
+  Buffer plain_;
   std::uint32_t checksum_ = 0;
   std::int64_t position_ = 0;
 };
@@ -113,11 +129,13 @@ Buffer encode_frame(const Frame& frame, std::uint32_t& checksum) {
   wire::Encoder encoder(out, 0, false);
   std::visit([&encoder](const auto& each) { encoder.field(each); }, frame);
   out[0] = static_cast<std::byte>(frame.index());
+  if (std::holds_alternative<Batches>(frame)) compress_payload(out);
   store_big(out.data() + 1, static_cast<std::uint32_t>(out.size() - frame_head_bytes));
   checksum = record::crc32c(Bytes(out).first(5), checksum);
   store_big(out.data() + 5, checksum);
   checksum = record::crc32c(Bytes(out).subspan(frame_head_bytes), checksum);
-  encoder.field(checksum);
+  out.resize(out.size() + sizeof checksum);
+  store_big(out.data() + out.size() - sizeof checksum, checksum);
   return out;
 }
 

@@ -79,9 +79,11 @@ struct ArchiveEnd {
 // The position in this list is the kind of the frame.
 using Frame = std::variant<Heading, ServerFile, Batches, PartitionEnd, ArchiveEnd>;
 
-inline constexpr std::string_view archive_magic = "edgelog backup ", archive_first_line = "edgelog backup 1\n";
+// The z takes the place of the line's end, so that releases without compression call the format newer.
+inline constexpr std::string_view archive_magic = "edgelog backup ", archive_first_line = "edgelog backup 1z";
 
-// The bytes of the next frame. `checksum` is that of all frames so far, and begins at 0.
+// The bytes of the next frame; batches are compressed where that pays. `checksum` is that of all frames so far, and
+// begins at 0.
 Buffer encode_frame(const Frame& frame, std::uint32_t& checksum);
 
 // Shows each frame to `visit` once its checksum is right, with the number of bytes read so far. The views in a frame

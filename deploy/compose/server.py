@@ -25,7 +25,7 @@ CORE = ('mqtt', 'enrol', 'broker', 'gateway', 'console', 'watch')  # in the orde
 WORKERS = ('connect', 'streams')
 # The folders that setup and a restore expect in /var/lib, each with its owner, group and mode.
 DATA = {'enrol': ('edgelog-enrol', 'edgelog-enrol', 0o700), 'mosquitto': ('edgelog-enrol', 'edgelog-mosquitto', 0o2750),
-        'broker': ('edgelog-broker', 'edgelog-broker', 0o700)}
+        'broker': ('edgelog-broker', 'edgelog-broker', 0o700), 'connect': ('edgelog-connect', 'edgelog-connect', 0o700)}
 SETUP_RETRY_SECONDS = 30
 SET_UP = runit.FOLDER / 'set-up'  # server_healthy.sh waits for this file.
 BACKUP_TIME = timedelta(hours=4, minutes=10)  # as in edgelog-backup.timer

@@ -21,9 +21,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def settings_text(folder_line: str) -> str:
-    return ('# The nightly backup, and what `edgelog backup` does without a file.\n'
+    return ('# The nightly backup. A backup by hand into this folder obeys these settings too.\n'
             f'{folder_line}\n'
-            'keep = 7\n'
+            'keep = 7  # days\n'
             '# Public keys of age. Keep the private ones away from this server.\n'
             '# encrypt_to = ["age1..."]\n')
 
@@ -84,8 +84,9 @@ def report(host: str) -> None:
         print(f'  Backups       are not arranged on this server; for nightly ones: sudo edgelog setup {host} --backup FOLDER')
         return
     settings = machine.read_toml(CONFIG)
-    print(f'  Backups       every night into {settings.get("folder")}, which keeps {settings.get("keep", 7)}. '
+    print(f'  Backups       every night into {settings.get("folder")}, which keeps {settings.get("keep", 7)} days. '
           'They outlast retention and deletions.\n'
-          '                A copy on the same disk survives only mistakes, so copy them to another machine.')
+          '                A copy on the same disk survives only mistakes, and leaves out the lake.\n'
+          '                Mount another disk, and name it with --backup FOLDER.')
     if not settings.get('encrypt_to'):
         print(f'                They hold keys and passwords; to encrypt them, set encrypt_to in {CONFIG}')

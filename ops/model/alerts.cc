@@ -51,17 +51,20 @@ Finding finding_of_tier(const std::string& node, const std::string& problem) {
   }
 }
 
-void examine_disk(const Node& node, const std::string& name, Findings& findings) {
+void examine_disk(const Node& node, const std::string& name, const Backups& backups, Findings& findings) {
   constexpr std::int64_t day_ms = 86'400'000, notice_ms = 14 * day_ms;  // enough to order a disk
   if (node.disk_free_bytes < 0) return;
   const std::string free = size_text(node.disk_free_bytes) + " free";
-  if (node.disk_full_in_ms == 0) return findings.push_back({"disk_full", name, free});
+  const std::string backup =
+      backups.beside_log.empty() ? "" : "; move the backup " + backups.beside_log + " to another disk";
+  if (node.disk_full_in_ms == 0) return findings.push_back({"disk_full", name, free + backup});
   const bool fills = node.disk_full_in_ms > 0;
   const bool scarce = node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30);
   if (!scarce && (!fills || node.disk_full_in_ms >= notice_ms)) return;
   const std::string left =
       node.disk_full_in_ms < day_ms ? "less than a day" : plural(node.disk_full_in_ms / day_ms, "day");
-  findings.push_back({"disk", name, fills ? fmt::format("{}, {} left at the present rate", free, left) : free});
+  findings.push_back(
+      {"disk", name, (fills ? fmt::format("{}, {} left at the present rate", free, left) : free) + backup});
 }
 
 void examine_log(const Snapshot& snapshot, Findings& findings) {
@@ -72,7 +75,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
     if (!node.limits.empty()) findings.push_back(finding_by_reason("limit", name, node.limits));
     if (!node.audit_problem.empty()) findings.push_back({"audit", name, node.audit_problem});
-    examine_disk(node, name, findings);
+    examine_disk(node, name, snapshot.backups, findings);
     for (const std::string& problem : node.bucket_problem) findings.push_back(finding_of_tier(name, problem));
   }
   for (const Topic& topic : snapshot.topics) {

@@ -96,7 +96,7 @@ class Backup(harness.TestCase):
         self.broker.stop()
         report = self.restore('--yes')
         for line in ('doors +8 +5  3 since 20', 'lifts +0 +0  none', 'remove them again: left\n', 'Added since, and gone: came\n',
-                     'were kept: ams.'):
+                     'were kept: ams.', 'Repeat each `edgelog lake erase`.* since 20'):
             self.assertRegex(report, line)
         self.assertEqual(self.call('edgelog-enrol', 'list', *places).stdout, sites)
         self.assertTrue(list(self.data.glob('replaced-*/meta')))
