@@ -1,5 +1,5 @@
-# The page's files as one source file: see web_assets() in console/console.h.
-file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/*)
+# The page's files and the contract as one source file: see web_assets() in console/console.h.
+file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/* ${CMAKE_CURRENT_SOURCE_DIR}/contract/*)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${web_files})
 set(assets "")
 foreach(path ${web_files})
@@ -18,5 +18,6 @@ std::span<const edgelog::http::Asset> edgelog::ops::console::web_assets() {
 ]])
 add_library(console_web STATIC ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc)
 target_link_libraries(console_web PUBLIC edgelog_flags)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)
 
 edgelog_library(console DEPENDS ops_adapters console_web)

@@ -138,7 +138,7 @@ void Access::note(const char* action, const std::string& user, const std::string
 http::Answer Access::refusal(const Error& error) const {
   if (error.code == Code::locked) return http::error(403, error.what);
   if (error.code == Code::full)
-    return {429, "application/json", http::error(429, error.what).body, {{"Retry-After", "60"}}};
+    return {429, "application/json", http::error(429, error.what).body, {{"Retry-After", "5"}}};
   if (error.code != Code::invalid)
     return http::unavailable("The login cannot be checked, because the log does not answer.");
   http::Answer answer = http::Login{.token = "any"}.challenge();

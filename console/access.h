@@ -39,6 +39,7 @@ class Access {
   Access(AccessSettings settings, const ClusterOptions& cluster, audit::Recorder& recorder);
 
   const AccessSettings& settings() const { return settings_; }
+  bool takes_people() const { return !settings_.is_open() && cluster_.security.login; }
   // Fills in `visitor`, or returns the answer that refuses the request.
   std::optional<http::Answer> identify(const http::Request& request, Visitor& visitor);
   // Returns the visitor's own login to the brokers. A user of the proxy sends its password with the request.
@@ -49,7 +50,6 @@ class Access {
   http::Answer log_out(const http::Request& request);
 
  private:
-  bool takes_people() const { return !settings_.is_open() && cluster_.security.login; }
   Result<Session> session_of(const http::Request& request, std::string& address);
   Result<Session> check_password(const std::string& name, const std::string& password, const std::string& address);
   void note(const char* action, const std::string& user, const std::string& address, const char* detail = "");

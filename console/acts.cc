@@ -119,8 +119,8 @@ Result<DeviceRule> rule_of_form(const Object& form) {
 
 // A viewer's readings come only from its topics.
 Status check_measures(Visit& visit, DeviceRow& row, const DeviceRule& rule) {
-  const Instant deadline = io::boottime_now() + seconds(5);
-  TRY(visit.with_cluster("", [&](Cluster& log) { return fetch_readings(log, {&row, 1}, deadline); }));
+  TRY(visit.with_cluster(
+      "", [&](Cluster& log) { return fetch_readings(log, {&row, 1}, io::boottime_now() + seconds(5)); }));
   const auto reading = std::ranges::find_if(row.readings, [&](const Reading& one) {
     return rule.is_for_doors() ? rule.can_follow(one.as_field())
                                : one.name == rule.field && one.kind == json::Kind::number;

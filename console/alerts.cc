@@ -43,6 +43,7 @@ Status write_notices(Document& out, Visit& visit, const Notices& notices) {
   std::vector<Notice> page = copies_of(listing->rows, begin, limit);
   const bool needs_events = asks_for_events(request) && std::ranges::any_of(page, &Notice::is_alarm);
   const Status fetched = needs_events ? visit.fetch_events(page) : Ok{};
+  if (is_busy(fetched)) return fetched.error();
   if (needs_events) {
     for (const Notice& notice : page) devices.expect(notice.site, notice.alarm.key_hash);
     for (Notice& notice : page) visit.console.devices.read([&](const Registry& all) { devices.name(all, notice); });

@@ -16,7 +16,7 @@ http::Answer failure(const Error& error) {
     case Code::invalid: return http::error(400, error.what);
     case Code::locked: return http::error(403, error.what);
     case Code::not_found: return http::error(404, error.what);
-    case Code::full: return http::error(429, error.what);
+    case Code::full: return {429, "application/json", http::error(429, error.what).body, {{"Retry-After", "1"}}};
     case Code::timeout:  // The page asks again, and says so.
       return {503, "application/json", document([&](Document& out) {
                 out.put("error", error.what);
@@ -65,6 +65,31 @@ std::string sites_in_view(const Snapshot& own) {
 http::Answer Api::answer(const http::Request& request) {
   Visitor visitor;
   if (auto refusal = state_.access.identify(request, visitor)) return std::move(*refusal);
+  if (is_follower(request)) return follow(request, std::move(visitor));
+  std::optional<CaughtUp> ignored;
+  return answer_once(request, visitor, ignored);
+}
+
+// The request holds no reader and no snapshot while it waits. Afterwards its login and its sites are checked again.
+http::Answer Api::follow(http::Request request, Visitor visitor) {
+  constexpr std::int64_t wait_ms_max = 30'000;
+  std::int64_t wait_ms = 0;
+  if (const Status read = read_parameter(request, "wait_ms", wait_ms, wait_ms_max); !read) return failure(read.error());
+  const auto place = followers_.take(visitor.name);
+  if (!place) return failure(place.error());
+  const Instant deadline = io::boottime_now() + milliseconds(wait_ms);
+  for (bool may_wait = wait_ms > 0;;) {
+    std::optional<CaughtUp> caught_up;
+    http::Answer reply = answer_once(request, visitor, caught_up);
+    if (!caught_up || !may_wait) return reply;
+    may_wait = state_.arrivals.await(caught_up->awaited, deadline);
+    request.query["after"] = caught_up->cursor;
+    if (auto refusal = state_.access.identify(request, visitor)) return std::move(*refusal);
+  }
+}
+
+http::Answer Api::answer_once(const http::Request& request, const Visitor& visitor,
+                              std::optional<CaughtUp>& caught_up) {
   std::string name;
   const ApiRoute* const route = find_route(request.path, name);
   if (!route) return http::error(404, "no such path");
@@ -77,6 +102,10 @@ http::Answer Api::answer(const http::Request& request) {
               out.put("only_audits", !visitor.sees_state);
             })};
 
+  // Routes with events take their turns when they read. The open alarms wait for no other list.
+  const bool is_list = route->need == Need::state && route->path != "/api/v1/alarms";
+  const auto turn = is_list ? lists_.take(visitor.name) : Turns::Turn();
+  if (!turn) return failure(turn.error());
   const auto snapshot = state_.watcher.snapshot();
   const auto view = visitor.scope() ? views_.of(snapshot, *visitor.scope()) : nullptr;
   Visit visit(state_, request, visitor, *snapshot, view.get());
@@ -85,6 +114,7 @@ http::Answer Api::answer(const http::Request& request) {
   if (!answer) return failure(answer.error());
   if (const Status recorded = visit.act ? perform(*route, visit) : record(*route, visit, *snapshot); !recorded)
     return failure(recorded.error());
+  caught_up = std::move(visit.caught_up);
   return std::move(*answer);
 }
 

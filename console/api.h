@@ -16,6 +16,8 @@ class Api {
   http::Answer answer(const http::Request& request);
 
  private:
+  http::Answer answer_once(const http::Request& request, const Visitor& visitor, std::optional<CaughtUp>& caught_up);
+  http::Answer follow(http::Request request, Visitor visitor);
   Status perform(const ApiRoute& route, Visit& visit);
   Status write_act(const Act& act) const;
   Status record(const ApiRoute& route, const Visit& visit, const Snapshot& all);
@@ -26,6 +28,8 @@ class Api {
   std::atomic<bool> records_everybody_;
   std::atomic<std::uint64_t> trail_id_{0};  // A part of the id of the trail's topic, which changes if it is deleted.
   Views views_;
+  Turns followers_{{"as many followers as it takes, in all or of this login", followers_max, login_followers_max}};
+  Turns lists_{{"other lists", 16, 12, 128, seconds(10)}};
 };
 
 }  // namespace edgelog::ops::console

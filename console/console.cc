@@ -4,7 +4,6 @@
 
 #include "common/base/log.h"
 #include "common/config/settings.h"
-#include "common/sasl/scram.h"
 #include "common/text/host.h"
 #include "console/api.h"
 #include "ops/kafka/options.h"
@@ -19,13 +18,17 @@ constexpr const char* content_policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
     "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
+// Each may get a thread, so that a request which waits never keeps another from being read. Turns limit the work.
+constexpr int console_connections_max = followers_max + 300;
+
 struct ConsoleConfig {
   ClusterSettings cluster{.timeout = seconds(5)};
   std::vector<std::string> brokers, workers;
   std::string listen = "127.0.0.1:8090", name, token_file, events_token_file, lake_token_file, lake_token;
   std::string proxy_secret_file;
   WatchOptions watch;
-  http::ServerOptions server{.purpose = "console", .threads = 16};
+  http::ServerOptions server{
+      .purpose = "console", .threads = console_connections_max, .connections_max = console_connections_max};
   Address address;
   AccessSettings access;
 };
@@ -124,10 +127,12 @@ int serve(ConsoleConfig& c) {
   for (const std::string& warning : c.watch.cluster.security.warnings) LOG(warning, "{}", warning);
   const Watcher watcher(c.watch);
   Cluster trail(c.watch.cluster);
-  audit::Recorder recorder("console",
-                           [&trail](const std::vector<std::string>& records) { return write_trail(trail, records); });
+  audit::Recorder recorder(
+      "console", [&trail](const std::vector<std::string>& records) { return write_trail(trail, records); },
+      followers_max);
   Access access(c.access, c.watch.cluster, recorder);
-  ConsoleState state{watcher, access, c.name, c.lake_token, sasl::random_bytes(32)};
+  ConsoleState state{watcher, access, c.name, c.lake_token};
+  if (access.takes_people()) state.keys.share_through(c.watch.cluster);
   Api api(state, recorder);
   c.server.headers = {
       {"Content-Security-Policy", content_policy}, {"Cache-Control", "no-store"}, {"Referrer-Policy", "no-referrer"}};
@@ -146,6 +151,7 @@ int serve(ConsoleConfig& c) {
   LOG(info, "serving {}://{}/", c.server.key_file.empty() ? "http" : "https",
       address_text({c.address.host, server.port()}));
   loop.run();
+  state.arrivals.stop();
   return 0;
 }
 

@@ -29,8 +29,13 @@ std::string list_problem(const DevicePage& page, const Snapshot& snapshot) {
 
 Status fetch_values(Visit& visit, std::vector<DeviceRow>& rows, Duration time_max) {
   if (rows.empty()) return Ok{};
-  const Instant deadline = io::boottime_now() + time_max;
-  Status status = visit.with_cluster("", [&](Cluster& log) { return fetch_readings(log, rows, deadline); });
+  bool connected = false;
+  Status status = visit.with_cluster("", [&](Cluster& log) {
+    connected = true;
+    return fetch_readings(log, rows, io::boottime_now() + time_max);
+  });
+  if (!connected)
+    for (DeviceRow& row : rows) row.readings_unreadable = true;
   for (const DeviceRow& row : rows)
     for (const Reading& reading : row.readings) visit.topics_read.insert(reading.topic);
   visit.entry.fields = "latest values";
@@ -94,6 +99,7 @@ Status write_devices(Document& out, Visit& visit) {
   auto page = page_of_devices(visit, begin, begin + limit);
   if (!page) return page.error();
   const Status fetched = request.parameter("values").empty() ? Ok{} : fetch_values(visit, page->rows, seconds(2));
+  if (is_busy(fetched)) return fetched.error();
   out.put("watched", snapshot.watch.written_ms >= 0);
   out.put("trouble", list_problem(*page, snapshot));
   out.put("values_error", fetched ? "" : fetched.error().what);

@@ -1,10 +1,11 @@
 // The parts of the API that read events. The console keeps nothing between two requests: a cursor holds one offset for
 // each partition.
-#include <charconv>
 #include <set>
 
 #include "common/sites/key_tags.h"
+#include "common/text/event_columns.h"
 #include "common/text/strings.h"
+#include "console/cursors.h"
 #include "console/routes.h"
 #include "ops/kafka/letter_rights.h"
 #include "ops/kafka/scan.h"
@@ -18,36 +19,7 @@ namespace {
 
 constexpr Duration step_time = milliseconds(250);
 constexpr std::int64_t step_offsets = 500'000;  // that a search receives
-constexpr int cursor_base = 36;                 // short enough for a thousand partitions in a URL
 constexpr std::size_t series_keys_max = 48;
-
-using RangeSide = std::int64_t Range::*;
-
-std::string cursor_of(const Visit& visit, const std::vector<Range>& ranges, RangeSide side) {
-  std::string cursor;
-  for (const Range& range : ranges) {
-    char digits[16];
-    if (!cursor.empty()) cursor += '.';
-    cursor.append(digits, std::to_chars(digits, std::end(digits), range.*side, cursor_base).ptr);
-  }
-  return visit.seal_cursor(std::move(cursor));
-}
-
-// Only narrows the ranges.
-Status apply_cursor(const Visit& visit, std::string_view parameter, std::vector<Range>& ranges, RangeSide side) {
-  const auto opened = visit.open_cursor(parameter);
-  if (!opened) return opened.error();
-  std::string_view cursor = *opened;
-  for (auto range = ranges.begin(); range != ranges.end() && !cursor.empty(); ++range) {
-    const std::string_view digits = text::take_until(cursor, '.');
-    std::int64_t offset = unknown;
-    const char* end = digits.data() + digits.size();
-    if (std::from_chars(digits.data(), end, offset, cursor_base).ptr != end || offset < 0)
-      return Error{Code::invalid, "expected a cursor from an earlier answer"};
-    *range.*side = std::min(std::max(offset, range->from), range->to);
-  }
-  return Ok{};
-}
 
 std::int64_t total_size(const std::vector<Range>& ranges) {
   std::int64_t sum = 0;
@@ -56,12 +28,18 @@ std::int64_t total_size(const std::vector<Range>& ranges) {
 }
 
 // These figures count the events of all sites, so a viewer learns only whether anything remains.
-void put_progress(Document& out, const Visit& visit, std::int64_t before, const std::vector<Range>& remaining,
-                  RangeSide side) {
+Status put_progress(Document& out, Visit& visit, const Cursors& cursors, std::int64_t before,
+                    const std::vector<Range>& remaining, RangeSide side) {
   const std::int64_t left = total_size(remaining);
   out.put("scanned", visit.is_viewer() ? 0 : before - left);
   out.put("remaining", visit.is_viewer() ? std::min<std::int64_t>(left, 1) : left);
-  out.put("next", left > 0 ? cursor_of(visit, remaining, side) : "");
+  out.put("next", left > 0 ? cursors.of(remaining, side) : "");
+  const auto overtaken = cursors.overtaken_by();
+  TRY(overtaken);
+  if (overtaken->empty()) return Ok{};
+  out.put("overtaken", *overtaken);
+  visit.caught_up.reset();  // The caller must hear of it.
+  return Ok{};
 }
 
 // Makes the filter's period one of event_time. Returns the timestamp at which the log may have its first event.
@@ -74,6 +52,30 @@ std::int64_t select_by_event_time(Search& search, bool with_parts) {
     return at_ms >= from_ms && at_ms < to_ms && (!with_parts || is_key_of(key, event.key()));
   };
   return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
+}
+
+// With order=newest and without `by`, version 0.6 went by the timestamp and 0.7 by event_time, so either counts.
+std::int64_t select_by_either_time(Search& search, bool with_parts) {
+  const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
+  const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
+  if (with_parts) search.within = {search.filter.key};
+  search.also = [from_ms, to_ms, with_parts, key = search.filter.key](const EventView& event) {
+    const auto is_in_period = [&](std::int64_t ms) { return ms >= from_ms && ms < to_ms; };
+    return (is_in_period(event.time_ms) || is_in_period(when_happened(event).at_ms)) &&
+           (!with_parts || is_key_of(key, event.key()));
+  };
+  return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
+}
+
+// Without `by`, a script that reads forwards goes by timestamps, so that it misses no late upload.
+Result<std::int64_t> select_by_time(const http::Request& request, Search& search, bool is_chart) {
+  const std::string_view by = request.parameter("by");
+  const bool with_parts = !request.parameter("with_parts").empty();
+  if (by.empty() && !is_chart && request.parameter("order") == "newest")
+    return select_by_either_time(search, with_parts);
+  if (by.empty() ? is_chart || with_parts : by == "event_time") return select_by_event_time(search, with_parts);
+  if (by.empty() || by == "timestamp") return std::max(search.filter.from_ms, at_start);
+  return Error{Code::invalid, "by: expected timestamp or event_time"};
 }
 
 // The broker is asked only for a viewer's own sites. Otherwise the time and the steps of a search for a neighbour would
@@ -92,13 +94,16 @@ bool keep_to_shown_sites(const Visit& visit, Search& search) {
   return !search.within.empty();
 }
 
-// Reads the parameters that all three paths have. Without `by`, a script that reads forwards goes by timestamps, so
-// that it misses no late upload.
-Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search& search, bool is_chart = false) {
+// Reads the parameters that all three paths have.
+Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors& cursors, Search& search,
+                                         bool is_chart = false) {
   Filter& filter = search.filter;
   const http::Request& request = visit.request;
   if (visit.is_viewer() && !(request.parameter("partition").empty() && request.parameter("from_offset").empty()))
     return Error{Code::invalid, "Partitions and offsets concern all sites. Search by time instead."};
+  // A cursor would pass the events of the sites that are missing.
+  if (!visit.knows_sites() && (is_follower(request) || !request.parameter("after").empty()))
+    return Error{Code::timeout, "The sites of this login cannot be read now."};
   filter.key = request.parameter("key");
   filter.whole_key = filter.whole_key || !request.parameter("whole_key").empty();
   filter.text = SearchText(request.parameter("text"));
@@ -113,20 +118,17 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Search&
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
-  const std::string_view by = request.parameter("by");
-  if (!by.empty() && by != "timestamp" && by != "event_time")
-    return Error{Code::invalid, "by: expected timestamp or event_time"};
-  const bool with_parts = !request.parameter("with_parts").empty();
-  const bool by_event_time =
-      by.empty() ? is_chart || with_parts || request.parameter("order") == "newest" : by == "event_time";
-  const std::int64_t since_ms =
-      by_event_time ? select_by_event_time(search, with_parts) : std::max(filter.from_ms, at_start);
+  const auto since_ms = select_by_time(request, search, is_chart);
+  TRY(since_ms);
   hide_unreadable_letters(search, cluster.options());
-  auto ranges = ranges_since(cluster, visit.name, since_ms, partition);
+  auto ranges = ranges_since(cluster, visit.name, *since_ms, partition);
   if (!ranges) return ranges;
-  const bool may_match = !visit.is_viewer() || keep_to_shown_sites(visit, search);
-  for (Range& range : *ranges) range.from = may_match ? std::max(range.from, offset) : range.to;
-  TRY(apply_cursor(visit, "after", *ranges, &Range::from));
+  for (Range& range : *ranges) range.from = std::max(range.from, offset);
+  TRY(cursors.begin(*ranges));
+  TRY(cursors.apply("after", *ranges, &Range::from));
+  // The cursor stays where it is, since a new site's first events may arrive before the console knows that site.
+  if (visit.is_viewer() && !keep_to_shown_sites(visit, search))
+    for (Range& range : *ranges) range.to = range.from;
   return ranges;
 }
 
@@ -143,6 +145,35 @@ Result<std::vector<Event>> search_step(Scan& scan, std::int64_t limit) {
       TRY(scan.read());
   }
   return found;
+}
+
+bool is_newest_first(const http::Request& request) {
+  if (request.parameter("order") == "newest") return true;
+  return request.parameter("from_ms").empty() && request.parameter("from_offset").empty() && !is_follower(request);
+}
+
+// A viewer without a site has nothing to be woken by, and looks again when its wait ends.
+Awaited awaited_after(const Visit& visit, const Search& search, const std::vector<Range>& ranges) {
+  Awaited awaited{search.topic, {}, search.within};
+  const bool sees_none = visit.is_viewer() && search.within.empty();
+  if (awaited.paths.empty() && search.filter.key.find('/') != std::string::npos) awaited.paths = {search.filter.key};
+  for (const Range& range : ranges) awaited.offsets.push_back(sees_none ? INT64_MAX : range.to);
+  return awaited;
+}
+
+void put_messages(Document& out, const Visit& visit, const std::vector<Event>& events) {
+  const Seal seal = visit.seal(visit.name);
+  out.put_rows("messages", events, [&](Event event) {
+    out.put("id", seal.id_of(event));
+    if (visit.is_viewer()) seal.hide_place(event);
+    describe(out, event);
+    const text::EventPlace place = text::event_place(event.key);
+    if (place.site) out.put("site", *place.site);
+    if (place.device) out.put("device", *place.device);
+    const Happened time = when_happened(event);
+    out.put("event_ms", time.at_ms);
+    if (time.uncertain) out.put("time_uncertain", true);
+  });
 }
 
 using SeriesByKey = std::map<std::string, Series, std::less<>>;
@@ -174,28 +205,25 @@ void note_chart(Visit& visit, const SeriesByKey& all) {
 
 Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
-  const bool newest_first = request.parameter("order") == "newest" ||
-                            (request.parameter("from_ms").empty() && request.parameter("from_offset").empty());
+  const bool newest_first = is_newest_first(request);
+  if (is_follower(request) && (newest_first || !request.parameter("cursor").empty()))
+    return Error{Code::invalid, "wait_ms: a follower reads the oldest first, and passes `next` or `end` as `after`"};
   const RangeSide moving = newest_first ? &Range::to : &Range::from;
   std::int64_t limit = 50;
   TRY(read_parameter(request, "limit", limit, 200));
   Search search{visit.name, {}, newest_first, 16 << 10};
-  auto ranges = select_events(visit, cluster, search);
+  Cursors cursors(visit, cluster);
+  auto ranges = select_events(visit, cluster, cursors, search);
   if (!ranges) return ranges.error();
-  out.put("end", cursor_of(visit, *ranges, &Range::to));
-  TRY(apply_cursor(visit, "cursor", *ranges, moving));
+  CaughtUp end{awaited_after(visit, search, *ranges), cursors.of(*ranges, &Range::to)};
+  out.put("end", end.cursor);
+  TRY(cursors.apply("cursor", *ranges, moving));
   Scan scan(cluster, std::move(search), *ranges);
   auto found = search_step(scan, limit);
   if (!found) return found.error();
-  for (Event& event : *found) visit.hide_place(event);
-  out.put_rows("messages", *found, [&](const Event& event) {
-    describe(out, event);
-    const Happened time = when_happened(event);
-    out.put("event_ms", time.at_ms);
-    if (time.uncertain) out.put("time_uncertain", true);
-  });
-  put_progress(out, visit, total_size(*ranges), scan.remaining(), moving);
-  return Ok{};
+  put_messages(out, visit, *found);
+  if (found->empty() && scan.finished()) visit.caught_up = std::move(end);
+  return put_progress(out, visit, cursors, total_size(*ranges), scan.remaining(), moving);
 }
 
 // The header must not change between two steps. So each step is told the columns that are known, and returns them with
@@ -203,11 +231,12 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
 Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   Search search{visit.name};
-  auto ranges = select_events(visit, cluster, search);
+  Cursors cursors(visit, cluster);
+  auto ranges = select_events(visit, cluster, cursors, search);
   if (!ranges) return ranges.error();
-  TRY(apply_cursor(visit, "until", *ranges, &Range::to));
-  out.put("end", cursor_of(visit, *ranges, &Range::to));
-  TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
+  TRY(cursors.apply("until", *ranges, &Range::to));
+  out.put("end", cursors.of(*ranges, &Range::to));
+  TRY(cursors.apply("cursor", *ranges, &Range::from));
   Scan scan(cluster, std::move(search), *ranges);
   const auto found = search_step(scan, INT32_MAX);
   if (!found) return found.error();
@@ -230,8 +259,7 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   out.put("other", sheet.has_other());
   out.put("device_time", sheet.has_device_time());
   out.put("uncertain", sheet.has_uncertain());
-  put_progress(out, visit, total_size(*ranges), scan.remaining(), &Range::from);
-  return Ok{};
+  return put_progress(out, visit, cursors, total_size(*ranges), scan.remaining(), &Range::from);
 }
 
 Status write_series(Document& out, Visit& visit, Cluster& cluster) {
@@ -243,9 +271,10 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const bool is_single = request.parameter("keys").empty();
   Search search{.topic = visit.name, .filter = {.whole_key = is_single}};
   for (const std::string& key : *keys) search.within.emplace_back(sites::path_of(key));
-  auto ranges = select_events(visit, cluster, search, true);
+  Cursors cursors(visit, cluster);
+  auto ranges = select_events(visit, cluster, cursors, search, true);
   if (!ranges) return ranges.error();
-  TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
+  TRY(cursors.apply("cursor", *ranges, &Range::from));
 
   SeriesByKey all;
   for (const std::string& key : *keys)
@@ -268,9 +297,8 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
       out.put("key", key);
       describe(out, all.at(key));
     });
-  out.put("end", cursor_of(visit, *ranges, &Range::to));
-  put_progress(out, visit, before, *ranges, &Range::from);
-  return Ok{};
+  out.put("end", cursors.of(*ranges, &Range::to));
+  return put_progress(out, visit, cursors, before, *ranges, &Range::from);
 }
 
 }  // namespace edgelog::ops::console

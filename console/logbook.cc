@@ -115,7 +115,7 @@ struct LogbookFindings {
   const LogbookReading& reading;
 };
 
-std::vector<LogbookCaveat> find_caveats(Visit& visit, const LogbookFindings& found) {
+Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindings& found) {
   constexpr std::int64_t hour_ms = 3'600'000;
   const TimeSpan asked{found.subject.from_ms, std::min(found.subject.to_ms, visit.snapshot.at_ms)};
   std::vector<LogbookCaveat> caveats;
@@ -126,6 +126,7 @@ std::vector<LogbookCaveat> find_caveats(Visit& visit, const LogbookFindings& fou
     caveats = caveats_of(*coverage);
     return Ok{};
   });
+  if (is_busy(read)) return read.error();
   if (!read) caveats.push_back({unknown, "It is not known whether the site lost events: " + read.error().what});
   if (found.reading.lacks_rights()) caveats.push_back({unknown, "This login may not read the events of every door"});
   if (const std::int64_t kept_ms = logbook_kept_from(visit, found.reading); kept_ms - hour_ms > asked.from_ms)
@@ -205,8 +206,10 @@ Status write_logbook_csv(Document& out, Visit& visit) {
       return Error{Code::invalid,
                    fmt::format("A download holds at most {} lines. Choose fewer days.", count_text(rows_max))};
     if (!found.reading.finished()) return Ok{};
+    const auto caveats = find_caveats(visit, found);
+    TRY(caveats);
     csv::Writer sheet(separator_of(visit.request));
-    write_logbook_sheet(sheet, found.answer.rows, find_caveats(visit, found), time_writer(visit.request));
+    write_logbook_sheet(sheet, found.answer.rows, *caveats, time_writer(visit.request));
     out.put("csv", csv::byte_order_mark + sheet.take());
     return Ok{};
   });

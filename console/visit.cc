@@ -4,8 +4,6 @@
 
 #include "common/config/quantity.h"
 #include "common/fleet/declaration.h"
-#include "common/sasl/scram.h"
-#include "common/text/strings.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
 #include "ops/devices/door_name.h"
@@ -13,20 +11,6 @@
 
 namespace edgelog::ops::console {
 namespace {
-
-constexpr std::size_t cursor_nonce_bytes = 12, cursor_tag_bytes = 12;
-
-std::string keyed_hash(const std::string& key, std::string_view purpose, std::string_view text) {
-  return sasl::hmac(sasl::Scram::sha256, key, fmt::format("{} {}", purpose, text));
-}
-
-// HMAC in counter mode. It encrypts and decrypts.
-std::string masked(const std::string& key, std::string_view nonce, std::string text) {
-  std::string stream;
-  while (stream.size() < text.size()) stream += keyed_hash(key, "mask", fmt::format("{}{}", nonce, stream.size()));
-  stream.resize(text.size());
-  return sasl::exclusive_or(std::move(text), stream);
-}
 
 // As the gateway reads the key, so among the sites of all viewers. One that fits several is no viewer's.
 std::string_view commanded_site(const Snapshot& all, std::string_view key) {
@@ -47,7 +31,7 @@ Status Visit::with_cluster(const std::string& topic, const std::function<Status(
   const auto shows = [this](const std::string& of, ProducerId producer, std::optional<std::string_view> key) {
     return key ? view_->has_event(*key, producer) : find_named(snapshot.topics, of) && view_->has_sender(producer);
   };
-  return connect_showing(shows, topic, work);
+  return connect_showing(is_follower(request) ? console.follower_reads : console.searches, shows, topic, work);
 }
 
 // The alarms are the viewer's already, and each gets only the one event that it points to. No agent sent a query's.
@@ -55,8 +39,10 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
   const auto shows = [this](const std::string& of, ProducerId, std::optional<std::string_view>) {
     return find_named(snapshot.topics, of) != nullptr;
   };
-  const Instant deadline = io::boottime_now() + seconds(2);
-  Status status = connect_showing(shows, "", [&](Cluster& log) { return fetch_alarm_events(log, alarms, deadline); });
+  for (Notice& alarm : alarms) alarm.event_unreadable = alarm.is_alarm() && alarm.alarm.offset >= 0;
+  Status status = connect_showing(console.alarm_reads, shows, "", [&](Cluster& log) {
+    return fetch_alarm_events(log, alarms, io::boottime_now() + seconds(2));
+  });
   entry.fields = "all";
   for (Notice& alarm : alarms) {
     if (!alarm.event) continue;
@@ -65,7 +51,7 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
         [&](const Registry& all) { alarm.device = all.names().text_for(alarm.site, alarm.event->key.value_or("")); });
     if (alarm.device.empty()) alarm.device = door_name_in(*alarm.event);
     Event shown = *alarm.event;
-    hide_place(shown);
+    if (is_viewer()) seal(alarm.topic).hide_place(shown);
     alarm.event = std::make_shared<const Event>(std::move(shown));
   }
   return status;
@@ -82,17 +68,17 @@ Status Visit::with_commands_of(const std::string& key, const std::function<Statu
     return !is_agent_producer_id(producer) ||
            (of == uplink::outcomes_topic && (!building || std::ranges::any_of(building->agents, is_sender)));
   };
-  if (is_viewer() || !snapshot.log_error.empty()) return connect_showing(shows, "", work);
+  if (is_viewer() || !snapshot.log_error.empty()) return connect_showing(console.searches, shows, "", work);
   ClusterOptions options = console.watcher.options().cluster;
   options.shows = shows;
-  return connect(std::move(options), "", work);
+  return connect(console.searches, std::move(options), "", work);
 }
 
 Status Visit::with_fleet_topics(const std::function<Status(Cluster&)>& work) {
   const auto shows = [](const std::string& of, ProducerId, std::optional<std::string_view>) {
     return of == fleet::sites_topic || of == uplink::fleet_topic || of == uplink::gaps_topic;
   };
-  return connect_showing(shows, "", work);
+  return connect_showing(console.searches, shows, "", work);
 }
 
 std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {
@@ -107,16 +93,17 @@ std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {
   return limits;
 }
 
-Status Visit::connect_showing(Shows shows, const std::string& topic, const std::function<Status(Cluster&)>& work) {
+Status Visit::connect_showing(Turns& turns, Shows shows, const std::string& topic,
+                              const std::function<Status(Cluster&)>& work) {
   if (is_viewer() && !topic.empty() && !find_named(snapshot.topics, topic))
     return Error{Code::not_found, fmt::format("\"{}\" is not among the topics.", topic)};
   if (topic == audit::topic) return Error{Code::locked, "The audit trail has a page of its own, for auditors."};
   if (!snapshot.log_error.empty()) return Error{Code::io, "The log does not answer: " + snapshot.log_error};
   ClusterOptions options = console.watcher.options().cluster;
-  if (!is_viewer()) return connect(std::move(options), topic, work);
+  if (!is_viewer()) return connect(turns, std::move(options), topic, work);
 
   options.shows = std::move(shows);
-  Status status = connect(std::move(options), topic, work);
+  Status status = connect(turns, std::move(options), topic, work);
   if (status || status.error().code == Code::invalid || status.error().code == Code::full) return status;
   // The cause may name offsets.
   return Error{status.error().code == Code::timeout ? Code::timeout : Code::io, "The log cannot be read now."};
@@ -125,18 +112,21 @@ Status Visit::connect_showing(Shows shows, const std::string& topic, const std::
 Status Visit::with_own_login(const std::function<Status(Cluster&)>& work) {
   auto options = console.access.own_login(request, visitor);
   if (!options) return options.error();
-  return connect(std::move(*options), audit::topic, work);
+  return connect(console.searches, std::move(*options), audit::topic, work);
 }
 
-// Each request has connections of its own. Few run at once, so that lists always find a thread and memory is bounded.
-Status Visit::connect(ClusterOptions options, const std::string& topic, const std::function<Status(Cluster&)>& work) {
-  constexpr int readers_max = 3;
-  Status status = Error{Code::full, "The console is busy with other searches; try again."};
+// A follower reads little and often, so it borrows connections. Any other request has its own.
+Status Visit::connect(Turns& turns, ClusterOptions options, const std::string& topic,
+                      const std::function<Status(Cluster&)>& work) {
+  const auto turn = turns.take(visitor.name);
+  TRY(turn);
+  const auto refresh_and_work = [&](Cluster& cluster) -> Status {
+    TRY(cluster.refresh(topic));
+    return work(cluster);
+  };
+  if (&turns == &console.follower_reads) return console.follower_clusters.lend(std::move(options), refresh_and_work);
   Cluster cluster(std::move(options));
-  if (++console.readers <= readers_max) status = cluster.refresh(topic);
-  if (status) status = work(cluster);
-  --console.readers;
-  return status;
+  return refresh_and_work(cluster);
 }
 
 void Visit::note_site(std::string_view key) {
@@ -153,36 +143,8 @@ std::vector<std::string> Visit::shown_sites() const {
   return names;
 }
 
-// The padding hides how many digits the offsets have.
-std::string Visit::seal_cursor(std::string cursor) const {
-  constexpr std::size_t offset_bytes = 9;
-  if (!is_viewer() || cursor.empty()) return cursor;
-  const auto offsets = static_cast<std::size_t>(std::ranges::count(cursor, '.')) + 1;
-  cursor.resize(std::max(cursor.size(), offsets * offset_bytes), ' ');
-  const std::string nonce = sasl::random_bytes(cursor_nonce_bytes);
-  const std::string sealed = nonce + masked(console.cursor_key, nonce, std::move(cursor));
-  return text::hex(keyed_hash(console.cursor_key, "tag " + name, sealed).substr(0, cursor_tag_bytes) + sealed);
-}
-
-Result<std::string> Visit::open_cursor(std::string_view parameter) const {
-  const std::string_view given = request.parameter(parameter);
-  if (!is_viewer() || given.empty()) return std::string(given);
-  const std::string bytes = text::from_hex(given).value_or("");
-  const std::string_view sealed = std::string_view(bytes).substr(std::min(bytes.size(), cursor_tag_bytes));
-  const std::string tag = keyed_hash(console.cursor_key, "tag " + name, sealed).substr(0, cursor_tag_bytes);
-  if (sealed.size() <= cursor_nonce_bytes || !sasl::same_secret(bytes.substr(0, cursor_tag_bytes), tag))
-    return Error{Code::invalid, "expected a cursor from an answer since the console's last start"};
-  const std::string cursor =
-      masked(console.cursor_key, sealed.substr(0, cursor_nonce_bytes), std::string(sealed.substr(cursor_nonce_bytes)));
-  return cursor.substr(0, cursor.find(' '));
-}
-
-void Visit::hide_place(Event& event) const {
-  if (!is_viewer()) return;
-  const std::string hash =
-      keyed_hash(console.cursor_key, "place", fmt::format("{} {} {}", name, event.partition.value(), event.offset));
-  event.partition = PartitionIndex{0};
-  event.offset = static_cast<std::int64_t>(load_big<std::uint64_t>(as_bytes(hash).data()) >> 16);
+bool is_follower(const http::Request& request) {
+  return !request.parameter("wait_ms").empty() && matches_pattern("/api/v1/topics/*/messages", request.path);
 }
 
 Status read_parameter(const http::Request& request, std::string_view name, std::int64_t& target, std::int64_t max) {

@@ -1,16 +1,23 @@
 #pragma once
 // One request of a known visitor, as a route sees it. For a viewer, the snapshot and every reader of the log hold only
 // the viewer's sites, so a route cannot show more by mistake. One thread.
-#include <atomic>
 #include <set>
 
 #include "console/access.h"
+#include "console/sealing.h"
+#include "ops/adapters/arrivals.h"
+#include "ops/adapters/cursor_keys.h"
 #include "ops/adapters/device_mirror.h"
+#include "ops/adapters/kept_clusters.h"
 #include "ops/adapters/paused_logbooks.h"
+#include "ops/adapters/turns.h"
 #include "ops/adapters/watcher.h"
 #include "ops/model/describe.h"
 
 namespace edgelog::ops::console {
+
+// Requests that may wait for new events. Each holds a connection and a thread of the server.
+inline constexpr int followers_max = 400, login_followers_max = 128;
 
 // What all requests share. Any thread.
 struct ConsoleState {
@@ -18,9 +25,14 @@ struct ConsoleState {
   Access& access;
   const std::string name;
   const std::string lake_token;  // It reads the events of all sites.
-  const std::string cursor_key;
+  CursorKeys keys{};
   DeviceMirror devices{watcher.options().cluster};
-  std::atomic<int> readers{0};
+  // Few requests read at once, so that memory is bounded. No kind of reading can keep another from its turn.
+  Turns searches{{"other searches", 6, 3, 64, seconds(3)}};
+  Turns alarm_reads{{"the events of other alarms", 4, 3, 64, seconds(2)}};
+  Turns follower_reads{{"other followers", 4, 3, followers_max, seconds(3)}};
+  KeptClusters follower_clusters{};
+  Arrivals arrivals{watcher.options().cluster};
   PausedLogbooks logbooks{};
 };
 
@@ -32,11 +44,22 @@ struct Act {
   std::string message;               // for the caretaker
 };
 
+// A search that has reached the end of its topic without finding anything.
+struct CaughtUp {
+  Awaited awaited;
+  std::string cursor;
+};
+
 class Visit {
  public:
   // `view` is null unless the visitor is a viewer.
   Visit(ConsoleState& state, const http::Request& asked, const Visitor& who, const Snapshot& all, const View* view)
-      : console(state), request(asked), visitor(who), snapshot(view ? view->snapshot : all), view_(view) {}
+      : console(state),
+        request(asked),
+        visitor(who),
+        snapshot(view ? view->snapshot : all),
+        view_(view),
+        knows_sites_(!view || all.site_register) {}
 
   ConsoleState& console;
   const http::Request& request;
@@ -50,8 +73,12 @@ class Visit {
   std::set<std::string> topics_read;
   // What a route wants written. That happens only after the audit trail has the entry.
   std::optional<Act> act;
+  // A request with `wait_ms` then waits, and is answered again from that cursor.
+  std::optional<CaughtUp> caught_up;
 
   bool is_viewer() const { return view_ != nullptr; }
+  // False while a viewer may lack some of its sites, because their register could not be read.
+  bool knows_sites() const { return knows_sites_; }
   // Null unless the visitor is a viewer.
   const View* view() const { return view_; }
   // Connects for this request. With a topic, the cluster knows only that one. A viewer's cluster shows only its events.
@@ -71,19 +98,24 @@ class Visit {
   // The sites whose events a viewer may see. Empty for anybody else.
   std::vector<std::string> shown_sites() const;
 
-  // Offsets count the events of all sites, so a viewer's cursors are encrypted. Others' stay as they are.
-  std::string seal_cursor(std::string cursor) const;
-  Result<std::string> open_cursor(std::string_view parameter) const;
-  // Gives a viewer's event a number that identifies it and counts nothing.
-  void hide_place(Event& event) const;
+  // Only a viewer's has a key.
+  Seal seal(const std::string& topic) const { return {is_viewer() ? console.keys.all().front() : "", topic}; }
 
  private:
   using Shows = decltype(ClusterOptions::shows);
-  Status connect_showing(Shows shows, const std::string& topic, const std::function<Status(Cluster&)>& work);
-  Status connect(ClusterOptions options, const std::string& topic, const std::function<Status(Cluster&)>& work);
+  Status connect_showing(Turns& turns, Shows shows, const std::string& topic,
+                         const std::function<Status(Cluster&)>& work);
+  Status connect(Turns& turns, ClusterOptions options, const std::string& topic,
+                 const std::function<Status(Cluster&)>& work);
 
   const View* const view_;
+  const bool knows_sites_;
 };
+
+// Whether the request asks for messages with `wait_ms`.
+bool is_follower(const http::Request& request);
+// An answer may mark what the log has not delivered, but a busy console refuses the whole request.
+inline bool is_busy(const Status& status) { return !status && status.error().code == Code::full; }
 
 // Leaves `target` as it is if the parameter is absent.
 Status read_parameter(const http::Request& request, std::string_view name, std::int64_t& target, std::int64_t max);

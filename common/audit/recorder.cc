@@ -13,7 +13,6 @@ namespace edgelog::audit {
 namespace {
 
 constexpr std::size_t deferred_max = 10'000, batch_bytes_max = 256 << 10;
-constexpr int waiting_max = 8;  // Each holds a thread of its server.
 
 Error too_many_requests() {
   return {Code::full, fmt::format("This login has made more than {} different requests in a minute. Try again soon.",
@@ -22,10 +21,11 @@ Error too_many_requests() {
 
 }  // namespace
 
-Recorder::Recorder(std::string source, Send send)
+Recorder::Recorder(std::string source, Send send, int waiting_max)
     : source_(std::move(source)),
       id_prefix_(fmt::format("{:016x}-", io::random_seed())),
       send_(std::move(send)),
+      waiting_max_(waiting_max),
       thread_([this] { run(); }) {}
 
 Recorder::~Recorder() {
@@ -54,7 +54,7 @@ Status Recorder::record(Entry entry, std::string_view variant, Excess excess) {
   std::unique_lock lock(mutex_);
   const bool trusts_repeats = !doubted_ && problem_.empty();
   if (trusts_repeats && repeats_.count(key, entry)) return Ok{};
-  if (waiting_ >= waiting_max) return Error{Code::timeout, problem_.empty() ? "the log is slow" : problem_};
+  if (waiting_ >= waiting_max_) return Error{Code::timeout, problem_.empty() ? "the log is slow" : problem_};
   if (!repeats_.admit(entry.user, io::boottime_now())) {
     if (excess == Excess::refused) return too_many_requests();
     key = reduce_to_sum(entry);

@@ -18,8 +18,9 @@ class Recorder {
   // Returns once the records are committed, or within some seconds. Only the recorder's thread calls it.
   using Send = std::function<Status(const std::vector<std::string>& records)>;
 
-  // `source` names the program in each entry.
-  Recorder(std::string source, Send send);
+  // `source` names the program in each entry. Up to `waiting_max` calls of record() wait at once, each with a thread of
+  // its server.
+  Recorder(std::string source, Send send, int waiting_max = 8);
   // Tries once to write what is left.
   ~Recorder();
 
@@ -51,6 +52,7 @@ class Recorder {
 
   const std::string source_, id_prefix_;
   const Send send_;
+  const int waiting_max_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   Repeats repeats_;

@@ -22,6 +22,12 @@ void LoginDelays::succeeded(const std::string& address, const std::string& name)
     counters_.erase(all);
 }
 
+void LoginDelays::withdraw(const std::string& address, const std::string& name) {
+  for (const Key& key : {Key{address, ""}, key_of(address, name)})
+    if (const auto found = counters_.find(key); found != counters_.end() && --found->second.failures <= 0)
+      counters_.erase(found);
+}
+
 LoginDelays::Counter& LoginDelays::count(const Key& key, Instant now) {
   constexpr Duration memory = seconds(900);
   if (counters_.size() >= counters_max && !counters_.contains(key))

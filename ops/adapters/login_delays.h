@@ -22,6 +22,8 @@ class LoginDelays {
   // Counts an attempt as failed. Call it before the check, so that attempts in parallel count too.
   void attempt(const std::string& address, const std::string& name, Instant now);
   void succeeded(const std::string& address, const std::string& name);
+  // Takes back an attempt whose password could not be checked.
+  void withdraw(const std::string& address, const std::string& name);
 
  private:
   using Key = std::pair<std::string, std::string>;  // An address, and a name or nothing.

@@ -24,6 +24,7 @@ Result<Session> Sessions::by_password(const std::string& name, const std::string
                                       Instant now) {
   const std::string key = key_of("password", name, password);
   Lock lock(mutex_);
+  if (!delays_.refuses(address, name, now)) await_free_check(lock, key, now);
   // This comes before the table, which would otherwise tell a right guess from a wrong one without any delay.
   if (delays_.refuses(address, name, now))
     return Error{Code::full, "Too many logins have failed. Wait a minute and try again."};
@@ -31,11 +32,14 @@ Result<Session> Sessions::by_password(const std::string& name, const std::string
   if (is_guess) delays_.attempt(address, name, now);
   auto session = resume(lock, key, name, password, now);
   if (is_guess && session) delays_.succeeded(address, name);
+  // An application that retries while the log is down has guessed nothing.
+  if (is_guess && !session && session.error().code == Code::timeout) delays_.withdraw(address, name);
   return session;
 }
 
 Result<Session> Sessions::by_proxy(const std::string& name, Instant now) {
   Lock lock(mutex_);
+  await_free_check(lock, key_of("proxy", name), now);
   return resume(lock, key_of("proxy", name), name, std::nullopt, now);
 }
 
@@ -71,6 +75,13 @@ const Sessions::Kept* Sessions::find_current(const std::string& key, Instant now
   return found != kept_.end() && now < found->second.checked + valid_for ? &found->second : nullptr;
 }
 
+// After a restart, all applications log in at once.
+void Sessions::await_free_check(Lock& lock, const std::string& key, Instant now) {
+  checked_.wait_for(lock, std::chrono::seconds(3), [&] {
+    return find_current(key, now) || checks_ < (kept_.contains(key) ? checks_max : new_checks_max);
+  });
+}
+
 Result<Session> Sessions::resume(Lock& lock, const std::string& key, const std::string& name,
                                  const std::optional<std::string>& password, Instant now) {
   const bool is_new = !kept_.contains(key), busy = checks_ >= (is_new ? new_checks_max : checks_max);
@@ -85,6 +96,7 @@ Result<Session> Sessions::resume(Lock& lock, const std::string& key, const std::
   auto person = identify_(name, password);
   lock.lock();
   --checks_;
+  checked_.notify_all();
   const auto found = kept_.find(key);
   if (found != kept_.end()) found->second.checking = false;
 

@@ -4,6 +4,7 @@
 // nothing. Any thread.
 //
 // Errors are those of ops/kafka/people.h, and Code::full if the client has to wait.
+#include <condition_variable>
 #include <functional>
 #include <map>
 #include <memory>
@@ -51,11 +52,13 @@ class Sessions {
   const Kept* find_current(const std::string& key, Instant now);
   Result<Session> resume(Lock& lock, const std::string& key, const std::string& name,
                          const std::optional<std::string>& password, Instant now);
+  void await_free_check(Lock& lock, const std::string& key, Instant now);
   void keep(const std::string& key, Kept kept);
 
   const Identify identify_;
   const std::string secret_;
   std::mutex mutex_;
+  std::condition_variable checked_;
   std::map<std::string, Kept> kept_;
   LoginDelays delays_;
   int checks_ = 0;  // calls of identify_ that are under way

@@ -54,6 +54,13 @@ TEST_F(SessionsTest, WhileGuessesAreRefusedTheRightPasswordLooksTheSame) {
   EXPECT_TRUE(sessions.by_password("ada", "guess", "afar", second(2)).error().code == Code::full);
 }
 
+TEST_F(SessionsTest, RetriesWhileTheLogIsDownAreNoGuesses) {
+  log_answers = false;
+  for (int i = 0; i < 100; ++i) EXPECT_FALSE(sessions.by_password("ada", "right", "home", second(0)));
+  log_answers = true;
+  EXPECT_TRUE(sessions.by_password("ada", "right", "home", second(0)));
+}
+
 TEST_F(SessionsTest, OneAddressCannotTryManyNamesQuickly) {
   for (int i = 0; i < 1000; ++i) EXPECT_FALSE(sessions.by_password(std::to_string(i), "guess", "afar", second(0)));
   EXPECT_EQ(checks, LoginDelays::address_failures_max);

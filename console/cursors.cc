@@ -1,0 +1,140 @@
+#include "console/cursors.h"
+
+#include <fmt/core.h>
+
+#include <charconv>
+
+#include "common/text/strings.h"
+#include "ops/kafka/topics.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+// A cursor must fit into a URL, also with a thousand partitions. Such a topic's has no epochs.
+constexpr int cursor_base = 36;
+constexpr std::size_t cursor_epochs_max = 256;
+
+// As text: OFFSET.OFFSET._TOPIC.EPOCH.EPOCH. Version 0.7 wrote only the offsets, and ignores what follows them.
+struct CursorParts {
+  std::vector<std::int64_t> offsets;
+  std::vector<std::int64_t> marks;  // that of the topic, and then each partition's epoch plus one
+
+  bool is_of_other_topic(std::int64_t mark) const { return !marks.empty() && marks[0] != mark; }
+  EpochOffset place(std::size_t partition) const {
+    const std::int64_t epoch = partition + 1 < marks.size() ? marks[partition + 1] - 1 : unknown;
+    return {offsets[partition], LeaderEpoch{static_cast<std::int32_t>(epoch)}};
+  }
+};
+
+std::string cursor_digits(const std::vector<std::int64_t>& numbers) {
+  std::string all;
+  for (const std::int64_t number : numbers) {
+    char digits[16];
+    if (!all.empty()) all += '.';
+    all.append(digits, std::to_chars(digits, std::end(digits), number, cursor_base).ptr);
+  }
+  return all;
+}
+
+bool read_cursor_digits(std::string_view all, std::vector<std::int64_t>& numbers) {
+  while (!all.empty()) {
+    const std::string_view digits = text::take_until(all, '.');
+    const char* const end = digits.data() + digits.size();
+    std::int64_t& number = numbers.emplace_back(unknown);
+    if (std::from_chars(digits.data(), end, number, cursor_base).ptr != end || number < 0) return false;
+  }
+  return true;
+}
+
+Result<CursorParts> parse_cursor(std::string_view cursor) {
+  CursorParts parts;
+  if (read_cursor_digits(text::take_until(cursor, '_'), parts.offsets) && read_cursor_digits(cursor, parts.marks))
+    return parts;
+  return Error{Code::invalid, "expected a cursor from an earlier answer"};
+}
+
+}  // namespace
+
+Status Cursors::begin(std::vector<Range>& ranges) {
+  auto ends = ends_with_epochs(cluster_, visit_.name);
+  if (!ends) return ends.error();
+  const auto topic = cluster_.topic(visit_.name);
+  if (!topic) return topic.error();
+  if (ends->size() < ranges.size()) return Error{Code::timeout, "the topic has just been replaced"};
+  ends_ = std::move(*ends);
+  topic_mark_ = load_big<std::uint32_t>(topic->id.data());
+  for (std::size_t i = 0; i < ranges.size(); ++i) ranges[i].to = std::min(ranges[i].to, ends_[i].offset);
+  selected_ = ranges;
+  return visit_.is_viewer() ? visit_.console.keys.await_read() : Ok{};
+}
+
+std::string Cursors::of(const std::vector<Range>& ranges, RangeSide side) const {
+  constexpr std::size_t offset_bytes = 9, mark_bytes = 6, other_bytes = 3;
+  CursorParts parts{{}, {topic_mark_}};
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    parts.offsets.push_back(std::min(ranges[i].*side, ends_[i].offset));
+    if (ranges.size() <= cursor_epochs_max) parts.marks.push_back(std::int64_t{ends_[i].epoch.value()} + 1);
+  }
+  std::string cursor = fmt::format("{}._{}", cursor_digits(parts.offsets), cursor_digits(parts.marks));
+  if (!visit_.is_viewer()) return cursor;
+  // The padding hides how many digits the offsets have.
+  const std::size_t padded = parts.offsets.size() * offset_bytes + parts.marks.size() * mark_bytes + other_bytes;
+  cursor.resize(std::max(cursor.size(), padded), ' ');
+  return visit_.seal(visit_.name).close(std::move(cursor));
+}
+
+Result<std::string> Cursors::opened(std::string_view parameter) const {
+  const std::string_view given = visit_.request.parameter(parameter);
+  if (!visit_.is_viewer() || given.empty()) return std::string(given);
+  for (const std::string& key : visit_.console.keys.all())
+    if (const auto cursor = Seal{key, visit_.name}.open(given)) return cursor->substr(0, cursor->find(' '));
+  return Error{Code::invalid,
+               fmt::format("{}: expected a cursor from an earlier answer about this topic. If it is one, the server "
+                           "has lost its key, as after a restore from before the cursor; start again with from_ms.",
+                           parameter)};
+}
+
+// Returns how far the present log is the one that the cursor has read. Where that is unknown, reading all of it again
+// misses nothing.
+Result<std::int64_t> Cursors::surviving_offset(std::size_t partition, EpochOffset given) const {
+  const EpochOffset& end = ends_[partition];
+  if (given.epoch.value() < 0 || given.offset == 0) return std::min(given.offset, end.offset);
+  if (given.epoch == end.epoch) return given.offset <= end.offset ? given.offset : 0;
+  const auto epoch_end = end_of_epoch(cluster_, visit_.name, selected_[partition].partition, given.epoch);
+  if (!epoch_end) return epoch_end.error();
+  const std::int64_t offset = std::clamp<std::int64_t>(*epoch_end, 0, given.offset);
+  if (offset > selected_[partition].to) return Error{Code::timeout, "a new leader has not reached this cursor yet"};
+  return offset;
+}
+
+Status Cursors::apply(std::string_view parameter, std::vector<Range>& ranges, RangeSide side) {
+  ASSERT(ranges.size() == selected_.size());  // begin() has seen them
+  const auto cursor = opened(parameter);
+  if (!cursor) return cursor.error();
+  const auto parts = parse_cursor(*cursor);
+  if (!parts) return parts.error();
+  const bool replaced = parts->is_of_other_topic(topic_mark_);
+  went_back_ = went_back_ || replaced;
+  for (std::size_t i = 0; i < std::min(ranges.size(), parts->offsets.size()); ++i) {
+    const auto offset = surviving_offset(i, replaced ? EpochOffset{.offset = 0} : parts->place(i));
+    if (!offset) return offset.error();
+    went_back_ = went_back_ || *offset < parts->offsets[i];
+    if (side == &Range::from) resumed_at_[i] = std::max(resumed_at_[i], *offset);
+    ranges[i].*side = std::min(std::max(*offset, ranges[i].from), ranges[i].to);
+  }
+  return Ok{};
+}
+
+Result<std::string_view> Cursors::overtaken_by() const {
+  if (went_back_) return std::string_view("restore");
+  if (resumed_at_.empty()) return std::string_view();
+  const auto starts = offsets_at(cluster_, visit_.name, at_start);
+  if (!starts) return starts.error();
+  // What lay before the request's period is not missed.
+  for (const auto& [i, offset] : resumed_at_)
+    if (i < starts->size() && offset < (*starts)[i] && selected_[i].from <= (*starts)[i])
+      return std::string_view("retention");
+  return std::string_view();
+}
+
+}  // namespace edgelog::ops::console
