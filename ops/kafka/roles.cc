@@ -203,14 +203,15 @@ void Granting::registry() {
   allow({read}, Resource::group, given("groups", {"schema-registry", "karapace-*"}));
 }
 
+// Frameworks such as Quix Streams ask for a topic's settings before they read or write it.
 void Granting::reader() {
-  allow({read}, Resource::topic, required("topics"));
+  allow({read, describe_configs}, Resource::topic, required("topics"));
   allow({read}, Resource::group, given("groups", {user_ + "*"}));
 }
 
 // Its first record creates a topic that is missing, as it does on a log without logins.
 void Granting::writer() {
-  allow({write, create}, Resource::topic, required("topics"));
+  allow({write, create, describe_configs}, Resource::topic, required("topics"));
   allow({write}, Resource::transactional_id, given("transactional-ids"));
 }
 

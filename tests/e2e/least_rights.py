@@ -43,7 +43,7 @@ def users(log, folder):
     log.edgelog('topic', 'create', 'meters')
     file = folder / 'made.password'
     add = ('user', 'add', 'billing', '--role', 'reader', '--topics', 'meters,site-*', '--password-file', file)
-    assert log.edgelog(*add) == 'Created user billing: 3 rights added, 0 removed\n'
+    assert log.edgelog(*add) == 'Created user billing: 5 rights added, 0 removed\n'
     password = file.read_text()
     assert len(password) > 30 and file.stat().st_mode & 0o077 == 0
     assert log.edgelog(*add) == 'Updated user billing: 0 rights added, 0 removed\n' and file.read_text() == password
@@ -53,7 +53,7 @@ def users(log, folder):
     assert 'lacks the right' in log.edgelog('produce', 'meters', user='billing', lines='1\n', code=1)
     assert 'may not manage users' in log.edgelog('user', 'list', user='billing', code=1)
     replaced = log.edgelog('user', 'add', 'billing', '--role', 'writer', '--topics', 'meters', '--replace')
-    assert '2 rights added, 3 removed' in replaced
+    assert '2 rights added, 4 removed' in replaced
     log.edgelog('produce', 'meters', user='billing', lines='2\n')
     assert 'lacks the right' in log.edgelog('consume', 'meters', user='billing', code=1)
     assert log.edgelog('consume', 'meters', '--values') == '2\n'
