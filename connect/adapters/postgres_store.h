@@ -24,6 +24,7 @@ class PostgresStore : public TableStore {
   Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
+  Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   bool takes_slices() const override { return !settings_.latest; }
   void rehearse() override { rehearses_ = true; }
 

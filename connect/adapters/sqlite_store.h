@@ -22,6 +22,7 @@ class SqliteStore : public TableStore {
   Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
+  Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   void rehearse() override { rehearses_ = true; }
 
  private:

@@ -100,6 +100,28 @@ struct Write {
   bool keeps_newer_windows = false;         // with rows = "latest": a row does not replace that of a later window
 };
 
+// With rows = "latest", it is true where `event_time` is a guess. A table gets it with the first such row.
+inline constexpr const char* uncertain_column = "edgelog_uncertain";
+
+// Asks a table with one row for each key, and with the column `event_time`, when its rows happened.
+struct TimesQuestion {
+  std::string table;
+  std::vector<std::string_view> keys;
+  bool has_clock = false, has_uncertain = false;  // the columns device_clock_column and uncertain_column
+
+  // SQL that both databases understand.
+  std::string by_device() const { return has_clock ? std::string(device_clock_column) + " = 'ok'" : "false"; }
+  std::string is_certain() const { return has_uncertain ? std::string(uncertain_column) + " IS NULL" : "true"; }
+};
+struct StoredTimes {
+  struct Time {
+    std::int64_t ms = 0;
+    bool by_device = false;
+  };
+  std::int64_t now_ms = 0;
+  std::map<std::string, Time, std::less<>> by_key;  // only the certain ones
+};
+
 struct StoreSettings {
   std::string connector;
   bool latest = false;
@@ -126,6 +148,8 @@ class TableStore {
   // A column that the table can never have becomes a reserved name of rules(). Code::unsupported: we cannot add any.
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
   virtual Outcome write(const Write& write) = 0;
+  // Its outcome is Verdict::written if it has filled in `times`.
+  virtual Outcome read_times(const TimesQuestion& question, StoredTimes& times) = 0;
   // Whether write() knows Write::next_slice.
   virtual bool takes_slices() const { return false; }
   // From connect() on, everything is one transaction, which disconnect() takes back.

@@ -6,6 +6,7 @@
 #include "common/text/event_columns.h"
 #include "common/text/history.h"
 #include "connect/core/event_columns.h"
+#include "connect/sink/older_readings.h"
 #include "connect/sink/results.h"
 
 namespace edgelog::connect {
@@ -22,6 +23,8 @@ void Batch::read(std::span<const Record* const> records, const std::vector<Colum
   bad_.clear();
   queries_.clear();
   names_queries_ = std::ranges::find(table, query_column, &Column::name) != table.end();
+  marks_guesses_ = latest_ && has_event_time(table, rules) &&
+                   (rules.add_columns || std::ranges::count(table, uncertain_column, &Column::name) > 0);
   if (!latest_) {
     // A tombstone is a row too: it says when the key was deleted.
     for (const Record* record : records) add_row(*record, opened(record->key), opened(record->value));
@@ -70,6 +73,8 @@ void Batch::set_event_columns(const Record& record, std::string_view device_time
   row.site = place.site;
   row.device = place.device;
   row.event_ms = text::event_times(record.at_ms, {row.device_clock, device_time, taken}).event_time;
+  if (marks_guesses_ && time_of_record(reader_, record).source == TimeSource::guess)
+    row.fields.push_back({uncertain_column, {Json::boolean, "true", "true"}});
   if (has_event_column_field(row, *rules_))
     move_event_column_fields(row, *rules_,
                              row.from_table || !header("edgelog.query").empty() || !header("edgelog.writer").empty());

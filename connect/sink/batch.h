@@ -44,6 +44,7 @@ class Batch {
   std::vector<Row> rows_;            // may have more than count_, kept for their memory
   bool names_queries_ = false;       // the table has query_column
   std::deque<std::string> queries_;  // its cells
+  bool marks_guesses_ = false;       // in uncertain_column
   std::size_t count_ = 0;
   const Record* sample_ = nullptr;
   std::vector<std::string_view> deleted_;

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/text/numbers.h"
 #include "connect/core/violation.h"
+#include "connect/sink/older_readings.h"
 
 namespace edgelog::connect {
 namespace {
@@ -312,7 +313,14 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
   for (const Record* record : revision.records)
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
   const TableRules rules = rules_for(table);
+  const std::size_t offered = alive.size();
+  if (settings_.latest && !settings_.unwrap && has_event_time(table.description.columns, rules)) {
+    Outcome dropped = drop_older_readings(store_, reader_, table.name, table.description.columns, alive);
+    if (dropped.verdict != Verdict::written) return dropped;
+  }
   batch_.read(alive, table.description.columns, rules);
+  // A record that is no row must not hide an older reading, so the two are written apart.
+  if (alive.size() < offered && !batch_.bad().empty()) return {Verdict::rejected};
   sheet = lay_out(batch_.rows(), table.description.columns, rules, settings_.latest);
   if (sheet.missing.empty() && sheet.refused.empty()) return {};
   if (sheet.missing.empty() && records.size() > 1) return {Verdict::rejected};

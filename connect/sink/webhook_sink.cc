@@ -7,7 +7,10 @@
 #include "common/base/log.h"
 #include "common/text/history.h"
 #include "common/text/percent.h"
+#include "common/text/refill.h"
+#include "connect/core/sheet.h"
 #include "connect/core/start.h"
+#include "connect/sink/record_time.h"
 #include "connect/sink/results.h"
 
 namespace edgelog::connect {
@@ -19,6 +22,20 @@ constexpr std::size_t bytes_at_once = 1 << 20;
 // Header values are visible ASCII; everything else of a key, and "%", is written as in a URL.
 std::string header_value(std::string_view key) {
   return text::percent_encoded(key, [](char c) { return text::is_visible_ascii(c) && c != '%'; });
+}
+
+// Servers limit the size of all headers, so a very long key travels only once, as X-Kafka-Key.
+void add_event_headers(const LogReader& reader, const Record& record, std::vector<Header>& headers) {
+  constexpr std::size_t repeated_bytes_max = 512;
+  const bool is_short = record.key.value_or("").size() <= repeated_bytes_max;
+  const text::EventPlace place = is_short ? text::event_place(record.key) : text::EventPlace{};
+  if (place.site) headers.emplace_back("X-Edgelog-Site", header_value(*place.site));
+  if (place.device) headers.emplace_back("X-Edgelog-Device", header_value(*place.device));
+  const RecordTime time = time_of_record(reader, record);
+  if (time.event_ms) headers.emplace_back("X-Edgelog-Event-Time", write_time(*time.event_ms, true));
+  if (time.source == TimeSource::guess) headers.emplace_back("X-Edgelog-Time-Uncertain", "1");
+  if (const std::string refill = reader.header(record, text::refill_header); !refill.empty())
+    headers.emplace_back("X-Edgelog-Refill", header_value(refill.substr(0, repeated_bytes_max)));
 }
 
 }  // namespace
@@ -113,12 +130,29 @@ Status WebhookSink::begin() {
   return reader_.read_from({next_.begin(), next_.end()});
 }
 
+// A restore gives offsets out again, and the receiver must not take the new records for repeats of the lost ones. An
+// event that its site has sent again has the key of its first place.
+Result<std::string> WebhookSink::idempotency_key(const Record& record) {
+  constexpr std::int64_t restored_epoch_min = 1000;
+  const Place& place = reader_.place(record.place);
+  const auto former = text::former_places(reader_.header(record, text::refill_header));
+  const std::int64_t offset = former.empty() ? record.offset : former.front().offset;
+  bool is_reused = offset >= reused_from_[place];
+  if (is_reused && !former.empty()) {
+    const auto fork = reader_.went_back_to(place, former.front().epoch);
+    if (!fork) return fork.error();
+    is_reused = *fork != reused_from_[place] || former.front().epoch >= restored_epoch_min;
+  }
+  const std::string key = fmt::format("{}-{}-{}", place.topic, place.partition, offset);
+  return is_reused ? fmt::format("{}-{}", key, record.at_ms) : key;
+}
+
 Status WebhookSink::deliver(const Record& record) {
   const Place& place = reader_.place(record.place);
-  // A restore gives offsets out again, and the receiver must not take the new records for repeats of the lost ones.
-  std::string key = fmt::format("{}-{}-{}", place.topic, place.partition, record.offset);
-  if (record.offset >= reused_from_[place]) key += fmt::format("-{}", record.at_ms);
-  std::vector<Header> headers{{"Idempotency-Key", key}, {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
+  const auto key = idempotency_key(record);
+  if (!key) return key.error();
+  std::vector<Header> headers{{"Idempotency-Key", *key}, {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
+  add_event_headers(reader_, record, headers);
   if (const auto result = window_result_of(reader_, record)) {
     headers.emplace_back("X-Edgelog-Query", header_value(result->query.substr(0, 256)));
     headers.emplace_back("X-Edgelog-Row", std::to_string(result->row));

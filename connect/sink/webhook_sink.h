@@ -44,6 +44,7 @@ class WebhookSink {
   void step(const std::atomic<bool>& stop);
   bool gives_up(const Webhook::Reply& reply, const Place& place);
   Status begin();
+  Result<std::string> idempotency_key(const Record& record);
   // Ok when the record is delivered or is a dead letter.
   Status deliver(const Record& record);
   void pause(const std::string& reason, Duration least);

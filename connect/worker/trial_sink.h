@@ -101,6 +101,9 @@ class TrialStore : public TableStore {
     if (outcome.verdict == Verdict::written) show_misfits(write);
     return outcome;
   }
+  Outcome read_times(const TimesQuestion& question, StoredTimes& times) override {
+    return store_.read_times(question, times);
+  }
   void rehearse() override {}
 
  private:

@@ -17,6 +17,7 @@ from procs import has_librdkafka, raise_when_stopped, say
 
 from tests.connect import (
     changes,
+    event_times,
     house,
     java_worker,
     kills,
@@ -40,7 +41,7 @@ if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
     sys.exit(77)
 
 SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *sink_tables.ALL, *source_tables.ALL, *lifecycle.ALL,
-             *refusals.ALL, *sink_values.ALL, *neighbours.ALL, *results.ALL, *kills.ALL]
+             *refusals.ALL, *sink_values.ALL, *neighbours.ALL, *results.ALL, *kills.ALL, *event_times.ALL]
 LONG = [*java_worker.ALL]  # only when named, or with --full
 
 

@@ -1,0 +1,77 @@
+#include "connect/sink/older_readings.h"
+
+#include <algorithm>
+#include <set>
+
+#include "common/text/history.h"
+
+namespace edgelog::connect {
+namespace {
+
+struct DatedRecord {
+  const Record* record;
+  RecordTime time;
+
+  bool may_be_late() const {
+    return time.event_ms && (time.source == TimeSource::device || time.source == TimeSource::agent);
+  }
+};
+
+// Tombstones and results get no time, so they always apply and hold nothing back.
+DatedRecord dated_record(const LogReader& reader, const Record& record) {
+  const bool is_reading = record.key && record.value && record.owner && reader.header(record, "edgelog.query").empty();
+  return {&record, is_reading ? time_of_record(reader, record) : RecordTime{}};
+}
+
+// A device may date only some of its readings. Its clock and the agent's then differ a little.
+bool is_older_reading(const DatedRecord& reading, const StoredTimes& times) {
+  constexpr std::int64_t clocks_apart_ms = 15'000;
+  const auto found = reading.may_be_late() ? times.by_key.find(*reading.record->key) : times.by_key.end();
+  if (found == times.by_key.end() || found->second.ms > times.now_ms) return false;
+  const bool one_clock = found->second.by_device && reading.time.source == TimeSource::device;
+  return *reading.time.event_ms < found->second.ms - (one_clock ? 0 : clocks_apart_ms);
+}
+
+void note_as_stored(const DatedRecord& reading, StoredTimes& times) {
+  if (!reading.record->key) return;
+  const std::string key(*reading.record->key);
+  if (reading.time.event_ms && reading.time.source != TimeSource::guess)
+    times.by_key[key] = {*reading.time.event_ms, reading.time.source == TimeSource::device};
+  else
+    times.by_key.erase(key);
+}
+
+}  // namespace
+
+bool has_event_time(const std::vector<Column>& columns, const TableRules& rules) {
+  const auto column = std::ranges::find(columns, "event_time", &Column::name);
+  return column != columns.end() && (column->type == Type::timestamptz || column->type == Type::text) &&
+         std::ranges::count(rules.event_columns, column->name) > 0;
+}
+
+Outcome drop_older_readings(TableStore& store, const LogReader& reader, const std::string& table,
+                            const std::vector<Column>& columns, std::vector<const Record*>& records) {
+  std::vector<DatedRecord> readings;
+  std::set<std::string_view> keys;
+  for (const Record* record : records) {
+    if (text::is_history(reader, *record)) continue;  // It is never written to such a table.
+    if (readings.emplace_back(dated_record(reader, *record)).may_be_late()) keys.insert(*record->key);
+  }
+  std::erase_if(keys, [](std::string_view key) { return !text::is_utf8(key) || key.find('\0') != key.npos; });
+  if (keys.empty()) return {};
+
+  const auto has = [&](const char* name) { return std::ranges::count(columns, name, &Column::name) > 0; };
+  StoredTimes times;
+  Outcome read =
+      store.read_times({table, {keys.begin(), keys.end()}, has(device_clock_column), has(uncertain_column)}, times);
+  if (read.verdict != Verdict::written) return read;
+  records.clear();
+  for (const DatedRecord& reading : readings) {
+    if (is_older_reading(reading, times)) continue;
+    note_as_stored(reading, times);
+    records.push_back(reading.record);
+  }
+  return {};
+}
+
+}  // namespace edgelog::connect

@@ -1,0 +1,31 @@
+#pragma once
+// A record's `event_time` (common/text/event_columns.h), and whose clock it comes from.
+#include "common/text/uncertain_time.h"
+#include "connect/port/log.h"
+
+namespace edgelog::connect {
+
+enum class TimeSource : unsigned char {
+  device,     // a device's clock that its agent trusts
+  agent,      // when the agent took it, which differs from the timestamp
+  timestamp,  // of the record, whoever wrote it
+  guess,      // no clock could be trusted
+};
+
+struct RecordTime {
+  std::optional<std::int64_t> event_ms;
+  TimeSource source = TimeSource::timestamp;
+};
+
+inline RecordTime time_of_record(const LogReader& reader, const Record& record) {
+  using text::TimeHeaders;
+  const auto header = [&](const char* name) { return record.owner ? reader.header(record, name) : std::string(); };
+  const std::string clock = header(TimeHeaders::clock_name), time = header(TimeHeaders::time_name);
+  const std::string taken = header(TimeHeaders::taken_name);
+  const text::EventTimes times = text::event_times(record.at_ms, {clock, time, taken});
+  if (clock == "ok" && times.device_time) return {times.event_time, TimeSource::device};
+  if (!header(text::uncertain_header).empty()) return {times.event_time, TimeSource::guess};
+  return {times.event_time, taken.empty() ? TimeSource::timestamp : TimeSource::agent};
+}
+
+}  // namespace edgelog::connect
