@@ -59,6 +59,23 @@ bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
 
 }  // namespace
 
+// A checkpoint from before 0.7 does not name its time. It counts as the former one unless the whole file fits it.
+Result<std::optional<Query>> with_former_time(const Assignment& task) {
+  std::optional<Query> former;
+  if (!task.query.former_time) return former;
+  const auto checkpoints = GroupReader(task.environment.kafka).read(offsets_group(task.query));
+  if (!checkpoints) return checkpoints.error();
+  former.emplace(task.query).time_source = *task.query.former_time;
+  const auto has_former_time = [&](const auto& entry) {
+    const Checkpoint& checkpoint = entry.second;
+    if (std::ranges::count(former->sources, entry.first.topic, &Source::topic) == 0) return false;
+    return checkpoint.timed == 0 ? checkpoint.reads != hash_of_reading(task.query)
+                                 : checkpoint.timed == hash_of_time(*former, entry.first.topic);
+  };
+  if (std::ranges::none_of(*checkpoints, has_former_time)) former.reset();
+  return former;
+}
+
 // A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
 void Edits::take(const Place& place, const Checkpoint& checkpoint) {
   has_other_time_ |= query_.windows && (checkpoint.timed == 0 ? had_other_time(query_, checkpoint.reads)

@@ -9,6 +9,9 @@
 
 namespace edgelog::streams {
 
+// Returns the query with `former_time` as its time if its checkpoints were made with that, and else nothing.
+Result<std::optional<Query>> with_former_time(const Assignment& task);
+
 class Edits {
  public:
   Edits(const Assignment& task, KafkaReader& reader) : task_(task), query_(task.query), reader_(reader) {}

@@ -94,9 +94,10 @@ struct Query {
   Millis silence = 0;   // 0 unless the SELECT calls consumption()
   bool strict = false;  // The SELECT means what it would mean in a question.
   TimeSource time_source = TimeSource::record;
-  bool has_default_time = false;  // Its file has no `time`.
-  bool names_times = false;       // the SELECT may read event_time or arrival_time
-  bool nulls_last = false;        // in ORDER BY, unless a term says otherwise
+  std::optional<TimeSource> former_time;  // Where the query has run with this one, it keeps it.
+  bool has_default_time = false;          // Its file has no `time`.
+  bool names_times = false;               // the SELECT may read event_time or arrival_time
+  bool nulls_last = false;                // in ORDER BY, unless a term says otherwise
   bool empty = false, split = false;
   bool start_latest = false;
   Millis start = no_time;

@@ -52,7 +52,18 @@ TimeField read_time_field(const config::Table& times, const std::string& topic) 
   return field;
 }
 
+void read_former_time(const config::Table& root, Query& query) {
+  const std::string name = root.text("former_time", "");
+  if (name.empty()) return;
+  const auto found = std::ranges::find(time_source_names, name);
+  if (found == time_source_names.end() || root.is_table("time"))
+    root.refuse("former_time", R"("event", "arrival", "record" or "device", beside a `time` that is one of these)");
+  else
+    query.former_time = static_cast<TimeSource>(found - time_source_names.begin());
+}
+
 void read_time_keys(const config::Table& root, Query& query) {
+  read_former_time(root, query);
   query.has_default_time = !root.has("time");
   if (!root.is_table("time")) {
     const std::string time = root.text("time", "record");

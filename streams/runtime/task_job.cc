@@ -2,6 +2,7 @@
 
 #include "common/base/log.h"
 #include "common/worker/wait.h"
+#include "streams/kafka/edits.h"
 
 namespace edgelog::streams {
 
@@ -44,7 +45,11 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
 }
 
 Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
-  Task task(task_, backlog_, totals_, progress_, stop);
+  const auto former = with_former_time(task_);
+  if (!former) return former.error();
+  const Assignment assignment{task_.environment, *former ? **former : task_.query, task_.partition, task_.inputs,
+                              task_.topic_partitions};
+  Task task(assignment, backlog_, totals_, progress_, stop);
   Status status = task.run([&](const std::string& problem) {
     shown_.store(progress_);
     // After a failure, a mere restart is no reason to look healthy.

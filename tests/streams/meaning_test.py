@@ -243,6 +243,27 @@ class Rewordings(live.TestCase):
         instance.reload()
         instance.await_ready()
 
+    def test_former_time_counts_only_where_the_query_has_run_with_it(self):
+        lines = 'SELECT count(*) AS n FROM t', 'from.t = {}', 'window = "1h"'
+        earlier = {'of-0-6': (), 'by-record': (), 'of-0-7': ('time = "event"',)}
+        for name, time in earlier.items():
+            self.stage.query(name, *lines, *time)
+        at = now() - 5 * HOUR
+        self.stage.send('t', {}, at)
+        instance = self.stage.start()
+        for found in map(self.stage.results, earlier):
+            eventually(lambda found=found: found.values('n'), [1])
+        self.assertEqual(instance.stop(), 0)
+        self.stage.drop_from_checkpoints('of-0-6', 't', 'timed')
+        self.stage.send('t', {}, at + 2 * HOUR, headers=[('edgelog.time', str(at + HOUR)), ('edgelog.clock', 'ok')])
+        self.stage.flush()
+        for name in (*earlier, 'new'):
+            self.stage.query(name, *lines, 'time = "event"', 'former_time = "record"')
+        instance.start()
+        for name, hours in (('of-0-6', 2), ('by-record', 2), ('of-0-7', 1), ('new', 1)):
+            found = self.stage.results(name)
+            eventually(lambda found=found: [ms // HOUR - at // HOUR for ms in found.values('window_start_ms')], [0, hours])
+
     def test_a_question_says_what_it_cannot_know(self):
         for hours, headers in ((50, {}), (5, {}), (4, {'edgelog.uncertain': 'clock'})):
             self.stage.send('t', {'kwh': 900 - hours}, now() - hours * HOUR, key='ams/a', headers=headers.items())
