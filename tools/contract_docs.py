@@ -81,7 +81,7 @@ def api_page() -> str:
 def event_schema() -> str:
     page = (ROOT / 'docs/event-model.md').read_text()
     rows = re.findall(rf'^\| (`.*?`) \| ({"|".join(JSON_TYPES)}) \| (.*) \|$', page, re.MULTILINE)
-    fields = {name: {'type': JSON_TYPES[kind], 'description': re.sub(r'\[(.*?)\]\(.*?\)', r'\1', meaning)}
+    fields = {name: {'type': [JSON_TYPES[kind], 'null'], 'description': re.sub(r'\[(.*?)\]\(.*?\)', r'\1', meaning)}
               for names, kind, meaning in rows for name in re.findall('`(.*?)`', names)}
     return json.dumps({
         '$schema': 'https://json-schema.org/draft/2020-12/schema',

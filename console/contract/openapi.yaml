@@ -914,7 +914,7 @@ components:
         uncertain: {type: boolean}
     Point:
       type: object
-      required: [at_ms, count, mean, min, max, last, last_ms]
+      required: [at_ms, count, mean, min, max]
       properties:
         at_ms: {type: [integer, 'null'], format: int64}
         count: {type: integer, format: int64}
@@ -1034,7 +1034,7 @@ components:
     Notice:
       description: 'An alarm or a fault. Most optional members belong to alarms.'
       type: object
-      required: [open, kind, level, title, subject, note, site, topic, ended_by, acknowledged_by, taken_by, taken_note,
+      required: [open, kind, level, title, subject, note, site, topic, ended_by, acknowledged_by,
         since_ms, ended_ms, labels]
       properties:
         open: {type: boolean}
@@ -1197,7 +1197,7 @@ components:
       required: [host, flash, managed, link_bytes_per_s, link_round_trip_ms, written_bytes_per_day, notes, streams, losses]
       properties:
         host: {type: string}
-        flash: {type: string}
+        flash: {type: boolean}
         managed: {type: boolean}
         link_bytes_per_s: {type: [integer, 'null'], format: int64}
         link_round_trip_ms: {type: [integer, 'null'], format: int64}

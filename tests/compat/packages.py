@@ -186,6 +186,16 @@ def paho_mqtt():
     return from_pypi(PAHO_MQTT)
 
 
+def schemathesis():
+    return from_pypi('schemathesis==4.32.5')
+
+
+def frameworks():
+    """By the heading of each one's loop in docs/reading-events.md. chdb is ClickHouse as a library."""
+    return {'FastStream': from_pypi('faststream[kafka]==0.7.8'), 'Quix Streams': from_pypi('quixstreams==3.28.1'),
+            'ClickHouse': from_pypi('chdb==4.6.0')}
+
+
 def pymongo():
     return from_pypi(PYMONGO)
 

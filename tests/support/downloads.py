@@ -36,6 +36,7 @@ DOWNLOADS = {
     **FROM_MAVEN,
     'lake_readers': [lake_readers.python_packages],
     'all_hubs': [hub_packages.all_hubs],
+    **by_name(packages.frameworks, packages.schemathesis),
     'clients': list(CLIENTS.values()),
     **by_name(packages.axe_core, packages.bacnet_stacks, packages.confluent_kafka, packages.franz_go, packages.kafka_go,
               packages.kafkajs, packages.modbus_tools, packages.oidc_provider, packages.old_kafka_python, packages.paho_mqtt,
