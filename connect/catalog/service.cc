@@ -8,8 +8,12 @@
 #include "common/http/admin.h"
 #include "common/io/loop.h"
 #include "common/worker/wait.h"
+#include "connect/catalog/announcer.h"
 #include "connect/catalog/files.h"
 #include "connect/catalog/rest.h"
+#include "connect/catalog/union_reads.h"
+#include "connect/lake/writer/senders.h"
+#include "ops/lake/catalog_client.h"
 
 namespace edgelog::catalog {
 namespace {
@@ -32,9 +36,9 @@ http::Answer refuse_change(const http::Request&) {
 
 }  // namespace
 
-Status serve(const Settings& settings, const bucket::Settings& store, const rdkafka::KafkaSettings& kafka,
+Status serve(const Settings& settings, const lake::Settings& lake, const rdkafka::KafkaSettings& kafka,
              connect::Report& report, const std::atomic<bool>& stop) {
-  const auto opened = bucket::open(store);
+  const auto opened = bucket::open(lake.store);
   if (!opened) return opened.error();
   const bucket::Limits limits{seconds(30), &stop};
   http::Shared<std::shared_ptr<const Tokens>> tokens;
@@ -46,7 +50,18 @@ Status serve(const Settings& settings, const bucket::Settings& store, const rdka
   reload_tokens();
 
   Reads reads(kafka);
+  std::optional<UnionReads> union_reads;
+  std::optional<Announcer> announcer;
   http::Server server(server_options(settings));
+  if (lake.union_read) {
+    const auto log = lake::own_client_options(kafka);
+    if (!log) return log.error();
+    TRY(check_log_decides(*log, settings));
+    union_reads.emplace(lake, **opened, limits, *log, reads);
+    announcer.emplace(lake, settings, **opened, limits, *log);
+    server.get(std::string(ops::union_path) + '*',
+               [&](const http::Request& asked) { return union_reads->serve(asked); });
+  }
   server.get("/v1/*", [&](const http::Request& request) {
     return serve_rest(request, *tokens.load(), **opened, limits, settings, reads);
   });
@@ -57,7 +72,8 @@ Status serve(const Settings& settings, const bucket::Settings& store, const rdka
   for (const char* method : {"POST", "PUT", "DELETE"}) server.route(method, "/*", refuse_change);
   TRY(server.start(settings.listen.host, settings.listen.port));
   for (; !stop; worker::wait_for(seconds(1), stop)) {
-    const std::string problem = reload_tokens();
+    std::string problem = reload_tokens();
+    if (announcer && problem.empty()) problem = announcer->step();
     report.waiting.set(problem.empty() ? 0 : report.waiting.value() + 1);
     report.state(problem.empty() ? "running" : "waiting", problem);
   }

@@ -2,15 +2,15 @@
 // Runs the catalog of one lake.
 #include <atomic>
 
-#include "common/bucket/open.h"
 #include "common/rdkafka/client.h"
 #include "connect/catalog/settings.h"
+#include "connect/lake/settings/settings.h"
 #include "connect/port/report.h"
 
 namespace edgelog::catalog {
 
 // Serves until `stop` is set. The tokens file is read again each second, and while it is unreadable nobody is admitted.
-Status serve(const Settings& settings, const bucket::Settings& store, const rdkafka::KafkaSettings& kafka,
+Status serve(const Settings& settings, const lake::Settings& lake, const rdkafka::KafkaSettings& kafka,
              connect::Report& report, const std::atomic<bool>& stop);
 
 // Tries the tokens, the certificate and the authority's file, without taking the catalog's port.

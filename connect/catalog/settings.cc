@@ -1,6 +1,7 @@
 #include "connect/catalog/settings.h"
 
 #include "common/config/table.h"
+#include "common/text/host.h"
 
 namespace edgelog::catalog {
 namespace {
@@ -15,7 +16,12 @@ bool is_plain_server_url(std::string_view url) {
 
 }  // namespace
 
-std::optional<Settings> read_settings(const config::Table& table) {
+std::string Settings::address() const {
+  if (!url.empty()) return url;
+  return (certificate_file.empty() ? "http://" : "https://") + text::host_and_port(listen.host, listen.port);
+}
+
+std::optional<Settings> read_settings(const config::Table& table, bool union_read) {
   if (!table.present()) return std::nullopt;
   Settings catalog;
   const auto listen = config::parse_endpoint(table.text("listen", "127.0.0.1:8181"));
@@ -30,7 +36,7 @@ std::optional<Settings> read_settings(const config::Table& table) {
   catalog.certificate_file = table.file("certificate_file");
   catalog.key_file = catalog.certificate_file.empty() ? "" : table.required_file("key_file");
   catalog.ca_file = table.file("ca_file");
-  catalog.tokens_file = table.required_file("tokens_file");
+  catalog.tokens_file = union_read ? table.file("tokens_file") : table.required_file("tokens_file");
   catalog.serves_files = table.boolean("serve_files", true);
   const std::string& host = catalog.listen.host;
   if (listen && catalog.certificate_file.empty() && host != "127.0.0.1" && host != "::1" && host != "localhost")

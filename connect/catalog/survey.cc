@@ -8,7 +8,6 @@
 #include "common/json/writer.h"
 #include "common/lake/iceberg/metadata.h"
 #include "common/rdkafka/reader.h"
-#include "common/text/host.h"
 #include "common/uplink/names.h"
 #include "common/worker/wait.h"
 #include "connect/catalog/currency.h"
@@ -57,9 +56,7 @@ struct SurveyedTable {
 std::string catalog_json(const std::optional<Settings>& catalog) {
   if (!catalog) return "null";
   const auto authority = read_authority(*catalog);
-  const std::string own = fmt::format("{}://{}", catalog->certificate_file.empty() ? "http" : "https",
-                                      text::host_and_port(catalog->listen.host, catalog->listen.port));
-  return fmt::format(R"({{"url":{},"ca":{}}})", json::quoted(catalog->url.empty() ? own : catalog->url),
+  return fmt::format(R"({{"url":{},"ca":{}}})", json::quoted(catalog->address()),
                      json::quoted(authority ? *authority : ""));
 }
 

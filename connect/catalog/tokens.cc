@@ -89,6 +89,7 @@ Result<Tokens> Tokens::parse(std::string_view text) {
 }
 
 Result<Tokens> Tokens::read(const std::string& path) {
+  if (path.empty()) return Tokens{};
   std::ifstream file(path, std::ios::binary);
   std::string text;
   for (char piece[4096]; text.size() <= tokens_file_bytes_max && file.read(piece, sizeof piece).gcount() > 0;)

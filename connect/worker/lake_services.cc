@@ -21,7 +21,7 @@ void LakeServices::add_connectors(const ConnectConfig& config, http::Readiness& 
                                                      survey, readiness));
     if (!served) continue;
     const auto serve = [&lake, kafka, settings = *served](Report& report, const std::atomic<bool>& stop) {
-      return catalog::serve(settings, lake.store, kafka, report, stop);
+      return catalog::serve(settings, lake, kafka, report, stop);
     };
     connectors.push_back(std::make_unique<Connector>("catalog", lake.name + ".catalog", lake.store.url,
                                                      text::host_and_port(served->listen.host, served->listen.port),

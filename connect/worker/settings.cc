@@ -65,6 +65,8 @@ constexpr const char* sample = R"TOML(
 # history = "30m"                          # how long replaced files stay for queries that are running
 # retention = "730d"                       # counts from when the lake stored a row; default: unlimited
 # tables.doors.retention = "90d"           # for one table; also "unlimited"
+# union_read = false                       # true: the console and `edgelog query` read the tables too; needs the catalog
+# keep_free = "5GiB"                       # with less room on the folder's disk, the lake pauses; default: no limit
 # start_over = []                          # for a recreated topic, the word that the status names
 
 # [lake.buildings.catalog]                 # a read-only Iceberg REST catalog, for analysts on other machines
@@ -204,7 +206,8 @@ Status read_connectors(const config::Table& root, ConnectConfig& config) {
     const lake::Settings& lake = config.lakes.emplace_back(lake::read_settings(name, table));
     const std::string place = lake.store.endpoint + lake.store.url.substr(0, lake.store.url.find_last_not_of('/') + 1);
     if (!places.insert(place).second) table.refuse("url", "a place of its own: another lake is kept there");
-    if (auto served = catalog::read_settings(table.table("catalog"))) config.catalogs[name] = std::move(*served);
+    if (auto served = catalog::read_settings(table.table("catalog"), lake.union_read))
+      config.catalogs[name] = std::move(*served);
   }
   TRY(config::read_kafka(root.table("kafka"), config.kafka));
   return rdkafka::check_properties(config.kafka);

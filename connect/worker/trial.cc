@@ -119,7 +119,12 @@ int try_source(const SourceConfig& config) {
 }
 
 int try_lake(rdkafka::KafkaReader& log, const lake::Settings& settings, const std::vector<SourceConfig>& sources) {
-  if (const auto places = places_of(log, settings.topics, sources); !places) return say(settings.name, places.error());
+  for (const std::string& topic : settings.topics) {
+    const auto places = places_of(log, {topic}, sources);
+    if (places) continue;
+    const int code = say(settings.name, places.error());
+    if (!settings.union_read || places.error().code != Code::not_found) return code;  // Setup's lake awaits its topics.
+  }
   const auto found = lake::try_lake(settings);
   if (!found) return say(settings.name, found.error());
   std::printf("%s: %s\n", settings.name.c_str(), found->c_str());

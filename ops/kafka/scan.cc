@@ -63,16 +63,50 @@ std::optional<Event> Scan::take() {
   if (lane.found.empty()) return std::nullopt;
   Event event = std::move(lane.found.front());
   lane.found.pop_front();
-  requeue_first();
+  if (!has_twin_of(event)) requeue_first();
   return event;
+}
+
+bool Scan::has_twin_of(const Event& taken) const {
+  if (finished()) return false;
+  const std::deque<Event>& found = lanes_[queue_.begin()->second].found;
+  return !found.empty() && found[0].partition == taken.partition && found[0].offset == taken.offset;
 }
 
 Status Scan::read() {
   if (finished()) return Ok{};
   Lane& lane = lanes_[queue_.begin()->second];
   if (queue_.begin()->first == unread && search_.newest_first) lane.reached_ms = INT64_MAX;
-  if (lane.found.empty()) TRY(read_step(lane));
+  if (lane.found.empty()) TRY(read_lane(lane));
   requeue_first();
+  return Ok{};
+}
+
+// A step stays on one side of the log's start. One that retention has overtaken is taken again.
+Status Scan::read_lane(Lane& lane) {
+  if (search_.earlier == nullptr) return read_step(lane);
+  const std::int64_t end = search_.earlier->end(lane.range.partition);
+  if (search_.newest_first ? lane.range.to <= end : lane.range.from < end) return read_earlier(lane, end);
+  Lane next = lane;
+  next.range.from = std::max(next.range.from, end);
+  TRY(read_step(next));
+  if (reader_.was_overtaken()) TRY(search_.earlier->renew(cluster_));
+  if (search_.earlier->end(lane.range.partition) > end) return Ok{};
+  if (search_.newest_first) next.range.from = lane.range.from;
+  lane = std::move(next);
+  return Ok{};
+}
+
+Status Scan::read_earlier(Lane& lane, std::int64_t end) {
+  Range part{lane.range.partition, lane.range.from, std::min(lane.range.to, end)};
+  auto found = search_.earlier->read_some(search_, part, found_bytes_max / lanes_.size());
+  if (!found) return found.error();
+  lane.found = std::move(*found);
+  if (!lane.found.empty()) lane.reached_ms = lane.found.back().time_ms;
+  if (search_.newest_first)
+    lane.range.to = part.to;
+  else
+    lane.range.from = part.from;
   return Ok{};
 }
 
@@ -112,7 +146,7 @@ Status Scan::read_step(Lane& lane) {
   const Reader::Visit visit = [&](const EventView& event) {
     if (!backwards || read_bytes == 0) reached_ms = event.time_ms;
     read_bytes += 1 + event.key().size() + event.value().size();
-    if (!search_.matches(event)) return true;
+    if (!search_.matches(event) || (search_.earlier && search_.earlier->repeats(event))) return true;
     held_bytes += found.emplace_back(copy_event(event, search_.event_bytes_max)).held_bytes;
     for (; backwards && full() && found.size() > 1; found.pop_front()) {
       held_bytes -= found.front().held_bytes;

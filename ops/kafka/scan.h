@@ -5,7 +5,7 @@
 #include <deque>
 #include <set>
 
-#include "ops/kafka/reader.h"
+#include "ops/kafka/earlier_events.h"
 
 namespace edgelog::ops {
 
@@ -21,7 +21,8 @@ struct Search {
   std::function<bool(const EventView&)> also = {};  // a further condition, for the events that pass the filter
   // If there are any, each event that matches has a key within one of these paths.
   std::vector<std::string> within = {};
-  sites::Period happened = {};  // Each event that matches has its event_time in this period.
+  sites::Period happened = {};       // Each event that matches has its event_time in this period.
+  EarlierEvents* earlier = nullptr;  // With it, ranges may begin below the log's start.
 
   // For Reader::select_sites(). Empty if the events of any site may match.
   std::vector<sites::Tag> site_tags() const;
@@ -40,6 +41,8 @@ class Scan {
   std::optional<Event> take();
   // Reads on in the partition that take() waits for.
   Status read();
+  // Whether the next event has the place of this one, as rows may after a restore. A cursor cannot stand between them.
+  bool has_twin_of(const Event& taken) const;
   bool finished() const { return queue_.empty(); }
   // Whether each partition was read once. A scan that stops earlier may have made no progress.
   bool under_way() const { return finished() || queue_.begin()->first != unread; }
@@ -58,6 +61,8 @@ class Scan {
     std::int64_t step = 64;  // offsets to read next
   };
 
+  Status read_lane(Lane& lane);
+  Status read_earlier(Lane& lane, std::int64_t end);
   Status read_step(Lane& lane);
   std::int64_t step_size(const Lane& lane);
   std::optional<std::int64_t> time_at(PartitionIndex partition, std::int64_t offset);

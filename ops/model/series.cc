@@ -21,10 +21,6 @@ void Series::add(const EventView& event, std::int64_t from_ms, std::int64_t to_m
   const std::int64_t happened_ms = when_happened(event).at_ms;
   if (happened_ms < 0 || !text::is_calendar_time(happened_ms) || happened_ms < from_ms || happened_ms >= to_ms) return;
   add_fields(Object::parse(reader_, event.value()), "", happened_ms);
-  while (buckets_.size() > buckets_max) {
-    step_ms_ *= 2;
-    for (const auto& [time_ms, bucket] : std::exchange(buckets_, {})) merge(time_ms, bucket);
-  }
 }
 
 void Series::add_fields(const Object& object, const std::string& prefix, std::int64_t time_ms) {
@@ -34,13 +30,21 @@ void Series::add_fields(const Object& object, const std::string& prefix, std::in
     const std::string name = prefix + std::string(field.name);
     if (name.empty() || name.size() > field_name_max) continue;
     if (field.value.raw.starts_with('{')) add_fields({reader_, field.value.raw}, name + ".", time_ms);
-    const auto number = number_of(field.value);
-    if (!number) continue;
-    if (fields_.size() < fields_max) fields_.insert(name);
-    if (field_.empty()) field_ = name;
-    if (name != field_) continue;
-    is_state_ = is_state_ || field.value.kind == json::Kind::boolean;
-    merge(time_ms, {1, *number, *number, *number, *number, time_ms});
+    if (const auto number = number_of(field.value))
+      add_number(name, time_ms, *number, field.value.kind == json::Kind::boolean);
+  }
+}
+
+void Series::add_number(std::string_view field, std::int64_t happened_ms, double number, bool is_state) {
+  if (happened_ms < 0 || field.empty() || field.size() > field_name_max) return;
+  if (fields_.size() < fields_max) fields_.insert(std::string(field));
+  if (field_.empty()) field_ = field;
+  if (field != field_) return;
+  is_state_ = is_state_ || is_state;
+  merge(happened_ms, {1, number, number, number, number, happened_ms});
+  while (buckets_.size() > buckets_max) {
+    step_ms_ *= 2;
+    for (const auto& [time_ms, bucket] : std::exchange(buckets_, {})) merge(time_ms, bucket);
   }
 }
 

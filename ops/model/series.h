@@ -21,6 +21,8 @@ class Series {
   Series(std::string field, std::int64_t step_ms) : field_(std::move(field)), step_ms_(step_ms) {}
   // At its event_time, if that is in [from_ms, to_ms).
   void add(const EventView& event, std::int64_t from_ms = 0, std::int64_t to_ms = INT64_MAX);
+  // One number of an event. Events may come in any order of time.
+  void add_number(std::string_view field, std::int64_t happened_ms, double number, bool is_state);
 
   const std::string& field() const { return field_; }
   // Returns whether the field has been true or false.

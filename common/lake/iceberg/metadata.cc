@@ -84,9 +84,13 @@ std::string properties_json(const Metadata& metadata) {
   if (const auto retention = metadata.progress.own_retention_ms)
     properties.text("edgelog.retention-ms", std::to_string(*retention));
   for (const auto& [name, value] : {std::pair("edgelog.replaced-rows", metadata.progress.replaced_rows),
+                                    std::pair("edgelog.senders-since-ms", metadata.progress.senders_since.value()),
                                     std::pair("edgelog.restores", metadata.progress.restores),
                                     std::pair("edgelog.repaired-at-ms", metadata.progress.repaired_at.value())})
     if (value != 0) properties.text(name, std::to_string(value));
+  if (!metadata.progress.eras.empty()) properties.text("edgelog.eras", metadata.progress.eras.text());
+  if (metadata.progress.is_stopped) properties.text("edgelog.stopped", "true");
+  if (metadata.progress.has_results) properties.text("edgelog.has-results", "true");
   // Before Iceberg 1.10, Spark's vectorized reader does not know the encoding DELTA_BINARY_PACKED of our times.
   return properties.text("read.parquet.vectorization.enabled", "false")
       .text("edgelog.format", std::to_string(holds_current_results(metadata.columns) ? our_format : appending_format))
@@ -104,6 +108,10 @@ bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress&
   progress.missing_at = WallMillis{tree.integer(properties, "edgelog.missing-at-ms")};
   const auto or_zero = [&](std::string_view name) { return properties.has(name) ? tree.integer(properties, name) : 0; };
   progress.replaced_rows = or_zero("edgelog.replaced-rows");
+  progress.eras = Eras::from_text(properties.text("edgelog.eras"));
+  progress.senders_since = WallMillis{or_zero("edgelog.senders-since-ms")};
+  progress.is_stopped = properties.has("edgelog.stopped");
+  progress.has_results = properties.has("edgelog.has-results");
   progress.restores = or_zero("edgelog.restores");
   progress.repaired_at = WallMillis{or_zero("edgelog.repaired-at-ms")};
   if (properties.has("edgelog.retention-ms"))

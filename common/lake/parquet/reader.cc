@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <numeric>
 
 #include "common/lake/parquet/encodings.h"
 #include "common/lake/parquet/format.h"
@@ -70,9 +71,13 @@ void take_indexed(Cursor& from, const std::vector<std::int64_t>& dictionary, std
       value = dictionary[static_cast<std::size_t>(value)];
 }
 
-// Appends the rows that have a cell. In a wide table most chunks have none, which one run says.
+// Appends the rows that have a cell. Mostly none or all have one, which one run says.
 void take_presence(Cursor& runs, Span span, std::vector<std::uint32_t>& present) {
   if (Cursor run = runs; run.take_unsigned() == span.size() * 2 && run.take(1) == std::string_view("\0", 1)) return;
+  if (Cursor run = runs; run.take_unsigned() == span.size() * 2 && run.take(1) == "\1") {
+    const auto added = present.insert(present.end(), span.size(), 0);
+    return std::iota(added, present.end(), static_cast<std::uint32_t>(span.from));
+  }
   std::vector<std::int64_t> levels(span.size());
   take_runs(runs, levels, 1);
   for (std::size_t row = 0; row < levels.size(); ++row)
@@ -106,17 +111,41 @@ void take_chunk(Cursor& from, Type type, const Group& group, std::size_t first_r
   from.expect(runs.sound() && body.sound() && body.rest().empty());
 }
 
-// A row group's chunks follow each other, so their sizes add up to its own.
+void take_statistic(Field& field, Chunk& chunk) {
+  if (field.id() == 3) chunk.nulls = static_cast<std::size_t>(field.integer());
+  if (field.id() == 5) chunk.bounds.emplace("", field.text());
+  if (field.id() == 6 && chunk.bounds) chunk.bounds->first = field.text();
+}
+
+void take_chunk_detail(Field& detail, Chunk& chunk) {
+  if (detail.id() == 7) chunk.bytes = static_cast<std::uint64_t>(detail.integer());
+  if (detail.id() == 12) detail.nested([&](Field& field) { take_statistic(field, chunk); });
+}
+
 void take_group_field(Field& field, Group& group) {
   if (field.id() == 3) group.rows = static_cast<std::size_t>(field.integer());
   if (field.id() != 1) return;
-  const auto add_size = [&](Field& detail) {
-    if (detail.id() == 7) group.bytes += static_cast<std::uint64_t>(detail.integer());
-  };
-  field.each([] {},
+  field.each([&] { group.chunks.emplace_back(); },
              [&](Field& chunk) {
-               if (chunk.id() == 3) chunk.nested(add_size);
+               if (chunk.id() == 3)
+                 chunk.nested([&](Field& detail) { take_chunk_detail(detail, group.chunks.back()); });
              });
+}
+
+// A row group's chunks follow each other from `offset` on, so their sizes add up to its own. False if it is damaged.
+bool place_group(Group& group, const std::vector<std::size_t>& used, std::uint64_t offset) {
+  if (group.chunks.size() != used.size() || group.rows == 0 || group.rows > group_rows_max) return false;
+  group.offset = offset;
+  for (std::size_t i = 0; i < used.size(); ++i) {
+    Chunk& chunk = group.chunks[i];
+    if (chunk.bytes == 0 || chunk.bytes > UINT32_MAX) return false;
+    chunk.column = used[i];
+    chunk.offset = offset + group.bytes;
+    group.bytes += chunk.bytes;
+  }
+  std::erase_if(group.chunks, [&](const Chunk& chunk) { return chunk.nulls == group.rows; });
+  group.chunks.shrink_to_fit();
+  return group.bytes <= UINT32_MAX;
 }
 
 Type type_of(std::int64_t physical, std::int64_t converted) {
@@ -138,6 +167,22 @@ void apply_fields(std::string_view lines, Columns& columns) {
 }
 
 }  // namespace
+
+const Chunk* Group::chunk(std::size_t column) const {
+  const auto found = std::ranges::lower_bound(chunks, column, {}, &Chunk::column);
+  return found != chunks.end() && found->column == column ? &*found : nullptr;
+}
+
+bool Group::has_nulls(std::size_t column) const {
+  const Chunk* const found = chunk(column);
+  return found == nullptr || found->nulls > 0;
+}
+
+std::pair<std::int64_t, std::int64_t> Group::span_of(std::size_t column) const {
+  const Chunk* const found = chunk(column);
+  if (found == nullptr || !found->bounds) return {INT64_MIN, INT64_MAX};
+  return {Cursor(found->bounds->first).little<std::int64_t>(), Cursor(found->bounds->second).little<std::int64_t>()};
+}
 
 Result<Columns> read_columns(std::string_view tail) {
   constexpr std::size_t columns_max = 1 << 16;
@@ -202,10 +247,8 @@ Result<Footer> read_footer(std::string_view tail, const Columns& columns) {
   });
   std::uint64_t offset = magic.size();
   for (Group& group : footer.groups) {
-    if (!from.expect(group.rows > 0 && group.rows <= group_rows_max && group.bytes > 0 && group.bytes <= UINT32_MAX &&
-                     rows_left > 0))
-      break;
-    group.offset = std::exchange(offset, offset + group.bytes);
+    if (!from.expect(rows_left > 0 && place_group(group, footer.used, offset))) break;
+    offset += group.bytes;
     rows_left -= static_cast<std::int64_t>(group.rows);
   }
   if (!from.expect(rows_left == 0 && !footer.used.empty() && !footer.groups.empty())) return damaged("footer");
@@ -222,6 +265,15 @@ Status read_group(std::string_view bytes, const Footer& footer, const Group& gro
   if (!from.rest().empty()) return damaged("row group");
   rows.count += group.rows;
   return Ok{};
+}
+
+Result<Cells> read_chunk(std::string_view bytes, const Group& group, const Column& column) {
+  constexpr std::size_t page_bytes_max = std::size_t{1} << 30;
+  Cursor from(bytes);
+  Cells cells;
+  take_chunk(from, column.type, group, 0, cells, page_bytes_max);
+  if (!from.sound() || !from.rest().empty()) return damaged("column " + column.name);
+  return cells;
 }
 
 }  // namespace edgelog::lake::parquet

@@ -18,6 +18,7 @@ struct Event {
   std::int64_t at_ms = -1;  // The record's timestamp; -1 is none.
   std::optional<std::string_view> key, value;
   std::span<const EventHeader> headers = {};
+  std::optional<std::int64_t> producer = {};  // Of its batch. Only a lake with union read records it.
 };
 
 }  // namespace edgelog::lake

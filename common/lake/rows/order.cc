@@ -16,12 +16,13 @@ constexpr std::int64_t day_us = 86'400'000'000;
 
 struct SortKey {
   std::int32_t month = no_month;
-  std::uint32_t site = 0;
+  std::uint32_t site = 0, device = 0;
   std::int64_t time = 0;
   std::uint32_t row = 0;
 
   bool operator<(const SortKey& other) const {
-    return std::tie(month, site, time, row) < std::tie(other.month, other.site, other.time, other.row);
+    return std::tie(month, site, device, time, row) <
+           std::tie(other.month, other.site, other.device, other.time, other.row);
   }
 };
 
@@ -38,13 +39,13 @@ void add_times(const Cells& times, std::vector<SortKey>& keys) {
   }
 }
 
-void add_sites(const Cells& sites, std::vector<SortKey>& keys) {
-  std::vector<std::uint32_t> by_name(sites.texts.size()), rank(sites.texts.size());
+void add_ranks(const Cells& names, std::uint32_t SortKey::* part, std::vector<SortKey>& keys) {
+  std::vector<std::uint32_t> by_name(names.texts.size()), rank(names.texts.size());
   std::iota(by_name.begin(), by_name.end(), 0);
-  std::sort(by_name.begin(), by_name.end(), [&](auto a, auto b) { return sites.texts.at(a) < sites.texts.at(b); });
+  std::sort(by_name.begin(), by_name.end(), [&](auto a, auto b) { return names.texts.at(a) < names.texts.at(b); });
   for (std::uint32_t i = 0; i < by_name.size(); ++i) rank[by_name[i]] = i + 1;
-  for (std::size_t i = 0; i < sites.rows.size(); ++i)
-    keys[sites.rows[i]].site = rank[static_cast<std::size_t>(sites.values[i])];
+  for (std::size_t i = 0; i < names.rows.size(); ++i)
+    keys[names.rows[i]].*part = rank[static_cast<std::size_t>(names.values[i])];
 }
 
 }  // namespace
@@ -54,11 +55,12 @@ std::int32_t month_of(std::int64_t time_us) {
   return static_cast<std::int32_t>((date.year - 1970) * 12 + date.month - 1);
 }
 
-std::vector<MonthSpan> sort_by_month(Rows& rows) {
+std::vector<MonthSpan> sort_by_month(Rows& rows, WithinSite within_site) {
   std::vector<SortKey> keys(rows.count);
   for (std::uint32_t row = 0; row < keys.size(); ++row) keys[row].row = row;
   add_times(rows.cells(fixed::event_time), keys);
-  add_sites(rows.cells(fixed::site), keys);
+  add_ranks(rows.cells(fixed::site), &SortKey::site, keys);
+  if (within_site == WithinSite::by_device_and_time) add_ranks(rows.cells(fixed::device), &SortKey::device, keys);
   if (!std::is_sorted(keys.begin(), keys.end())) {
     std::sort(keys.begin(), keys.end());
     std::vector<std::uint32_t> order(keys.size());

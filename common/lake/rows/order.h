@@ -20,7 +20,9 @@ struct MonthSpan {
 
 std::int32_t month_of(std::int64_t time_us);
 
+enum class WithinSite : unsigned char { by_time, by_device_and_time };
+
 // Sorts rows that have the fixed columns. Rows that tie keep their order.
-std::vector<MonthSpan> sort_by_month(Rows& rows);
+std::vector<MonthSpan> sort_by_month(Rows& rows, WithinSite within_site = WithinSite::by_time);
 
 }  // namespace edgelog::lake

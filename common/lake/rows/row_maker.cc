@@ -87,6 +87,7 @@ std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows, const 
   rows.set_integer(fixed::partition, event.partition);
   rows.set_integer(fixed::offset, event.offset);
   rows.set_integer(fixed::tombstone, event.value ? 0 : 1);
+  if (event.producer) rows.set_integer(schema.producer_column(), *event.producer);
   if (event.value) {
     json_.clear(event.value->size(), 1);
     fields_.clear();

@@ -100,9 +100,15 @@ std::uint32_t Schema::add(const Column& column) {
 }
 
 // In a table that began without this column, a field may have the name.
-std::uint32_t Schema::add_own(std::string name, Type type) {
+std::uint32_t Schema::add_own(std::string name, Type type, std::string_view path) {
   while (by_folded_.contains(name)) name.insert(0, "edgelog_");
-  return add({name, type});
+  return add({name, type, std::string(path), !path.empty()});
+}
+
+std::size_t Schema::producer_column() {
+  if (producer_ == no_column) producer_ = producer_column_in(columns_);
+  if (producer_ == no_column) producer_ = add_own("kafka_producer_id", Type::integer, producer_path);
+  return producer_;
 }
 
 std::optional<std::string> Schema::free_name(std::string_view field, Type type) const {

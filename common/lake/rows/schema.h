@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/lake/rows/rows.h"
+#include "common/lake/rows/sender.h"
 
 namespace edgelog::lake {
 
@@ -30,6 +30,8 @@ class Schema {
   const Columns& columns() const { return columns_; }
   std::uint32_t device_time_column() const { return device_time_; }
   std::uint32_t headers_column() const { return headers_; }
+  // The column of sender.h. The first call appends it if it is missing.
+  std::size_t producer_column();
   // The fields whose declared type came too late.
   const std::vector<std::string>& undeclared() const { return undeclared_; }
 
@@ -51,7 +53,7 @@ class Schema {
 
  private:
   std::uint32_t add(const Column& column);
-  std::uint32_t add_own(std::string name, Type type);
+  std::uint32_t add_own(std::string name, Type type, std::string_view path = {});
   Field& entry(std::string_view name);
   void append(const Column& column);
   std::optional<std::string> free_name(std::string_view field, Type type) const;
@@ -64,6 +66,7 @@ class Schema {
   std::vector<Field> nested_;  // By the index in paths_.
   std::size_t field_columns_ = 0, nested_columns_ = 0;
   std::uint32_t device_time_ = 0, headers_ = 0;
+  std::size_t producer_ = no_column;
   std::vector<std::string> undeclared_;
 };
 

@@ -65,6 +65,10 @@ Settings read_settings(const std::string& name, const config::Table& table) {
     lake.table_retentions[topic] = read_retention(own);
   }
   lake.start_over = table.texts("start_over", {});
+  lake.union_read = table.boolean("union_read", false);
+  if (lake.union_read && !table.has("catalog"))
+    table.refuse("union_read", "a [lake." + name + ".catalog] too, through which the readers come");
+  lake.keep_free = table.bytes("keep_free", {});
   return lake;
 }
 

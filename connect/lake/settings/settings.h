@@ -7,6 +7,7 @@
 
 #include "common/base/time.h"
 #include "common/bucket/open.h"
+#include "common/config/quantity.h"
 #include "common/lake/rows/rows.h"
 
 namespace edgelog::lake {
@@ -21,6 +22,8 @@ struct Settings {
   Duration retention{};                 // 0 keeps rows without limit.
   std::map<std::string, Duration> table_retentions;  // Instead of `retention`.
   std::vector<std::string> start_over;               // Each word lets one table go on with a recreated topic, once.
+  bool union_read = false;                           // The console and `edgelog query` read the tables too.
+  config::ByteSize keep_free{};                      // With less room on its folder's disk, the lake takes no events.
 
   bool lists(const std::string& topic) const;
   // The retention that a table has instead of the lake's. One that the settings no longer name keeps the one that it

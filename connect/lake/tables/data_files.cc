@@ -8,12 +8,13 @@
 #include "common/lake/parquet/reader.h"
 #include "common/lake/parquet/writer.h"
 #include "common/lake/rows/fixed_columns.h"
+#include "common/lake/rows/sender.h"
+#include "common/lake/scan/piece.h"
+#include "connect/lake/tables/clustering.h"
 
 namespace edgelog::lake {
 namespace {
 
-constexpr std::size_t sorted_bytes = 12 << 20;  // A rewrite sorts about so much at a time.
-constexpr std::uint64_t first_read_bytes = 128 << 10;
 constexpr std::size_t site_bound_bytes_max = 64;
 
 // A Parquet file, and what its manifest says of it.
@@ -53,47 +54,10 @@ class FileMaker {
   DataFile file_{.times = {INT64_MAX, INT64_MIN}};
 };
 
-struct OpenFile {
-  parquet::Footer footer;
-  std::string whole;  // Only of a small file.
-};
-
-Error unreadable(const Folder& folder, const DataFile& file, const std::string& cause) {
-  return {Code::corrupt, folder.url(file.name) + ": " + cause + "; " + folder.remedy()};
-}
-
-// The end of the file, with all of its footer.
-Result<std::string> read_tail(const Folder& folder, const DataFile& file) {
-  const auto size = static_cast<std::uint64_t>(std::max<std::int64_t>(file.bytes, 1));
-  const auto tail_of = [&](std::uint64_t bytes) {
-    return folder.get(file.name, bucket::Range{size - std::min(bytes, size), std::min(bytes, size)});
-  };
-  auto tail = tail_of(first_read_bytes);
-  if (!tail) return tail;
-  const auto needed = parquet::footer_bytes(*tail);
-  if (needed && *needed > tail->size()) return tail_of(*needed);
-  return tail;
-}
-
-Result<OpenFile> open_file(const Folder& folder, const Columns& columns, const DataFile& file,
-                           Result<std::string> tail) {
-  if (!tail) return tail.error();
-  auto footer = parquet::read_footer(*tail, columns);
-  if (!footer) return unreadable(folder, file, footer.error().what);
-  std::uint64_t rows = 0, end = 0;
-  for (const parquet::Group& group : footer->groups)
-    std::tie(rows, end) = std::pair(rows + group.rows, group.offset + group.bytes);
-  if ((file.rows != 0 && std::cmp_not_equal(rows, file.rows)) || std::cmp_greater(end, file.bytes))
-    return unreadable(folder, file, "its manifest describes another file");
-  return OpenFile{std::move(*footer), std::ssize(*tail) == file.bytes ? std::move(*tail) : std::string()};
-}
-
 Status read_groups(const Folder& folder, const Columns& columns, const DataFile& file, const OpenFile& open, Rows& rows,
                    const std::function<Status()>& each) {
   for (const parquet::Group& group : open.footer.groups) {
-    const Result<std::string> bytes = open.whole.empty()
-                                          ? folder.get(file.name, bucket::Range{group.offset, group.bytes})
-                                          : open.whole.substr(group.offset, group.bytes);
+    const Result<std::string> bytes = open.get(folder, {group.offset, group.bytes});
     if (!bytes) return bytes.error();
     if (const auto status = parquet::read_group(*bytes, open.footer, group, columns, rows); !status)
       return unreadable(folder, file, status.error().what);
@@ -164,27 +128,34 @@ Status rewrite(Table& table, const Columns& columns, const FileList& files, cons
                const GoingOn& going_on, Change& change) {
   std::vector<OpenFile> opened;
   std::int64_t bytes = 0, stored_ms = 0;
+  std::size_t count = 0;
   for (const DataFile* file : files) {
     auto open = open_file(table.folder(), table.metadata().columns, *file, read_tail(table.folder(), *file));
     if (!open) return open.error();
     opened.push_back(std::move(*open));
     bytes += file->bytes;
+    count += static_cast<std::size_t>(file->rows);
     stored_ms = std::max(stored_ms, stored_ms_of(*file));
   }
   FileMaker maker(columns, static_cast<std::size_t>(bytes + bytes / 2));
   Rows rows;
-  const auto write_rows = [&] {
-    if (filter) filter(rows);
-    for (const MonthSpan& part : sort_by_month(rows)) maker.add(rows, part);
-    rows = {};
+  Clustering clustering(columns, [&](const Rows& sorted, const MonthSpan& part) { maker.add(sorted, part); });
+  const bool clusters = producer_column_in(columns) != no_column && count > clustered_group_rows;
+  const auto write_rows = [&]() -> Status {
+    Rows run = std::exchange(rows, {});
+    if (filter) filter(run);
+    if (clusters) return clustering.add(std::move(run));
+    for (const MonthSpan& part : sort_by_month(run)) maker.add(run, part);
+    return Ok{};
   };
   const auto after_group = [&]() -> Status {
-    if (rows.bytes() >= sorted_bytes) write_rows();
+    if (rows.bytes() >= sorted_bytes) TRY(write_rows());
     return going_on() ? Status(Ok{}) : stopping();
   };
   for (std::size_t i = 0; i < files.size(); ++i)
     TRY(read_groups(table.folder(), table.metadata().columns, *files[i], opened[i], rows, after_group));
-  write_rows();
+  TRY(write_rows());
+  TRY(clustering.flush());
   for (const DataFile* file : files) change.removed.insert(file->name);
   if (maker.empty()) return Ok{};
   auto file = maker.upload(table, stored_ms);

@@ -33,7 +33,7 @@ std::uint64_t row_identity(const Rows& rows, std::size_t row);
 
 // Adds to `change` that one file with these `columns` replaces `files`, which are of one month. It lacks the rows that
 // `filter` removes, and there is none if no row is left. Memory holds the new file and a few row groups, so the order
-// of rows is kept only within those.
+// of rows is kept only within those. A table that records its senders is clustered by device (clustering.h).
 Status rewrite(Table& table, const Columns& columns, const FileList& files, const RowFilter& filter,
                const GoingOn& going_on, Change& change);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <tuple>
 
 #include "common/lake/iceberg/table.h"
 
@@ -43,12 +44,13 @@ FileList plan_within(FileList files, std::int64_t now_ms) {
 
 }  // namespace
 
-FileList plan_merge(const FileList& files, Ages ages) {
+FileList plan_merge(const FileList& files, Ages ages, const Eras& eras) {
   // A file lives as long as its newest row. So that no row stays more than a tenth too long, periods are kept apart.
   const std::int64_t period_ms = ages.retention_ms > 0 ? std::max<std::int64_t>(ages.retention_ms / 10, 1) : INT64_MAX;
-  std::map<std::pair<std::optional<std::int32_t>, std::int64_t>, FileList> groups;
+  std::map<std::tuple<std::optional<std::int32_t>, std::int64_t, std::int64_t>, FileList> groups;
   for (const DataFile* file : files)
-    if (class_of(*file) < size_classes.size()) groups[{file->month, stored_ms_of(*file) / period_ms}].push_back(file);
+    if (class_of(*file) < size_classes.size())
+      groups[{file->month, stored_ms_of(*file) / period_ms, eras.start_ms(stored_ms_of(*file))}].push_back(file);
   for (auto& [key, group] : groups)
     if (FileList plan = plan_within(std::move(group), ages.now_ms); !plan.empty()) return plan;
   return {};

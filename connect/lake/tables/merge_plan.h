@@ -18,7 +18,7 @@ struct Ages {
 
 // Ten files of one month and of similar size, so that a row is rewritten about three times; or all the small files of a
 // month that has got no row for a day. It is empty if there is nothing to do.
-FileList plan_merge(const FileList& files, Ages ages);
+FileList plan_merge(const FileList& files, Ages ages, const Eras& eras = {});
 FileList past_retention(const FileList& files, Ages ages);
 
 }  // namespace edgelog::lake

@@ -92,7 +92,8 @@ Status TopicTable::commit(WallMillis now) {
   TRY(remove_replaced_results(change));
   if (!erasures_.empty()) erase_from_pending(Counting::all);
   if (!erasures_.empty()) note_missed_rows(now);
-  auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), table_.age_ms(now), going_on_);
+  const std::int64_t stored_ms = std::max(table_.age_ms(now), pending_.eras.start_ms());
+  auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), stored_ms, going_on_);
   if (!files) return files.error();
   misfits_ = 0;
   change.columns = schema_.columns();
@@ -198,7 +199,7 @@ Result<bool> TopicTable::tidy(WallMillis now) {
     TRY(table_.delete_expired_files());
   } else if (!expiry.removed.empty() || ages_on) {
     TRY(table_.commit(std::move(expiry), now));
-  } else if (const FileList plan = may_merge ? plan_merge(files, ages) : FileList(); !plan.empty()) {
+  } else if (const FileList plan = may_merge ? plan_merge(files, ages, committed().eras) : FileList(); !plan.empty()) {
     TRY(merge(plan, now));
   } else if (table_.has_only_expired_history(now) || table_.is_ahead_of(now)) {
     TRY(table_.commit({}, now));

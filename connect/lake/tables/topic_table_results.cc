@@ -7,6 +7,9 @@ namespace edgelog::lake {
 
 void TopicTable::add(const Event& event) {
   std::optional<QueryResult> result = result_in(event);
+  // A site can set any header, and must not be able to end the union read of a topic.
+  if (result && event.producer && is_agent_producer_id(ProducerId{*event.producer})) result.reset();
+  if (result && event.producer) pending_.has_results = true;
   if (result && result->window_ms && !keeps_current_results())
     for (const auto& [name, value] : event.headers)
       has_appended_corrections_ |=

@@ -42,6 +42,7 @@ class Lake {
     for (const std::string& topic : settings.topics) copies_.try_emplace(topic, topic, around_);
   }
 
+  void record_senders(const ops::ClusterOptions& options) { around_.senders = std::make_unique<Senders>(options); }
   Status step();
 
  private:
@@ -117,6 +118,7 @@ void Lake::look_for_topics() {
     return !places && places.error().code == Code::not_found;
   });
   if (has_no_topic_ && !had_no_topic) {
+    if (around_.settings.union_read) std::ignore = bucket::prepare(around_.settings.store);
     const auto tables = list_tables(around_.bucket, around_.limits);
     has_only_tables_ = tables && !tables->empty();
     if (!tables) has_no_topic_ = false;  // The store is asked again.
@@ -160,6 +162,10 @@ void Lake::stand_by() {
   for (auto& [topic, copy] : copies_) copy.close();
   stored_.clear();
   around_.report.lag.set(0);
+  if (has_no_topic_ && around_.settings.union_read) {
+    around_.report.waiting.set(0);
+    return around_.report.state("standby", "none of its topics exists yet");
+  }
   if (member_.assigned().empty()) return member_health_.idle(around_.settings.topics.front());
   around_.report.waiting.set(0);
   around_.report.state("standby", "another worker writes this lake");
@@ -233,6 +239,7 @@ void Lake::describe() {
 
 Status Lake::begin() {
   if (!store_checked_) TRY(check_store());
+  std::ignore = around_.room.has_changed();
   reader_.poll(poll_records, poll_bytes, {}, records_);  // This only hears of earlier outages.
   records_.clear();
   member_generation_ = member_.generation();
@@ -289,6 +296,7 @@ Status Lake::do_chores() {
   if (offsets != shown_ && member_.joined() && !offsets.empty()) member_.commit(shown_ = offsets);
   if (io::boottime_now() < chores_at_) return Ok{};
   chores_at_ = io::boottime_now() + chores_every;
+  if (around_.room.has_changed()) generation_ = 0;  // Each table has to begin again.
   TRY(hear_requests());
   if (io::boottime_now() >= discover_at_) TRY(discover_tables());
   describe();
@@ -300,7 +308,7 @@ Status Lake::do_chores() {
 }
 
 std::string Lake::problem() const {
-  std::string first = problem_;
+  std::string first = problem_.empty() ? around_.room.shortage() : problem_;
   for (const auto& [topic, copy] : copies_)
     if (first.empty()) first = copy.problem();
   return first;
@@ -364,6 +372,11 @@ Status run_lake(const Settings& settings, const rdkafka::KafkaSettings& kafka, r
   keep_freed_memory();
   const auto store = bucket::with_retries(*bucket);
   Lake lake(settings, kafka, *store, member, **reader, *log, report, stop);
+  if (settings.union_read) {
+    const auto options = own_client_options(kafka);
+    if (!options) return options.error();
+    lake.record_senders(*options);
+  }
   while (!stop) {
     for (const Status& usable : {member.usable(), (*reader)->usable(), log->usable()}) TRY(usable);
     TRY(lake.step());

@@ -74,7 +74,7 @@ void TopicCopy::begin() {
   open_requests_.clear();
   proved_reaches_.clear();
   requests_unseen_ = catching_up_ = true;
-  if (!around_.settings.lists(topic_)) return settle(open_without_topic());
+  if (!around_.settings.lists(topic_) || !around_.room.shortage().empty()) return settle(open_without_topic());
   const auto ends = around_.log.ends(topic_);
   if (!ends && ends.error().code == Code::not_found) return settle(open_without_topic());
   if (!ends) return settle(ends.error());
@@ -134,14 +134,18 @@ Offsets TopicCopy::offsets() const {
 void TopicCopy::take(const rdkafka::KafkaReader& reader, std::span<const rdkafka::Record> records) {
   const std::int32_t partition = reader.place(records[0].place).partition;
   if (!end_offsets_at_start_.contains(partition)) return;
+  const auto senders = senders_of(partition, records);
+  if (!senders) return settle(senders.error());
+  auto sender = senders->begin();
   Position& position = table_->pending().positions[partition];
   text::LostReads lost(position.lost_reads);
   for (const rdkafka::Record& record : records) {
     if (record.offset < position.next) continue;  // A client may repeat records after a leader has changed.
+    while (sender->end <= record.offset) ++sender;
     view_headers(record, headers_);
     lost.note_mark(header_in(headers_, text::result_mark_header));
     if (lost.empty() || !lost.has(header_in(headers_, text::refill_header)))
-      table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_});
+      table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_, sender->producer});
     position.next = record.offset + 1;
   }
   position.lost_reads = lost.text();

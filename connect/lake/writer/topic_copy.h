@@ -9,6 +9,8 @@
 #include "connect/lake/settings/settings.h"
 #include "connect/lake/tables/topic_table.h"
 #include "connect/lake/writer/inbox.h"
+#include "connect/lake/writer/room.h"
+#include "connect/lake/writer/senders.h"
 #include "connect/port/report.h"
 
 namespace edgelog::lake {
@@ -23,6 +25,8 @@ struct Surroundings {
   connect::Report& report;
   GoingOn going_on;
   std::function<Status()> hear_requests;  // Brings the inbox up to date, and tells all tables of its news.
+  Room room{settings, bucket.url()};
+  std::unique_ptr<Senders> senders = {};  // Only with union_read.
 };
 
 using Offsets = std::vector<std::pair<rdkafka::Place, std::int64_t>>;
@@ -71,6 +75,9 @@ class TopicCopy {
   Status follow_log();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
+  Result<std::vector<Senders::Run>> senders_of(std::int32_t partition, std::span<const rdkafka::Record> records);
+  Status note_era(const std::map<std::int32_t, LogFacts>& facts, const std::vector<std::int32_t>& replaced);
+  Status check_topic_is_same();
   Status note_requests();
   bool may_reach_waiting_rows(const Request& request, std::int64_t first_arrival_ms) const;
   Result<Reach> reach_of(const Request& request);

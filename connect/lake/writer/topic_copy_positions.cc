@@ -31,6 +31,7 @@ Status TopicCopy::follow_log() {
     end_offsets_at_start_[partition] = log.end;
   }
   decide_on_replaced(replaced, *facts);
+  TRY(note_era(*facts, replaced));
   return table_->has_pending() ? table_->commit(io::wall_now()) : Ok{};
 }
 
@@ -85,6 +86,7 @@ Status TopicCopy::check_log_is_same() {
   for (const auto& [partition, position] : table_->committed().positions)
     if (position != table_->pending().positions[partition]) moved[partition] = position;
   if (moved.empty()) return Ok{};
+  TRY(check_topic_is_same());
   const auto facts = around_.log.facts(topic_, moved);
   if (!facts) return facts.error();
   for (const auto& [partition, position] : moved) {

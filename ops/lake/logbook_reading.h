@@ -1,12 +1,12 @@
 #pragma once
-// Fills a logbook from the log, in steps. The order of its lines and the length of an opening depend on all events, so
-// unlike other searches it cannot live in a cursor: the console keeps it between two requests.
+// Fills a logbook from the log and the lake, in steps. The order of its lines and the length of an opening depend on
+// all events, so unlike other searches it cannot live in a cursor: the console keeps it between two requests.
 #include <deque>
 #include <set>
 
 #include "ops/devices/device_list.h"
 #include "ops/devices/logbook.h"
-#include "ops/kafka/reader.h"
+#include "ops/lake/look_back.h"
 
 namespace edgelog::ops {
 
@@ -36,16 +36,24 @@ class LogbookReading {
   const std::set<std::string>& topics() const { return topics_; }
   // Returns whether a door sends to a topic that is not readable.
   bool lacks_rights() const { return lacks_rights_; }
+  // Of each topic that a lake keeps, the time before which it may lack events.
+  const std::map<std::string, std::int64_t>& in_lake_since() const { return in_lake_since_; }
+  // What the lake could not give.
+  const std::optional<MissingPeriod>& missing() const { return missing_; }
 
  private:
   struct Part {
     std::string topic;
     std::vector<Range> ranges;
     bool before_period = false;
+    std::optional<LookBack> look_back = {};  // Only for the events that the log no longer has.
   };
   void learn_device(const DeviceRow& device);
   void learn_state(Logbook::Door& door, const Reading& latest, bool open);
   Status plan_topic(Cluster& cluster, const std::string& topic);
+  Status note_lakes(Cluster& cluster);
+  // False if it has paused.
+  Result<bool> read_part(Cluster& cluster, Part& part, Instant deadline);
   void add(const Event& event, const std::string& topic);
 
   const Subject subject_;
@@ -53,6 +61,8 @@ class LogbookReading {
   std::map<std::string, std::string> device_of_key_;
   std::set<std::string> topics_;
   std::deque<Part> parts_;
+  std::map<std::string, std::int64_t> in_lake_since_;
+  std::optional<MissingPeriod> missing_;
   bool lacks_rights_ = false;
   json::Reader json_;
   std::vector<json::Field> fields_;

@@ -1,7 +1,8 @@
-#include "ops/kafka/logbook_reading.h"
+#include "ops/lake/logbook_reading.h"
 
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
+#include "ops/lake/offers.h"
 
 namespace edgelog::ops {
 namespace {
@@ -53,7 +54,10 @@ Status LogbookReading::plan_topic(Cluster& cluster, const std::string& topic) {
   TRY(period);
   for (std::size_t i = 0; i < std::min(earlier->size(), period->size()); ++i) (*earlier)[i].to = (*period)[i].from;
   parts_.push_front({topic, std::move(*period)});
-  parts_.push_back({topic, std::move(*earlier), true});
+  parts_.push_back({topic, *earlier, true});
+  Part& in_lake = parts_.emplace_back(Part{topic, std::move(*earlier)});
+  for (Range& range : in_lake.ranges) range.to = range.from;
+  in_lake.look_back.emplace().widen(in_lake.ranges);
   return Ok{};
 }
 
@@ -64,6 +68,20 @@ Status LogbookReading::plan(Cluster& cluster, std::span<const DeviceRow> devices
   // A door that was forgotten, or is not listed yet, has its events there too.
   if (find_named(readable, doors_topic) && cluster.topic(doors_topic)) topics_.insert(doors_topic);
   for (const std::string& topic : topics_) TRY(plan_topic(cluster, topic));
+  return note_lakes(cluster);
+}
+
+Status LogbookReading::note_lakes(Cluster& cluster) {
+  const auto offers = read_offers(cluster);
+  if (!offers) return Ok{};  // Reading will name what is missing.
+  for (const std::string& topic : topics_) {
+    const std::vector<Offer> keeping = offers_of(*offers, topic);
+    if (keeping.empty()) continue;
+    const KeptTopic& kept = keeping[0].topics.at(topic);
+    const std::int64_t expired_ms = kept.retention_ms > 0 ? io::wall_now().value() - kept.retention_ms : 0;
+    const std::int64_t hidden_ms = cluster.options().shows ? kept.senders_since_ms : 0;
+    in_lake_since_[topic] = std::max({kept.complete_since_ms, expired_ms, hidden_ms});
+  }
   return Ok{};
 }
 
@@ -81,22 +99,33 @@ void LogbookReading::add(const Event& event, const std::string& topic) {
     book_.add(book_.door(door), told, when_happened(event), event.offset);
 }
 
-Status LogbookReading::read_until(Cluster& cluster, Instant deadline) {
+// The period has no end, because a door that was open then may have closed at any later time.
+Result<bool> LogbookReading::read_part(Cluster& cluster, Part& part, Instant deadline) {
   const Filter filter{is_key_of(subject_.site, subject_.door) ? subject_.door : subject_.site + '/'};
+  Search search{.topic = part.topic, .filter = filter, .newest_first = true, .within = {subject_.site}};
+  std::optional<LookBack> look_back = part.look_back;  // An open one has the rights of this request.
+  if (look_back) {
+    search.happened.from_ms = subject_.from_ms - look_back_ms;
+    TRY(look_back->open(cluster, search, part.ranges));
+    if (const auto lacks = look_back->missing(); lacks && lacks->to_ms > subject_.from_ms) missing_ = lacks;
+  }
+  Scan scan(cluster, std::move(search), part.ranges);
+  while (!scan.finished() && !(part.before_period && book_.knows_start())) {
+    if (book_.held_bytes() > bytes_max)
+      return Error{Code::invalid, "This period has too many door events for one logbook. Choose fewer days."};
+    part.ranges = scan.remaining();
+    if (scan.under_way() && io::boottime_now() > deadline) return false;
+    TRY(scan.read());
+    while (const auto event = scan.take()) add(*event, part.topic);
+  }
+  return true;
+}
+
+Status LogbookReading::read_until(Cluster& cluster, Instant deadline) {
   for (; !parts_.empty(); parts_.pop_front()) {
-    Part& part = parts_.front();
-    Scan scan(cluster, {.topic = part.topic, .filter = filter, .newest_first = true, .within = {subject_.site}},
-              part.ranges);
-    while (!scan.finished() && !(part.before_period && book_.knows_start())) {
-      if (book_.held_bytes() > bytes_max)
-        return Error{Code::invalid, "This period has too many door events for one logbook. Choose fewer days."};
-      const bool pauses = scan.under_way() && io::boottime_now() > deadline;
-      if (Status read = pauses ? Ok{} : scan.read(); pauses || !read) {
-        part.ranges = scan.remaining();
-        return read;
-      }
-      while (const auto event = scan.take()) add(*event, part.topic);
-    }
+    const auto is_read = read_part(cluster, parts_.front(), deadline);
+    if (!is_read) return is_read.error();
+    if (!*is_read) break;
   }
   return Ok{};
 }

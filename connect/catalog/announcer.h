@@ -1,0 +1,40 @@
+#pragma once
+// Keeps a lake's offer in the log, so that readers find its catalog. It compares with the log each time, so a restore
+// or a deleted topic loses no offer. One thread.
+#include "common/lake/iceberg/metadata.h"
+#include "connect/catalog/settings.h"
+#include "connect/lake/settings/settings.h"
+#include "ops/lake/offers.h"
+
+namespace edgelog::catalog {
+
+class Announcer {
+ public:
+  Announcer(const lake::Settings& lake, const Settings& catalog, bucket::Bucket& store, bucket::Limits limits,
+            ops::ClusterOptions own_login)
+      : lake_(lake), url_(catalog.address()), store_(store), limits_(limits), cluster_(std::move(own_login)) {}
+
+  // Call it about once a second. It returns why readers may not find the lake, or nothing.
+  const std::string& step();
+
+ private:
+  struct KnownTable {
+    std::optional<lake::Metadata> metadata;
+    std::string hint;
+  };
+
+  Status announce();
+  Status update_topic(const std::string& name, ops::Offer& offer);
+  Status read_table(const ops::Topic& topic, ops::Offer& offer);
+
+  const lake::Settings& lake_;
+  const std::string url_;
+  bucket::Bucket& store_;
+  const bucket::Limits limits_;
+  ops::Cluster cluster_;
+  std::map<std::string, KnownTable> tables_;
+  Instant due_{};
+  std::string problem_;
+};
+
+}  // namespace edgelog::catalog

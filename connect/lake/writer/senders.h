@@ -1,0 +1,35 @@
+#pragma once
+// What a union read needs to know of the log, and librdkafka does not tell: a topic's id, and the producer of each
+// record. It fetches the batches once more with our own client, and reads only their headers. One thread.
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "common/rdkafka/client.h"
+#include "ops/kafka/cluster.h"
+
+namespace edgelog::lake {
+
+// The worker's brokers and login. Code::invalid for security settings that only librdkafka knows.
+Result<ops::ClusterOptions> own_client_options(const rdkafka::KafkaSettings& kafka);
+
+class Senders {
+ public:
+  explicit Senders(ops::ClusterOptions options) : cluster_(std::move(options)) {}
+
+  Result<Uuid> topic_id(const std::string& topic);
+
+  struct Run {
+    std::int64_t end = 0;                       // It has the offsets below this one.
+    std::optional<std::int64_t> producer = {};  // Nothing if the log has deleted them meanwhile.
+  };
+  // Divides the offsets [from, to) by their producers, in order.
+  Result<std::vector<Run>> runs(const std::string& topic, PartitionIndex partition, std::int64_t from, std::int64_t to);
+
+ private:
+  Status extend(const std::string& topic, PartitionIndex partition, std::int64_t to, std::vector<Run>& runs);
+
+  ops::Cluster cluster_;
+};
+
+}  // namespace edgelog::lake

@@ -1,0 +1,42 @@
+// Records what a union read needs: who sent each row, and which topic it is of.
+#include <algorithm>
+
+#include "connect/lake/writer/topic_copy.h"
+
+namespace edgelog::lake {
+
+Result<std::vector<Senders::Run>> TopicCopy::senders_of(std::int32_t partition,
+                                                        std::span<const rdkafka::Record> records) {
+  const auto [first, last] = std::ranges::minmax_element(records, {}, &rdkafka::Record::offset);
+  if (!around_.senders) return std::vector<Senders::Run>{{last->offset + 1}};
+  return around_.senders->runs(topic_, PartitionIndex{partition}, first->offset, last->offset + 1);
+}
+
+// Without union_read nobody asks for the id, so a table that meets other records begins an era of no topic.
+Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const std::vector<std::int32_t>& replaced) {
+  Progress& progress = table_->pending();
+  if (!around_.senders && (progress.eras.empty() || replaced.empty())) return Ok{};
+  const auto id = around_.senders ? around_.senders->topic_id(topic_) : Uuid{};
+  if (!id) return id.error();
+  auto evidence = Eras::Evidence::unknown;
+  if (std::ranges::any_of(facts, [](const auto& log) { return log.second.same_record == true; }))
+    evidence = Eras::Evidence::same_records;
+  else if (!replaced.empty())
+    evidence = Eras::Evidence::other_records;
+  std::int64_t newest_file_ms = 0;
+  for (const DataFile* file : table_->table().files()) newest_file_ms = std::max(newest_file_ms, stored_ms_of(*file));
+  if (progress.eras.empty() && !table_->table().files().empty()) progress.senders_since = io::wall_now();
+  progress.eras.follow(*id, evidence, newest_file_ms);
+  progress.is_stopped = !stopped_.empty();
+  return Ok{};
+}
+
+Status TopicCopy::check_topic_is_same() {
+  if (!around_.senders) return Ok{};
+  const auto id = around_.senders->topic_id(topic_);
+  if (!id) return id.error();
+  if (table_->pending().eras.follows(*id)) return Ok{};
+  return Error{Code::io, topic_ + ": the topic was created again"};
+}
+
+}  // namespace edgelog::lake

@@ -1,0 +1,141 @@
+#include "ops/lake/catalog_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "common/bucket/transport.h"
+#include "common/curl/handle.h"
+#include "common/json/object.h"
+#include "common/lake/rows/fixed_columns.h"
+#include "common/text/base64.h"
+#include "common/text/host.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops {
+namespace {
+
+// A catalog that hangs must not hold up the events of the log for long.
+constexpr Duration first_answer_timeout = seconds(5), file_timeout = seconds(60);
+
+class CatalogBucket final : public bucket::Bucket {
+ public:
+  CatalogBucket(const std::string& origin, const std::string& lake, const io::KafkaSecurity& security)
+      : origin_(origin), root_(fmt::format("{}{}/", union_path, lake)), transport_(origin, security.tls.ca_file) {
+    if (!security.login) return;
+    const auto& [mechanism, user, password] = *security.login;
+    const std::string both = bucket::percent_encode(user, false) + ':' + password;
+    headers_ = {{"Authorization", "Basic " + text::base64(as_bytes(both))}, {mechanism_header, mechanism}};
+  }
+
+  bucket::Answer<bucket::Object> get(std::string_view key, std::optional<bucket::Range> range,
+                                     const bucket::Limits& limits) override {
+    std::string target = bucket::percent_encode(root_ + std::string(key), true);
+    if (range) target += fmt::format("?offset={}&length={}", range->offset, range->length);
+    bucket::Reply reply = transport_.exchange({"GET", target, headers_}, {}, limits);
+    if (reply.problem != bucket::Reply::Problem::none)
+      return failure(reply.reason + "; `edgelog status` shows whether edgelog-connect runs");
+    if (reply.status != 200) return failure(refusal_in(reply));
+    return bucket::Object{std::move(reply.body), {}};
+  }
+  const std::string& url() const override { return origin_; }
+
+  bucket::Answer<std::string> put(std::string_view, std::string_view, const bucket::Condition&,
+                                  const bucket::Limits&) override {
+    return only_gets();
+  }
+  bucket::Answer<bucket::Info> head(std::string_view, const bucket::Limits&) override { return only_gets(); }
+  bucket::Answer<bucket::Page> list(std::string_view, std::string_view, const bucket::Limits&) override {
+    return only_gets();
+  }
+  bucket::Answer<Ok> remove(std::string_view, const bucket::Limits&) override { return only_gets(); }
+
+ private:
+  static std::string refusal_in(const bucket::Reply& reply) {
+    const std::string told = json::Object::parse(reply.body).value_or(json::Object()).text("error", 500);
+    if (!told.empty()) return told;
+    return fmt::format("it serves no union read (HTTP {}); set union_read = true in its [lake.NAME]", reply.status);
+  }
+  bucket::Failure failure(const std::string& why) const {
+    return {bucket::Kind::refused, printable(fmt::format("the lake's catalog {}: {}", origin_, why))};
+  }
+  bucket::Failure only_gets() const { return failure("it only serves files"); }
+
+  const std::string origin_, root_;
+  bucket::Pairs headers_;
+  bucket::Transport transport_;
+};
+
+bool is_host_of_broker(const Cluster& cluster, const std::string& host) {
+  return std::ranges::any_of(cluster.brokers(), [&](const auto& broker) {
+    return host == broker.second.host || host == '[' + broker.second.host + ']';
+  });
+}
+
+// Over HTTPS, the catalog's certificate is checked against the brokers' CA.
+Status check_announced(const Cluster& cluster, const std::string& url) {
+  const bool is_encrypted = url.starts_with("https://");
+  const bool is_origin = url.find_first_of("/?#@", sizeof "https://") == std::string::npos;
+  if (!is_origin || !(is_encrypted || url.starts_with("http://")))
+    return Error{Code::invalid, printable(url) + " is not the address of a catalog"};
+  const io::KafkaSecurity& security = cluster.options().security;
+  const std::string host = curl::url_part(url, CURLUPART_HOST);
+  const bool is_near = text::is_loopback(host) || is_host_of_broker(cluster, host);
+  if (!security.login || (is_encrypted && is_near)) return Ok{};
+  return Error{Code::denied,
+               printable(fmt::format("the lake's catalog {0} gets no password, since it lacks TLS or is not on a "
+                                     "broker's host; if you trust it, set EDGELOG_CATALOG={0}",
+                                     url))};
+}
+
+Result<lake::Metadata> read_newest_version(const lake::Folder& folder) {
+  const auto answer = folder.get(newest_version_name);
+  if (!answer) return answer.error();
+  std::string_view json = *answer;
+  const auto version = text::number_in<std::int64_t>(text::take_until(json, '\n'));
+  auto metadata = lake::decode_metadata(json, version);
+  if (!metadata) return Error{Code::corrupt, folder.url("") + ": " + metadata.error().what};
+  const lake::Columns fixed = lake::fixed_columns();
+  if (std::ranges::mismatch(fixed, metadata->columns).in1 != fixed.end())
+    return Error{Code::corrupt, folder.url("") + " is not the table of a topic"};
+  metadata->snapshots.erase(metadata->snapshots.begin(), metadata->snapshots.end() - 1);
+  return metadata;
+}
+
+Result<RemoteTable> open_table_at(const Cluster& cluster, const std::string& url, const std::string& lake,
+                                  const std::string& topic) {
+  const auto catalog = std::make_shared<CatalogBucket>(url, lake, cluster.options().security);
+  lake::Folder folder{catalog.get(), lake::topic_prefix(topic), {first_answer_timeout}};
+  auto metadata = read_newest_version(folder);
+  if (!metadata) return metadata.error();
+  folder.limits.timeout = file_timeout;
+  auto contents = folder.read_contents(*metadata);
+  if (!contents) return contents.error();
+  return RemoteTable{catalog, folder, std::move(*metadata), std::move(*contents)};
+}
+
+}  // namespace
+
+Result<RemoteTable> open_remote_table(const Cluster& cluster, const std::string& lake,
+                                      const std::vector<std::string>& urls, const std::string& topic) {
+  std::vector<std::string> tried = urls;
+  const char* const variable = std::getenv("EDGELOG_CATALOG");
+  std::string trusted = variable != nullptr ? variable : "";
+  if (trusted.ends_with('/')) trusted.pop_back();
+  std::erase(tried, trusted);
+  if (!trusted.empty()) tried.insert(tried.begin(), trusted);
+
+  std::optional<Error> first_error;
+  for (const std::string& url : tried) {
+    const Status allowed = url == trusted ? Ok{} : check_announced(cluster, url);
+    auto table = allowed ? open_table_at(cluster, url, lake, topic) : allowed.error();
+    if (table) return table;
+    if (!first_error) first_error = table.error();
+  }
+  return first_error.value_or(Error{Code::not_found, "the lake " + printable(lake) + " names no catalog"});
+}
+
+}  // namespace edgelog::ops

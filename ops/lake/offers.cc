@@ -1,0 +1,96 @@
+#include "ops/lake/offers.h"
+
+#include <algorithm>
+
+#include "common/client/metadata.h"
+#include "common/json/builder.h"
+#include "common/json/object.h"
+#include "common/wire/metadata.h"
+#include "ops/lake/batches.h"
+
+namespace edgelog::ops {
+namespace {
+
+constexpr std::size_t offers_max = 100, offered_urls_max = 8;
+
+using OffersByLake = std::map<std::string, Offer>;
+
+KeptTopic kept_topic_in(const json::Object& table) {
+  KeptTopic kept{table.integer("retention_ms"), table.integer("complete_since_ms"), table.integer("senders_since_ms")};
+  if (table.has("oldest_ms")) kept.oldest_ms = table.integer("oldest_ms");
+  return kept;
+}
+
+void take_offer(const record::RecordView& stored, OffersByLake& offers) {
+  const std::string lake(as_text(stored.key.value_or(Bytes{})));
+  offers.erase(lake);
+  const auto root = json::Object::parse(as_text(stored.value.value_or(Bytes{})));
+  if (!root || offers.size() >= offers_max) return;
+  Offer& offer = offers[lake];
+  offer.lake = lake;
+  for (const json::Value& url : root->array("urls", offered_urls_max)) offer.urls.emplace_back(url.text);
+  for (const json::Object& table : root->objects("topics")) offer.topics[table.text("name")] = kept_topic_in(table);
+}
+
+// Code::not_found if this login sees no such topic.
+Result<NodeId> leader_of_offers(Cluster& cluster) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().push_back({{}, std::string(lakes_topic)});
+  const auto response = cluster.ask<wire::MetadataResponse>(Cluster::any_node, request, client::metadata_version_max);
+  if (!response) return response.error();
+  if (response->topics.empty() || response->topics[0].partitions.empty()) return Error{Code::not_found, lakes_topic};
+  return response->topics[0].partitions[0].leader_id;
+}
+
+// The topic is only compacted, so it begins at offset 0.
+Status fetch_offers(Cluster& cluster, OffersByLake& offers) {
+  const auto leader = leader_of_offers(cluster);
+  if (!leader) return leader.error();
+  const auto take = [&](std::int64_t, std::int64_t, const record::RecordView& one) { take_offer(one, offers); };
+  LogPlace place{lakes_topic, PartitionIndex{0}, 0, *leader};
+  for (std::int64_t end = 1; place.offset < end;) {
+    const auto batches = fetch_batches(cluster, place, 1 << 20);
+    if (!batches) return batches.error();
+    if (batches->all.empty()) break;
+    TRY(batches->visit_records(take));
+    place.offset = std::max(place.offset + 1, batches->all.back().header.next_offset().value());
+    end = batches->high_watermark;
+  }
+  return Ok{};
+}
+
+}  // namespace
+
+std::string encode_offer(const Offer& offer) {
+  std::vector<std::string> urls, topics;
+  for (const std::string& url : offer.urls) urls.push_back(json::quoted(url));
+  for (const auto& [name, kept] : offer.topics) {
+    json::Builder table;
+    table.text("name", name).integer("retention_ms", kept.retention_ms);
+    table.integer("complete_since_ms", kept.complete_since_ms).integer("senders_since_ms", kept.senders_since_ms);
+    if (kept.oldest_ms) table.integer("oldest_ms", *kept.oldest_ms);
+    topics.push_back(table.json());
+  }
+  return json::Builder().integer("v", 1).array("urls", urls).array("topics", topics).json();
+}
+
+Result<std::vector<Offer>> read_offers(Cluster& cluster) {
+  OffersByLake by_lake;
+  const Status read = cluster.retrying([&] { return fetch_offers(cluster, by_lake); });
+  if (!read && read.error().code != Code::not_found && read.error().code != Code::denied) return read.error();
+  std::vector<Offer> offers;
+  for (auto& [lake, offer] : by_lake) offers.push_back(std::move(offer));
+  return offers;
+}
+
+std::vector<Offer> offers_of(std::vector<Offer> offers, const std::string& topic) {
+  std::erase_if(offers, [&](const Offer& offer) { return !offer.topics.contains(topic); });
+  std::ranges::stable_sort(offers, {}, [&](const Offer& offer) {
+    const KeptTopic& kept = offer.topics.at(topic);
+    return std::pair(kept.oldest_ms.value_or(INT64_MAX), kept.complete_since_ms);
+  });
+  return offers;
+}
+
+}  // namespace edgelog::ops
