@@ -129,7 +129,7 @@ bool record_entries(const ClusterOptions& options, std::vector<audit::Entry> ent
 
 Status run_recorded(const Command& command, Call& call) {
   const RecordedCommand* const kind = find_recorded(command);
-  if (!kind) return command.run(call);
+  if (!kind || call.has("list")) return command.run(call);
   Call recording;
   recording.words = call.words;
   recording.flags = call.flags;

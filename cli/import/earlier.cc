@@ -1,5 +1,6 @@
 #include "cli/import/earlier.h"
 
+#include "common/base/hash.h"
 #include "common/text/history.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -18,8 +19,13 @@ void Earlier::add(const EventView& event) {
       progress_ = {text::number_in<std::int64_t>(text::take_until(mark, ',')), text::number_in<std::int64_t>(mark)};
     return;
   }
-  const auto device = file_.devices.find(key.substr(own_.site.size() + 1));
-  if (device == file_.devices.end()) return;
+  const std::string_view name = key.substr(own_.site.size() + 1);
+  const auto device = file_.devices.find(name);
+  if (device == file_.devices.end()) {
+    if (!id.empty() && !file_.changes.all().empty())
+      file_.changes.compare({when_happened(event).at_ms, fnv1a(event.value())}, likeness_[std::string(name)]);
+    return;
+  }
   Sources& sources = devices_[device->first];
   const auto known = sources.find(id);
   Source& source = known == sources.end() ? sources[std::string(id)] : known->second;
@@ -28,16 +34,39 @@ void Earlier::add(const EventView& event) {
   if (device->second.period.has(at_ms) && !std::exchange(source.meets_file, true)) ++meetings_;
 }
 
-void Earlier::add_expired(const ImportRecord& other) {
+void Earlier::add_absent(const ImportRecord& other) {
   for (const auto& [name, device] : file_.devices) {
     auto found = other.periods.find(device_hash(name));
     if (found == other.periods.end()) found = other.periods.find(ImportRecord::any_device);
     if (found == other.periods.end()) continue;
     const Period& period = found->second;
-    if (period.first_ms > device.period.last_ms || period.last_ms < device.period.first_ms) continue;
+    if (!period.meets(device.period)) continue;
     devices_[name][other.id] = {period, true};
     ++meetings_;
   }
+}
+
+void Earlier::add_changes(const std::string& device, const Changes& changes) {
+  if (file_.devices.contains(device) || changes.all().empty()) return;
+  Changes::Likeness& likeness = likeness_[device];
+  for (const Changes::Change& change : changes.all()) file_.changes.compare(change, likeness);
+}
+
+void Earlier::add_names(const ImportRecord& other) {
+  for (const auto& [name, device] : file_.devices)
+    if (other.periods.contains(device_hash(name))) devices_.try_emplace(name);
+}
+
+std::vector<std::string> Earlier::new_devices() const {
+  std::vector<std::string> names;
+  for (const auto& [name, device] : file_.devices)
+    if (!devices_.contains(name)) names.push_back(name);
+  return names;
+}
+
+std::string Earlier::repeated_device() const {
+  const auto found = std::ranges::find_if(likeness_, [](const auto& other) { return other.second.is_repeat(); });
+  return found == likeness_.end() ? "" : found->first;
 }
 
 bool Earlier::overlaps(const FileEvent& event) const {

@@ -16,14 +16,21 @@ class Earlier {
 
   // In the order of their partition.
   void add(const EventView& event);
-  // Sinks and the lake may keep an import that retention has taken from the log.
-  void add_expired(const ImportRecord& other);
+  // An import that is not in the log: one that retention has deleted, or an earlier file of the same command.
+  void add_absent(const ImportRecord& other);
+  // The changes of an earlier file of the same command.
+  void add_changes(const std::string& device, const Changes& changes);
+  // The devices of any other import of the site are not new.
+  void add_names(const ImportRecord& other);
 
   ImportProgress progress() const { return progress_; }
   std::optional<PartitionIndex> partition() const { return partition_; }
   bool overlaps(const FileEvent& event) const;
   // How many pairs of a device and a source of events meet the file. Without any, nothing overlaps.
   std::int64_t meetings() const { return meetings_; }
+  std::vector<std::string> new_devices() const;
+  // Another imported device that has the changing readings of the one that is named after the file, or nothing.
+  std::string repeated_device() const;
 
  private:
   // Each import is a source, and all live events together are one. A source that has no event within the device's
@@ -40,6 +47,7 @@ class Earlier {
   ImportProgress progress_;
   std::optional<PartitionIndex> partition_;
   std::map<std::string_view, Sources> devices_;
+  std::map<std::string, Changes::Likeness, std::less<>> likeness_;  // by device
   std::int64_t meetings_ = 0;
 };
 

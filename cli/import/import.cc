@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "cli/import/identity.h"
 #include "cli/import/preview.h"
 #include "cli/import/sender.h"
 #include "common/text/base64.h"
@@ -22,7 +23,10 @@ struct Import::Run {
 
   Status check_topic(Cluster& cluster);
   Status read_log(Cluster& cluster);
-  Status read_earlier_imports(Cluster& cluster);
+  Status look(Cluster& cluster, const std::vector<const Run*>& before);
+  Status read_earlier_imports(Cluster& cluster, const Imports& all);
+  Status take_over(const ImportRecord& same, bool has_expired);
+  Status check_name(const Imports& all) const;
   Status count_overlap();
   Status place(Cluster& cluster);
   Status send(Cluster& cluster);
@@ -30,7 +34,7 @@ struct Import::Run {
   Status read_rest(const char* activity, const auto& take);
 
   const ImportOptions options;
-  const Say say;
+  Say say;
   EventFile file{options.file, io::wall_now().value()};
   ImportRecord record;  // Its `topic_id` is empty until it has a place in the log.
   std::optional<Earlier> earlier;
@@ -100,39 +104,96 @@ Status Import::Run::read_log(Cluster& cluster) {
 }
 
 // The log says how far an import has come (I2). Its record speaks only for what retention has deleted.
-Status Import::Run::read_earlier_imports(Cluster& cluster) {
-  const auto records = read_records(cluster, record);
-  TRY(records);
+Status Import::Run::take_over(const ImportRecord& same, bool has_expired) {
+  if (has_expired && counts.present == 0) {
+    ++record.round;
+    if (options.again) return Ok{};
+    return Error{
+        Code::exists,
+        fmt::format("this file was imported before{}, and retention has deleted its events from the log since. "
+                    "Sinks and the lake may still have them; --again writes them a second time",
+                    same.events < 0 ? ", at least in part" : "")};
+  }
+  if (same.id != record.id) {
+    if (same.events < 0)
+      return Error{Code::exists, fmt::format("version 0.7 began this import, and read the file differently; run "
+                                             "`edgelog import --undo {}`, and then this command",
+                                             same.id)};
+    counts.present = counts.events;
+  }
+  const std::string meters = std::exchange(record, same).meters;
+  record.meters = meters;
+  record.makes_total |= options.makes_total;
+  return Ok{};
+}
+
+Status Import::Run::read_earlier_imports(Cluster& cluster, const Imports& all) {
   const auto starts = offsets_at(cluster, options.topic, at_start);
   TRY(starts);
-  const bool is_named_by_file = options.file.name.empty() && !file.roles().name.empty();
-  for (const auto& [id, other] : *records) {
+  const ImportRecord* const former = find_import_of_0_7(options.file, record, all);
+  for (const auto& [id, other] : all.records) {
     if (id == record.id) record.round = std::max<std::int64_t>(0, other.round);
     const auto index = static_cast<std::size_t>(other.partition.value());
+    if (other.undone || other.site != record.site || other.topic != record.topic) continue;
     if (other.topic_id != read_topic_id || index >= starts->size()) continue;
     const bool has_expired = (*starts)[index] > other.offset;
-    if (id != record.id) {
-      if (is_named_by_file && counts.present == 0 && other.readings == record.readings)
-        return Error{
-            Code::exists,
-            fmt::format(R"(the file's name makes its device "{}", but the same rows were imported for another )"
-                        "device before; if the file was renamed, give that device with --name, and if two "
-                        "devices have the same readings, give this one",
-                        file.roles().name)};
-      if (has_expired && other.events > 0 && !options.again) earlier->add_expired(other);
-    } else if (!has_expired || counts.present > 0) {
-      record = other;
-    } else if (options.again) {
-      ++record.round;
-    } else {
-      return Error{
-          Code::exists,
-          fmt::format("this file was imported before{}, and retention has deleted its events from the log since. "
-                      "Sinks and the lake may still have them; --again writes them a second time",
-                      other.events < 0 ? ", at least in part" : "")};
-    }
+    if (id == record.id || &other == former)
+      TRY(take_over(other, has_expired));
+    else if (has_expired && other.events > 0 && !options.again)
+      earlier->add_absent(other);
   }
   return Ok{};
+}
+
+// As a device of its own, another export of the same meter would pass the check for overlaps, and count twice.
+Status Import::Run::check_name(const Imports& all) const {
+  if (!file.roles().is_named_by_file || counts.present > 0) return Ok{};
+  if (const std::string device = earlier->repeated_device(); !device.empty())
+    return Error{
+        Code::exists,
+        fmt::format(R"(the file's name makes its device "{}", but it repeats readings of "{}". If they are one )"
+                    "device, give its name with --name and add --overlap skip. If they are two, import this file alone "
+                    "with its own --name",
+                    file.roles().name, device)};
+  for (const auto& [id, other] : all.records)
+    if (id != record.id && !other.undone && other.site == record.site && other.topic_id == read_topic_id &&
+        other.readings == record.readings)
+      return Error{Code::exists,
+                   fmt::format(R"(the file's name makes its device "{}", but the same rows were imported for another )"
+                               "device before; if the file was renamed, give that device with --name, and if two "
+                               "devices have the same readings, give this one",
+                               file.roles().name)};
+  return Ok{};
+}
+
+Status Import::Run::look(Cluster& cluster, const std::vector<const Run*>& before) {
+  TRY(check_topic(cluster));
+  const auto all = read_imports(cluster);
+  TRY(all);
+  const Findings& found = file.findings();
+  counts = {found.rows, found.unusable, found.events};
+  record = with_unused_id(record_for(options.site, options.topic, found), *all);
+  record.zone = options.file.zone;
+  record.makes_total = options.makes_total;
+  earlier.emplace(record, found);
+  read_to.clear();
+  if (target.exists) {
+    TRY(read_log(cluster));
+    TRY(read_earlier_imports(cluster, *all));
+  }
+  for (const auto& [id, other] : all->records)
+    if (other.site == record.site && !other.undone) earlier->add_names(other);
+  for (const Run* other : before) {
+    earlier->add_names(other->record);
+    earlier->add_absent(other->record);
+    if (other->record.period().meets(found.period))
+      earlier->add_changes(other->file.roles().name, other->file.findings().changes);
+  }
+  if (before.empty() && !all->sites.contains(options.site))
+    say(describe_new_site(options.site, {all->sites.begin(), all->sites.end()}));
+  if (auto names = earlier->new_devices(); !names.empty()) say(describe_new_devices(std::move(names)));
+  TRY(check_name(*all));
+  return count_overlap();
 }
 
 Status Import::Run::count_overlap() {
@@ -167,10 +228,6 @@ Status Import::Run::count_overlap() {
 // The user may have taken hours to answer, so everything is checked again.
 Status Import::Run::place(Cluster& cluster) {
   const bool is_new = !target.exists;
-  if (is_new)
-    if (const Status created = create_topic(cluster, {options.topic, -1, -1, {}});
-        !created && created.error().code != Code::exists)
-      return created.error();
   TRY(check_topic(cluster));
   if (is_new) say(describe_target(target, options.topic, io::wall_now().value()).front());
   const std::int64_t meetings = earlier->meetings();
@@ -184,6 +241,7 @@ Status Import::Run::place(Cluster& cluster) {
     record.offset = read_to.at(static_cast<std::size_t>(record.partition.value()));
   }
   record.events = unknown;
+  record.imported_ms = io::wall_now().value();
   return write_record(cluster, record);  // I3
 }
 
@@ -212,6 +270,15 @@ Import::Import(ImportOptions options, Say say) : run_(std::make_unique<Run>(std:
 Import::~Import() = default;
 
 const ImportCounts& Import::counts() const { return run_->counts; }
+const Target& Import::target() const { return run_->target; }
+const std::string& Import::id() const { return run_->record.id; }
+
+std::vector<std::string> Import::meters() const {
+  std::vector<std::string> keys;
+  for (const auto& [name, device] : run_->file.findings().devices)
+    if (!device.meters.empty()) keys.push_back(run_->options.site + '/' + name);
+  return keys;
+}
 
 Status Import::look_at_file() {
   const ImportOptions& options = run_->options;
@@ -229,31 +296,32 @@ Status Import::look_at_file() {
   if (found.events == 0)
     return Error{Code::io, fmt::format("no row gives an event{}{}", found.faults.empty() ? "" : "; ",
                                        found.faults.empty() ? "" : found.faults[0])};
-  run_->counts = {found.rows, found.unusable, found.events};
-  run_->record = record_for(options.site, options.topic, found);
-  run_->earlier.emplace(run_->record, found);
+  if (options.makes_total && meters().empty())
+    return Error{Code::invalid, "--total needs a meter; name its column, as in --field 'kWh=used_wh*1000'"};
+  return run_->file.check_counters();
+}
+
+Status Import::look_at_log(Cluster& cluster, const std::deque<Import>& all) {
+  std::vector<const Run*> before;
+  for (auto other = all.begin(); &*other != this; ++other)
+    if (other->counts().wanted() > 0) before.push_back(other->run_.get());
+  TRY(run_->look(cluster, before));
+  if (counts().present > 0)
+    run_->say(fmt::format("An earlier run has dealt with {} of {}.", plural(counts().present, "event"),
+                          all.size() > 1 ? run_->options.file.path : "this file"));
   return Ok{};
 }
 
-Status Import::look_at_log(Cluster& cluster) {
-  Run& run = *run_;
-  TRY(run.check_topic(cluster));
-  if (run.target.exists) {
-    TRY(run.read_log(cluster));
-    TRY(run.read_earlier_imports(cluster));
-    TRY(run.count_overlap());
-  }
-  if (run.counts.present > 0)
-    run.say(fmt::format("An earlier run has dealt with {} of this file.", plural(run.counts.present, "event")));
-  if (run.counts.wanted() > 0)
-    for (const std::string& line : describe_target(run.target, run.options.topic, io::wall_now().value()))
-      run.say(line);
-  return Ok{};
+Status Import::look_again(Cluster& cluster) {
+  run_->say = [](const std::string&) {};
+  return run_->look(cluster, {});
 }
 
 // With nothing to write, it may still have to complete the record: after a late kill, or the loss of edgelog.watch.
 Status Import::write(Cluster& cluster) {
-  if (counts().wanted() == 0 && (counts().present == 0 || run_->record.events >= 0)) return Ok{};
+  if (counts().wanted() == 0 && counts().present == 0) return Ok{};
+  if (counts().wanted() == 0 && run_->record.events >= 0)
+    return run_->options.makes_total ? write_record(cluster, run_->record) : Ok{};
   TRY(run_->place(cluster));
   return run_->send(cluster);
 }

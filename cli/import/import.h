@@ -1,11 +1,12 @@
 #pragma once
-// One run of `edgelog import`: it looks at the file and the log, and writes once the user agrees. README.md has the
+// The import of one file. It looks at the file and the log, and writes once the user agrees. README.md has the
 // invariants.
+#include <deque>
 #include <functional>
 #include <memory>
 
 #include "cli/import/file/options.h"
-#include "ops/kafka/cluster.h"
+#include "cli/import/target.h"
 
 namespace edgelog::ops::importing {
 
@@ -14,6 +15,7 @@ struct ImportOptions {
   std::string site, topic;
   std::string overlap;  // skip, add or empty
   bool again = false;
+  bool makes_total = false;  // Its meters count towards the building's total.
 };
 
 // Of the file's `events`, `present` were dealt with by an earlier run, and `skipped` overlap.
@@ -31,10 +33,18 @@ class Import {
   ~Import();
 
   Status look_at_file();
-  // The cluster knows all topics. Neither call changes anything.
-  Status look_at_log(Cluster& cluster);
+  // The cluster knows all topics. Neither call changes anything. `all` has this one, and those before it count as
+  // imported.
+  Status look_at_log(Cluster& cluster, const std::deque<Import>& all);
+  // Call it before write() if other files have been written since. It shows no preview.
+  Status look_again(Cluster& cluster);
+  // The topic exists.
   Status write(Cluster& cluster);
   const ImportCounts& counts() const;
+  const Target& target() const;
+  const std::string& id() const;
+  // The keys of its meters.
+  std::vector<std::string> meters() const;
 
  private:
   struct Run;

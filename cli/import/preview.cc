@@ -10,7 +10,10 @@ namespace edgelog::ops::importing {
 namespace {
 
 std::string moment_text(std::int64_t ms, const std::string& zone) {
-  return times_in_zone(zone.empty() ? "UTC" : zone, "%Y-%m-%d %H:%M:%E*S%Ez")(ms);
+  if (const TimeText named = times_in_zone(zone, "%Y-%m-%d %H:%M:%E*S%Ez")) return named(ms);
+  const std::int64_t minutes = fixed_offset_minutes(zone).value_or(0);
+  return fmt::format("{}{}{:02}:{:02}", times_in_zone("UTC", "%Y-%m-%d %H:%M:%E*S")(ms + minutes * 60'000),
+                     minutes < 0 ? '-' : '+', std::abs(minutes) / 60, std::abs(minutes) % 60);
 }
 
 std::string first_of(std::vector<std::string> names, std::size_t shown_max) {
@@ -43,6 +46,13 @@ void add_doubts(std::vector<std::string>& lines, const EventFile& file) {
       lines.push_back(fmt::format(R"(The column "{}" looks like a secret, and is left out unless --field names it.)",
                                   column->name));
   if (found.left_out > 0) lines.push_back(fmt::format("The flags leave out {}.", plural(found.left_out, "row")));
+  if (found.empty > 0) lines.push_back(fmt::format("It leaves out {} without a value.", plural(found.empty, "row")));
+  for (const std::string& column : file.roles().time)
+    if (const std::size_t at = std::min(column.find("GMT"), column.find("UTC"));
+        at != column.npos && !fixed_offset_minutes(file.options().zone))
+      if (const std::string offset = column.substr(at, column.find(')', at) - at);
+          fixed_offset_minutes(offset).value_or(0) != 0)
+        lines.push_back(fmt::format("The header says {0}. If its clock ignores summer time, use --zone {0}.", offset));
   if (found.set_aside > 0)
     lines.push_back(fmt::format("`state` or `extra` keeps the text of {} whose field has another type.",
                                 plural(found.set_aside, "cell")));
@@ -87,10 +97,20 @@ std::vector<std::string> describe_file(const EventFile& file, const std::string&
   return lines;
 }
 
+std::string describe_new_devices(std::vector<std::string> names) {
+  return fmt::format("New devices: {}.", first_of(std::move(names), 20));
+}
+
+std::string describe_new_site(const std::string& site, const std::vector<std::string>& known) {
+  return fmt::format("New site: {}. So far there are: {}.", site, first_of(known, 10));
+}
+
 std::vector<std::string> describe_target(const Target& target, const std::string& topic, std::int64_t now_ms) {
   constexpr std::int64_t century_ms = 36'500 * 86'400'000LL;
   std::vector<std::string> lines;
-  if (!target.exists)
+  if (!target.lakes.empty())
+    lines.push_back(fmt::format("The lake {} keeps the events of {}.", joined(target.lakes), topic));
+  else if (!target.exists)
     lines.push_back(fmt::format(
         "The topic {} will be created with the broker's default retention, which is usually 7 days from the import.",
         topic));
@@ -100,10 +120,13 @@ std::vector<std::string> describe_target(const Target& target, const std::string
                                 local_time_text(now_ms + target.retention_ms).substr(0, 16)));
   if (lines.empty())
     lines.push_back(fmt::format("The topic {} keeps these events without a limit in time.", topic));
-  else
+  else if (target.lakes.empty())
     lines.push_back(fmt::format(
         "To keep them, let a lake or a sink copy the topic, or run: edgelog topic set {} --retention unlimited",
         topic));
+  if (target.has_erasure)
+    lines.push_back(
+        fmt::format("The lake drops the rows that an erasure of {} names; see `edgelog lake erasures`.", topic));
   if (target.retention_bytes >= 0)
     lines.push_back(
         fmt::format("A partition keeps only {}, so the import may push out live events and its own; `edgelog topic set "

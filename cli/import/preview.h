@@ -7,6 +7,8 @@ namespace edgelog::ops::importing {
 
 std::vector<std::string> describe_file(const EventFile& file, const std::string& site);
 std::vector<std::string> describe_target(const Target& target, const std::string& topic, std::int64_t now_ms);
+std::string describe_new_devices(std::vector<std::string> names);
+std::string describe_new_site(const std::string& site, const std::vector<std::string>& known);
 // An empty zone is UTC.
 std::string period_text(Period period, const std::string& zone);
 

@@ -1,13 +1,15 @@
 #include "cli/import/records.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "common/json/builder.h"
 #include "common/text/numbers.h"
 #include "common/uplink/imported.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/table_writer.h"
+#include "ops/kafka/undone.h"
 #include "ops/model/object.h"
+#include "ops/model/site_register.h"
 #include "ops/model/watched.h"
 
 namespace edgelog::ops::importing {
@@ -15,7 +17,46 @@ namespace {
 
 constexpr std::size_t recorded_devices_max = 1'000;
 
+ImportRecord record_in(const std::string& id, const Object& told) {
+  ImportRecord record{.id = id,
+                      .site = told.text("site"),
+                      .topic = told.text("topic"),
+                      .topic_id = told.text("topic_id"),
+                      .partition = PartitionIndex{static_cast<std::int32_t>(told.count("partition"))},
+                      .offset = told.count("offset"),
+                      .round = told.count("round"),
+                      .events = told.count("events"),
+                      .readings = told.text("readings"),
+                      .imported_ms = told.count("imported_ms"),
+                      .zone = told.text("zone"),
+                      .meters = std::string(told.value("meters").raw),
+                      .makes_total = told.is_true("total")};
+  const auto numbers = told.array("periods", 3 * recorded_devices_max);
+  const auto number = [&](std::size_t at) { return text::number_in<std::int64_t>(numbers[at].raw); };
+  for (std::size_t i = 0; i + 2 < numbers.size(); i += 3)
+    record.periods[static_cast<std::uint32_t>(number(i))] = {number(i + 1), number(i + 2)};
+  return record;
+}
+
+std::string meters_json(const Findings& findings) {
+  std::vector<std::string> meters;
+  for (const auto& [name, device] : findings.devices)
+    for (const auto& [quantity, course] : device.meters)
+      if (meters.size() < recorded_devices_max)
+        meters.push_back(json::Builder().text("device", name).text("field", quantity->counter).json());
+  return fmt::format("[{}]", fmt::join(meters, ","));
+}
+
 }  // namespace
+
+Period ImportRecord::period() const {
+  Period whole;
+  for (const auto& [device, one] : periods) {
+    whole.add(one.first_ms);
+    whole.add(one.last_ms);
+  }
+  return whole;
+}
 
 ProducerId ImportRecord::producer() const {
   return uplink::import_producer_id(site, static_cast<std::uint32_t>(uplink::sha256_prefix(id)));
@@ -28,6 +69,7 @@ ImportRecord record_for(const std::string& site, const std::string& topic, const
       uplink::sha256_prefix(fmt::format("{} {} {} {}", findings.fingerprint, findings.events, topic, site));
   ImportRecord record{fmt::format("{:016x}", id), site, topic, ""};
   record.readings = fmt::format("{:016x}", findings.readings);
+  record.meters = meters_json(findings);
   for (const auto& [name, device] : findings.devices) {
     Period& period =
         record.periods[findings.devices.size() > recorded_devices_max ? ImportRecord::any_device : device_hash(name)];
@@ -37,33 +79,28 @@ ImportRecord record_for(const std::string& site, const std::string& topic, const
   return record;
 }
 
-Result<std::map<std::string, ImportRecord>> read_records(Cluster& cluster, const ImportRecord& own) {
-  std::map<std::string, ImportRecord> records;
+Result<Imports> read_imports(Cluster& cluster) {
+  auto undone = read_undone(cluster);
+  TRY(undone);
+  Imports all{{}, std::move(*undone), {}};
+  SiteRegister known;
   json::Reader reader;
   const Reader::Visit visit = [&](const EventView& stored) {
+    known.add(reader, stored);
     if (!stored.key().starts_with(uplink::import_key_prefix)) return true;
-    const Object told = Object::parse(reader, stored.value());
     const std::string id(stored.key().substr(uplink::import_key_prefix.size()));
-    records.erase(id);
-    if (told.text("site") != own.site || told.text("topic") != own.topic) return true;
-    ImportRecord& record = records[id] = {id,
-                                          own.site,
-                                          own.topic,
-                                          told.text("topic_id"),
-                                          PartitionIndex{static_cast<std::int32_t>(told.count("partition"))},
-                                          told.count("offset"),
-                                          told.count("round"),
-                                          told.count("events")};
-    record.readings = told.text("readings");
-    const auto numbers = told.array("periods", 3 * recorded_devices_max);
-    const auto number = [&](std::size_t at) { return text::number_in<std::int64_t>(numbers[at].raw); };
-    for (std::size_t i = 0; i + 2 < numbers.size(); i += 3)
-      record.periods[static_cast<std::uint32_t>(number(i))] = {number(i + 1), number(i + 2)};
+    all.records.erase(id);
+    if (const Object told = Object::parse(reader, stored.value()); told.valid()) all.records[id] = record_in(id, told);
     return true;
   };
   Follower follower(cluster, watch_topic);
   TRY(cluster.retrying([&] { return follower.read_on(visit); }));
-  return records;
+  for (const Building& building : known.buildings()) all.sites.insert(building.name);
+  for (auto& [id, record] : all.records) {
+    record.undone = all.undone.contains(record.producer());
+    if (!record.undone) all.sites.insert(record.site);
+  }
+  return all;
 }
 
 Status write_record(Cluster& cluster, const ImportRecord& record) {
@@ -74,6 +111,9 @@ Status write_record(Cluster& cluster, const ImportRecord& record) {
   value.integer("v", 1).text("site", record.site).text("topic", record.topic).text("topic_id", record.topic_id);
   value.integer("partition", record.partition.value()).integer("offset", record.offset).integer("round", record.round);
   value.integer("events", record.events).array("periods", periods).text("readings", record.readings);
+  value.integer("imported_ms", record.imported_ms).text("zone", record.zone);
+  value.boolean("total", record.makes_total).boolean("undone", record.undone);
+  if (!record.meters.empty()) value.raw("meters", record.meters);
   TRY(ensure_table(cluster, watch_topic));
   TableWriter writer(cluster, watch_topic);
   writer.put(std::string(uplink::import_key_prefix) + record.id, value.json());

@@ -1,5 +1,7 @@
 #pragma once
 // What the server records of each import, in edgelog.watch (docs/internals/formats.md, "Imports").
+#include <set>
+
 #include "cli/import/file/event_file.h"
 #include "ops/kafka/cluster.h"
 
@@ -18,16 +20,26 @@ struct ImportRecord {
   std::int64_t events = unknown;                 // unknown until it has finished
   std::map<std::uint32_t, Period> periods = {};  // by device_hash()
   std::string readings = {};                     // a hash of its events without their devices
+  std::int64_t imported_ms = unknown;            // unknown for those of 0.7
+  std::string zone = {};
+  std::string meters = {};  // a JSON array for the console; empty for those of 0.7
+  bool makes_total = false, undone = false;
 
   ProducerId producer() const;
+  Period period() const;
+};
+
+struct Imports {
+  std::map<std::string, ImportRecord> records;  // by id
+  std::set<ProducerId> undone;
+  std::set<std::string, std::less<>> sites;  // those that have had an agent or have an import
 };
 
 std::uint32_t device_hash(std::string_view device);
 // The same events for the same site and topic have the same id.
 ImportRecord record_for(const std::string& site, const std::string& topic, const Findings& findings);
 
-// Those of the site and topic of `own`, by id.
-Result<std::map<std::string, ImportRecord>> read_records(Cluster& cluster, const ImportRecord& own);
+Result<Imports> read_imports(Cluster& cluster);
 Status write_record(Cluster& cluster, const ImportRecord& record);
 
 }  // namespace edgelog::ops::importing

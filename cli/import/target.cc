@@ -79,21 +79,25 @@ Status check_watcher(Cluster& cluster) {
 }
 
 // A lake that was removed has no group.
-Status check_lakes(Cluster& cluster, const std::string& topic, const std::vector<Group>& groups) {
+Status check_lakes(Cluster& cluster, const std::string& topic, const std::vector<Group>& groups, Target& target) {
   json::Reader reader;
   std::map<std::string, bool> is_old;
-  bool has_erasure = false;
   const Reader::Visit visit = [&](const EventView& record) {
-    if (record.key().starts_with(lake::description_prefix))
-      is_old[std::string(record.key().substr(lake::description_prefix.size()))] =
-          record.record.value && !Object::parse(reader, record.value()).is_true("imports");
-    else if (const auto request = lake::decode_request(record.key(), record.value()))
-      has_erasure = has_erasure || request->topic == topic;
+    if (record.key().starts_with(lake::description_prefix)) {
+      const std::string name(record.key().substr(lake::description_prefix.size()));
+      is_old[name] = record.record.value && !Object::parse(reader, record.value()).is_true("imports");
+      std::erase(target.lakes, name);
+      const auto described = lake::decode_description(record.value());
+      if (described && std::ranges::count(described->tables, topic) > 0) target.lakes.push_back(name);
+    } else if (const auto request = lake::decode_request(record.key(), record.value())) {
+      target.has_erasure |= request->topic == topic && request->version != lake::undo_version;
+    }
     return true;
   };
   TRY(read_whole_table(cluster, lake::erasures_topic, visit));
   for (const auto& [name, old] : is_old)
-    if (old && has_erasure && find_named(groups, fmt::format("{}{}{}", lake::group_prefix, name, lake::group_suffix)))
+    if (old && target.has_erasure &&
+        find_named(groups, fmt::format("{}{}{}", lake::group_prefix, name, lake::group_suffix)))
       return Error{Code::locked,
                    fmt::format("the lake {} last ran before version 0.7, and would take back what was erased from {}; "
                                "upgrade and start edgelog-connect",
@@ -116,7 +120,7 @@ Result<Target> check_target(Cluster& cluster, const std::string& topic) {
       target.other_groups.push_back(group.name);
   }
   TRY(check_watcher(cluster));
-  TRY(check_lakes(cluster, topic, groups));
+  TRY(check_lakes(cluster, topic, groups, target));
   return target;
 }
 

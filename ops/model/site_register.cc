@@ -75,11 +75,19 @@ bool SiteRegister::has_key(std::string_view key) {
          key.starts_with(uplink::import_key_prefix);
 }
 
+void SiteRegister::add_import(const std::string& id, const Object& told) {
+  imports_.erase(id);
+  if (told.text("site").empty()) return;
+  if (imported_sites_.size() < assignments_max) imported_sites_.insert(told.text("site"));
+  if (!told.is_true("undone") && imports_.size() < assignments_max)
+    imports_[id] = std::make_shared<const ImportSummary>(import_summary_of(told));
+}
+
 void SiteRegister::add(json::Reader& reader, const EventView& record) {
   if (record.key() == mark_key) taken_over_ = record.record.value.has_value();
-  if (record.key().starts_with(uplink::import_key_prefix) && imported_sites_.size() < assignments_max)
-    if (std::string name = Object::parse(reader, record.value()).text("site"); !name.empty())
-      imported_sites_.insert(std::move(name));
+  if (record.key().starts_with(uplink::import_key_prefix))
+    add_import(std::string(record.key().substr(uplink::import_key_prefix.size(), 64)),
+               Object::parse(reader, record.value()));
   if (record.key().starts_with(listed_prefix) && record.record.value && listed_sites_.size() < assignments_max)
     listed_sites_.emplace(record.key().substr(listed_prefix.size(), 256));
   if (!record.key().starts_with(assignment_prefix)) return;
@@ -229,6 +237,15 @@ std::vector<Building> SiteRegister::buildings() const {
         if (&other != &one) copy.other_sites.push_back(other.site);
     }
   }
+  // A site that was only imported must not take keys from one that an agent serves.
+  const auto is_in_served_site = [&by_site](std::string_view name) {
+    for (std::size_t slash = 0; (slash = name.find('/', slash)) != name.npos; ++slash)
+      if (const auto outer = by_site.find(name.substr(0, slash)); outer != by_site.end() && !outer->second.empty())
+        return true;
+    return false;
+  };
+  for (const auto& [id, import] : imports_)
+    if (!is_in_served_site(import->site)) by_site.try_emplace(import->site);
   std::vector<Building> all;
   all.reserve(by_site.size());
   for (auto& [site, assignments] : by_site) all.push_back(building_of(site, std::move(assignments), labels_));

@@ -10,6 +10,7 @@
 
 #include "common/base/result.h"
 #include "ops/model/building.h"
+#include "ops/model/meters.h"
 
 namespace edgelog::ops {
 
@@ -55,8 +56,11 @@ class SiteRegister {
   std::vector<Building> buildings() const;
   // The sites for which `edgelog import` has recorded a history. No agent need ever have served them.
   const std::set<std::string>& imported_sites() const { return imported_sites_; }
+  // By id, without those that are undone.
+  const std::map<std::string, std::shared_ptr<const ImportSummary>>& imports() const { return imports_; }
 
  private:
+  void add_import(const std::string& id, const Object& told);
   void put(Assignment assignment);
   void change(Assignment assignment);
   void end_assignments(const std::string& agent, std::optional<std::int64_t> report_ms, std::int64_t now_ms);
@@ -65,6 +69,7 @@ class SiteRegister {
   std::map<std::string, std::vector<Assignment>, std::less<>> by_agent_;
   std::map<std::string, std::shared_ptr<const fleet::Labels>, std::less<>> labels_;  // by agent
   std::set<std::string> imported_sites_, listed_sites_;
+  std::map<std::string, std::shared_ptr<const ImportSummary>> imports_;
   std::size_t size_ = 0;
   bool taken_over_ = false;
   Trace trace_ = Trace::none;

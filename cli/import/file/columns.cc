@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/text/secrets.h"
 #include "common/text/strings.h"
 
 namespace edgelog::ops::importing {
@@ -23,6 +24,10 @@ std::string field_for(const std::string& column) {
                                         "time_ms", "window_start_ms"};
   const std::string name = plain_name(column);
   return name.empty() ? column : std::ranges::count(taken, name) > 0 ? name + "_field" : name;
+}
+
+bool looks_secret(const std::string& column, FileRules rules) {
+  return is_secret_name(column) || (rules == FileRules::present && text::is_common_secret(plain_name(column)));
 }
 
 }  // namespace
@@ -47,6 +52,7 @@ Status Columns::read_flags() {
   }
   for (const std::string& given : options_.drop) unmet_.emplace(given, "drop");
   for (const std::string& given : options_.text) unmet_.emplace(given, "text");
+  for (const std::string& given : options_.fahrenheit) unmet_.emplace(given, "fahrenheit");
   for (const std::string& given : options_.set) {
     std::string_view value = given;
     const std::string name(text::take_until(value, '='));
@@ -79,7 +85,7 @@ void Columns::give_field(Column& column, bool is_named_value) {
     if ((!has_role || one.column.find('*') == one.column.npos) && is_among({one.column}, column.name) && !given)
       given = &one;
   const bool is_text = is_among(options_.text, column.name);
-  column.is_secret = !given && !has_role && is_secret_name(column.name);
+  column.is_secret = !given && !has_role && looks_secret(column.name, options_.rules);
   if (is_among(options_.drop, column.name) || column.is_secret || (has_role && !given)) return;
 
   FieldRule rule = given ? *given : FieldRule{column.name, field_for(column.name)};
@@ -94,6 +100,8 @@ void Columns::give_field(Column& column, bool is_named_value) {
     return other.second.field && !other.second.has_named_value && other.second.field->name() == rule.field;
   };
   if (is_named_value && std::ranges::any_of(columns_, has_same_field)) rule.field += "_value";
+  rule.from_fahrenheit = is_among(options_.fahrenheit, column.name);
+  if (type == FieldType::number) column.quantity = meter::quantity_of(rule.field);
   column.field.emplace(std::move(rule), type, is_reading, decimal_);
 }
 
@@ -142,6 +150,12 @@ Status Columns::check() const {
     for (const auto& [name, column] : *some) {
       if (!column.field || column.has_named_value) continue;
       const std::string& field = column.field->name();
+      if (column.field->converts_fahrenheit() && !field.ends_with("_c"))
+        return Error{
+            Code::invalid,
+            fmt::format(
+                "--fahrenheit gives degrees Celsius, so the field must say that; add --field '{}=temperature_c'",
+                name)};
       if (sources.contains(field))
         return Error{
             Code::invalid,

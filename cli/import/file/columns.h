@@ -4,6 +4,7 @@
 
 #include "cli/import/file/field.h"
 #include "cli/import/file/roles.h"
+#include "common/meter/fields.h"
 
 namespace edgelog::ops::importing {
 
@@ -14,6 +15,7 @@ struct Column {
   std::vector<std::string> patterns = {};             // of --where; a row needs one of them
   std::optional<Field> field = {};
   bool is_secret = false;
+  const meter::Quantity* quantity = nullptr;  // if its field is a meter's
   std::string undecided = {};  // the first cell of this pass whose decimal sign was unknown, with its place
 };
 

@@ -30,17 +30,30 @@ Status EventFile::read_bound(const std::string& given, std::string_view flag, st
   return Ok{};
 }
 
-Status EventFile::read_flags() {
+Status EventFile::read_time_flags() {
   zone_ = moments_in_zone(options_.zone);
+  if (const auto minutes = fixed_offset_minutes(options_.zone))
+    zone_ = [ahead_ms = *minutes * 60'000](std::int64_t ms) { return LocalMoments{ms - ahead_ms, ms - ahead_ms}; };
   if (!options_.zone.empty() && !zone_)
-    return Error{Code::invalid,
-                 fmt::format(R"(--zone: expected a name such as Europe/Amsterdam or UTC, got "{}")", options_.zone)};
+    return Error{
+        Code::invalid,
+        fmt::format(R"(--zone: expected a name such as Europe/Amsterdam or UTC, or an offset such as +02:00, got "{}")",
+                    options_.zone)};
   TRY(read_bound(options_.from, "from", from_ms_));
   TRY(read_bound(options_.to, "to", to_ms_));
-  if (options_.dates == "day-first" || options_.dates == "month-first")
-    times_ = TimeReader(options_.dates == "day-first" ? csv::DayOrder::day_first : csv::DayOrder::month_first);
-  else if (!options_.dates.empty())
-    return Error{Code::invalid, fmt::format(R"(--dates: expected day-first or month-first, got "{}")", options_.dates)};
+  const std::map<std::string, Dates> orders{{"", Dates::unknown},
+                                            {"day-first", Dates::day_first},
+                                            {"month-first", Dates::month_first},
+                                            {"year-first", Dates::year_first}};
+  if (!orders.contains(options_.dates))
+    return Error{Code::invalid,
+                 fmt::format(R"(--dates: expected day-first, month-first or year-first, got "{}")", options_.dates)};
+  times_ = TimeReader(orders.at(options_.dates));
+  return Ok{};
+}
+
+Status EventFile::read_flags() {
+  TRY(read_time_flags());
   if (!options_.encoding.empty()) {
     auto named = text::Encoding::named(options_.encoding);
     if (!named) return Error{Code::invalid, "--encoding: " + named.error().what};
@@ -68,6 +81,7 @@ Status EventFile::pass(const Take& take, const Progress& progress, std::int64_t 
     if (const Status taken = got ? take_row(take) : got.error(); !taken) TRY(note_fault(taken.error()));
     if (progress && found_.rows % 1024 == 0) progress(found_.rows);
   }
+  rows_.reset();  // One command may have more files than it can keep open.
   return Ok{};
 }
 
@@ -120,7 +134,20 @@ Status EventFile::survey(const Progress& progress) {
     if (is_whole && *is_settled) break;
   }
   surveyed_ = std::exchange(found_, {});
+  surveyed_.changes.finish();
   return columns_.check();
+}
+
+Status EventFile::check_counters() const {
+  for (const auto& [name, device] : surveyed_.devices)
+    for (const auto& [quantity, course] : device.meters)
+      if (course.keeps_falling(device.period.last_ms - device.period.first_ms))
+        return Error{
+            Code::invalid,
+            fmt::format(
+                R"({}: {} is a counter, but for "{}" it falls in {} of {} rows. If the file has the use of each interval, give --field the name {} instead)",
+                options_.path, quantity->counter, name, course.falls(), course.readings(), quantity->interval)};
+  return Ok{};
 }
 
 Status EventFile::read(const Take& take) {
@@ -131,6 +158,7 @@ Status EventFile::read(const Take& take) {
   if (std::filesystem::last_write_time(options_.path, error) != modified_) return changed();
   TRY(pass(take, {}, surveyed_.rows));
   if (found_.fingerprint != surveyed_.fingerprint) return changed();
+  found_ = {};
   return Ok{};
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/import/file/columns.h"
 #include "cli/import/file/counted_hours.h"
+#include "cli/import/file/course.h"
 #include "cli/import/file/times.h"
 
 namespace edgelog::ops::importing {
@@ -15,6 +16,7 @@ struct Period {
 
   void add(std::int64_t ms) { *this = {std::min(first_ms, ms), std::max(last_ms, ms)}; }
   bool has(std::int64_t ms) const { return ms >= first_ms && ms <= last_ms; }
+  bool meets(const Period& other) const { return first_ms <= other.last_ms && last_ms >= other.first_ms; }
 };
 
 // Valid during the call that gets it.
@@ -30,6 +32,7 @@ struct Findings {
   struct Device {
     Period period;
     RepeatedHour hour;
+    std::map<const meter::Quantity*, CounterCourse> meters;  // The use of intervals has no course.
   };
   struct Example {
     std::string device;
@@ -39,6 +42,7 @@ struct Findings {
 
   std::int64_t rows = 0, events = 0, unusable = 0;
   std::int64_t left_out = 0;       // rows, by --where, --from and --to
+  std::int64_t empty = 0;          // rows with a time and no value
   std::int64_t set_aside = 0;      // cells that are in `state` or `extra`
   std::int64_t clock_changes = 0;  // events in an hour that their zone repeats or skips
   bool has_local_times = false;
@@ -49,6 +53,7 @@ struct Findings {
   std::uint64_t fingerprint = 0;  // of the events in their order, however the file spells them
   std::uint64_t readings = 0;     // the same without their devices
   std::size_t event_bytes_max = 0;
+  Changes changes;  // of a device that is named after its file
 };
 
 class EventFile {
@@ -62,6 +67,8 @@ class EventFile {
 
   // Reads the whole file, and again if a late row has changed how the earlier ones are read. An error names its flag.
   Status survey(const Progress& progress);
+  // After survey(). Fails if a field for counters got a column that is none.
+  Status check_counters() const;
   // Gives the events that survey() has found, or fails because the file has changed.
   Status read(const Take& take);
 
@@ -74,6 +81,7 @@ class EventFile {
 
  private:
   Status read_flags();
+  Status read_time_flags();
   Status read_bound(const std::string& given, std::string_view flag, std::int64_t& bound) const;
   Status pass(const Take& take, const Progress& progress, std::int64_t rows_max);
   Result<bool> settle(bool is_whole);
@@ -85,6 +93,8 @@ class EventFile {
   std::optional<std::int64_t> counted_time();
   Status read_time();
   Status append_cell(Column& column, const Cell& cell);
+  void note_meters(Findings::Device& device, std::int64_t time_ms);
+  bool is_empty_row() const;
   Status give_event(const Take& take);
   Error refuse(Code code, std::string_view why) const;
 
@@ -97,7 +107,7 @@ class EventFile {
   Rows::Shape shape_;
   Roles roles_;
   Columns columns_{options_, roles_};
-  TimeReader times_{csv::DayOrder::unknown};
+  TimeReader times_{Dates::unknown};
   CountedHours hours_;
   Findings surveyed_;
 
@@ -110,6 +120,8 @@ class EventFile {
   // Of the present row.
   std::vector<std::string_view> time_cells_, device_cells_;
   std::vector<std::pair<Column*, const Cell*>> values_;
+  std::size_t empty_cells_ = 0;
+  std::vector<const Column*> metered_;  // the columns of meters that gave the present event a number
   std::int64_t local_ms_ = 0;
   LocalMoments moments_;
   std::string device_;

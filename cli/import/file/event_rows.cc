@@ -22,6 +22,7 @@ Result<bool> EventFile::sort_cells() {
   time_cells_.assign(roles_.time.size(), {});
   device_cells_.assign(roles_.device.size(), {});
   values_.clear();
+  empty_cells_ = 0;
   std::string_view field;
   std::size_t position = 0, conditions_met = 0;
   for (const Cell& cell : rows_->cells()) {
@@ -31,6 +32,7 @@ Result<bool> EventFile::sort_cells() {
     if (column->device_part != SIZE_MAX) device_cells_[column->device_part] = cell.text;
     if (column->names_field) field = cell.text;
     if (column->field && !cell.text.empty()) values_.emplace_back(column, &cell);
+    if (column->field && cell.text.empty()) ++empty_cells_;
     const auto matches = [&cell](const std::string& pattern) { return text::matches_wildcards(pattern, cell.text); };
     if (!column->patterns.empty() && std::ranges::any_of(column->patterns, matches)) ++conditions_met;
   }
@@ -94,6 +96,7 @@ Status EventFile::read_time() {
 
 Status EventFile::append_cell(Column& column, const Cell& cell) {
   const csv::Reading reading = column.field->append(cell, members_);
+  if (reading == csv::Reading::good && column.quantity) metered_.push_back(&column);
   if (reading == csv::Reading::other) ++found_.set_aside;
   if (reading == csv::Reading::undecided && column.undecided.empty())
     column.undecided = refuse(Code::invalid, fmt::format(R"(in the column "{}", {})", column.name, cell.text)).what;
@@ -102,6 +105,20 @@ Status EventFile::append_cell(Column& column, const Cell& cell) {
       fmt::format(R"(in the column "{}", {:.60} has another decimal sign than )", column.name, cell.text);
   if (!options_.decimal.empty()) return refuse(Code::invalid, why + "--decimal says");
   return refuse(Code::corrupt, why + "the rows before it; add --decimal, or --text for a column that has no numbers");
+}
+
+void EventFile::note_meters(Findings::Device& device, std::int64_t time_ms) {
+  for (const Column* column : metered_) {
+    CounterCourse& course = device.meters[column->quantity];
+    if (column->field->name() == column->quantity->counter)
+      course.add(time_ms, text::to_number<double>(column->field->last_number()).value_or(0));
+  }
+}
+
+// In a list of happenings, such as a door's, the time alone is news.
+bool EventFile::is_empty_row() const {
+  return values_.empty() && empty_cells_ > 0 && options_.rules == FileRules::present &&
+         columns_.constants().find(R"(,"event":)") == std::string::npos;
 }
 
 Status EventFile::give_event(const Take& take) {
@@ -126,6 +143,8 @@ Status EventFile::give_event(const Take& take) {
   const std::int64_t time_ms = device->second.hour.choose(local_ms_, moments_);
   device->second.period.add(time_ms);
   found_.period.add(time_ms);
+  if (!take) note_meters(device->second, time_ms);
+  if (!take && roles_.is_named_by_file) found_.changes.add(time_ms, value);
   ++found_.events;
   if (moments_.before_ms != moments_.after_ms) ++found_.clock_changes;
   found_.event_bytes_max = std::max(found_.event_bytes_max, device_.size() + value.size());
@@ -146,6 +165,10 @@ Status EventFile::take_row(const Take& take) {
     ++found_.left_out;
     return Ok{};
   }
+  if (is_empty_row()) {
+    ++found_.empty;
+    return Ok{};
+  }
   const auto add_part = [this](std::string_view part) {
     if (!part.empty()) (device_.empty() ? device_ : device_ += '/').append(part);
   };
@@ -155,6 +178,7 @@ Status EventFile::take_row(const Take& take) {
     add_part(meter);
     members_.fields.clear();
     members_.extra.clear();
+    metered_.clear();
     for (const auto& [column, cell] : values) TRY(append_cell(*column, *cell));
     return give_event(take);
   };

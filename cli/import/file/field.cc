@@ -87,6 +87,7 @@ csv::Reading Field::append(const Cell& given, EventMembers& members) {
 // 72 °F is no temperature_c, and "12 A" may be a room.
 bool Field::takes_unit(std::string_view unit) const {
   if (unit.empty() || rule_.factor != 1) return false;
+  if (rule_.from_fahrenheit) return unit == "°F";
   if (type_ == FieldType::any) return unit.size() > 1 || unit == "%";
   return rule_.field == "value" || rule_.field.ends_with(fmt::format("_{}", plain_name(unit)));
 }
@@ -104,8 +105,9 @@ csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
     members.fields.append(opening_).append(word);
     return csv::Reading::good;
   }
-  if (rule_.factor != 1) {
-    const double product = text::to_number<double>(number_).value_or(HUGE_VAL) * rule_.factor;
+  if (rule_.factor != 1 || rule_.from_fahrenheit) {
+    double product = text::to_number<double>(number_).value_or(HUGE_VAL) * rule_.factor;
+    if (rule_.from_fahrenheit) product = std::round((product - 32) / 1.8 * 1'000) / 1'000;
     if (!std::isfinite(product)) return set_aside(cell.text, members);
     number_ = fmt::format("{:.15g}", product);
   }

@@ -14,6 +14,7 @@ struct FieldRule {
   std::string column, field;
   double factor = 1;
   std::map<std::string, std::string, std::less<>> words = {};
+  bool from_fahrenheit = false;
 };
 Result<FieldRule> parse_field_rule(std::string_view given);
 
@@ -32,6 +33,9 @@ class Field {
   csv::Reading append(const Cell& given, EventMembers& members);
 
   const std::string& name() const { return rule_.field; }
+  // What the last append() has written, if that was a number.
+  const std::string& last_number() const { return number_; }
+  bool converts_fahrenheit() const { return rule_.from_fahrenheit; }
   csv::NumberColumn& numbers() { return numbers_; }
   // Whether it would now write an earlier cell differently. The call resets that.
   bool take_change() {

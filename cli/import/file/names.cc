@@ -89,6 +89,14 @@ bool is_quantity_name(std::string_view column) {
          (words.size() == 1 || (words.size() == 2 && rank_in(unit_words, words[1]) > 0));
 }
 
+bool is_climate_name(std::string_view column) {
+  const auto belongs = [](const std::string& word) {
+    return rank_in(" temperature temp humidity relative celsius fahrenheit c f percent ", word) > 0;
+  };
+  return has_word_of(" temperature temp humidity ", column) &&
+         std::ranges::all_of(text::split(plain_name(column), '_'), belongs);
+}
+
 bool is_remark_name(std::string_view column) {
   return is_one_of(" note notes comment comments remark remarks bemerkung opmerking ", column);
 }

@@ -21,6 +21,8 @@ bool is_utc_name(std::string_view column);
 std::size_t device_rank(std::string_view column);
 // It names what is measured, such as "Temperature (C)", and not where.
 bool is_quantity_name(std::string_view column);
+// It has the words for temperature or humidity, and otherwise only "relative" or a unit.
+bool is_climate_name(std::string_view column);
 bool is_remark_name(std::string_view column);
 bool is_secret_name(std::string_view column);
 

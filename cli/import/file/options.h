@@ -5,6 +5,9 @@
 
 namespace edgelog::ops::importing {
 
+// The rules of 0.7 only serve to recognise its imports.
+enum class FileRules : unsigned char { present, of_0_7 };
+
 struct FileOptions {
   std::string path;
   std::string format = {}, separator = {}, encoding = {}, columns = {};
@@ -15,6 +18,8 @@ struct FileOptions {
   bool wide = false;
   std::vector<std::string> fields = {}, set = {}, drop = {}, where = {}, text = {};
   std::string field_from = {}, decimal = {};
+  std::vector<std::string> fahrenheit = {};
+  FileRules rules = FileRules::present;
 };
 
 }  // namespace edgelog::ops::importing

@@ -125,7 +125,10 @@ Result<Roles> find_roles(Rows& rows, const FileOptions& options) {
     return std::ranges::any_of(options.drop, [&](const auto& given) { return means_column(given, one.name); });
   });
   if (!all->empty()) guess_devices(*all, rows.shape().has_header, roles);
-  if (roles.device.empty() && !roles.wide) roles.name = stem_of(options.path);
+  if (options.rules == FileRules::present && std::ranges::any_of(*all, is_climate_name, &Profile::name))
+    roles.wide = false;
+  roles.is_named_by_file = roles.device.empty() && !roles.wide;
+  if (roles.is_named_by_file) roles.name = stem_of(options.path);
   return roles;
 }
 

@@ -15,6 +15,7 @@ struct Roles {
   std::vector<TimeForm> time_forms = {};      // one for each of `time`, or none
   bool is_utc = false;                        // The header says so.
   std::vector<std::string> other_times = {};  // such as the end of a period, which is no meter of a wide table
+  bool is_named_by_file = false;
 };
 
 // Reads some of the rows. An error names the flag that helps.

@@ -39,7 +39,32 @@ bool misleads(std::string_view cell) {
   return cell.find(':') <= 2 ? has_form(cell, TimeForm::period) : cell.substr(0, 10).find("1899") != cell.npos;
 }
 
+// Left to itself, the reader takes dots for day.month.year, and two digits at the front for no year.
+std::string spelled_as_told(std::string_view cell, Dates told) {
+  std::string spelled(cell);
+  const auto written = csv::read_written_time(cell);
+  if (!written || !written->date || !written->date->either_order) return spelled;
+  if (told == Dates::year_first) return written->date->short_year ? (cell < "69" ? "20" : "19") + spelled : "?";
+  for (std::size_t i = 0, at = 0; i < 2 && written->date->dots && (at = spelled.find('.')) != spelled.npos; ++i)
+    spelled[at] = '/';
+  return spelled;
+}
+
 }  // namespace
+
+std::optional<std::int64_t> fixed_offset_minutes(std::string_view zone) {
+  if (zone.starts_with("UTC") || zone.starts_with("GMT")) zone.remove_prefix(3);
+  if (!zone.starts_with('+') && !zone.starts_with('-')) return std::nullopt;
+  std::string offset(zone);
+  if (offset.size() == 2 || offset.find(':') == 2) offset.insert(1, 1, '0');
+  const auto written = csv::read_written_time("00:00" + offset);
+  return written ? written->clock->offset_minutes : std::nullopt;
+}
+
+TimeReader::TimeReader(Dates told) : told_(told) {
+  if (told == Dates::day_first) column_.decide(csv::DayOrder::day_first);
+  if (told == Dates::month_first) column_.decide(csv::DayOrder::month_first);
+}
 
 TimeKind time_kind_of(std::string_view cell) {
   if (time_in_digits(cell) || !with_separators(cell).empty()) return TimeKind::number;
@@ -53,6 +78,8 @@ TimeKind time_kind_of(std::string_view cell) {
 }
 
 csv::Reading TimeReader::read_written(std::string_view cell, csv::Moment& moment) {
+  std::string as_told;
+  if (told_ == Dates::month_first || told_ == Dates::year_first) cell = as_told = spelled_as_told(cell, told_);
   const csv::Reading reading = column_.read(cell, moment);
   if (reading != csv::Reading::other) return reading;
   if (const std::string spelled = with_separators(cell); !spelled.empty()) return column_.read(spelled, moment);

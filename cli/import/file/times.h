@@ -17,10 +17,16 @@ struct RowTime {
   bool is_local = false;
 };
 
+// Of +02:00, -0500, UTC+2 or GMT+02:00, which are ahead of UTC by so many minutes all year.
+std::optional<std::int64_t> fixed_offset_minutes(std::string_view zone);
+
+// What --dates says.
+enum class Dates : unsigned char { unknown, day_first, month_first, year_first };
+
 // Learns the order of day and month from the cells that it reads.
 class TimeReader {
  public:
-  explicit TimeReader(csv::DayOrder order) : column_(csv::TimeFormat::iso8601, order) {}
+  explicit TimeReader(Dates told);
 
   // `cells` are one time, or a date and a time of day.
   csv::Reading read(std::span<const std::string_view> cells, RowTime& time);
@@ -29,7 +35,8 @@ class TimeReader {
  private:
   csv::Reading read_written(std::string_view cell, csv::Moment& moment);
 
-  csv::TimeColumn column_;
+  Dates told_;
+  csv::TimeColumn column_{csv::TimeFormat::iso8601, csv::DayOrder::unknown};
 };
 
 // When summer time ends, an hour occurs twice. The order of one device's rows tells which of the two is meant.

@@ -132,7 +132,8 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
   JsonTree tree;
   const auto root = tree.object(value);
   const std::int64_t version = tree.integer(root, "version");
-  if (version < 1 || version > 3 || key.empty() || key.size() > 64 || !text::from_hex(key)) return std::nullopt;
+  if (version < 1 || version > undo_version || key.empty() || key.size() > 64 || !text::from_hex(key))
+    return std::nullopt;
   Request request{std::string(key), std::string(tree.text(root, "topic")), std::string(tree.text(root, "salt")), {}};
   request.version = static_cast<int>(version);
   request.anywhere = tree.text(root, "anywhere") == "true";

@@ -42,6 +42,9 @@ struct ResultSpan {
   std::int64_t window_ms = 0;  // 0 if the results have no window, or state its end themselves.
 };
 
+// Of a request that names an import by its header. A worker before 0.8 would find no row, and call that done.
+inline constexpr int undo_version = 4;
+
 struct Request {
   std::string id;  // The record's key.
   std::string topic;

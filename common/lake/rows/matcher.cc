@@ -177,6 +177,8 @@ void Matcher::match_json(std::string_view json, Spot spot, int depth, Hits& hits
       const std::string name = text::lower_case(word);
       if (!spot.path.empty()) spot.path.replace(objects.back().path, std::string::npos, "." + name);
       spot.wide_path.replace(objects.back().wide_path, std::string::npos, name + ".");
+    } else if (spot.path == "$.kafka_headers.edgelog.import") {
+      match_whole(word, spot, hits);
     } else if (!spot.path.starts_with("$.kafka_headers.edgelog.")) {  // A device's counter is nobody's number.
       match_string(word, spot, depth, hits);
       if (spot.wide_path == ".misfits.kafka_key_base64.") match_key(text::from_base64(word).value_or(""), hits);

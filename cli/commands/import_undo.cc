@@ -1,0 +1,102 @@
+// `edgelog import --list` and `--undo`.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/import.h"
+#include "cli/import/identity.h"
+#include "cli/import/preview.h"
+#include "cli/import/undo.h"
+
+namespace edgelog::ops::cli {
+namespace {
+
+using importing::ImportRecord;
+
+std::string import_state(const ImportRecord& record) {
+  if (record.undone) return "undone";
+  return record.events < 0 ? "unfinished" : "finished";
+}
+
+void describe_import(Document& out, const ImportRecord& record) {
+  out.put("id", record.id);
+  out.put("imported_ms", record.imported_ms);
+  out.put("site", record.site);
+  out.put("topic", record.topic);
+  out.put("state", import_state(record));
+  out.put("events", record.events);
+  out.put("first_ms", record.period().first_ms);
+  out.put("last_ms", record.period().last_ms);
+}
+
+Result<ImportRecord> import_named(const Call& call, const std::string& word, const importing::Imports& all) {
+  if (const auto found = all.records.find(word); found != all.records.end()) return found->second;
+  if (!call.has("site") || !call.has("topic"))
+    return Error{
+        Code::invalid,
+        fmt::format(
+            R"(--undo: expected an id from `edgelog import --list`, or a file with the flags of its import, got "{}")",
+            word)};
+  importing::EventFile file(import_file_options(call, word), io::wall_now().value());
+  TRY(file.survey([](std::int64_t rows) { show_progress("Checking: " + plural(rows, "row")); }));
+  return find_import(file.options(), record_for(call.text("site"), call.text("topic"), file.findings()), all);
+}
+
+Result<std::vector<ImportRecord>> preview_undo(Call& call) {
+  const auto all = importing::read_imports(call.cluster());
+  TRY(all);
+  std::vector<ImportRecord> records;
+  for (const std::string& word : call.words) {
+    auto record = import_named(call, word, *all);
+    TRY(record);
+    const auto lines = describe_undo(call.cluster(), records.emplace_back(std::move(*record)), *all);
+    TRY(lines);
+    for (const std::string& line : *lines) show_import_preview(call, line);
+  }
+  return records;
+}
+
+}  // namespace
+
+Status import_list(Call& call) {
+  if (!call.words.empty() || call.has("undo"))
+    return Error{Code::invalid, "--list takes no file and no --undo; --site and --topic narrow it"};
+  TRY(call.connect());
+  const auto all = importing::read_imports(call.cluster());
+  TRY(all);
+  std::multimap<std::int64_t, const ImportRecord*> by_time;
+  for (const auto& [id, record] : all->records)
+    if (call.text("site", record.site) == record.site && call.text("topic", record.topic) == record.topic)
+      by_time.emplace(record.imported_ms, &record);
+  std::vector<Cells> table{{"ID", "IMPORTED", "SITE", "TOPIC", "STATE", "EVENTS", "PERIOD"}};
+  for (const auto& entry : by_time) {
+    const ImportRecord& record = *entry.second;
+    if (call.has("json")) TRY(print_json([&record](Document& out) { describe_import(out, record); }));
+    table.push_back({record.id, local_time_text(record.imported_ms).substr(0, 16), record.site, record.topic,
+                     import_state(record), count_text(record.events), period_text(record.period(), record.zone)});
+  }
+  if (!call.has("json")) print_table(std::move(table));
+  return Ok{};
+}
+
+Status import_undo(Call& call) {
+  TRY(call.connect());
+  const auto records = preview_undo(call);
+  TRY(records);
+  std::int64_t events = 0;
+  for (const ImportRecord& record : *records) events += std::max<std::int64_t>(0, record.events);
+  const std::string what = fmt::format("{} with {}", plural(std::ssize(*records), "import"), plural(events, "event"));
+  if (call.has("dry-run"))
+    return call.done(fmt::format("This would undo {}. Nothing was changed.", what), {{"events", events}});
+  if (!call.has("yes"))
+    TRY(confirm(fmt::format("This undoes {}. Only the files can bring them back.", what), records->front().site));
+  call.concerned = "undo of " + what;
+  for (const ImportRecord& record : *records) {
+    call.concerned_sites.push_back(record.site);
+    TRY(hide_import(call.cluster(), record));
+  }
+  TRY(erase_from_lakes(call.cluster(), *records,
+                       call.has("timeout") ? call.cluster().options().timeout : seconds(600)));
+  return call.done(fmt::format("Undid {}.", what), {{"events", events}});
+}
+
+}  // namespace edgelog::ops::cli

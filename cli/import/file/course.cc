@@ -1,0 +1,51 @@
+#include "cli/import/file/course.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "common/base/hash.h"
+
+namespace edgelog::ops::importing {
+
+void CounterCourse::add(std::int64_t time_ms, double value) {
+  double earlier = std::exchange(last_, value), later = value;
+  const std::int64_t step_ms = time_ms - std::exchange(last_ms_, time_ms);
+  if (readings_++ == 0 || step_ms == 0) return;
+  if (step_ms < 0) std::swap(earlier, later);
+  if (later > earlier) ++rises_;
+  if (earlier - later <= std::abs(earlier) / 1'000) return;  // A last digit may flicker.
+  ++falls_;
+  if (later == 0) ++falls_to_zero_;
+}
+
+// The use of each interval falls about as often as it rises.
+bool CounterCourse::keeps_falling(std::int64_t span_ms) const {
+  if (falls_ < 3 || 4 * falls_ <= rises_) return false;
+  const std::int64_t days = span_ms / 86'400'000;
+  const bool starts_again = falls_to_zero_ == falls_ || 2 * rises_ >= 3 * falls_;
+  const bool resets_daily = falls_ <= days + 1 && readings_ >= 2 * days && starts_again;
+  return !resets_daily;
+}
+
+void Changes::add(std::int64_t time_ms, std::string_view value) {
+  constexpr std::size_t at_each_end_max = 20'000;
+  const std::uint64_t hash = fnv1a(value);
+  if (std::exchange(previous_, hash) == hash) return;
+  if (sorted_.size() < at_each_end_max) return sorted_.push_back({time_ms, hash});
+  last_.push_back({time_ms, hash});
+  if (last_.size() > at_each_end_max) last_.pop_front();
+}
+
+void Changes::finish() {
+  sorted_.insert(sorted_.end(), last_.begin(), last_.end());
+  last_ = {};
+  std::ranges::sort(sorted_, {}, &Change::time_ms);
+}
+
+void Changes::compare(Change of_other, Likeness& likeness) const {
+  const auto own = std::ranges::equal_range(sorted_, of_other.time_ms, {}, &Change::time_ms);
+  if (!own.empty()) ++(std::ranges::count(own, of_other.hash, &Change::hash) > 0 ? likeness.same : likeness.other);
+}
+
+}  // namespace edgelog::ops::importing

@@ -1,0 +1,120 @@
+#include "common/meter/bars.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace edgelog::meter {
+namespace {
+
+void sort_by_time(std::vector<Reading>& readings) {
+  if (!std::ranges::is_sorted(readings, {}, &Reading::time_ms))
+    std::ranges::stable_sort(readings, {}, &Reading::time_ms);
+}
+
+// A run of zeros must not push the true readings out.
+void keep_first_few(std::vector<Reading>& readings) {
+  std::vector<Reading> kept;
+  for (std::size_t i = 0, zeros = 0, others = 0; i < readings.size() && others < history; ++i)
+    if (++(readings[i].value == 0 ? zeros : others) <= history) kept.push_back(readings[i]);
+  readings = std::move(kept);
+}
+
+bool has_enough(const std::vector<Reading>& readings, std::size_t wanted) {
+  return readings.size() - static_cast<std::size_t>(std::ranges::count(readings, 0.0, &Reading::value)) >= wanted;
+}
+
+std::string_view name_of(Doubt doubt) {
+  constexpr std::string_view names[] = {"", "first_reading", "huge_rise", "unconfirmed", "fall", "correction"};
+  return names[static_cast<std::size_t>(doubt)];
+}
+
+void add_remark(Bar& bar, Remark remark) {
+  bar.remarks.push_back(remark);
+  if (bar.remarks.size() > Bar::remarks_max)
+    bar.remarks.erase(std::ranges::min_element(bar.remarks, {}, [](const Remark& one) { return std::abs(one.size); }));
+}
+
+std::size_t first_from(std::span<const Reading> readings, std::int64_t time_ms) {
+  return static_cast<std::size_t>(std::ranges::lower_bound(readings, time_ms, {}, &Reading::time_ms) -
+                                  readings.begin());
+}
+
+Bar bar_of(Span span, std::span<const Reading> readings, std::span<const Step> steps,
+           const std::set<std::int64_t>& replaced) {
+  // A step from before this time has skipped a whole bar. Months differ in length by up to a ninth.
+  const std::int64_t skipped_ms = span.from_ms - (span.to_ms - span.from_ms) * 9 / 8;
+  Bar bar;
+  for (std::size_t i = first_from(readings, span.from_ms); i < readings.size() && readings[i].time_ms < span.to_ms;
+       ++i) {
+    const Reading &now = readings[i], &before = readings[i > 0 ? i - 1 : 0];
+    const double used = steps[i].used.value_or(0), size = steps[i].used.value_or(now.value - before.value);
+    bar.used = bar.used.value_or(0);
+    if (replaced.contains(now.time_ms)) {
+      add_remark(bar, {"replaced", now.time_ms, size});
+      continue;
+    }
+    *bar.used += used;
+    if (used > bar.largest_step.value) bar.largest_step = {now.time_ms, used};
+    if (steps[i].in_doubt())
+      add_remark(bar, {name_of(steps[i].doubt), now.time_ms, size});
+    else if (used > 0 && before.time_ms < skipped_ms)
+      add_remark(bar, {"pause", now.time_ms, used});
+  }
+  return bar;
+}
+
+}  // namespace
+
+void Readings::add_counter(Reading reading) {
+  constexpr std::size_t outside_max = 1'024;
+  if (reading.time_ms >= period_.from_ms && reading.time_ms < period_.to_ms) return own_.push_back(reading);
+  (reading.time_ms < period_.from_ms ? earlier_ : later_).push_back(reading);
+  if (earlier_.size() + later_.size() > outside_max) trim_outside();
+}
+
+void Readings::add_interval(Reading reading) {
+  if (reading.time_ms >= period_.from_ms && reading.time_ms < period_.to_ms) intervals_.push_back(reading);
+}
+
+bool Readings::wants_earlier() const {
+  return (!own_.empty() || !intervals_.empty()) && !has_enough(earlier_, history);
+}
+
+bool Readings::wants_later() const {
+  const bool may_cover_intervals = !intervals_.empty() && !earlier_.empty();
+  return (!own_.empty() || may_cover_intervals) && !has_enough(later_, confirmations);
+}
+
+void Readings::trim_outside() {
+  sort_by_time(later_);
+  keep_first_few(later_);
+  sort_by_time(earlier_);
+  std::ranges::reverse(earlier_);
+  keep_first_few(earlier_);
+  std::ranges::reverse(earlier_);
+}
+
+std::vector<Bar> Readings::bars(std::span<const Span> spans, std::string_view field,
+                                const std::set<std::int64_t>& replaced) && {
+  trim_outside();
+  std::vector<Reading> counter = std::move(own_);
+  sort_by_time(counter);
+  counter.insert(counter.begin(), earlier_.begin(), earlier_.end());
+  counter.insert(counter.end(), later_.begin(), later_.end());
+  const std::vector<Step> steps = steps_of(counter, 0, field);
+  std::erase_if(intervals_, [&counter](const Reading& one) {
+    return !counter.empty() && one.time_ms >= counter.front().time_ms && one.time_ms < counter.back().time_ms;
+  });
+  sort_by_time(intervals_);
+
+  std::vector<Bar> all;
+  all.reserve(spans.size());
+  for (const Span& span : spans) {
+    Bar& bar = all.emplace_back(bar_of(span, counter, steps, replaced));
+    for (std::size_t i = first_from(intervals_, span.from_ms), end = first_from(intervals_, span.to_ms); i < end; ++i)
+      bar.used = bar.used.value_or(0) + intervals_[i].value;
+  }
+  return all;
+}
+
+}  // namespace edgelog::meter

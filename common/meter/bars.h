@@ -1,0 +1,51 @@
+#pragma once
+// A meter's use by hour, day or month, from its counter and from the use of intervals. Pure.
+#include <set>
+
+#include "common/meter/counter.h"
+
+namespace edgelog::meter {
+
+// [from_ms, to_ms)
+struct Span {
+  std::int64_t from_ms = 0, to_ms = 0;
+};
+
+// Why a bar may not be what was used in its time.
+struct Remark {
+  std::string_view kind;  // the name of a Doubt, "pause" or "replaced"
+  std::int64_t at_ms = 0;
+  double size = 0;  // how much the counter has changed there
+};
+
+struct Bar {
+  static constexpr std::size_t remarks_max = 5;
+
+  std::optional<double> used;   // nothing without a reading
+  std::vector<Remark> remarks;  // the largest ones
+  Reading largest_step;
+};
+
+// Collects the readings for one period in any order. Of those outside it, it keeps only the nearest.
+class Readings {
+ public:
+  explicit Readings(Span period) : period_(period) {}
+
+  void add_counter(Reading reading);
+  void add_interval(Reading reading);
+  // Whether readings further from the period could change its bars.
+  bool wants_earlier() const;
+  bool wants_later() const;
+
+  // `spans` ascend within the period. A step belongs to the bar of its second reading, and those at the times in
+  // `replaced` count nothing. An interval belongs to the bar of its start, unless the counter covers that moment.
+  std::vector<Bar> bars(std::span<const Span> spans, std::string_view field, const std::set<std::int64_t>& replaced) &&;
+
+ private:
+  void trim_outside();
+
+  Span period_;
+  std::vector<Reading> earlier_, own_, later_, intervals_;
+};
+
+}  // namespace edgelog::meter

@@ -1,0 +1,62 @@
+#include "ops/kafka/undone.h"
+
+#include "common/text/numbers.h"
+#include "common/uplink/imported.h"
+#include "common/wire/create_acls.h"
+#include "ops/kafka/follower.h"
+#include "ops/kafka/table_writer.h"
+
+namespace edgelog::ops {
+namespace {
+
+// A login that could not see the list would go on counting the import.
+Status let_all_read_undone(Cluster& cluster) {
+  constexpr std::int8_t topic = 2, literal = 3, read = 3, allow = 3;  // KIP-140
+  const wire::CreateAclsRequest request{{{topic, undone_topic, literal, "User:*", "*", read, allow}}};
+  const auto response = cluster.ask<wire::CreateAclsResponse>(cluster.controller(), request);
+  TRY(response);
+  for (const auto& result : response->results)
+    if (result.error_code != wire::ErrorCode::security_disabled)
+      TRY(check(result.error_code, "an administrator's login must let all logins read edgelog.undone",
+                result.error_message));
+  return Ok{};
+}
+
+}  // namespace
+
+// Asking for the topic by name would be a refusal in the audit trail for as long as nothing is undone.
+Result<std::set<ProducerId>> read_undone(const Cluster& like) {
+  ClusterOptions options = like.options();
+  options.shows = {};
+  Cluster cluster(std::move(options));
+  std::set<ProducerId> undone;
+  Status read = cluster.refresh();
+  if (read)
+    read = Follower(cluster, undone_topic).read_on([&undone](const EventView& record) {
+      undone.emplace(text::number_in<std::int64_t>(record.key()));
+      return true;
+    });
+  if (!read) return Error{read.error().code, "cannot tell which imports were undone: " + read.error().what};
+  return undone;
+}
+
+Status mark_undone(Cluster& cluster, ProducerId import) {
+  ASSERT(uplink::is_import_producer_id(import));
+  TRY(cluster.retrying([&cluster] { return let_all_read_undone(cluster); }));
+  TRY(ensure_table(cluster, undone_topic));
+  TableWriter writer(cluster, undone_topic);
+  writer.put(std::to_string(import.value()), R"({"v":1})");
+  return writer.flush();
+}
+
+Result<bool> UndoneImports::has(const Cluster& cluster, ProducerId producer) {
+  if (!uplink::is_import_producer_id(producer)) return false;
+  if (!known_) {
+    auto read = read_undone(cluster);
+    TRY(read);
+    known_ = std::move(*read);
+  }
+  return known_->contains(producer);
+}
+
+}  // namespace edgelog::ops
