@@ -179,7 +179,10 @@ Status Reader::read_batches(const std::string& topic, Range& range, const TakeBa
     // A control batch outside a transaction stands for one that the broker has left out.
     if (!header->control() || header->transactional())
       received_ += std::max<std::int64_t>(0, std::min(range.to, header->next_offset().value()) - first);
-    const Result<bool> more = aborted.hides(*header) || hides(topic, *header) ? true : take(*batch, *header);
+    const Result<bool> is_hidden =
+        aborted.hides(*header) || hides(topic, *header) ? true : undone_.has(cluster_, header->producer_id);
+    TRY(is_hidden);
+    const Result<bool> more = *is_hidden ? true : take(*batch, *header);
     if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
     if (!*more) return Ok{};
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);

@@ -1,8 +1,9 @@
 #pragma once
 // Reads events by offset, without a consumer group. Checks each batch's CRC, and leaves out fences, transaction markers
-// and the records of aborted transactions.
+// and the records of aborted transactions and undone imports.
 #include "common/sites/selection.h"
 #include "ops/kafka/cluster.h"
+#include "ops/kafka/undone.h"
 #include "ops/model/event.h"
 
 namespace edgelog::ops {
@@ -73,6 +74,7 @@ class Reader {
   Cluster& cluster_;
   const Isolation isolation_;
   record::Scratch scratch_;
+  UndoneImports undone_;
   std::optional<Instant> bucket_deadline_;
   std::optional<std::int64_t> bucket_end_;
   std::vector<sites::Tag> tags_;

@@ -98,6 +98,16 @@ for encoding in ('utf-8', 'utf-8-sig', 'utf-16', 'utf-16-be', 'cp1252'):
 for choice in (0, 2, 5, 13, 21, 29, 44): put('recording', f'table-{choice}', bytes([choice]) + table.encode())
 put('recording', 'title', bytes([13]) + ('Report\n\n#,Start,2026\n' + table).replace(';', ',').encode('utf-16'))
 
+imports = {
+    'table': (0, table), 'days': (0, 'Date,00:00,06:00,12:00,18:00\n2024-10-27,1,2,3,4\n2024-10-28,5,,7,8\n'),
+    'parts': (4, 'Report\n\nDatum;Stunde;x\n27.10.24;3;1,5\n27.10.24;25;70 °F\n'),
+    'influx': (1, '#datatype,string,long,dateTime:RFC3339,double,string,string\n,result,table,_time,_value,_field,_measurement\n'
+                  ',,0,2024-03-01T08:00:00Z,21.5,x,air\n'),
+    'lines': (2, 'air,room=a\\ b x=21.5,n=3i,s="a \\"b",on=t 1709280000000000000\n'),
+    'json': (3, '[{"ts":1709280000,"id":"a","x":1e3,"y":{"z":null}},\n{"ts":"2024-03-01 09:00","id":"b","x":"007"}]')}
+for name, (form, content) in imports.items():
+    for roles in (0, 6): put('import', f'{name}-{roles}', bytes([form, roles]) + content.encode())
+
 # Steps of devices at an input without a server: who acts and what happens then, and the bytes that it sends.
 def packet(first, body): return bytes([first, len(body)]) + body
 def step(what, data): return bytes([what, len(data)]) + data

@@ -1,0 +1,150 @@
+"""The import refuses what would give wrong figures, and takes a mistake back."""
+
+import json
+import os
+import pty
+import re
+import subprocess
+
+import pytest
+from procs import write_text
+
+from tests.cli.import_files_test import events, ms, run
+from tests.cli.world import BASE, SECONDS, until, world
+from tests.support import lake_readers
+
+pytestmark = [
+    pytest.mark.needs('lake_readers'),
+    pytest.mark.usefixtures('opened_world'),
+    pytest.mark.again('apache_kafka', '--log', 'apache-kafka'),
+]
+
+COUNTER = '--field', 'kwh=energy_wh*1000'
+
+
+def table(values, hours=24, first=0):
+    return 'time,kwh\n' + ''.join(f'{1_704_067_200 + 3600 * hours * n},{value}\n' for n, value in enumerate(values, first))
+
+
+def export(name, days, daily=10):
+    return write_text(world.folder / f'{name}.csv', table([5000 + daily * n for n in days], first=days[0]))
+
+
+def take(topic, *words, site='ams', code=0):
+    return world.run('import', *words, '--site', site, '--topic', topic, '--yes', code=code).stderr
+
+
+def stored(topic):
+    return [row['value'] for row in world.rows('consume', topic, '--from', 'start')]
+
+
+@pytest.mark.parametrize(('values', 'hours'), [([0, 3, 2, 5] * 9, 6), ([9, 12, 8, 11, 13, 7] * 3, 24)])
+def test_the_use_of_intervals_is_no_counter(values, hours):
+    assert 'used_wh' in run(table(values, hours), *COUNTER, '--yes', code=2).stderr.splitlines()[-1]
+    assert sum(value['used_wh'] for *_, value in events(table(values, hours), '--field', 'kwh=used_wh')) == sum(values)
+
+
+@pytest.mark.parametrize(('values', 'hours'), [([1, 3, 5, 9] * 9, 6), ([0, 9] * 9, 12), (range(40, 0, -1), -1),
+                                               ([n * (n % 9 > 0) for n in range(99)], 1)])
+def test_a_counter_may_start_again_daily_run_backwards_or_stumble(values, hours):
+    run(table(values, hours), *COUNTER, '--dry-run')
+
+
+def test_an_undone_import_is_skipped_and_its_file_imports_again():
+    world.topic('undone', [('ams/live', {'n': 1})])
+    file = export('main', range(5))
+    for _ in range(2):
+        take('undone', file, *COUNTER)
+        world.commit('connect-archive', 'undone', [1])
+        (listed,) = [row for row in world.rows('import', '--list', '--topic', 'undone') if row['state'] == 'finished']
+        assert re.search('(?s)5 events of ams.*The sink archive keeps', world.run('import', '--undo', listed['id'], code=2).stderr)
+        assert len(stored('undone')) == 6
+        take('undone', file, *COUNTER, '--undo')
+        assert stored('undone') == [{'n': 1}]
+    assert 'not imported with these flags' in take('undone', file, '--undo', code=1)
+    assert world.rows('query', 'SELECT count(*) AS n FROM undone') == [{'n': 1}]
+
+
+def test_the_lake_loses_an_undone_import_and_keeps_the_next():
+    lake_readers.require()
+    world.topic('kept', [('ams/live', {'energy_wh': 1})])
+    world.start('connect', world.bin / 'edgelog-connect', '--config', write_text(
+        world.folder / 'connect.toml', f'brokers = ["{world.brokers}"]\nadmin = "127.0.0.1:{BASE + 810}"\n'
+        f'[lake.all]\ntopics = ["kept"]\nurl = "{world.folder}/lake"\ncommit_every = "100ms"\n'))
+    folder = world.folder / 'lake/topics/kept'
+
+    def rows():
+        return (folder / 'metadata/version-hint.text').exists() and len(lake_readers.pyiceberg_rows(lake_readers.Folder(folder)))
+
+    take('kept', export('other', range(2), 7), *COUNTER)
+    file = export('main', range(5))
+    (name,) = re.findall(r'--undo (\w+)', take('kept', file, *COUNTER))
+    until(lambda: rows() == 8, rows)
+    world.run('import', '--undo', name, '--yes')
+    assert rows() == 3
+    take('kept', file, *COUNTER)
+    until(lambda: rows() == 8, rows)
+
+
+def test_overlapping_exports_of_one_meter_need_its_name():
+    files = [export(f'gas-{n}', range(10 * n, 10 * n + 15)) for n in range(3)]
+    assert re.search('gas-1.csv: .* repeats readings of "gas-0".*--name', take('gas', *files, *COUNTER, code=1))
+    assert '--overlap' in take('gas', *files, *COUNTER, '--name', 'gas', code=1)
+    assert world.rows('import', '--list', '--topic', 'gas') == []
+    for _ in range(2):
+        take('gas', *files, *COUNTER, '--name', 'gas', '--overlap', 'skip')
+        assert len(stored('gas')) == 35
+    assert 'repeats readings of "gas"' in take('gas', export('gas-3', range(30, 45)), *COUNTER, code=1)
+
+
+def test_a_file_for_each_room_imports_and_the_preview_names_what_is_new():
+    said = take('rooms', export('hall', range(9), 1), export('attic', range(9), 2), site='asm')
+    assert re.findall(r'New \w+: \w+', said) == ['New site: asm', 'New devices: hall', 'New devices: attic']
+    assert 'New' not in take('rooms', export('hall', range(9, 12), 1), site='asm')
+
+
+def test_a_loggers_columns_are_no_devices_and_fahrenheit_is_converted():
+    file = 'Time,Temperature_Fahrenheit,Relative_Humidity\n2024-03-01T08:00Z,70.7,40\n2024-03-01T09:00Z,,\n'
+    flags = '--fahrenheit', 'Temp*'
+    assert '=temperature_c' in run(file, *flags, code=2).stderr
+    assert events(file, *flags, '--field', 'Temp*=temperature_c') == [
+        ('export', ms('2024-03-01T08:00Z'), {'temperature_c': 21.5, 'relative_humidity': 40})]
+
+
+@pytest.mark.parametrize(('date', 'order', 'zone', 'offset'), [
+    ('04.08.21', 'month-first', 'GMT+02:00', '+02:00'), ('21.04.08', 'year-first', '-05:00', '-05:00'),
+    ('08.04.21', 'day-first', 'UTC+5:30', '+05:30')])
+def test_the_order_of_dates_and_an_offset_are_obeyed(date, order, zone, offset):
+    ((_, time, _),) = events(f'time,n\n{date} 10:00:00.5,1\n', '--dates', order, '--zone', zone)
+    assert time == ms(f'2021-04-08T10:00:00.500{offset}')
+
+
+def test_what_the_mappings_hide_is_not_stored():
+    names = 'pincode,passcode,user_code,alarm_code,Master Code,api_key,network_key,password,pin_code'
+    assert events(f'time,door,n,{names}\n2024-03-01T08:00Z,front,1{",4711" * 9}\n')[0][2] == {'n': 1}
+
+
+def test_repeating_an_import_of_0_7_doubles_nothing():
+    """The record is the one that version 0.7 wrote for this file, with the code and the empty row."""
+    file = write_text(world.folder / 'old.csv', 'time,door,n,master_code\n1704067200,front,1,4711\n1704067300,front,,\n')
+    take('old', export('other', range(2)))
+    (other,) = {json.loads(value)['topic_id'] for _, value, _ in world.read('edgelog.watch') if json.loads(value)['topic'] == 'old'}
+    world.produce('edgelog.watch', [('import/9efb94b3f759cfa4', {
+        'v': 1, 'site': 'ams', 'topic': 'old', 'topic_id': other, 'partition': 0, 'offset': 0, 'round': 0, 'events': 2,
+        'periods': [2071931881, 1704067200000, 1704067300000]})])
+    take('old', file, '--overlap', 'add')
+    assert len(stored('old')) == 2
+    take('old', file, '--undo')
+    take('old', file)
+    assert stored('old')[2:] == [{'n': 1}]
+
+
+def test_a_terminal_is_asked_for_the_retention_of_a_new_topic():
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b'ams\nlong\n400d\n')
+    done = subprocess.run([world.bin / 'edgelog', 'import', export('main', range(2)), '--site', 'ams', '--topic', 'asked'],
+                          stdin=terminal, env=world.environment, capture_output=True, text=True, timeout=SECONDS, check=True)
+    os.close(keyboard)
+    os.close(terminal)
+    assert done.stderr.count('How long should') == 2
+    assert world.rows('topic', 'describe', 'asked')[0]['retention_ms'] == 400 * 86_400_000
