@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "streams/ask/in_order.h"
 #include "streams/ask/progress_line.h"
+#include "streams/ask/runs.h"
 #include "streams/query/tokens.h"
 
 namespace edgelog::streams {
@@ -31,6 +31,21 @@ std::string reason_in(const std::string& dead_letter) {
   return reason == (*members)->end() ? dead_letter : std::string(reason->value.text);
 }
 
+Status store_row(WindowStore& store, const Windows& windows, const StoredRow& row) {
+  TRY(store.add(windows.pane_of(row.time()), row, !row.before_start));
+  return store.relieve();
+}
+
+// For a store of rows that have the columns of consumption() already.
+Query without_counters(Query query) {
+  query.resident_share *= 2;
+  for (Source& source : query.sources) {
+    source.counters.clear();
+    source.silence = 0;
+  }
+  return query;
+}
+
 }  // namespace
 
 Status Answer::open(const std::string& window, bool spans_period) {
@@ -38,6 +53,9 @@ Status Answer::open(const std::string& window, bool spans_period) {
   auto query = query_of(question_, period_.topics(), window);
   if (!query) return query.error();
   query_ = std::move(*query);
+  // A running query has to forget a silent meter. A question bridges any pause.
+  for (Source& source : query_.sources)
+    if (source.silence > 0) source.silence = end_of_time / 4;
   if (const Range range = period_.range(); spans_period)
     query_.windows = {range.to - range.from, range.to - range.from, std::make_shared<PeriodCalendar>(range)};
   auto select = open_select(query_, directory_, stop_);
@@ -73,6 +91,9 @@ Result<std::string> Answer::file_text() const {
   if (window.empty() && needs_window_) window = question_.period;
   if (window.empty() && needs_window_)
     return Error{Code::invalid, "--save: this SELECT needs a window to run continuously; add one, such as --window 1h"};
+  for (std::size_t source = 0; source < query_.sources.size(); ++source)
+    if (period_.survey(source).reads_overruled_site())
+      return Error{Code::invalid, "--save: a query file has no column site_text; declare the field site there instead"};
   TRY(query_of(question_, period_.topics(), window));
   return query_file_text(question_, period_.topics(), window);
 }
@@ -91,13 +112,21 @@ Result<std::uint64_t> Answer::print() {
   for (const ResultField& column : select_->columns())
     if (column.milliseconds) times.insert(column.name);
   Printer printer(question_.format, columns(), std::move(times), query_.zone);
-  const bool is_plain = query_.windows && question_.window.empty() && !period_.has_results() && query_.silence == 0;
-  Status status = is_plain ? run_period(evaluator, printer) : Ok{};
-  if (!is_plain || (!status && status.error().code == Code::invalid))
-    status = query_.windows ? run_windows(evaluator, printer) : run_records(evaluator, printer);
-  TRY(status);
+  TRY(run(evaluator, printer));
   TRY(printer.finish());
   return printer.rows();
+}
+
+// It tries the fastest way first.
+Status Answer::run(Evaluator& evaluator, Printer& printer) {
+  if (!query_.windows) return run_records(evaluator, printer);
+  if (period_.has_results()) return run_windows(evaluator, printer);
+  if (question_.window.empty() && query_.silence == 0) {
+    if (Status ran = run_period(evaluator, printer); ran || ran.error().code != Code::invalid) return ran;
+  } else if (!select_->uses_previous() && (query_.silence > 0 || period_.events().has_runs())) {
+    if (Status ran = run_windows_of_runs(evaluator, printer); ran || ran.error().code != Code::unsupported) return ran;
+  }
+  return run_windows(evaluator, printer);
 }
 
 std::vector<std::string> Answer::notes() const {
@@ -105,7 +134,8 @@ std::vector<std::string> Answer::notes() const {
   if (!select_->doubt().empty()) all.push_back(select_->doubt());
   if (steps_in_doubt_ > 0)
     all.push_back(
-        fmt::format("consumption() may lack {} steps, such as a meter's first reading or its replacement; WHERE "
+        fmt::format("consumption() may lack {} steps, such as a meter's first reading or its replacement, or has "
+                    "counted a huge rise; WHERE "
                     "consumption_in_doubt(FIELD) finds them",
                     steps_in_doubt_));
   if (const std::size_t count = select_->non_numbers().count(); count > 0)
@@ -123,92 +153,91 @@ Status Answer::deliver(Outbox& outbox, Printer& printer) {
 
 Status Answer::run_records(Evaluator& evaluator, Printer& printer) {
   evaluator.use_batches();
+  RowDecoder decoder(query_, *select_, period_);
   const auto take = [&](const Event& event) -> Status {
-    const auto stored = evaluator.decode(event, event.source);
-    if (stored)
-      TRY(evaluator.run_record(event, stored->row));
-    else
-      skipped_.add(stored.error().what);
+    if (const StoredRow* const stored = decoder.decode(event)) TRY(evaluator.run_record(event, stored->row));
     return deliver(evaluator.outbox(), printer);
   };
   TRY(period_.events().replay(take));
   TRY(evaluator.run_batch());
+  skipped_.merge(decoder.skipped());
   return deliver(evaluator.outbox(), printer);
-}
-
-struct Answer::Decoded {
-  std::string rows;
-  Skipped skipped;
-};
-
-// Any thread. Decoding only asks the SELECT for its columns.
-Result<Answer::Decoded> Answer::decode(EventStore::Slice slice) const {
-  Evaluator evaluator(query_, *select_);
-  Decoded decoded;
-  const auto take = [&](const Event& event) -> Status {
-    const auto stored = evaluator.decode(event, event.source);
-    stored ? stored->pack_into(decoded.rows) : decoded.skipped.add(stored.error().what);
-    return Ok{};
-  };
-  TRY(period_.events().replay(slice, take));
-  return decoded;
 }
 
 // The usual question needs no store of windows, which only serves to apply corrections and to search for bad records.
 Status Answer::run_period(Evaluator& evaluator, Printer& printer) {
-  Skipped undecoded;
+  RunMaker runs(query_, *select_, period_, directory_);
+  TRY(runs.make([this](const StoredRow& run) { return select_->rows(run.source).add(run.row); }));
   std::optional<ProgressLine> progress(std::in_place);
-  std::int64_t grouped = 0;
-  InOrder<Decoded> slices([&](const Decoded& decoded) -> Status {
-    undecoded.merge(decoded.skipped);
-    for (std::string_view rest = decoded.rows; !rest.empty(); ++grouped) {
-      const StoredRow stored = StoredRow::unpack_from(rest);
-      TRY(select_->rows(stored.source).add(stored.row));
-    }
-    progress->show("Grouped", grouped, static_cast<std::int64_t>(period_.records()));
-    return Ok{};
-  });
-  for (const EventStore::Slice slice : period_.events().slices())
-    TRY(slices.add([this, slice] { return decode(slice); }));
-  TRY(slices.finish());
   progress->say("Running the SELECT");
   for (std::size_t source = 0; source < query_.sources.size(); ++source) select_->rows(source).sort();
   TRY(select_->run(period_.range().from, evaluator.outbox().results));
   progress.reset();
-  skipped_ = undecoded;
+  skipped_ = runs.skipped();
   return deliver(evaluator.outbox(), printer);
 }
 
-Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
-  const Windows& windows = query_.windows;
-  WindowStore store(query_, directory_);
-  if (question_.from) TRY(store.drop_before(windows.first_containing(*question_.from)));
-  const auto take = [&](const Event& event) -> Status {
-    const bool is_inside = event.time >= question_.from.value_or(no_time);
-    if (!is_inside && query_.sources[event.source].counters.empty()) return Ok{};
-    const auto stored = evaluator.decode(event, event.source);
-    if (stored)
-      TRY(store.add(windows.pane_of(event.time), *stored, is_inside));
-    else if (is_inside)
-      skipped_.add(stored.error().what);
-    return store.relieve();
-  };
-  TRY(period_.events().replay(take));
+Status Answer::for_each_window(WindowStore& store, const std::function<Status(Millis window)>& run) const {
   // count(*) of an empty period is 0.
   if (question_.window.empty()) {
     store.run_empty_from(period_.range().from);
-    TRY(evaluator.run_window(store, period_.range().from));
-    steps_in_doubt_ = store.steps_in_doubt();
-    return deliver(evaluator.outbox(), printer);
+    return run(period_.range().from);
   }
   for (Millis window = store.next_with_rows(no_time); window != end_of_time;
-       window = store.next_with_rows(windows.next(window))) {
-    TRY(evaluator.run_window(store, window));
-    steps_in_doubt_ = store.steps_in_doubt();
-    TRY(deliver(evaluator.outbox(), printer));
-    TRY(store.drop_before(windows.next(window)));
+       window = store.next_with_rows(query_.windows.next(window))) {
+    TRY(run(window));
+    TRY(store.drop_before(query_.windows.next(window)));
   }
   return Ok{};
+}
+
+Status Answer::run_windows_of_runs(Evaluator& evaluator, Printer& printer) {
+  const Query stored = without_counters(query_);
+  WindowStore store(stored, directory_);
+  {
+    RunMaker runs(query_, *select_, period_, directory_);
+    TRY(runs.make([&](const StoredRow& run) { return store_row(store, query_.windows, run); }));
+    skipped_ = runs.skipped();
+    steps_in_doubt_ = runs.steps_in_doubt();
+  }
+  return for_each_window(store, [&](Millis window) -> Status {
+    TRY(run_window_of_runs(evaluator, stored, store, window));
+    return deliver(evaluator.outbox(), printer);
+  });
+}
+
+// If the SELECT fails on some row, the evaluator leaves out its whole run. So such a window runs again, row by row.
+Status Answer::run_window_of_runs(Evaluator& evaluator, const Query& stored, WindowStore& runs, Millis window) {
+  Outbox& outbox = evaluator.outbox();
+  Status ran = evaluator.run_window(runs, window);
+  if (ran ? outbox.dead_letters.empty() : ran.error().code != Code::invalid) return ran;
+  outbox.results.clear();
+  outbox.dead_letters.clear();
+  WindowStore rows(stored, directory_);
+  rows.run_empty_from(runs.empty_from());
+  const TakeRow split = [&](std::size_t source, const Row& run) {
+    const std::size_t cells = 1 + query_.sources[source].fields.size() + select_->event_columns(source).size();
+    return split_run({source, run}, cells, [&](const StoredRow& row) { return store_row(rows, query_.windows, row); });
+  };
+  TRY(runs.read(window, end_of_time, split));
+  return evaluator.run_window(rows, window);
+}
+
+Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
+  WindowStore store(query_, directory_);
+  if (question_.from) TRY(store.drop_before(query_.windows.first_containing(*question_.from)));
+  RowDecoder decoder(query_, *select_, period_);
+  const auto take = [&](const Event& event) -> Status {
+    const StoredRow* const row = decoder.decode(event);
+    return row == nullptr ? Ok{} : store_row(store, query_.windows, *row);
+  };
+  TRY(period_.events().replay(take));
+  skipped_ = decoder.skipped();
+  return for_each_window(store, [&](Millis window) -> Status {
+    TRY(evaluator.run_window(store, window));
+    steps_in_doubt_ = store.steps_in_doubt();
+    return deliver(evaluator.outbox(), printer);
+  });
 }
 
 }  // namespace edgelog::streams

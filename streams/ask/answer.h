@@ -27,12 +27,15 @@ class Answer {
  private:
   Status open(const std::string& window, bool spans_period);
   std::vector<std::string> columns() const;
+  Status run(Evaluator& evaluator, Printer& printer);
   Status run_records(Evaluator& evaluator, Printer& printer);
   // Code::invalid: the SELECT has failed on some record, and nothing is printed.
   Status run_period(Evaluator& evaluator, Printer& printer);
-  struct Decoded;
-  Result<Decoded> decode(EventStore::Slice slice) const;
+  // Code::unsupported: it needs run_windows(), and nothing is printed.
+  Status run_windows_of_runs(Evaluator& evaluator, Printer& printer);
+  Status run_window_of_runs(Evaluator& evaluator, const Query& stored, WindowStore& runs, Millis window);
   Status run_windows(Evaluator& evaluator, Printer& printer);
+  Status for_each_window(WindowStore& store, const std::function<Status(Millis window)>& run) const;
   Status deliver(Outbox& outbox, Printer& printer);
 
   const Question& question_;

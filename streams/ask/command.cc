@@ -13,6 +13,7 @@
 #include "common/text/strings.h"
 #include "streams/ask/answer.h"
 #include "streams/ask/narrowing.h"
+#include "streams/ask/preparation.h"
 #include "streams/ask/topics.h"
 #include "streams/ask/undelivered.h"
 #include "streams/sql/other_dialects.h"
@@ -155,8 +156,9 @@ Status print_answer(const Question& question, const Query& outline, const Period
   const auto rows = answer.print();
   if (!rows) return rows.error();
   if (*rows == 0)
-    tell_user(question, fmt::format("no rows; the period has {} events{}", period.records(),
-                                    period.is_narrow() ? " of the sites that the SELECT names" : ""));
+    tell_user(question,
+              fmt::format("no rows; the period has {} events{}", period.records(),
+                          period.is_narrow() ? " of the sites, devices and times that the SELECT names" : ""));
   if (!undelivered.empty()) tell_user(question, undelivered);
   TRY(report(question, outline, period, answer));
   if (question.save.empty()) return Ok{};
@@ -167,19 +169,20 @@ Status print_answer(const Question& question, const Query& outline, const Period
   return Ok{};
 }
 
-// If the records of the named sites show that the others matter too, it reads all of them.
+// If the records that the WHERE names show that others matter too, it reads again.
 Status read_and_answer(const Question& question, const Query& outline, ops::Cluster& cluster,
                        const std::string& directory) {
-  for (std::vector<NamedSites> named = sites_to_read(question, outline);; named.assign(named.size(), {})) {
-    Period period(question, outline, named, directory);
+  for (std::optional narrowing = Narrowing::sites_devices_and_period;;) {
+    const std::vector<Scope> scopes = scopes_of(question, outline, *narrowing, directory);
+    Period period(question, outline, scopes, directory);
     // This comes first, so that what a site has proved is among the events that are read.
-    const std::string undelivered = undelivered_sites(question, outline.topics(), named, cluster);
+    const std::string undelivered = undelivered_sites(question, outline.topics(), scopes, cluster);
     TRY(with_flags(read_period(question, outline, cluster, period, directory),
                    "--scratch, a shorter period or fewer fields"));
-    if (period.is_narrow() && (period.stopped_too_soon() || needs_other_sites(question, outline, named, period)))
-      continue;
+    narrowing = wider_reading(question, outline, period);
+    if (narrowing) continue;
     Answer answer(question, period, directory);
-    const Status prepared = answer.prepare();
+    const Status prepared = prepare_answer(answer, period, cluster);
     return with_flags(prepared ? print_answer(question, outline, period, answer, undelivered) : prepared,
                       "--memory or --scratch, a shorter period, --window or LIMIT");
   }

@@ -7,13 +7,22 @@ namespace {
 
 constexpr std::size_t slice_bytes = 640 << 10;
 
-void unpack_event(const Query& query, std::string_view& rest, Event& event) {
+void pack_times(const Query& query, const Event& event, std::string& to) {
+  pack(to, event.time);
+  if (query.names_times) pack(to, std::array{event.event_time, event.arrival_time, Millis{event.time_uncertain}});
+}
+
+void unpack_times(const Query& query, std::string_view& rest, Event& event) {
   event.time = event.timestamp = unpack<Millis>(rest);
   if (query.names_times) {
     event.event_time = unpack<Millis>(rest);
     event.arrival_time = unpack<Millis>(rest);
     event.time_uncertain = unpack<Millis>(rest) != 0;
   }
+}
+
+void unpack_event(const Query& query, std::string_view& rest, Event& event) {
+  unpack_times(query, rest, event);
   const StoredRow stored = StoredRow::unpack_from(rest);
   event.source = stored.source;
   event.partition = stored.row.partition;
@@ -23,6 +32,23 @@ void unpack_event(const Query& query, std::string_view& rest, Event& event) {
   event.revision = stored.revision;
 }
 
+// Only consumption() needs the offsets, to order readings with the same time.
+Status replay_run(const Query& query, std::string_view rest, const TakeEvent& take) {
+  Event event;
+  event.source = unpack<std::size_t>(rest);
+  event.key = unpack_text(rest);
+  while (!rest.empty()) {
+    unpack_times(query, rest, event);
+    if (query.silence > 0) {
+      event.partition = unpack<std::int32_t>(rest);
+      event.offset = unpack<std::int64_t>(rest);
+    }
+    event.value = unpack_text(rest);
+    TRY(take(event));
+  }
+  return Ok{};
+}
+
 }  // namespace
 
 void EventBins::add(const Query& query, const Event& event, std::string_view value) {
@@ -30,8 +56,7 @@ void EventBins::add(const Query& query, const Event& event, std::string_view val
   const std::size_t bin = std::hash<std::string_view>()(event.key) / (SIZE_MAX / key_bins + 1);
   order_ += static_cast<char>(bin);
   std::string& to = bins_[bin];
-  pack(to, event.time);
-  if (query.names_times) pack(to, std::array{event.event_time, event.arrival_time, Millis{event.time_uncertain}});
+  pack_times(query, event, to);
   StoredRow{event.source, {event.partition, event.offset, event.key, value}, event.revision}.pack_into(to);
 }
 
@@ -40,6 +65,42 @@ void EventBins::close() {
   packed_.bytes.tail.reserve(packed_.starts.back() + order_.size());
   for (std::string& bin : bins_) packed_.bytes.tail += std::exchange(bin, {});
   packed_.bytes.tail += order_;
+}
+
+std::size_t EventRuns::begin_run(std::size_t source, std::string_view key) {
+  pack(runs_.emplace_back(), source);
+  pack_text(runs_.back(), key);
+  return runs_.size() - 1;
+}
+
+void EventRuns::add(const Query& query, std::size_t run, const Event& event, std::string_view value) {
+  std::string& to = runs_[run];
+  pack_times(query, event, to);
+  if (query.silence > 0) {
+    pack(to, event.partition);
+    pack(to, event.offset);
+  }
+  pack_text(to, value);
+}
+
+void EventRuns::close() {
+  for (std::string& run : runs_) {
+    if (blocks_.empty() || blocks_.back().tail.size() >= slice_bytes) blocks_.emplace_back();
+    pack_text(blocks_.back().tail, std::exchange(run, {}));
+  }
+}
+
+Status EventStore::add(EventRuns& events) {
+  for (Bucket& block : events.blocks_) {
+    if (resident_ + block.tail.capacity() > query_.resident_bytes_max() / 2) TRY(scratch_.spill(block));
+    resident_ += block.tail.capacity();
+    blocks_.push_back(std::move(block));
+  }
+  return Ok{};
+}
+
+Status EventStore::replay_block(const Bucket& block, const TakeEvent& take) const {
+  return block.read([&](std::string_view& rest) { return replay_run(query_, unpack_text(rest), take); });
 }
 
 // The newest portion stays in memory, so a LIMIT that the first one fills needs no scratch file.
@@ -54,6 +115,7 @@ Status EventStore::add(EventBins& events) {
 }
 
 Status EventStore::replay(const TakeEvent& take) const {
+  for (const Bucket& block : blocks_) TRY(replay_block(block, take));
   Event event;
   std::string buffer;
   for (const auto& [bytes, starts] : portions_) {
@@ -72,6 +134,7 @@ Status EventStore::replay(const TakeEvent& take) const {
 // A slice counts the pairs of a bin and a portion.
 std::vector<EventStore::Slice> EventStore::slices() const {
   std::vector<Slice> all;
+  for (const Bucket& block : blocks_) all.push_back({.block = &block});
   for (std::size_t at = 0, bytes = slice_bytes; at < key_bins * portions_.size(); all.back().to = ++at) {
     if (bytes >= slice_bytes) {
       all.push_back({at});
@@ -84,6 +147,7 @@ std::vector<EventStore::Slice> EventStore::slices() const {
 }
 
 Status EventStore::replay(Slice slice, const TakeEvent& take) const {
+  if (slice.block != nullptr) return replay_block(*slice.block, take);
   Event event;
   std::string buffer;
   for (std::size_t at = slice.from; at < slice.to; ++at) {

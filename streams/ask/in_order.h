@@ -32,6 +32,11 @@ class InOrder {
     running_.push_back(std::async(std::launch::async | std::launch::deferred, run));
     return Ok{};
   }
+  // Takes results until one more task makes at most `tasks_max`, or runs alone.
+  Status leave_room(std::size_t tasks_max) {
+    while (!running_.empty() && running_.size() >= tasks_max) TRY(take_first());
+    return Ok{};
+  }
   Status finish() {
     while (!running_.empty()) TRY(take_first());
     return Ok{};

@@ -1,11 +1,11 @@
 #include "streams/ask/named_sites.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "common/sites/key_tags.h"
 #include "common/text/strings.h"
+#include "streams/ask/topic_use.h"
 #include "streams/sql/kinds.h"
 
 namespace edgelog::streams {
@@ -24,44 +24,24 @@ NamedSites either_of(NamedSites one, NamedSites other) {
 // `is_start`: the key only begins with the text.
 NamedSites site_in_literal(const Expression& literal, std::string_view wildcards, bool is_start) {
   const std::string_view whole = literal_text(literal), fixed = whole.substr(0, whole.find_first_of(wildcards));
-  std::string name(sites::path_of(fixed));
+  const std::string_view name = sites::path_of(fixed);
   if (name.empty() || ((is_start || fixed != whole) && name == fixed)) return {};
-  for (std::size_t at = name.find("''"); at != std::string::npos; at = name.find("''", at + 1)) name.erase(at, 1);
-  return {{name}};
+  return {{without_doubled_quotes(name)}};
 }
 
-// Reads the WHERE of one SELECT for one of its tables. Each condition that it knows is false for the NULLs of an outer
-// join, so the kind of a join does not matter.
 class WhereReader {
  public:
-  WhereReader(const std::vector<Token>& tokens, const SelectCore& core, const FromItem& item)
-      : tokens_(tokens), core_(core), item_(item) {}
+  explicit WhereReader(const TopicUse& use) : use_(use) {}
 
-  NamedSites read() const {
-    if (core_.conditions.empty() || !tokens_[core_.conditions.back().first - 1].is("where")) return {};
-    return sites_in(core_.conditions.back());
-  }
+  NamedSites read() const { return use_.where() == nullptr ? NamedSites{} : sites_in(*use_.where()); }
 
  private:
-  // A result or another table's column of that name would win.
-  bool is_column(const Expression& expression, std::string_view name) const {
-    const Expression& column = plain(expression);
-    if (!column.is(Expression::Form::column, name)) return false;
-    if (!column.table.empty())
-      return column.table == item_.alias && std::ranges::count(core_.from, item_.alias, &FromItem::alias) == 1;
-    const auto is_alias = [&](const ResultItem& result) { return result.alias && tokens_[*result.alias].text == name; };
-    if (std::ranges::any_of(core_.results, is_alias)) return false;
-    const auto shares_it = [&](const FromItem& other) { return std::ranges::count(other.joined_on, name) > 0; };
-    return &item_ == &core_.from.front() && std::ranges::all_of(std::span(core_.from).subspan(1), shares_it) &&
-           std::ranges::none_of(tokens_, [](const Token& token) { return token.is_any({"right", "full"}); });
-  }
-
   NamedSites compared(const Expression& subject, const Expression& literal, std::string_view wildcards = "") const {
-    const bool is_site = is_column(subject, "site");
+    const bool is_site = use_.is_column(subject, "site");
     const bool is_start = calls(subject, {"substr", "substring"}) && subject.operands.size() == 3 &&
-                          is_column(subject.operands[0], "key") &&
+                          use_.is_column(subject.operands[0], "key") &&
                           subject.operands[1].is(Expression::Form::number, "1");
-    if (!is_site && !is_start && !is_column(subject, "key")) return {};
+    if (!is_site && !is_start && !use_.is_column(subject, "key")) return {};
     NamedSites found = site_in_literal(literal, wildcards, is_start);
     found.by_column = is_site && !found.names.empty();
     found.any_case = wildcards == like_wildcards;
@@ -87,19 +67,37 @@ class WhereReader {
     return all;
   }
 
-  const std::vector<Token>& tokens_;
-  const SelectCore& core_;
-  const FromItem& item_;
+  const TopicUse& use_;
 };
 
-// It leaves out the subqueries of expressions, where a name may be that of an enclosing SELECT.
-void for_each_outer_core(const SelectTree& tree, const std::function<void(const SelectCore&)>& visit) {
-  for (const SelectTree::With& with : tree.with) for_each_outer_core(*with.select, visit);
-  for (const SelectCore& core : tree.cores) {
-    visit(core);
-    for (const FromItem& item : core.from)
-      if (item.select) for_each_outer_core(*item.select, visit);
+Names either_of(Names one, Names other) {
+  if (one.empty() || other.empty()) return {};
+  one.merge(other);
+  return one;
+}
+
+Names device_compared(const TopicUse& use, const Expression& subject, const Expression& literal) {
+  const std::string_view written = literal_text(literal);
+  if (written.empty()) return {};
+  if (use.is_column(subject, "key")) return {without_doubled_quotes(written.substr(written.find('/') + 1))};
+  return use.is_column(subject, "device") ? Names{without_doubled_quotes(written)} : Names{};
+}
+
+Names devices_in(const TopicUse& use, const Expression& enclosed) {
+  const Expression& condition = plain(enclosed);
+  if (condition.form != Expression::Form::operation || condition.negated || condition.operands.size() != 2) return {};
+  const Expression &left = condition.operands[0], &right = condition.operands[1];
+  if (condition.name == "and") {
+    const Names first = devices_in(use, left);
+    return first.empty() ? devices_in(use, right) : first;
   }
+  if (condition.name == "or") return either_of(devices_in(use, left), devices_in(use, right));
+  if (condition.name == "=")
+    return is_text_literal(left) ? device_compared(use, right, left) : device_compared(use, left, right);
+  if (condition.name != "in" || right.form != Expression::Form::list || right.operands.empty()) return {};
+  Names all = device_compared(use, left, right.operands.front());
+  for (const Expression& each : right.operands) all = either_of(std::move(all), device_compared(use, left, each));
+  return all;
 }
 
 }  // namespace
@@ -118,32 +116,24 @@ bool NamedSites::meets(std::string_view site) const {
   return has(site) || std::ranges::any_of(names, [&](const std::string& name) { return sites::is_within(path, name); });
 }
 
-// Each token with the topic's name must be understood, so a use in any other place makes it read everything.
 NamedSites sites_named(std::string_view sql, std::string_view topic) {
-  std::vector<Token> tokens = tokens_of(sql);
-  const auto tree = parse_select(sql, tokens);
-  if (!tree) return {};
-  const std::string name = text::lower_case(topic);
-  std::set<std::size_t> understood;
   std::optional<NamedSites> all;
-  for_each_expression(*tree, [&](const Expression& each) {
-    if (each.form == Expression::Form::column && !tokens[each.first - 1].is("in")) understood.insert(each.last);
+  for_each_use(sql, topic, [&](const TopicUse& use) {
+    const NamedSites found = WhereReader(use).read();
+    all = either_of(all.value_or(found), found);
   });
-  for_each_outer_core(*tree, [&](const SelectCore& core) {
-    for (const ResultItem& result : core.results)
-      if (result.alias) understood.insert(*result.alias);
-    for (const FromItem& item : core.from) {
-      if (item.name != name) continue;
-      understood.insert(item.first);
-      const NamedSites found = WhereReader(tokens, core, item).read();
-      all = either_of(all.value_or(found), found);
-    }
-  });
-  for (std::size_t i = 0; i + 1 < tokens.size(); ++i)
-    if (tokens[i].is_name && tokens[i].text == name && !tokens[i + 1].is(".") && !understood.contains(i)) return {};
   if (all && all->any_case)
     for (const std::string& each : std::exchange(all->names, {})) all->names.insert(text::lower_case(each));
   return all.value_or(NamedSites{});
+}
+
+Names devices_named(std::string_view sql, std::string_view topic) {
+  std::optional<Names> all;
+  for_each_use(sql, topic, [&](const TopicUse& use) {
+    const Names found = use.where() == nullptr ? Names{} : devices_in(use, *use.where());
+    all = either_of(all.value_or(found), found);
+  });
+  return all.value_or(Names{});
 }
 
 bool may_answer_without_records(std::string_view sql) {

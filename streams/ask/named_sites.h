@@ -1,5 +1,5 @@
 #pragma once
-// The sites to which a SELECT limits a topic, as far as its text proves that. Pure.
+// The sites and devices to which a SELECT limits a topic, as far as its text proves that. Pure.
 #include <functional>
 #include <set>
 #include <string>
@@ -7,9 +7,11 @@
 
 namespace edgelog::streams {
 
+using Names = std::set<std::string, std::less<>>;
+
 struct NamedSites {
-  std::set<std::string, std::less<>> names;  // paths, as in common/sites/key_tags.h; empty: any record may count
-  bool by_column = false;  // This rests on the column `site`, so it is void if a record has a field of that name.
+  Names names;             // paths, as in common/sites/key_tags.h; empty: any record may count
+  bool by_column = false;  // This rests on the column `site`, which some records take from a field.
   bool any_case = false;   // The names are in lower case, and stand for every other spelling too.
 
   // Whether a record with this key may count.
@@ -20,6 +22,9 @@ struct NamedSites {
 
 // It finds =, IN, LIKE and GLOB on `site` and `key`, joined by AND and OR, in the WHERE of each use of the topic.
 NamedSites sites_named(std::string_view sql, std::string_view topic);
+
+// The same for = and IN on `device` and `key`. Empty: any device may count.
+Names devices_named(std::string_view sql, std::string_view topic);
 
 // Whether a window may give a row although no record passes the WHERE, as it does with count(*).
 bool may_answer_without_records(std::string_view sql);

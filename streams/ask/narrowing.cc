@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "common/text/strings.h"
 #include "streams/query/tokens.h"
 
 namespace edgelog::streams {
@@ -25,25 +24,44 @@ bool has_every_window(const Windows& windows, const Period& period) {
   return static_cast<bool>(read);
 }
 
-}  // namespace
-
-std::vector<NamedSites> sites_to_read(const Question& question, const Query& outline) {
-  std::vector<NamedSites> named(outline.sources.size());
-  // Without --from, the period begins with the oldest record of any site.
-  const bool shows_start =
-      question.window.empty() && std::ranges::count(tokens_of(question.sql), "window_start_ms", &Token::text) > 0;
-  if (!question.from && (shows_start || answers_others_windows(question))) return named;
-  for (std::size_t i = 0; i < named.size(); ++i) named[i] = sites_named(question.sql, outline.sources[i].topic);
-  return named;
+bool has_token(const Question& question, std::string_view name) {
+  return std::ranges::count(tokens_of(question.sql), name, &Token::text) > 0;
 }
 
-bool needs_other_sites(const Question& question, const Query& outline, const std::vector<NamedSites>& named,
-                       const Period& period) {
-  const std::vector<TopicFields> topics = period.topics();
-  const auto is_site = [](const Field& field) { return text::lower_case(field.name) == "site"; };
-  for (std::size_t i = 0; i < named.size(); ++i)
-    if (named[i].by_column && std::ranges::any_of(topics[i].fields, is_site)) return true;
-  return answers_others_windows(question) && !has_every_window(outline.windows, period);
+void narrow_devices_and_period(const Question& question, const std::string& topic, const std::string& directory,
+                               Scope& scope) {
+  scope.devices = devices_named(question.sql, topic);
+  if (!scope.devices.empty() && has_token(question, "device")) scope.columns.insert("device");
+  if (answers_others_windows(question)) return;
+  const Range named = period_named(question, topic, directory);
+  scope.times = {std::max(scope.times.from, named.from), std::min(scope.times.to, named.to)};
+  const std::string column = question.by_arrival ? "arrival_time" : "event_time";
+  if (scope.times != asked_times(question) && has_token(question, column)) scope.columns.insert(column);
+}
+
+}  // namespace
+
+std::vector<Scope> scopes_of(const Question& question, const Query& outline, Narrowing narrowing,
+                             const std::string& directory) {
+  // Without --from, the period begins with the oldest record of any site.
+  const bool shows_start = question.window.empty() && has_token(question, "window_start_ms");
+  if (!question.from && (shows_start || answers_others_windows(question))) narrowing = Narrowing::none;
+  std::vector<Scope> scopes;
+  for (const Source& source : outline.sources) {
+    Scope& scope = scopes.emplace_back(Scope{.times = asked_times(question)});
+    if (narrowing != Narrowing::none) scope.sites = sites_named(question.sql, source.topic);
+    if (narrowing == Narrowing::sites_devices_and_period)
+      narrow_devices_and_period(question, source.topic, directory, scope);
+    scope.read = {std::max(no_time, scope.times.from - outline.silence), scope.times.to};
+  }
+  return scopes;
+}
+
+std::optional<Narrowing> wider_reading(const Question& question, const Query& outline, const Period& period) {
+  if (period.has_void_scope()) return Narrowing::sites;
+  if (period.is_narrow() && answers_others_windows(question) && !has_every_window(outline.windows, period))
+    return Narrowing::none;
+  return std::nullopt;
 }
 
 }  // namespace edgelog::streams

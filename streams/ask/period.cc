@@ -26,14 +26,12 @@ std::vector<sites::Tag> tags_for(const NamedSites& named) {
     sites::add_reader_tags(name, tags);
     if (named.any_case) tags.push_back(sites::capitals_tag(name));
   }
+  if (named.by_column) tags.push_back(sites::unplaced_tag);
   return tags;
 }
 
-void extend(std::vector<ops::Range>& ranges, const ops::Range& more) {
-  if (!ranges.empty() && ranges.back().partition == more.partition && ranges.back().to == more.from)
-    ranges.back().to = more.to;
-  else
-    ranges.push_back(more);
+sites::Period period_for(Range times) {
+  return {times.from <= no_time ? INT64_MIN : times.from, times.to >= end_of_time ? INT64_MAX : times.to};
 }
 
 // How many records like those of this batch fill a portion. Its packed size does not tell, and each core holds one.
@@ -45,92 +43,131 @@ std::int64_t records_that_fit(Bytes batch, const record::BatchHeader& header, re
 
 }  // namespace
 
-Period::Period(const Question& question, const Query& outline, const std::vector<NamedSites>& named,
+struct Period::Pass {
+  std::size_t source;
+  const Scope& scope;
+  const std::function<bool()>& suffices;
+  std::vector<ops::Range> unread;
+  std::uint64_t asked_at = 0;  // the number of records when `suffices` was last asked
+  bool has_enough = false;
+};
+
+Period::Period(const Question& question, const Query& outline, const std::vector<Scope>& scopes,
                const std::string& directory)
     : question_(question), outline_(outline), events_(outline, directory) {
-  for (const NamedSites& of_source : named) inputs_.emplace_back(question.sql, of_source);
+  for (const Scope& scope : scopes) {
+    Input& input = inputs_.emplace_back(question.sql, scope);
+    if (is_narrow(inputs_.size() - 1)) input.survey.expect_readings();
+  }
+}
+
+std::int64_t Period::offsets_in(const std::vector<ops::Range>& ranges) {
+  std::int64_t sum = 0;
+  for (const ops::Range& range : ranges) sum += range.size();
+  return sum;
 }
 
 // A late record can stand anywhere behind the first one of the period, so the ranges go to the end of the log.
+Result<std::vector<ops::Range>> Period::ranges_from(ops::Cluster& cluster, std::size_t source, Millis from) const {
+  std::vector<ops::Range> ranges = inputs_[source].whole;
+  const Millis since = from - (question_.by_arrival ? 0 : trusted_ahead_max);
+  if (since <= 0) return ranges;
+  const auto starts = ops::offsets_at(cluster, outline_.sources[source].topic, since);
+  if (!starts) return starts.error();
+  for (std::size_t i = 0; i < std::min(ranges.size(), starts->size()); ++i) ranges[i].from = (*starts)[i];
+  return ranges;
+}
+
 Status Period::plan(ops::Cluster& cluster, std::size_t source) {
   const std::string& topic = outline_.sources[source].topic;
   Input& input = inputs_[source];
-  const auto find = [&](Millis since, std::vector<ops::Range>& ranges) -> Status {
-    auto found = ops::ranges_since(cluster, topic, since > 0 ? since : ops::at_start);
-    if (!found) return found.error();
-    ranges = std::move(*found);
-    return Ok{};
-  };
   TRY(turn_to(cluster, topic));
-  TRY(find(0, input.whole));
-  input.unread = input.whole;
-  if (!question_.from) return Ok{};
-  const Millis since = *question_.from - (question_.by_arrival ? 0 : trusted_ahead_max);
-  TRY(find(since, input.unread));
-  for (std::size_t i = 0; i < std::min(input.whole.size(), input.unread.size()); ++i)
-    if (const ops::Range& all = input.whole[i]; all.from > 0 && all.from == input.unread[i].from && all.size() > 0)
+  auto whole = ops::ranges_since(cluster, topic, ops::at_start);
+  if (!whole) return whole.error();
+  input.whole = std::move(*whole);
+  if (input.scope.times.from == no_time) return Ok{};
+  const auto inside = ranges_from(cluster, source, input.scope.times.from);
+  if (!inside) return inside.error();
+  for (std::size_t i = 0; i < input.whole.size(); ++i)
+    if (const ops::Range& all = input.whole[i]; all.from > 0 && all.from == (*inside)[i].from && all.size() > 0)
       shortened_topic_ = topic;
-  return outline_.silence > 0 ? find(since - outline_.silence, input.unread) : Ok{};
-}
-
-std::int64_t Period::unread_offsets() const {
-  std::int64_t sum = 0;
-  for (const Input& input : inputs_)
-    for (const ops::Range& range : input.unread) sum += range.size();
-  return sum;
+  return Ok{};
 }
 
 Status Period::read(ops::Cluster& cluster, const std::function<bool()>& suffices) {
   for (std::size_t i = 0; i < inputs_.size(); ++i) TRY(plan(cluster, i));
-  const std::int64_t total = unread_offsets();
-  ProgressLine progress;
-  std::uint64_t asked_at = 0;
-  bool stopped = false;
-  const auto goes_on = [&] {
-    progress.show("Read", total - unread_offsets(), total);
-    if (counts_.records <= 8 * asked_at) return true;
-    asked_at = counts_.records;
-    stopped = suffices();
-    return !stopped;
-  };
-  for (std::size_t i = 0; i < inputs_.size(); ++i) {
-    TRY(turn_to(cluster, outline_.sources[i].topic));
-    TRY(read_source(cluster, i, goes_on));
-    TRY(survey_other_sites(cluster, i));
-    if (!inputs_[i].heard) TRY(survey_silent_topic(cluster, i));
-  }
-  stopped_too_soon_ = stopped && is_narrow() && !suffices();
+  for (std::size_t i = 0; i < inputs_.size(); ++i) TRY(read_source(cluster, i, suffices));
   return Ok{};
 }
 
-Result<std::unique_ptr<Portion>> Period::unpack_portion(std::size_t source, Bytes batches,
+Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices) {
+  TRY(turn_to(cluster, outline_.sources[source].topic));
+  TRY(read_scope(cluster, source, inputs_[source].scope, suffices));
+  if (!inputs_[source].heard) return survey_silent_topic(cluster, source);
+  const auto earlier = earlier_scope(source);
+  if (!earlier) return Ok{};
+  const std::uint64_t only_arrived = counts_.only_arrived;  // It may meet the same ones again.
+  TRY(read_scope(cluster, source, *earlier, suffices));
+  counts_.only_arrived = only_arrived;
+  return Ok{};
+}
+
+// All earlier events of the meters whose first step has no beginning yet, such as those that are read once a year.
+std::optional<Scope> Period::earlier_scope(std::size_t source) const {
+  const Scope& scope = inputs_[source].scope;
+  Scope earlier{.times = scope.times, .read = {no_time, scope.read.from}};
+  for (const auto& [key, first] : inputs_[source].first_readings.by_key) {
+    if (first < scope.times.from) continue;
+    earlier.sites.names.emplace(sites::path_of(key));
+    earlier.devices.insert(key.substr(key.find('/') + 1));
+  }
+  return earlier.devices.empty() ? std::nullopt : std::optional(earlier);
+}
+
+Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope& scope,
+                          const std::function<bool()>& suffices) {
+  auto ranges = ranges_from(cluster, source, scope.read.from);
+  if (!ranges) return ranges.error();
+  Pass pass{source, scope, suffices, std::move(*ranges)};
+  return read_log(cluster, pass);
+}
+
+Status Period::merge(Pass& pass, Portion& portion) {
+  if (pass.has_enough) return Ok{};
+  Input& input = inputs_[pass.source];
+  input.survey.merge(portion.survey);
+  input.heard |= portion.heard;
+  input.is_void |= portion.voids_scope;
+  for (const auto& [key, time] : portion.first_readings.by_key) input.first_readings.add(key, time);
+  counts_.merge(portion.counts);
+  TRY(events_.add(portion.events));
+  TRY(events_.add(portion.runs));
+  pass.has_enough = has_void_scope();
+  if (pass.has_enough || counts_.records <= 8 * pass.asked_at) return Ok{};
+  pass.asked_at = counts_.records;
+  pass.has_enough = pass.suffices();
+  return Ok{};
+}
+
+Result<std::unique_ptr<Portion>> Period::unpack_portion(const Pass& pass, Bytes batches,
                                                         const ops::Range& range) const {
-  auto portion = std::make_unique<Portion>(question_, outline_, source, inputs_[source].named);
+  auto portion = std::make_unique<Portion>(question_, outline_, pass.source, pass.scope);
   const Status read = ops::Reader::unpack(batches, range, [&](const ops::EventView& view) {
     portion->take(view);
     return true;
   });
-  if (!read) return Error{read.error().code, outline_.sources[source].topic + " " + read.error().what};
+  if (!read) return Error{read.error().code, outline_.sources[pass.source].topic + " " + read.error().what};
   portion->events.close();
   return portion;
 }
 
 // This thread only fetches batches, and merges what the others have made of them.
-Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& goes_on) {
-  const std::string& topic = outline_.sources[source].topic;
-  Input& input = inputs_[source];
+Status Period::read_log(ops::Cluster& cluster, Pass& pass) {
+  const std::string& topic = outline_.sources[pass.source].topic;
   ops::Reader reader(cluster);
-  reader.select_sites(tags_for(input.named));
-  bool has_enough = false;
-  InOrder<std::unique_ptr<Portion>> portions([&](std::unique_ptr<Portion>& portion) -> Status {
-    if (has_enough) return Ok{};
-    input.survey.merge(portion->survey);
-    input.heard |= portion->heard;
-    counts_.merge(portion->counts);
-    TRY(events_.add(portion->events));
-    has_enough = !goes_on();
-    return Ok{};
-  });
+  reader.select_sites(tags_for(pass.scope.sites));
+  reader.select_period(period_for(pass.scope.read));
+  InOrder<std::unique_ptr<Portion>> portions([&](std::unique_ptr<Portion>& portion) { return merge(pass, *portion); });
   Buffer batches;
   ops::Range bounds;
   std::int64_t held = 0, held_max = portion_records_min;
@@ -138,7 +175,7 @@ Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std:
     held = 0;
     held_max = std::min(8 * held_max, portion_records_max);
     return portions.add(
-        [this, source, bounds, packed = std::exchange(batches, {})] { return unpack_portion(source, packed, bounds); });
+        [this, &pass, bounds, packed = std::exchange(batches, {})] { return unpack_portion(pass, packed, bounds); });
   };
   Status handed = Ok{};
   record::Scratch scratch;
@@ -147,21 +184,42 @@ Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std:
     append(batches, batch);
     held += header.count;
     if (held >= held_max || batches.size() >= portion_bytes_max) handed = hand_over();
-    return handed && !has_enough;
+    return handed && !pass.has_enough;
   };
-  for (ops::Range& range : input.unread) {
-    for (bounds = range; range.size() > 0 && !has_enough && goes_on();) {
-      const std::int64_t from = range.from, received = reader.received();
+  ProgressLine progress;
+  const std::int64_t total = offsets_in(pass.unread);
+  for (ops::Range& range : pass.unread) {
+    for (bounds = range; range.size() > 0 && !pass.has_enough;) {
+      progress.show("Read", total - offsets_in(pass.unread), total);
       TRY(reader.read_packed(topic, range, take, portion_bytes_max / 2));
       TRY(handed);
-      const ops::Range step{range.partition, from, range.from};
-      extend(input.passed, step);
-      if (reader.received() - received < step.size()) extend(input.thinned, step);
     }
     if (!batches.empty()) TRY(hand_over());
   }
   if (reader.was_overtaken()) shortened_topic_ = topic;
   return portions.finish();
+}
+
+bool Period::is_narrow(std::size_t source) const {
+  const Scope& scope = inputs_[source].scope;
+  return !scope.sites.names.empty() || !scope.devices.empty() || scope.times != asked_times(question_);
+}
+
+bool Period::is_narrow() const {
+  for (std::size_t source = 0; source < inputs_.size(); ++source)
+    if (is_narrow(source)) return true;
+  return false;
+}
+
+bool Period::has_void_scope() const {
+  return std::ranges::any_of(inputs_, [](const Input& input) {
+    const auto is_field = [&](const std::string& name) { return input.survey.has_field(name); };
+    return input.is_void || std::ranges::any_of(input.scope.columns, is_field);
+  });
+}
+
+void Period::keep_words_of(const std::set<std::string>& names) {
+  for (Input& input : inputs_) input.survey.keep_words_of(names);
 }
 
 std::vector<TopicFields> Period::topics() const {

@@ -14,13 +14,23 @@ namespace edgelog::streams {
 
 class Period {
  public:
-  // `outline` is the question's query without any fields. `named` has the sites to read of each source.
-  Period(const Question& question, const Query& outline, const std::vector<NamedSites>& named,
+  // `outline` is the question's query without any fields. `scopes` has one for each source.
+  Period(const Question& question, const Query& outline, const std::vector<Scope>& scopes,
          const std::string& directory);
 
   // Reads what is committed now; later records are not waited for. It stops as soon as `suffices` says so, which it
   // asks whenever the number of records has grown severalfold.
   Status read(ops::Cluster& cluster, const std::function<bool()>& suffices);
+  // For a name in lower case that no record of the scopes has. If another record has such a field, it becomes a column
+  // of NULLs. False if none has.
+  Result<bool> find_field(ops::Cluster& cluster, const std::string& name);
+  // See Survey::keep_words_of().
+  void keep_words_of(const std::set<std::string>& names);
+
+  const Scope& scope(std::size_t source) const { return inputs_[source].scope; }
+  const Survey& survey(std::size_t source) const { return inputs_[source].survey; }
+  // The names of the typed values in a row of the lake.
+  const std::vector<std::string>& typed_fields(std::size_t source) const { return inputs_[source].typed_fields; }
   // With consumption(), it also has records from before the period.
   const EventStore& events() const { return events_; }
 
@@ -31,12 +41,10 @@ class Period {
   std::vector<std::string> notes() const;
   // From the question, or else from the records and the clock.
   Range range() const;
-  // Whether it leaves out the records of some sites.
-  bool is_narrow() const {
-    return std::ranges::any_of(inputs_, [](const Input& input) { return !input.named.names.empty(); });
-  }
-  // Whether it stopped early, and the types that it then learned from the other sites have made that a mistake.
-  bool stopped_too_soon() const { return stopped_too_soon_; }
+  // Whether it leaves out records because of the WHERE.
+  bool is_narrow() const;
+  // Whether the records have shown that a scope's devices or times do not hold; see Scope::columns.
+  bool has_void_scope() const;
   std::uint64_t records() const { return counts_.records; }
   const Skipped& skipped() const { return counts_.skipped; }
   // Whether some records are results of a query, which later ones may correct.
@@ -46,23 +54,36 @@ class Period {
 
  private:
   struct Input {
-    Input(std::string_view sql, NamedSites its_sites) : survey(sql), named(std::move(its_sites)) {}
+    Input(std::string_view sql, Scope its_scope) : survey(sql), scope(std::move(its_scope)) {}
 
     Survey survey;
-    const NamedSites named;
-    std::vector<ops::Range> whole, unread;
-    std::vector<ops::Range> passed, thinned;  // what was read, and the parts of that in which batches were left out
-    bool heard = false;                       // The period has records of it.
+    const Scope scope;
+    std::vector<ops::Range> whole;
+    std::vector<std::string> typed_fields;
+    FirstReadings first_readings;
+    bool heard = false;  // The period has records of it.
+    bool is_void = false;
   };
+  // One read of a source.
+  struct Pass;
 
+  bool is_narrow(std::size_t source) const;
+  static std::int64_t offsets_in(const std::vector<ops::Range>& ranges);
+  Result<std::vector<ops::Range>> ranges_from(ops::Cluster& cluster, std::size_t source, Millis from) const;
   Status plan(ops::Cluster& cluster, std::size_t source);
-  Status read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& goes_on);
-  Result<std::unique_ptr<Portion>> unpack_portion(std::size_t source, Bytes batches, const ops::Range& range) const;
-  std::int64_t unread_offsets() const;
+  Status read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices);
+  std::optional<Scope> earlier_scope(std::size_t source) const;
+  Status read_scope(ops::Cluster& cluster, std::size_t source, const Scope& scope,
+                    const std::function<bool()>& suffices);
+  Status read_log(ops::Cluster& cluster, Pass& pass);
+  Result<std::unique_ptr<Portion>> unpack_portion(const Pass& pass, Bytes batches, const ops::Range& range) const;
+  Status merge(Pass& pass, Portion& portion);
   // These are in unread_fields.cc.
-  Status survey_other_sites(ops::Cluster& cluster, std::size_t source);
-  Status survey_range(ops::Cluster& cluster, std::size_t source, ops::Range range, Survey& survey);
+  Status visit_ranges(ops::Cluster& cluster, std::size_t source, std::vector<ops::Range> ranges,
+                      const ops::Reader::Visit& visit) const;
+  std::vector<ops::Range> newest_ranges(std::size_t source) const;
   Status survey_silent_topic(ops::Cluster& cluster, std::size_t source);
+  Result<bool> find_field_of(ops::Cluster& cluster, std::size_t source, const std::string& name);
 
   const Question& question_;
   const Query& outline_;
@@ -70,7 +91,6 @@ class Period {
   EventStore events_;
   PeriodCounts counts_;
   std::string shortened_topic_;
-  bool stopped_too_soon_ = false;
 };
 
 }  // namespace edgelog::streams

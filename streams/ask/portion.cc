@@ -43,48 +43,67 @@ Event asked_event(const Query& query, std::size_t source, const ops::EventView& 
   return event;
 }
 
-bool shapes_columns(const Question& question, const Query& outline, const Event& event) {
-  return has_usable_time(event) && !event.revision.retracted &&
-         event.time >= question.from.value_or(0) - outline.silence && event.time < question.to.value_or(end_of_time);
-}
-
-bool is_in_period(const Question& question, Millis time) {
-  return time >= question.from.value_or(no_time) && time < question.to.value_or(end_of_time);
+void FirstReadings::add(std::string_view key, Millis time) {
+  auto known = by_key.find(key);
+  if (known == by_key.end()) known = by_key.emplace(key, time).first;
+  known->second = std::min(known->second, time);
 }
 
 Status Portion::reduce(const Event& event) {
   if (!event.value) return Error{Code::invalid, "the record has no value"};
   if (!has_usable_time(event)) return Error{Code::invalid, "the record has no usable timestamp"};
-  if (!event.revision.retracted) return survey.take(*event.value, reduced_);
+  if (!event.revision.retracted) return survey.take(event, reduced_);
   reduced_ = "{}";
   return Ok{};
 }
 
-void Portion::take(const ops::EventView& view) {
-  const Event event = asked_event(outline_, source_, view);
-  const bool is_inside = is_in_period(question_, event.time);
-  if (!named_.has(event.key)) {
-    heard |= shapes_columns(question_, outline_, event) && survey.learn(view.value()) && is_inside;
-    return;
-  }
-  if (!is_inside) {
-    const Millis from = question_.from.value_or(no_time);
-    counts.only_arrived += event.arrival_time != no_time && is_in_period(question_, event.arrival_time) ? 1U : 0U;
-    // The period's first step of a counter begins before the period.
-    if (event.time < from && event.time >= from - outline_.silence && reduce(event))
-      events.add(outline_, event, reduced_);
-    return;
-  }
-  if (const Status usable = reduce(event); !usable)
-    return counts.skipped.add(fmt::format("offset {} of {}-{}: {}", event.offset, outline_.sources[source_].topic,
-                                          event.partition, usable.error().what));
+bool Portion::is_of_named_site(const Event& event) {
+  if (scope_.sites.has(event.key)) return true;
+  if (!scope_.sites.by_column || !may_name_own_site(event)) return false;
+  if (event.revision) return true;  // It may replace a result of the site.
+  const json::Field* const site = survey.member_of(event.value.value_or(""), "site");
+  return site != nullptr && (site->value.kind != json::Kind::string || scope_.sites.has(site->value.text));
+}
+
+bool Portion::admits_time(const Event& event) {
+  const bool is_asked = event.time >= asked_.from && event.time < asked_.to;
+  if (!is_asked && event.arrival_time != no_time && scope_.is_inside(event.arrival_time)) ++counts.only_arrived;
+  return scope_.reads(event.time);
+}
+
+void Portion::count(const Event& event) {
+  if (!scope_.is_inside(event.time)) return;
   heard |= !event.revision.retracted;
   ++counts.records;
-  counts.has_results |= static_cast<bool>(event.revision);
   counts.oldest = std::min(counts.oldest, event.time);
   counts.newest = std::max(counts.newest, event.time);
   counts.uncertain += event.time_uncertain ? 1U : 0U;
-  events.add(outline_, event, reduced_);
+}
+
+std::optional<std::string_view> Portion::admit(const Event& event) {
+  if (!is_of_named_site(event)) return std::nullopt;
+  // The event_time of a result is not the time of its window.
+  voids_scope |= event.revision && !scope_.columns.empty();
+  if (!scope_.has_device(event.key) || !admits_time(event)) {
+    for (const std::string& name : scope_.columns)
+      voids_scope |= survey.member_of(event.value.value_or(""), name) != nullptr;
+    return std::nullopt;
+  }
+  if (const Status usable = reduce(event); !usable) {
+    if (scope_.is_inside(event.time))
+      counts.skipped.add(fmt::format("offset {} of {}-{}: {}", event.offset, outline_.sources[source_].topic,
+                                     event.partition, usable.error().what));
+    return std::nullopt;
+  }
+  count(event);
+  counts.has_results |= static_cast<bool>(event.revision);
+  if (scope_.looks_back() && survey.took_number()) first_readings.add(event.key, event.time);
+  return reduced_;
+}
+
+void Portion::take(const ops::EventView& view) {
+  const Event event = asked_event(outline_, source_, view);
+  if (const auto value = admit(event)) events.add(outline_, event, *value);
 }
 
 }  // namespace edgelog::streams

@@ -1,11 +1,13 @@
 #pragma once
-// What a question learns from some batches of one partition. Each portion is worked out by a thread of its own.
+// What a question learns from some batches of one partition, or some rows of the lake. Each portion is worked out by a
+// thread of its own.
+#include <map>
 #include <string>
 
 #include "ops/kafka/reader.h"
 #include "streams/ask/event_store.h"
-#include "streams/ask/named_sites.h"
 #include "streams/ask/question.h"
+#include "streams/ask/scope.h"
 #include "streams/ask/survey.h"
 
 namespace edgelog::streams {
@@ -37,28 +39,44 @@ struct PeriodCounts {
 // The event that a running query would make of this record.
 Event asked_event(const Query& query, std::size_t source, const ops::EventView& view);
 
-// Whether its fields count for the columns and their types, whichever site it has.
-bool shapes_columns(const Question& question, const Query& outline, const Event& event);
-bool is_in_period(const Question& question, Millis time);
+// For each key with a number, the time of its first one.
+struct FirstReadings {
+  std::map<std::string, Millis, std::less<>> by_key;
+
+  void add(std::string_view key, Millis time);
+};
 
 class Portion {
  public:
-  Portion(const Question& question, const Query& outline, std::size_t source, const NamedSites& named)
-      : survey(question.sql), question_(question), outline_(outline), source_(source), named_(named) {}
+  Portion(const Question& question, const Query& outline, std::size_t source, const Scope& scope)
+      : survey(question.sql), outline_(outline), source_(source), scope_(scope), asked_(asked_times(question)) {}
+  // Stores a record of the log in `events`, if the question reads it.
   void take(const ops::EventView& view);
+
+  // Surveys and counts an event. Returns the JSON to store for it, which is valid until the next call, or nothing if
+  // the question does not read it.
+  std::optional<std::string_view> admit(const Event& event);
+  // Whether the question reads events of this time. It counts those that only arrived in the period.
+  bool admits_time(const Event& event);
+  // For an event that is stored.
+  void count(const Event& event);
 
   Survey survey;
   PeriodCounts counts;
+  FirstReadings first_readings;  // only if consumption() may have to look further back
   EventBins events;
-  bool heard = false;  // Some site has a record in the period.
+  EventRuns runs;
+  bool heard = false;        // It has a record in the period.
+  bool voids_scope = false;  // A record that it left out has a field of Scope::columns.
 
  private:
+  bool is_of_named_site(const Event& event);
   Status reduce(const Event& event);
 
-  const Question& question_;
   const Query& outline_;
   const std::size_t source_;
-  const NamedSites& named_;
+  const Scope& scope_;
+  const Range asked_;
   std::string reduced_;
 };
 

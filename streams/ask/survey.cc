@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/json/writer.h"
+#include "common/text/readings.h"
 #include "common/text/strings.h"
 #include "streams/query/flat_json.h"
 #include "streams/query/tokens.h"
@@ -15,12 +16,10 @@ namespace {
 
 constexpr std::size_t surveyed_fields_max = 1'000, names_shown_max = 60, word_shown_max = 40;
 
-constexpr unsigned bits_of(auto... forms) { return ((1U << static_cast<unsigned>(forms)) | ...); }
-
 // Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5. Words among numbers may be
 // states or names, so they stay unless they are such as "unavailable".
 Type type_for(unsigned forms) {
-  using enum sites::Form;
+  using enum Form;
   const auto has = [forms](auto... any) { return (forms & bits_of(any...)) != 0; };
   const bool numbers = has(whole, fraction, wide, huge), texts = has(numeral, code, placeholder, word);
   if (numbers && has(placeholder) && !has(word, code, wide, huge, boolean, nested)) return Type::reading;
@@ -33,6 +32,19 @@ Type type_for(unsigned forms) {
 
 }  // namespace
 
+bool may_name_own_site(const Event& event) { return event.revision || !text::event_place(event.key).site; }
+
+void FieldForms::add(Form form, std::string_view text) {
+  forms |= bits_of(form);
+  if (form == Form::placeholder && words++ == 0) first_word = text.substr(0, word_shown_max);
+}
+
+void FieldForms::merge(const FieldForms& later) {
+  forms |= later.forms;
+  if (words == 0) first_word = later.first_word;
+  words += later.words;
+}
+
 Survey::Survey(std::string_view sql) {
   const std::vector<Token> tokens = tokens_of(sql);
   for (std::size_t i = 1; i < tokens.size(); ++i) {
@@ -43,6 +55,15 @@ Survey::Survey(std::string_view sql) {
     wants_all_ |=
         token.is("natural") || (token.is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}));
   }
+  names_site_ = words_.contains("site") || words_.contains(std::string(overruled_site_field));
+}
+
+bool Survey::is_site(std::string_view name) const {
+  return names_site_ && name.size() == 4 && text::lower_case(name) == "site";
+}
+
+bool Survey::has_field(std::string_view lower_case) const {
+  return std::ranges::count(seen_, lower_case, &Seen::lower) > 0;
 }
 
 bool Survey::wants(std::string_view name) const {
@@ -73,17 +94,35 @@ Status Survey::read_members(std::string_view value) {
   return Ok{};
 }
 
-Status Survey::take(std::string_view value, std::string& reduced) {
-  TRY(read_members(value));
+void Survey::settle_site(const Event& event) {
+  const auto of_key = text::event_place(event.key).site;
+  if (!of_key) return;
+  for (json::Field& member : members_) {
+    if (!is_site(member.name)) continue;
+    if (may_name_own_site(event)) return;
+    // A field that repeats the key keeps its place in SELECT *.
+    if (member.value.kind == json::Kind::string && member.value.text == *of_key &&
+        !words_.contains(std::string(overruled_site_field)))
+      continue;
+    overruled_sites_ += member.value.text != *of_key ? 1U : 0U;
+    has_renamed_site_ = true;
+    member.name = overruled_site_field;
+  }
+  note_site_of_key();
+}
+
+Status Survey::take(const Event& event, std::string& reduced) {
+  TRY(read_members(event.value.value_or("")));
+  if (names_site_) settle_site(event);
+  taken_forms_ = 0;
   reduced.clear();
   reduced += '{';
   for (std::size_t i = 0; i < members_.size(); ++i) {
     Seen* const seen = find(members_[i].name, i);
     if (seen == nullptr || !seen->wanted) continue;
-    const sites::Form form = sites::form_of(members_[i]);
-    seen->forms |= bits_of(form);
-    if (form == sites::Form::placeholder && seen->words++ == 0)
-      seen->first_word = members_[i].value.text.substr(0, word_shown_max);
+    const Form form = form_of(members_[i]);
+    taken_forms_ |= bits_of(form);
+    seen->values.add(form, members_[i].value.text);
     if (reduced.size() > 1) reduced += ',';
     reduced.append(seen->label).append(members_[i].value.raw);
   }
@@ -91,52 +130,45 @@ Status Survey::take(std::string_view value, std::string& reduced) {
   return Ok{};
 }
 
-bool Survey::learn(std::string_view value) {
-  if (!read_members(value)) return false;
-  for (std::size_t i = 0; i < members_.size(); ++i)
-    if (Seen* const seen = find(members_[i].name, i); seen != nullptr && seen->wanted)
-      seen->forms |= bits_of(sites::form_of(members_[i]));
-  return true;
+void Survey::learn(const Event& event) {
+  if (!read_members(event.value.value_or(""))) return;
+  for (const json::Field& member : members_)
+    if (!is_site(member.name) || may_name_own_site(event)) learn_column(member.name, {bits_of(form_of(member))});
 }
 
-bool Survey::would_learn(std::string_view value) {
-  const auto is_new = [this](const json::Field& member) {
-    const auto found = indexes_.find(member.name);
-    if (found == indexes_.end()) return wants(member.name);
-    const Seen& seen = seen_[found->second];
-    return seen.wanted && (seen.forms & bits_of(sites::form_of(member))) == 0;
-  };
-  return read_members(value) && std::ranges::any_of(members_, is_new);
+const json::Field* Survey::member_of(std::string_view value, std::string_view name) {
+  if (!read_members(value)) return nullptr;
+  const auto found = std::find_if(members_.rbegin(), members_.rend(), [&](const json::Field& member) {
+    return member.name.size() == name.size() && text::lower_case(member.name) == name;
+  });
+  return found == members_.rend() ? nullptr : &*found;
 }
 
-std::vector<sites::Tag> Survey::tags() const {
-  if (wants_all_ || words_.size() >= sites::tags_max) return {sites::any_field_tag, sites::many_fields_tag};
-  std::vector<sites::Tag> all{sites::many_fields_tag};
-  for (const std::string& word : words_) all.push_back(sites::field_tag(word));
-  return all;
+// All its values are NULL for the SELECT, so its type must not depend on the one that was found.
+bool Survey::learn_field(std::string_view value, std::string_view name) {
+  const json::Field* const member = member_of(value, name);
+  if (member != nullptr) learn_column(member->name, {});
+  return member != nullptr;
 }
 
-bool Survey::depends_on_order() const {
-  return wants_all_ || std::ranges::any_of(seen_, [this](const Seen& seen) {
-           return seen.wanted && std::ranges::count(seen_, seen.lower, &Seen::lower) > 1;
-         });
-}
-
-void Survey::put_behind(Survey& earlier) {
-  earlier.merge(*this);
-  seen_ = earlier.seen_;
-  indexes_ = earlier.indexes_;
-  guesses_.clear();
+void Survey::learn_column(std::string_view name, const FieldForms& values) {
+  if (Seen* const seen = find(name, 0)) seen->values.merge(values);
 }
 
 void Survey::merge(const Survey& later) {
-  for (const Seen& more : later.seen_) {
-    Seen* const seen = find(more.name, 0);
-    if (seen == nullptr) continue;
-    seen->forms |= more.forms;
-    if (seen->words == 0) seen->first_word = more.first_word;
-    seen->words += more.words;
-  }
+  for (const Seen& more : later.seen_) learn_column(more.name, more.values);
+  has_site_of_key_ |= later.has_site_of_key_;
+  has_renamed_site_ |= later.has_renamed_site_;
+  overruled_sites_ += later.overruled_sites_;
+}
+
+Type Survey::type_of(const Seen& seen) const {
+  unsigned forms = seen.values.forms;
+  if (has_site_of_key_ && is_site(seen.name)) forms |= bits_of(Form::word);
+  const bool has_only_words = (forms & ~bits_of(Form::null)) == bits_of(Form::placeholder);
+  // Only a name with a unit makes an empty text a placeholder.
+  if (expects_readings_ && has_only_words && text::stands_for_no_reading(seen.name, "")) forms |= bits_of(Form::whole);
+  return kept_words_.contains(seen.name) ? Type::json : type_for(forms);
 }
 
 // SQLite ignores the case of names. Two spellings may mean different things, as t and T do, so they are not merged.
@@ -161,8 +193,12 @@ std::vector<std::string> Survey::hidden_fields() const {
 
 std::vector<std::string> Survey::hiding_fields() const {
   std::vector<std::string> lines;
+  if (overruled_sites_ > 0 && !reads_overruled_site())
+    lines.push_back(
+        fmt::format("{} events have a field site that differs from their key; site is the key's, and {} is the field",
+                    overruled_sites_, overruled_site_field));
   for (const Seen& seen : seen_)
-    if (words_.contains(seen.lower) && event_column_named(seen.lower))
+    if (words_.contains(seen.lower) && !is_site(seen.name) && event_column_named(seen.lower))
       lines.push_back(fmt::format("{0} is a field of the events, and takes the place of the usual column {1}; {2}",
                                   seen.name, seen.lower,
                                   seen.lower.ends_with("time") ? "time_ms is not affected" : "key has SITE/DEVICE"));
@@ -173,10 +209,10 @@ std::vector<std::string> Survey::stray_words() const {
   std::vector<std::string> lines;
   for (const Seen& seen : seen_) {
     if (!seen.wanted || column_for(seen) != &seen) continue;
-    if (seen.words > 0 && type_for(seen.forms) == Type::reading)
+    if (seen.values.words > 0 && type_of(seen) == Type::reading)
       lines.push_back(fmt::format(
           "words in {0} count as NULL; the period has {1} of them, which WHERE {0} = '{2}' or its like finds",
-          seen.name, seen.words, seen.first_word));
+          seen.name, seen.values.words, seen.values.first_word));
   }
   return lines;
 }
@@ -184,7 +220,7 @@ std::vector<std::string> Survey::stray_words() const {
 std::vector<Field> Survey::fields() const {
   std::vector<Field> wanted;
   for (const Seen& seen : seen_)
-    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, type_for(seen.forms), true});
+    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, type_of(seen), true});
   return wanted;
 }
 

@@ -7,28 +7,58 @@
 #include <string_view>
 #include <vector>
 
-#include "common/sites/field_tags.h"
 #include "streams/ask/field_use.h"
+#include "streams/ask/form.h"
+#include "streams/engine/event.h"
 #include "streams/query/decoder.h"
 
 namespace edgelog::streams {
+
+// In a SELECT that names `site`, an event's field of that name is the site only if the key has none, or a query has
+// computed the event for a window. Otherwise the field has this name, as in the lake.
+inline constexpr std::string_view overruled_site_field = "site_text";
+bool may_name_own_site(const Event& event);
+
+// What some values of one field have shown.
+struct FieldForms {
+  unsigned forms = 0;       // see bits_of()
+  std::uint64_t words = 0;  // placeholders
+  std::string first_word = {};
+
+  void add(Form form, std::string_view text);
+  void merge(const FieldForms& later);
+};
 
 class Survey {
  public:
   explicit Survey(std::string_view sql);
 
-  // Sets `reduced` to a JSON object of the wanted fields. Fails if `value` is no JSON object.
-  Status take(std::string_view value, std::string& reduced);
-  // Learns from a record that the SELECT does not get. False if it is no JSON object.
-  bool learn(std::string_view value);
-  // Whether the record has a wanted field in a form that is still unknown.
-  bool would_learn(std::string_view value);
-  // The tags of the batches in which a wanted field has a new form.
-  std::vector<sites::Tag> tags() const;
-  // Whether it matters which field came first: for *, or to choose between two spellings.
-  bool depends_on_order() const;
-  // Takes the order of the fields from a survey of the same SELECT, and what else that has learned.
-  void put_behind(Survey& earlier);
+  // Sets `reduced` to a JSON object of the wanted fields. Fails if the event's value is no JSON object.
+  Status take(const Event& event, std::string& reduced);
+  // Whether the event that it took last has a number in a wanted field.
+  bool took_number() const {
+    return (taken_forms_ & bits_of(Form::whole, Form::fraction, Form::wide, Form::numeral)) != 0;
+  }
+  // Learns from a record that the SELECT does not get.
+  void learn(const Event& event);
+  // The same for one field, whose name is in lower case. False if the value lacks it.
+  bool learn_field(std::string_view value, std::string_view name);
+  // Learns from a column of the lake.
+  void learn_column(std::string_view name, const FieldForms& values);
+  // Some events have the site of their key.
+  void note_site_of_key() { has_site_of_key_ = true; }
+  // The value's member of this name in lower case; null if there is none. It is valid until the next call.
+  const json::Field* member_of(std::string_view value, std::string_view name);
+
+  bool wants(std::string_view name) const;
+  // Whether the SELECT names `site`, and this field would take that column's place.
+  bool is_site(std::string_view name) const;
+  bool has_field(std::string_view lower_case) const;
+  bool reads_overruled_site() const { return has_renamed_site_ && words_.contains(std::string(overruled_site_field)); }
+  // A field with a unit and only words such as "unavailable" is a reading, as it would be among all sites' events.
+  void expect_readings() { expects_readings_ = true; }
+  // These become fields of mixed values, whose words pass through subqueries.
+  void keep_words_of(std::set<std::string> names) { kept_words_ = std::move(names); }
   // Learns what a survey of the same SELECT has learned from later records.
   void merge(const Survey& later);
   // The wanted fields, each with a type that all its values have.
@@ -46,18 +76,21 @@ class Survey {
   struct Seen {
     std::string name, lower, label;  // the label is the name in JSON, with its colon
     bool wanted = false;
-    unsigned forms = 0;       // a bit for each sites::Form
-    std::uint64_t words = 0;  // placeholders, in the records that the SELECT gets
-    std::string first_word = {};
+    FieldForms values = {};
   };
   Status read_members(std::string_view value);
-  bool wants(std::string_view name) const;
+  void settle_site(const Event& event);
+  Type type_of(const Seen& seen) const;
   // Null if there are too many fields.
   Seen* find(std::string_view name, std::size_t position);
   // The field that the SELECT gets for this one's name; null if that is a column of every record.
   const Seen* column_for(const Seen& field) const;
 
-  bool wants_all_ = false;
+  bool wants_all_ = false, names_site_ = false;
+  bool has_site_of_key_ = false, has_renamed_site_ = false, expects_readings_ = false;
+  std::uint64_t overruled_sites_ = 0;  // fields that differ from the key
+  unsigned taken_forms_ = 0;
+  std::set<std::string> kept_words_;
   std::set<std::string> words_;      // of the SELECT, in lower case
   std::set<std::string> spellings_;  // the same, as they are written
   std::vector<Seen> seen_;

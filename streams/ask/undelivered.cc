@@ -36,8 +36,8 @@ Status read_whole_topic(ops::Cluster& cluster, std::string_view name, const Take
   return Ok{};
 }
 
-bool is_asked_for(const std::vector<NamedSites>& asked_for, std::string_view site) {
-  return std::ranges::any_of(asked_for, [&](const NamedSites& of_topic) { return of_topic.meets(site); });
+bool is_asked_for(const std::vector<Scope>& asked_for, std::string_view site) {
+  return std::ranges::any_of(asked_for, [&](const Scope& of_topic) { return of_topic.sites.meets(site); });
 }
 
 // Empty unless the heartbeat names a site once, and without an escape.
@@ -51,7 +51,7 @@ std::string_view plain_site_in(std::string_view heartbeat) {
 
 // Parsing the whole fleet's heartbeats and reports would cost more than one site's events. So a first pass finds the
 // agents whose last heartbeat names another site.
-Status read_claims(ops::Cluster& cluster, const std::vector<NamedSites>& asked_for, fleet::Completeness& completeness) {
+Status read_claims(ops::Cluster& cluster, const std::vector<Scope>& asked_for, fleet::Completeness& completeness) {
   std::set<std::string, std::less<>> elsewhere;
   const TakeClaim place_agent = [&](std::string_view agent, std::optional<std::string_view> value) {
     if (const std::string_view site = plain_site_in(value.value_or("")); site.empty() || is_asked_for(asked_for, site))
@@ -59,7 +59,7 @@ Status read_claims(ops::Cluster& cluster, const std::vector<NamedSites>& asked_f
     else
       elsewhere.emplace(agent);
   };
-  if (std::ranges::none_of(asked_for, [](const NamedSites& of_topic) { return of_topic.names.empty(); }))
+  if (std::ranges::none_of(asked_for, [](const Scope& of_topic) { return of_topic.sites.names.empty(); }))
     TRY(read_whole_topic(cluster, uplink::fleet_topic, place_agent));
   TRY(read_whole_topic(cluster, fleet::sites_topic, [&](std::string_view key, std::optional<std::string_view> value) {
     const auto record = fleet::parse_key(key);
@@ -76,7 +76,7 @@ Status read_claims(ops::Cluster& cluster, const std::vector<NamedSites>& asked_f
 }  // namespace
 
 std::string undelivered_sites(const Question& question, const std::vector<std::string>& topics,
-                              const std::vector<NamedSites>& asked_for, ops::Cluster& cluster) {
+                              const std::vector<Scope>& asked_for, ops::Cluster& cluster) {
   fleet::Completeness completeness(topics);
   if (const Status status = read_claims(cluster, asked_for, completeness); !status)
     return "it is unknown whether all sites have delivered this period: " +
@@ -85,7 +85,8 @@ std::string undelivered_sites(const Question& question, const std::vector<std::s
                 : status.error().what);
   std::vector<fleet::SiteRow> sites = fleet::site_rows(completeness.claims());
   std::erase_if(sites, [&](const fleet::SiteRow& site) { return !is_asked_for(asked_for, site.site); });
-  const Millis end = std::min(question.to.value_or(end_of_time), question.asked_at);
+  Millis end = no_time;
+  for (const Scope& scope : asked_for) end = std::max(end, std::min(scope.times.to, question.asked_at));
   std::erase_if(sites, [&](const fleet::SiteRow& site) { return site.until.value() >= end; });
   // Those that merely trail the present would hide the one that is cut off.
   const auto trails = [&](const fleet::SiteRow& site) {

@@ -1,62 +1,68 @@
-// Learns the fields of the records that a period has not read.
+// What a period learns from the records that it has not read.
 #include <algorithm>
 
 #include "streams/ask/period.h"
 #include "streams/ask/progress_line.h"
+#include "streams/ask/topics.h"
 
 namespace edgelog::streams {
 
-// It meets the period's first record with each form of a wanted field, as a full scan would. That record's batch has a
-// tag, unless a record shortly before it has the same form. Such a one stands before the range, or is outside the
-// period and is met for the same reason. So after these two, it reads all batches for as long as the index remembers.
-Status Period::survey_range(ops::Cluster& cluster, std::size_t source, ops::Range range, Survey& survey) {
-  constexpr std::int64_t fetch_bytes_max = 128 << 10;
-  bool& heard = inputs_[source].heard;
-  ops::Reader of_all(cluster), of_tagged(cluster);
-  of_tagged.select_sites(survey.tags());
-  std::int64_t all_until = range.from + sites::form_memory_offsets;
-  bool reads_all = true;
-  const ops::Reader::Visit visit = [&](const ops::EventView& view) {
-    if (const Event event = asked_event(outline_, source, view); shapes_columns(question_, outline_, event))
-      heard |= survey.learn(view.value()) && is_in_period(question_, event.time);
-    else if (survey.would_learn(view.value()))
-      all_until = view.offset + 1 + sites::form_memory_offsets;
-    return reads_all == (!heard || view.offset + 1 < all_until);
-  };
+// Until `visit` returns false.
+Status Period::visit_ranges(ops::Cluster& cluster, std::size_t source, std::vector<ops::Range> ranges,
+                            const ops::Reader::Visit& visit) const {
+  ops::Reader reader(cluster);
+  bool goes_on = true;
   ProgressLine progress;
-  for (const std::int64_t total = range.size(); range.size() > 0;) {
-    progress.show("Checked the fields of", total - range.size(), total);
-    reads_all = !heard || range.from < all_until;
-    TRY((reads_all ? of_all : of_tagged).read_retrying(outline_.sources[source].topic, range, visit, fetch_bytes_max));
-  }
+  const std::int64_t total = offsets_in(ranges);
+  const ops::Reader::Visit until_done = [&](const ops::EventView& view) { return goes_on = visit(view); };
+  for (ops::Range& range : ranges)
+    while (goes_on && range.size() > 0) {
+      progress.show("Checked the fields of", total - offsets_in(ranges), total);
+      TRY(reader.read_retrying(outline_.sources[source].topic, range, until_done));
+    }
   return Ok{};
 }
 
-// A survey that knows the named sites' forms has less to look for, but cannot tell which field came first.
-Status Period::survey_other_sites(ops::Cluster& cluster, std::size_t source) {
-  Input& input = inputs_[source];
-  if (input.named.names.empty() || input.thinned.empty()) return Ok{};
-  for (const ops::Range& range : input.thinned)
-    if (!input.survey.depends_on_order()) TRY(survey_range(cluster, source, range, input.survey));
-  if (!input.survey.depends_on_order()) return Ok{};
-  Survey in_order(question_.sql);
-  for (const ops::Range& range : input.passed) TRY(survey_range(cluster, source, range, in_order));
-  input.survey.put_behind(in_order);
-  return Ok{};
+std::vector<ops::Range> Period::newest_ranges(std::size_t source) const {
+  constexpr std::int64_t sample_offsets = 1'000;
+  std::vector<ops::Range> ranges = inputs_[source].whole;
+  for (ops::Range& range : ranges) range.from = std::max(range.from, range.to - sample_offsets);
+  return ranges;
 }
 
 // Without a record, every field would be unknown, so the topic's newest records tell them.
 Status Period::survey_silent_topic(ops::Cluster& cluster, std::size_t source) {
-  constexpr std::int64_t sample_offsets = 1'000;
-  const ops::Reader::Visit learn = [&](const ops::EventView& view) {
-    if (!asked_event(outline_, source, view).revision.retracted) inputs_[source].survey.learn(view.value());
+  Input& input = inputs_[source];
+  return visit_ranges(cluster, source, newest_ranges(source), [&](const ops::EventView& view) {
+    if (const Event event = asked_event(outline_, source, view); !event.revision.retracted) input.survey.learn(event);
     return true;
+  });
+}
+
+// The newest records usually have it, so only a misspelled name costs a scan.
+Result<bool> Period::find_field_of(ops::Cluster& cluster, std::size_t source, const std::string& name) {
+  Input& input = inputs_[source];
+  if (input.survey.has_field(name)) return false;
+  bool found = false;
+  const ops::Reader::Visit learn = [&](const ops::EventView& view) {
+    found = input.survey.learn_field(view.value(), name);
+    return !found;
   };
-  ops::Reader reader(cluster);
-  for (ops::Range range : inputs_[source].whole)
-    for (range.from = std::max(range.from, range.to - sample_offsets); range.size() > 0;)
-      TRY(reader.read_retrying(outline_.sources[source].topic, range, learn));
-  return Ok{};
+  TRY(turn_to(cluster, outline_.sources[source].topic));
+  TRY(visit_ranges(cluster, source, newest_ranges(source), learn));
+  if (found) return true;
+  auto asked = ranges_from(cluster, source, asked_times(question_).from);
+  if (!asked) return asked.error();
+  TRY(visit_ranges(cluster, source, std::move(*asked), learn));
+  return found;
+}
+
+Result<bool> Period::find_field(ops::Cluster& cluster, const std::string& name) {
+  for (std::size_t source = 0; source < inputs_.size(); ++source) {
+    if (!is_narrow(source) && inputs_[source].heard) continue;
+    if (auto found = find_field_of(cluster, source, name); !found || *found) return found;
+  }
+  return false;
 }
 
 }  // namespace edgelog::streams

@@ -52,6 +52,17 @@ void add_json(std::string& row, const json::Value& value) {
   add_cell(row, cleaned ? std::string_view(*cleaned) : value.raw);
 }
 
+// Reasons appear in logs and on /readyz, so they never quote a value.
+std::string_view describe(const json::Value& value, Type expected) {
+  if (value.kind == json::Kind::string) return "text";
+  if (value.kind == json::Kind::boolean) return "a boolean";
+  if (value.kind == json::Kind::nested) return "an object or array";
+  if (expected == Type::integer) return "a fraction or a number out of range";
+  return expected == Type::number ? "a number out of range" : "a number";
+}
+
+}  // namespace
+
 bool add_value(std::string& row, Type type, const json::Value& value) {
   switch (type) {
     case Type::number: return add_real(row, value);
@@ -65,17 +76,6 @@ bool add_value(std::string& row, Type type, const json::Value& value) {
   }
   return false;
 }
-
-// Reasons appear in logs and on /readyz, so they never quote a value.
-std::string_view describe(const json::Value& value, Type expected) {
-  if (value.kind == json::Kind::string) return "text";
-  if (value.kind == json::Kind::boolean) return "a boolean";
-  if (value.kind == json::Kind::nested) return "an object or array";
-  if (expected == Type::integer) return "a fraction or a number out of range";
-  return expected == Type::number ? "a number out of range" : "a number";
-}
-
-}  // namespace
 
 bool add_number(std::string& row, std::string_view text) {
   return add_parsed<std::int64_t>(row, text) || add_parsed<double>(row, text);

@@ -23,6 +23,8 @@ class Decoder {
   std::vector<json::Field> members_;
 };
 
+// Appends the cell for a value other than null. False if a field of this type cannot have it.
+bool add_value(std::string& row, Type type, const json::Value& value);
 // Appends a JSON number as an integer if it is written as one, else as a real. False if it is out of range.
 bool add_number(std::string& row, std::string_view text);
 

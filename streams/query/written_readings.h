@@ -9,6 +9,9 @@
 
 namespace edgelog::streams {
 
+// Begins the refusal of a SELECT that looks for a word where it is NULL already.
+inline constexpr std::string_view words_lost_before = "the words of a reading are NULL before they reach";
+
 inline std::string written_column(const std::string& field) { return "written(" + field + ")"; }
 // Whether it names a function whose first argument is a text.
 bool is_text_function(const Token& token);

@@ -82,9 +82,9 @@ Status read_words(Draft& draft, Expression& parent) {
     if (!(looks || (i == 0 && takes_text(draft, parent))) || use_written_column(draft, value) || !looks) continue;
     if (parent.negated && !is_operation(parent, {"is"})) continue;  // Such a filter drops NULL as it would the word.
     return draft.refuse(parent,
-                        "the words of a reading are NULL before they reach {}; compare the field itself, in the SELECT "
+                        "{} {}; compare the field itself, in the SELECT "
                         "that reads the topic, as in latest(v = 'unavailable')",
-                        draft.written(parent));
+                        words_lost_before, draft.written(parent));
   }
   const bool wants_text =
       is_operation(parent, {"like", "glob"}) ||

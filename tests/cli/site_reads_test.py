@@ -37,7 +37,7 @@ def tag_of(path):
 
 
 def rack_for(site):
-    return f'edgelog-sites-2 {2**62} {tag_of(site)} {tag_of(site) ^ 16}'
+    return f'edgelog-sites-3 {2**62} {-2**63} {2**63 - 1} {tag_of(site)} {tag_of(site) ^ 16}'
 
 
 class Fleet(Installation):
@@ -216,7 +216,7 @@ def test_a_damaged_index_is_rebuilt(fleet):
             fleet.empty_page_cache()
         paths[0].write_bytes(whole[paths[1]])  # the index of another segment
         paths[1].write_bytes(whole[paths[1]][:5])
-        paths[2].write_bytes(bytes(byte ^ 1 for byte in whole[paths[2]][:-241]) + whole[paths[2]][-241:])  # only its lists
+        paths[2].write_bytes(bytes(byte ^ 1 for byte in whole[paths[2]][:-305]) + whole[paths[2]][-305:])  # only its lists
         paths[3].unlink()
         if restarts:
             fleet.log.start()
@@ -256,48 +256,80 @@ def test_a_question_has_the_answer_of_a_full_scan(fleet):
     assert same("SELECT count(*) AS k FROM events WHERE {site = 'ams'}", '--window', '1h', '--from', '1d')[0]['k'] == 0
     by_site = 'SELECT {} AS s, count(*) AS k, sum(n) AS n FROM events GROUP BY 1'  # SQLite itself sorts by the expression.
     assert same(by_site.format('site')) == same(by_site.format("site || ''"))
-    assert 'of the sites that' in fleet.run('query', "SELECT n FROM events WHERE site = 'ams' AND n < 0").stderr
+    assert 'that the SELECT names' in fleet.run('query', "SELECT n FROM events WHERE site = 'ams' AND n < 0").stderr
     # One site's sensor has failed all the time, and the other's never.
-    fleet.produce('events', [('s1/hall', {'t': 'unavailable'}), ('s2/hall', {'t': 21.5})])
-    assert same("SELECT count(t) AS k, max(t) AS top FROM events WHERE {site = 's1'}") == [{'k': 0, 'top': None}]
-    assert same("SELECT count(*) AS k FROM events WHERE {site = 's2'} AND t = 'unavailable'") == [{'k': 0}]
-    # A field takes the place of the column, also if only another site's event has it.
-    fleet.produce('events', [('s9/odd', r'{"n":-1,"\u0053ite":"ams"}')])
-    assert same("SELECT n FROM events WHERE {site = 'ams'}") == [{'n': -1}]
+    fleet.produce('events', [('s1/hall', {'t_c': 'unavailable'}), ('s2/hall', {'t_c': 21.5})])
+    assert same("SELECT count(t_c) AS k, max(t_c) AS top FROM events WHERE {site = 's1'}") == [{'k': 0, 'top': None}]
+    assert same("SELECT count(*) AS k FROM events WHERE {site = 's2'} AND t_c = 'unavailable'") == [{'k': 0}]
 
 
-def test_the_columns_and_their_types_are_those_of_a_full_scan(fleet):
-    """A neighbour's rare value hides in a long log, behind an equal one that is aborted or outside the period."""
-    def usual():
-        fleet.append('events', [(f's{n}/hall', now, [{'n': n}] * fleet.random.randint(700, 900)) for n in range(3)])
+def test_a_neighbour_changes_no_answer_of_a_building(fleet):
+    def answers():
+        return [fleet.rows('query', f"SELECT {columns} FROM events WHERE site = 'ams'")
+                for columns in ('*', 'id / 2', 'site, device', 'T2', 'count(t), max(t)', 'typeof("on")')]
 
-    now, own = now_ms(), {'id': 7, 't2': 1, 't': 'unavailable', 'on': True, 'v': 3}
-    odd = [{'id': 10**16}, {'device': 'pump'}, {'T2': 2}, {'t': 21.5}, {'on': 'auto'}, {f'f{n}': n for n in range(9)}]
-    fleet.run('topic', 'create', 'events', '--partitions', 1)
-    application = Producer({**fleet.kafka, 'transactional.id': 'application', 'retry.backoff.ms': 10})
-    application.init_transactions(SECONDS)
-    application.list_topics('events', SECONDS)
-    for number, event in enumerate(fleet.random.sample(odd, len(odd))):
-        usual()
-        if number % 3 == 0:
-            application.begin_transaction()
-            application.produce('events', json.dumps({**event, 'aborted': 1}), 'rot/hall')
-            application.flush(SECONDS)
-            application.abort_transaction(SECONDS)
-        elif number % 3 == 1:
-            fleet.append('events', [('rot/hall', now - 5 * HOUR, [{**event, 'v': 'high'}])])
-        fleet.append('events', [('s1/hall', now, [{'n': 1}] * fleet.random.randint(1, 2_000)), ('rot/hall', now, [event]),
-                                ('ams/hall', now, [own])])
-    for _ in range(60):
-        usual()
-    size = fleet.fetched_by('query', 'SELECT count(*) FROM events')
-    until(lambda: 3 * fleet.fetched_by('query', "SELECT * FROM events WHERE site = 'ams'") < size, 'most of the log is skipped')
-    for flags in ((), ('--from', '1h')):
-        for columns in ('*', 'id / 2', 'device', 'T2', 'count(t), max(t)', 'typeof("on"), typeof(v)', 'count(f8)',
-                        'DISTINCT site'):
-            assert fleet.same(f"SELECT {columns} FROM events WHERE {{site = 'ams'}}", *flags)
-    assert fleet.same("SELECT count(f8) AS k FROM events WHERE {site = 'silent'}") == [{'k': 0}]
-    assert len(fleet.rows('query', "SELECT * FROM events WHERE site = 'ams' LIMIT 2")) == 2
+    fleet.create('events')
+    fleet.append('events', [('ams/hall', now_ms(), [{'id': 7, 't2': 1, 't': t, 'on': True} for t in (20, 'unavailable')])])
+    alone = answers()
+    odd = [{'id': 10**16}, {'device': 'pump'}, {'T2': 2}, {'t': 'E01'}, {'on': 'auto'}, {'site': 'ams'}, {'rare': 1}]
+    fleet.append('events', [('rot/hall', now_ms(), odd), ('unplaced', now_ms(), odd[:5]), ('rot/hall', now_ms(), [{}] * 2_000)])
+    assert answers() == alone
+    for site in ('ams', 'silent'):
+        assert fleet.same(f"SELECT count(rare) AS k FROM events WHERE {{site = '{site}'}}") == [{'k': 0}]
+    assert 'no such column' in fleet.run('query', "SELECT count(raer) FROM events WHERE site = 'ams'", code=2).stderr
+
+
+def test_a_field_called_site_counts_only_where_the_key_has_none(fleet):
+    fleet.create('events')
+    fleet.append('events', [('ams/hall', now_ms(), [{'n': 1}]), ('rot/hall', now_ms(), [{'n': 2, 'Site': 'ams'}]),
+                            ('total', now_ms(), [{'n': 4, 'site': 'ams'}]), ('rot/hall', now_ms(), [{'n': 0}] * 4_000)])
+    fleet.await_index('events')
+    by_site = 'SELECT site, sum(n) AS n FROM events GROUP BY site'
+    assert fleet.rows('query', by_site) == [{'site': 'ams', 'n': 5}, {'site': 'rot', 'n': 2}]
+    assert 'site_text is the field' in fleet.run('query', by_site).stderr
+    assert fleet.same("SELECT sum(n) AS n FROM events WHERE {site = 'ams'}") == [{'n': 5}]
+    assert fleet.rows('query', "SELECT site FROM events WHERE site_text = 'ams'") == [{'site': 'rot'}]
+
+
+def test_a_word_is_found_through_a_subquery(fleet):
+    fleet.create('events')
+    fleet.append('events', [(f'ams/{n}', now_ms(), [{'state': v, 'other': v}]) for n, v in enumerate([21, 'unavailable'])])
+    for inner in ('* FROM events', 'key, latest(state) AS state, latest(other) AS other FROM events GROUP BY key'):
+        rows = fleet.rows('query', f"SELECT key, other FROM (SELECT {inner}) WHERE state = 'unavailable'")
+        assert rows == [{'key': 'ams/1', 'other': None}]
+
+
+def test_a_period_in_a_where_reads_little_and_misses_nothing(fleet):
+    start = 1_773_964_800_000  # 2026-03-20; the clocks change on the 29th
+    fleet.run('topic', 'create', 'events', '--partitions', 1, 'segment.bytes=100000', 'retention.ms=-1')
+    fleet.append('events', [(f'ams/{n % 2}', start + n * HOUR, [{'n': n, 'pad': 'x' * 9_000}]) for n in range(24 * 20)])
+    late = [('edgelog.time', str(start + 30 * HOUR)), ('edgelog.clock', 'ok')]
+    fleet.produce('events', [{'key': 'ams/0', 'value': '{"n":1000}', 'headers': late}])
+    whole, ask = fleet.fetched_by('query', 'SELECT count(*) FROM events'), 'SELECT count(*) AS k, sum(n) FROM events WHERE '
+    little = ["date(event_time) = '2026-03-21'", "date(event_time) = '2026-03-29'", "'2026-04-08' < event_time",
+              "event_time BETWEEN '2026-03-21' AND '2026-03-21 09:00Z' AND device = '0'", f'time_ms <= {start} + {HOUR}',
+              "event_time < date('2026-03-20', '+1 day')", "date(event_time) > '2026-04-07'",
+              "event_time < '2026-03-21' AND event_time < datetime('now')"]
+    for condition in little:
+        until(lambda where=condition: 3 * fleet.fetched_by('query', ask + where) < whole, condition)
+    for condition in [*little, "event_time < '2026-03-21' OR n = 300", "NOT event_time < '2026-03-21'",
+                      "event_time NOT BETWEEN '2026-03-21' AND '2026-03-22'", f'time_ms < {start}.5',
+                      "date(event_time, '+3 days') = '2026-03-25'", 'event_time < arrival_time']:
+        assert fleet.same(f'{ask}{{{condition}}}', '--zone', 'Europe/Amsterdam')[0]['k']
+    assert 3 * fleet.fetched_by('consume', 'events', '--from', '2026-03-22', '--to', '2026-03-23') < whole
+    # A field of the events takes the column's place.
+    fleet.produce('events', [('ams/0', {'n': 1, 'event_time': '2020-01-01', 'device': 'pump'})])
+    for condition in ("event_time < '2021-01-01'", "device = 'pump'"):
+        assert fleet.same(f'{ask}{{{condition}}}')[0]['k'] == 1
+
+
+def test_consumption_looks_back_over_any_pause(fleet):
+    fleet.run('topic', 'create', 'events', '--partitions', 1, 'retention.ms=-1')
+    fleet.append('events', [('ams/gas', now_ms() - days * 24 * HOUR, [{'m3': 5_000 - 10 * days}]) for days in (280, 190, 100, 10)])
+    ask = 'SELECT key, sum(consumption(m3)) AS used FROM events {} GROUP BY key'
+    for words in ([ask.format(''), '--from', '120d'], [ask.format(''), '--from', '120d', '--window', '1d'],
+                  [ask.format("WHERE event_time > date('now', '-120 days')")]):
+        assert sum(row['used'] for row in fleet.rows('query', *words)) == 1_800
 
 
 def test_odd_values_keep_the_index_small_and_the_answers_equal(fleet):
@@ -334,7 +366,7 @@ def compare_on(fleet):
     fleet.write('events', 3, 200)
     fleet.produce('events', [('s1/odd', {'n': 0, 'rare': 1})], 0)
     fleet.compare('events')
-    assert 'rare' in fleet.same("SELECT * FROM events WHERE {site = 'ams'}")[0]
+    assert 'rare' not in fleet.rows('query', "SELECT * FROM events WHERE site = 'ams'")[0]
 
 
 @pytest.mark.full

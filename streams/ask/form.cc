@@ -1,11 +1,10 @@
-#include "common/sites/field_tags.h"
+#include "streams/ask/form.h"
 
 #include <algorithm>
 
-#include "common/sites/tag_hash.h"
 #include "common/text/readings.h"
 
-namespace edgelog::sites {
+namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t exact_digits_max = 15;
@@ -35,6 +34,4 @@ Form form_of(const json::Field& field) {
   return Form::null;
 }
 
-Tag field_tag(std::string_view name) { return tag_hash(text::lower_case(name)) / tag_lists * tag_lists; }
-
-}  // namespace edgelog::sites
+}  // namespace edgelog::streams

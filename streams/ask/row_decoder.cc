@@ -1,0 +1,100 @@
+#include "streams/ask/row_decoder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/assert.h"
+#include "common/json/writer.h"
+
+namespace edgelog::streams {
+
+RowDecoder::RowDecoder(const Query& query, Select& select, const Period& period)
+    : query_(query), select_(select), period_(period), evaluator_(query, select) {
+  for (std::size_t source = 0; source < query.sources.size(); ++source) {
+    const std::vector<std::string>& names = period.typed_fields(source);
+    Layout& layout = layouts_.emplace_back();
+    layout.values = names.size();
+    for (const Field& field : query.sources[source].declared) {
+      layout.places.push_back(static_cast<std::size_t>(std::ranges::find(names, field.name) - names.begin()));
+      if (period.survey(source).is_site(field.name)) layout.own_site = &field;
+    }
+  }
+}
+
+const StoredRow* RowDecoder::decode(const Event& event) {
+  const bool is_inside = period_.scope(event.source).is_inside(event.time);
+  if (!is_inside && query_.sources[event.source].counters.empty()) return nullptr;
+  if (are_typed_values(*event.value)) {
+    decode_typed(event);
+  } else if (const auto decoded = decode_json(event)) {
+    row_ = *decoded;
+  } else {
+    if (is_inside) skipped_.add(decoded.error().what);
+    return nullptr;
+  }
+  row_.before_start = !is_inside;
+  return &row_;
+}
+
+// Of two members with one name the last counts, so an event's own site stays.
+Result<StoredRow> RowDecoder::decode_json(Event event) {
+  const Field* const own_site = layouts_[event.source].own_site;
+  if (const auto site = own_site != nullptr ? text::event_place(event.key).site : std::nullopt) {
+    spelled_ = fmt::format("{{{}:{}{}{}", json::quoted(own_site->name), json::quoted(*site),
+                           *event.value == "{}" ? "" : ",", event.value->substr(1));
+    event.value = spelled_;
+  }
+  return evaluator_.decode(event, event.source);
+}
+
+// One more value stands for the fields that the lake lacks.
+void RowDecoder::unpack_values(std::string_view bytes, std::size_t count) {
+  values_.resize(count + 1);
+  values_[count].tag = ValueTag::null;
+  for (TypedValue& value : std::span(values_).first(count)) {
+    value.tag = unpack<ValueTag>(bytes);
+    if (value.tag == ValueTag::number) value.number = unpack<double>(bytes);
+    if (value.tag >= ValueTag::text) value.text = unpack_text(bytes);
+  }
+}
+
+void RowDecoder::decode_typed(const Event& event) {
+  const Layout& layout = layouts_[event.source];
+  const std::vector<Field>& fields = query_.sources[event.source].declared;
+  unpack_values(*event.value, layout.values);
+  cells_.clear();
+  add_cell(cells_, event.time);
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const auto site = &fields[i] == layout.own_site ? text::event_place(event.key).site : std::nullopt;
+    add_typed(site ? TypedValue{ValueTag::text, 0, *site} : values_[layout.places[i]], fields[i].type);
+  }
+  for (const EventColumn column : select_.event_columns(event.source))
+    add_event_cell(cells_, column, {event.key, event.event_time, event.arrival_time, event.time_uncertain},
+                   query_.zone);
+  row_ = {event.source, {event.partition, event.offset, event.key, cells_}};
+}
+
+// Only a field of mixed values needs them spelled.
+void RowDecoder::add_typed(const TypedValue& value, Type type) {
+  json::Value given{json::Kind::nested, value.text, value.text};
+  switch (value.tag) {
+    case ValueTag::null: return cells_.push_back(Cell::is_null);
+    case ValueTag::yes: given = {json::Kind::boolean, "true", "true"}; break;
+    case ValueTag::no: given = {json::Kind::boolean, "false", "false"}; break;
+    case ValueTag::number:
+      if (type == Type::number || type == Type::reading) return add_cell(cells_, value.number);
+      spelled_ = fmt::to_string(value.number);
+      given = {json::Kind::number, spelled_, spelled_};
+      break;
+    case ValueTag::text:
+      given.kind = json::Kind::string;
+      if (type == Type::json) given.raw = spelled_ = json::quoted(value.text);
+      break;
+    case ValueTag::nested: break;
+  }
+  const bool fits = add_value(cells_, type, given);
+  ASSERT(fits);  // The survey has seen this value before it chose the type.
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,63 @@
+#pragma once
+// A run is one StoredRow with the cells of many rows, which have the same source, key and pane. Stores pass it on like
+// any row, and the SELECT's tables take it apart. So years of a device's readings cost few steps on their way there.
+#include <functional>
+#include <string>
+
+#include "streams/ask/row_decoder.h"
+
+namespace edgelog::streams {
+
+using TakeRun = std::function<Status(const StoredRow& run)>;
+
+// Joins consecutive rows. One thread.
+class RunPacker {
+ public:
+  // Without `windows`, all times are one pane.
+  explicit RunPacker(Windows windows = {}) : windows_(std::move(windows)) {}
+
+  // The row's first cell is its time.
+  void add(std::size_t source, const Row& row);
+  // Gives the runs to `take`, in the order of their rows.
+  Status drain(const TakeRun& take);
+
+ private:
+  void end_run();
+
+  Windows windows_;
+  std::string packed_;
+  // Of the run that is being filled.
+  std::size_t source_ = 0;
+  std::string key_, cells_;
+  Range pane_ = {};
+};
+
+// Gives `take` each row of a run whose rows have so many cells.
+Status split_run(const StoredRow& run, std::size_t cells_per_row, const TakeRun& take);
+
+// Decodes a period's events on all cores, and computes the columns of consumption(). It has no use for results of
+// queries, which correct each other. One thread.
+class RunMaker {
+ public:
+  RunMaker(const Query& query, Select& select, const Period& period, const std::string& directory);
+
+  // Call it once. Code::unsupported: the readings of one meter do not fit into memory at once.
+  Status make(const TakeRun& take);
+  const Skipped& skipped() const { return skipped_; }
+  std::uint64_t steps_in_doubt() const { return steps_in_doubt_; }
+
+ private:
+  struct Made;
+  Result<Made> decode(EventStore::Slice slice) const;
+  Status decode_all(const TakeRun& take);
+  Status count_all(std::size_t source, const TakeRun& take);
+
+  Query query_;
+  Select& select_;
+  const Period& period_;
+  std::deque<KeyedRows> readings_;  // by source; they wait here until each meter has all of its own
+  Skipped skipped_;
+  std::uint64_t steps_in_doubt_ = 0;
+};
+
+}  // namespace edgelog::streams
