@@ -20,7 +20,7 @@ while True:
     [cursor] = db.execute('SELECT cursor FROM place').fetchone()
     url = f'{console}/api/v1/topics/{topic}/messages?wait_ms=25000&limit=200&after={cursor}'
     try:
-        with urllib.request.urlopen(urllib.request.Request(url, headers={'Authorization': f'Basic {login}'}), timeout=60) as reply:
+        with urllib.request.urlopen(urllib.request.Request(url, None, {'Authorization': f'Basic {login}'}), timeout=60) as reply:
             answer = json.load(reply)
     except (OSError, http.client.HTTPException) as error:
         if isinstance(error, urllib.error.HTTPError) and error.code != 429 and error.code < 500:

@@ -14,6 +14,7 @@
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench tiered               cold reads, latency and start time of a topic whose history is in a bucket
+  ./run bench followers            100 applications that each follow one building through the console
   ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench import               speed and memory of `edgelog import` with 10 million rows
   ./run bench reads                one building among 1,000, and a question over all of them, beside PostgreSQL
@@ -297,7 +298,7 @@ SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'bu
            'orders': 'bench.orders', 'commands': 'bench.commands',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
            'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing',
-           'reads': 'bench.reads',
+           'reads': 'bench.reads', 'followers': 'bench.followers',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}
 
 

@@ -41,17 +41,20 @@ def posts():
         folder, workers = estate.folder, [f'127.0.0.1:{BASE + offset}' for offset in (820, 821)]
         estate.console.stop()
         estate.console = estate.start_console(BASE + 800, '--logins', '--workers', ','.join(workers))
-        login = '--brokers', estate.log.brokers, '--kafka-config', estate.log.config('admin')
-        estate.start('connect', estate.bin / 'edgelog-connect', *login, '--admin', workers[0], '--config', write_text(
+        estate.add_user('workers', 'admin')  # Each command writes the files of admin again, while a worker may be reading them.
+        login = '--brokers', estate.log.brokers, '--kafka-config', estate.log.config('workers')
+        sink = estate.start('connect', estate.bin / 'edgelog-connect', *login, '--admin', workers[0], '--config', write_text(
             folder / 'connect.toml', f'[sink.hook]\ntopics = ["doors"]\nurl = "http://127.0.0.1:{events.server_port}/"\n'))
         write_text(folder / 'queries/copy.toml', 'sql = "SELECT key FROM doors"\nfrom.doors = {}\nto = "copy"\n')
-        estate.start('streams', estate.bin / 'edgelog-streams', *login, '--admin', workers[1], '--queries', folder / 'queries',
-                     '--data', folder / 'streams')
+        streams = estate.start('streams', estate.bin / 'edgelog-streams', *login, '--admin', workers[1],
+                               '--queries', folder / 'queries', '--data', folder / 'streams')
         estate.edgelog('group', 'seek', 'billing', '--topic', 'doors', '--to', 'start', '--yes')
         estate.furnish('--config', write_text(folder / 'watch.toml',
                                               f'[[notify]]\nurl = "http://127.0.0.1:{alerts.server_port}/"\n'))
         estate.add_user('keeper', 'caretaker', '--sites', 'north', '--topics', '*')
-        until(lambda: events.accepted and alerts.accepted and estate.api('queries', 'admin')['queries'], 'all are running')
+        until(lambda: events.accepted, sink.tail)
+        until(lambda: alerts.accepted, estate.watch.tail)
+        until(lambda: estate.api('queries', 'admin')['queries'], streams.tail)
         yield {'event': events.accepted, 'alert': alerts.accepted}
 
 
