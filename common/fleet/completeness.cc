@@ -7,11 +7,13 @@
 #include "common/fleet/hearing.h"
 #include "common/fleet/records.h"
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::fleet {
 namespace {
 
 constexpr std::size_t claimed_agents_max = 200'000;
+constexpr std::int64_t heartbeat_delay_max_ms = 600'000;  // assumed where the heartbeat's own time is wrong
 constexpr WallMillis input_is_down{INT64_MAX};
 constexpr const char* unreadable_record = "a fleet record that can be read";
 
@@ -28,6 +30,12 @@ struct Members {
     return value >= 0 && value < (std::int64_t{1} << 50) ? value : -1;
   }
 };
+
+// From 0.7 on, an agent dates its events rightly even if its machine's clock is wrong.
+bool corrects_times(std::string_view version) {
+  const int major = text::to_number<int>(text::take_until(version, '.')).value_or(0);
+  return major > 0 || text::to_number<int>(text::take_until(version, '.')).value_or(0) >= 7;
+}
 
 bool reaches(const std::map<std::string, std::int64_t>& counts, const std::map<std::string, std::int64_t>& wanted) {
   return std::ranges::all_of(wanted, [&](const auto& one) {
@@ -67,11 +75,14 @@ Completeness::Beat Completeness::read(std::string_view record) {
   for (const json::Value& stream : streams) read_stream(stream.raw, beat);
   if (all["report_due"].raw == "true") beat.obstacle = "its report";
   if (all["twin"].raw == "true") beat.obstacle = "the end of its twin: two machines use its id";
-  if (all["clock_trusted"].raw != "true") beat.obstacle = "its clock to be set right";
+  const bool is_clock_right = all["clock_trusted"].raw == "true";
+  if (!is_clock_right && !corrects_times(all["software"].text)) beat.obstacle = "its clock to be set right";
 
   // A heartbeat may have been delayed, so the gateway's time alone could be too late. In its first minute online an
   // agent has not compared its clock yet, and may still be taking what queued up while it was stopped.
-  const WallMillis until{std::min(all.count("agent_time_ms"), all.count("seen_ms")) - to_millis(clock_tolerance)};
+  const std::int64_t sent_ms =
+      is_clock_right ? all.count("agent_time_ms") : all.count("seen_ms") - heartbeat_delay_max_ms;
+  const WallMillis until{std::min(sent_ms, all.count("seen_ms")) - to_millis(clock_tolerance)};
   if (beat.online && all.count("since_ms") > 0 && until.value() >= all.count("since_ms")) beat.until = until;
   return beat;
 }

@@ -61,6 +61,7 @@ UnheardTable::ByAgent UnheardTable::periods_of(const fleet::Claims& agents) {
   for (const auto& [agent, claim] : agents) {
     const fleet::HearingRecord& record = records_[agent];
     std::vector<HearingPeriod> periods = record.periods(true);
+    std::erase_if(periods, [](const HearingPeriod& one) { return one.reason == fleet::unheard_reason::session_kept; });
     for (const fleet::TimeSpan span : fleet::uncovered({0, INT64_MAX}, record.recorded(true)))
       periods.push_back({span, without_record, ""});
     join_oldest(periods, std::max<std::size_t>(2, unheard_rows_max / agents.size()));

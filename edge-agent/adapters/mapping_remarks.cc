@@ -20,7 +20,7 @@ void note_mute_detectors(const Intake& intake, std::vector<std::string>& notes) 
   if (const auto& mute = intake.translator().device_classes().mute(); intake.mapping().device_classes && !mute.empty())
     notes.push_back(
         fmt::format("these detectors raise no alarm, for their class, template or number; the mapping "
-                    "homeassistant-3 reads more: {}",
+                    "homeassistant-4 or homeassistant-3 reads more: {}",
                     fmt::join(mute, ", ")));
   if (const std::string& list = intake.mapping().models.list_topic;
       !list.empty() && intake.translator().device_models().is_cut_off())
@@ -44,6 +44,7 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
   std::vector<std::string> notes;
   if (!intake.mapping().missed_alarms.empty()) notes.push_back(intake.mapping().outdated());
   note_mute_detectors(intake, notes);
+  for (const EntityAdvice& advice : intake.entity_advice()) notes.push_back(advice.text(3));
   if (!intake.follows_all_retained())
     notes.push_back(
         fmt::format("the input follows its limit of {} retained topics; on further ones, it misses a state "
@@ -55,9 +56,11 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
                     "agent restarts; let the agent subscribe instead (docs/hubs.md)",
                     intake.hub_heard()));
   if (const auto unread = unread_entities(intake); !unread.empty())
-    notes.push_back(fmt::format("these entities are not stored: {}{}",
-                                fmt::join(std::span(unread).first(std::min(unread.size(), named_max)), ", "),
-                                unread.size() > named_max ? " and others, which the agent's status page lists" : ""));
+    notes.push_back(fmt::format("{}these entities are not stored: {}",
+                                unread.size() > named_max ? fmt::format("among {} that the agent's status page lists, ",
+                                                                        intake.entities().unread_count())
+                                                          : "",
+                                fmt::join(std::span(unread).first(std::min(unread.size(), named_max)), ", ")));
   const auto topics = intake.unmatched();
   if (topics.empty()) return notes;
   std::string names;
@@ -71,6 +74,8 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
 std::string mapping_html(const Intake& intake) {
   const std::string input = http::escape_html(intake.options().input), outdated = intake.mapping().outdated();
   std::string html = outdated.empty() ? "" : fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(outdated));
+  for (const EntityAdvice& advice : intake.entity_advice())
+    html += fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(advice.text(1000)));
   for (const std::string& entity : unread_entities(intake))
     html += fmt::format("<p>Input {} does not store {}.</p>", input, http::escape_html(entity));
   const auto topics = intake.unmatched();

@@ -53,6 +53,7 @@ void SiteHearing::watch(const std::string& input, MqttInput& subscriber) {
     hearing_.lost(input, fleet::missed_reason::queue_overflow, drop->from, drop->until, drop->count);
   else if (drop)
     hearing_.unheard(input, unheard::server_dropped, {drop->from.value_or(started_), drop->until});
+  if (const auto since = subscriber.deaf_since()) hearing_.unheard(input, unheard::withheld, {*since, now()});
   if (const auto outage = subscriber.take_outage()) {
     const Instant until = std::min(outage->until, now());
     const bool is_start = !watched.has_connected && until - outage->from < first_connection_within;
@@ -124,6 +125,10 @@ void SiteHearing::watch(const std::string& input, const SocketInput& socket) {
 
 void SiteHearing::hub_is_down(const std::string& input, Instant since) {
   hearing_.unheard(input, unheard::hub_down, {since, now()});
+}
+
+void SiteHearing::nothing_fits(const std::string& input, Instant since) {
+  hearing_.unheard(input, unheard::unmapped, {since, now()});
 }
 
 void SiteHearing::tend() {

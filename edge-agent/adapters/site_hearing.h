@@ -22,6 +22,8 @@ class SiteHearing {
   void watch(const std::string& input, const HttpInput& http);
   void watch(const std::string& input, const SocketInput& socket);
   void hub_is_down(const std::string& input, Instant since);
+  void nothing_fits(const std::string& input, Instant since);
+  void stop_cost_nothing() { hearing_.stop_cost_nothing(); }
   void tend();
   void stop();
 

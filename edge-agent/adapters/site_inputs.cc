@@ -200,7 +200,12 @@ void SiteInputs::watch_inputs(SiteHearing& hearing) {
     if (input.http) hearing.watch(name, *input.http);
     if (input.socket) hearing.watch(name, *input.socket);
     if (const auto since = input.intake.hub_down_since()) hearing.hub_is_down(name, *since);
+    if (!input.intake.trouble().empty()) hearing.nothing_fits(name, input.intake.started());
   }
+  if (std::ranges::all_of(inputs_,
+                          [](const Input& one) { return one.mqtt && one.mqtt->has_missed_nothing_in_restart(); }) &&
+      !inputs_.empty())
+    hearing.stop_cost_nothing();
   hearing.tend();
 }
 

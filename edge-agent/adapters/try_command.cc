@@ -13,6 +13,7 @@
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/agent/event_headers.h"
+#include "edge-agent/agent/hubs/entity_advice.h"
 #include "edge-agent/agent/json_text.h"
 #include "edge-agent/agent/translator.h"
 
@@ -68,6 +69,7 @@ class Trial {
     std::fflush(stdout);
     if (got < 0) LOG(error, "reading stdin failed");
     for (const std::string& entity : translator_.entities().unread()) LOG(warning, "not stored: {}", entity);
+    for (const EntityAdvice& advice : advise_on(translator_.entities())) LOG(warning, "{}", advice.text(1000));
     LOG(info, "{} events, {} ignored, {} refused", events_, ignored_, refused_);
     return got == 0 && refused_ == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
   }

@@ -23,7 +23,7 @@ constexpr Duration steady_pause = seconds(2), flapping_pause = seconds(900);
 
 bool is_absence(const UnheardPeriod& period) {
   return period.reason == unheard_reason::stopped || period.reason == unheard_reason::power_cut ||
-         period.reason == unheard_reason::not_recorded;
+         period.reason == unheard_reason::not_recorded || period.reason == unheard_reason::session_kept;
 }
 
 bool has_same_cause(const UnheardPeriod& a, const UnheardPeriod& b) {
@@ -82,6 +82,9 @@ bool Hearing::restore(const Start& start) {
 
 void Hearing::add(UnheardPeriod period) {
   page_.periods.push_back(std::move(period));
+  const auto harmless =
+      std::ranges::find(page_.periods, std::string(unheard_reason::session_kept), &UnheardPeriod::reason);
+  if (page_.periods.size() > periods_max && harmless != page_.periods.end()) page_.periods.erase(harmless);
   if (page_.periods.size() > periods_max) join_closest_periods(page_.periods);
   has_news_ = true;
 }
@@ -111,6 +114,14 @@ void Hearing::returned(Instant at) {
   for (UnheardPeriod& period : page_.periods) {
     if (period.from >= run_began_ || period.until < run_began_ || period.until >= time_at(at)) continue;
     period.until = time_at(at);
+    has_news_ = true;
+  }
+}
+
+void Hearing::stop_cost_nothing() {
+  for (UnheardPeriod& period : page_.periods) {
+    if (period.reason != unheard_reason::stopped || period.from != absent_from_) continue;
+    period.reason = unheard_reason::session_kept;
     has_news_ = true;
   }
 }

@@ -37,6 +37,8 @@ class Hearing {
   void unheard(std::string_view input, const char* reason, Span span);
   // Something of the site was not back before `at`, so the agent's absence lasted until then.
   void returned(Instant at);
+  // All messages have waited during the stop that came before this run.
+  void stop_cost_nothing();
   // At most `count` messages are lost; 0 means an unknown number. Without `from`, the loss began in the last run.
   void lost(std::string_view input, const char* reason, std::optional<Instant> from, Instant until, std::int64_t count);
   void stop(Instant now);

@@ -74,13 +74,14 @@ void Intake::compact_notes() {
 
 // Topics that make no events get no note: a digest would give a PIN away.
 Outcome Intake::deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
-                                   std::uint64_t subscriptions, bool queued) {
+                                   std::uint64_t subscriptions, bool queued, WallMillis earliest) {
   RetainedVerdict verdict = judge_arrival(notes_, topic, payload.bytes, arrival, subscriptions);
   const bool snapshot = arrival == Arrival::snapshot;
   if ((snapshot || !verdict.entry.empty()) && !translator_.may_make_events(topic)) verdict = {snapshot, {}};
   taken_.notes = verdict.entry;
   first_snapshot_ = verdict.first && !mapping().snapshots;
   is_changed_snapshot_ = snapshot && !verdict.old;
+  earliest_ = earliest;
   was_queued_ = queued && !snapshot;
   const Outcome outcome = deliver(topic, payload.bytes, verdict.old, payload.whole_bytes);
   is_changed_snapshot_ = was_queued_ = false;
@@ -355,7 +356,7 @@ bool Intake::was_stored(const Mapped& message) const {
 }
 
 Outcome Intake::take_events(Translated& message) {
-  const auto headers = headers_.of(message, is_changed_snapshot_ ? "retained" : was_queued_ ? "queued" : "");
+  const auto headers = headers_.of(message, is_changed_snapshot_ ? "retained" : was_queued_ ? "queued" : "", earliest_);
   contents_.clear();
   for (std::size_t i = 0; i < message.count; ++i)
     contents_.push_back({message.events[i].stream, message.events[i].key, message.events[i].value, headers});

@@ -14,6 +14,7 @@
 #include "common/base/metrics.h"
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/agent/event_headers.h"
+#include "edge-agent/agent/hubs/entity_advice.h"
 #include "edge-agent/agent/hubs/hub_watch.h"
 #include "edge-agent/agent/intake_topics.h"
 #include "edge-agent/agent/last_events.h"
@@ -69,9 +70,9 @@ class Intake {
   // the driver after the last of a burst.
   Outcome deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes = 0);
   // The same for a subscriber. A snapshot is an event if its state has changed meanwhile: see retained_states.h.
-  // `queued`: it may have waited at the server for long.
+  // `queued`: it may have waited at the server for long. `earliest`: it was not published before; -1: not known.
   Outcome deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
-                             std::uint64_t subscriptions, bool queued = false);
+                             std::uint64_t subscriptions, bool queued = false, WallMillis earliest = WallMillis{-1});
   bool is_old_snapshot(std::string_view topic, Bytes payload, std::uint64_t subscriptions) const;
   void snapshots_ended(std::uint64_t subscriptions);
   bool follows_all_retained() const { return notes_.values().size() + 1 < retained_topics_max; }
@@ -91,6 +92,7 @@ class Intake {
 
   // What is wrong with the mapping as a whole: after a minute none of its rules fitted. Empty: nothing.
   std::string trouble() const;
+  Instant started() const { return started_; }
   // The topics of messages that the input has taken and for which the mapping has no rule.
   std::vector<UnmatchedTopics::Topic> unmatched() const { return unmatched_.recent(driver_.now().now); }
   // A minute has passed without a message that had a rule: what else is published at the server should be looked at.
@@ -107,6 +109,7 @@ class Intake {
   std::optional<Instant> hub_down_since() const { return hubs_.away_since(); }
   const std::string& hub_heard() const { return hubs_.last_heard(); }
   bool hub_has_spoken(std::string_view status_topic) const { return hubs_.has_spoken(status_topic); }
+  const std::vector<EntityAdvice>& entity_advice() const { return advice_; }  // tend() renews it
   const Translator& translator() const { return translator_; }
   Entities& entities() { return translator_.entities(); }
   const Entities& entities() const { return translator_.entities(); }
@@ -168,13 +171,15 @@ class Intake {
   UnmatchedTopics unmatched_;
   InputNotes notes_;
   HubWatch hubs_{notes_};
-  Instant started_;
+  std::vector<EntityAdvice> advice_;
+  Instant started_, advise_at_{};
   IntakeCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
   std::uint64_t line_ = 0;
   // Of the delivery at hand.
   std::string_view topic_;
   bool first_snapshot_ = false, is_changed_snapshot_ = false, was_queued_ = false;
+  WallMillis earliest_{-1};
   Tally tally_;
   std::string refusal_;
   Captures captures_;

@@ -162,6 +162,11 @@ std::vector<std::string> Mapping::filters() const {
 
 std::string Mapping::outdated() const {
   if (successor.empty()) return {};
+  if (entities.used())
+    return fmt::format(
+        "the mapping {} takes all that is hot for a fire, and may join several devices into one. "
+        "docs/hubs.md says how to change to \"{}\"",
+        name, successor);
   const std::string fault =
       missed_alarms.empty() ? "does not follow the event model" : "misses alarms: " + missed_alarms;
   return fmt::format("the mapping {} {}. Use mapping = \"{}\"; it has other keys and fields, see docs/event-model.md",

@@ -179,6 +179,8 @@ struct HubRule {
 // The base topics of Home Assistant's two languages: entities.h. Each may be empty.
 struct EntitiesRule {
   std::string discovery, statestream;
+  bool literal = false;  // Announcements count as they stand, with their devices, state classes and wildcards.
+  std::vector<std::string> detectors = {}, not_detectors = {};  // patterns of keys: what the installer has decided
 
   bool used() const { return !discovery.empty() || !statestream.empty(); }
 };

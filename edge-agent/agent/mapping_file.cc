@@ -335,6 +335,18 @@ std::string read_plain_topic(const Table& table, std::string_view key) {
   return topic;
 }
 
+// A table that only names detectors keeps the topics of the mapping that it extends.
+void read_entities(const Table& table, EntitiesRule& rule) {
+  const bool decides = table.has("detectors") || table.has("not_detectors");
+  if (!decides || table.has("discovery") || table.has("statestream")) {
+    rule.discovery = read_plain_topic(table, "discovery");
+    rule.statestream = read_plain_topic(table, "statestream");
+  }
+  rule.literal = table.boolean("literal", rule.literal);
+  rule.detectors = table.texts("detectors", rule.detectors);
+  rule.not_detectors = table.texts("not_detectors", rule.not_detectors);
+}
+
 HubRule read_hub(const Table& table) {
   HubRule rule{table.required_text("name"), read_plain_topic(table, "topic"), table.required_text("stream"),
                table.boolean("retained", true)};
@@ -356,8 +368,7 @@ void read_settings(const Table& root, Mapping& mapping) {
   if (root.has("republished")) mapping.republished = read_republished(root.table("republished"));
   if (root.has("models")) mapping.models = read_models(root.table("models"));
   if (root.has("hub")) mapping.hub = read_hub(root.table("hub"));
-  if (const Table entities = root.table("entities"); entities.present())
-    mapping.entities = {read_plain_topic(entities, "discovery"), read_plain_topic(entities, "statestream")};
+  if (root.has("entities")) read_entities(root.table("entities"), mapping.entities);
   mapping.ignore_empty = root.boolean("ignore_empty", mapping.ignore_empty);
   mapping.advice = root.text("advice", mapping.advice);
   mapping.device_classes = root.boolean("device_classes", mapping.device_classes);

@@ -6,11 +6,10 @@
 #include "common/text/utf8.h"
 
 namespace edgelog::agent {
-namespace {
 
-// Whether every topic that fits `narrow` fits `wide` too. MQTT 5, 4.7: "a/#" is for "a" as well, and a wildcard at the
+// MQTT 5, 4.7: "a/#" is for "a" as well, and a wildcard at the
 // front for no topic with '$'.
-bool covers(std::string_view wide, std::string_view narrow) {
+bool filter_covers(std::string_view wide, std::string_view narrow) {
   if (narrow.starts_with('$') && !wide.starts_with('$')) return false;
   while (true) {
     const std::string_view w = wide.substr(0, wide.find('/')), n = narrow.substr(0, narrow.find('/'));
@@ -23,8 +22,6 @@ bool covers(std::string_view wide, std::string_view narrow) {
     narrow.remove_prefix(n.size() + 1);
   }
 }
-
-}  // namespace
 
 // MQTT 5, 4.7: a wildcard stands for whole levels, '#' for the last ones.
 bool valid_filter(std::string_view filter) {
@@ -41,8 +38,9 @@ bool valid_filter(std::string_view filter) {
 std::vector<std::string> without_covered(const std::vector<std::string>& filters) {
   std::vector<std::string> kept;
   for (const std::string& filter : filters) {
-    if (std::any_of(kept.begin(), kept.end(), [&](const auto& other) { return covers(other, filter); })) continue;
-    std::erase_if(kept, [&](const auto& other) { return covers(filter, other); });
+    if (std::any_of(kept.begin(), kept.end(), [&](const auto& other) { return filter_covers(other, filter); }))
+      continue;
+    std::erase_if(kept, [&](const auto& other) { return filter_covers(filter, other); });
     kept.push_back(filter);
   }
   return kept;

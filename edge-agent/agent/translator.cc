@@ -28,12 +28,12 @@ Translator::Translator(Mapping mapping, std::string site, std::size_t message_by
       message_bytes_max_(message_bytes_max),
       parse_(std::move(parse)) {
   object_.positions = mapping_->positions;
-  entities_->announced().use(mapping_->secrets);
+  entities_->announced().use(*mapping_);
 }
 
 std::shared_ptr<const Mapping> Translator::exchange(std::shared_ptr<const Mapping> mapping) {
   object_.positions = mapping->positions;
-  if (mapping->entities.used()) entities_->announced().use(mapping->secrets);
+  if (mapping->entities.used()) entities_->announced().use(*mapping);
   return std::exchange(mapping_, std::move(mapping));
 }
 

@@ -30,7 +30,7 @@ struct Coverage {
   TimeSpan asked;
   // Until then, each event that the site took is in the log or named by a gap.
   std::int64_t complete_until_ms = unknown;
-  std::vector<CoveredPeriod> periods = {};  // all that are not complete, oldest first
+  std::vector<CoveredPeriod> periods = {};  // all that are not complete, and harmless restarts; oldest first
 
   Covered state() const;
   // Divides the asked period, without overlap.

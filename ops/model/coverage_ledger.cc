@@ -22,6 +22,11 @@ CoveredPeriod unrecorded_period(TimeSpan span, const char* reason, const char* e
   return {span, Covered::unrecorded, "", reason, explanation};
 }
 
+Covered state_of_period(std::string_view reason) {
+  if (reason == fleet::unheard_reason::session_kept) return Covered::complete;
+  return reason == fleet::unheard_reason::not_recorded ? Covered::unrecorded : Covered::unheard;
+}
+
 void join_gaps(CoveredPeriod& sum, const CoveredPeriod& gap) {
   sum.span = {std::min(sum.span.from_ms, gap.span.from_ms), std::max(sum.span.to_ms, gap.span.to_ms)};
   if (gap.events > 0) sum.events = std::clamp<std::int64_t>(sum.events, 0, INT64_MAX / 2) + gap.events;
@@ -149,8 +154,7 @@ std::vector<CoveredPeriod> CoverageLedger::judge_pages(const Account& account) c
     periods.push_back(unrecorded_period(common_span(span, {0, gaps_from_ms}), "gaps_expired",
                                         "The topic edgelog.gaps no longer has all gaps of this time"));
   for (const auto& [span, reason, input] : account.hearing.periods(serves)) {
-    const Covered state = reason == fleet::unheard_reason::not_recorded ? Covered::unrecorded : Covered::unheard;
-    periods.push_back({span, state, "", reason, explain_unheard(reason), input});
+    periods.push_back({span, state_of_period(reason), "", reason, explain_unheard(reason), input});
   }
   for (const TimeSpan span : uncovered(time_of_duty(account), recorded))
     periods.push_back(

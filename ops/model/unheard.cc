@@ -15,6 +15,10 @@ constexpr std::pair<std::string_view, std::string_view> unheard_reasons[] = {
     {fleet::unheard_reason::turned_away, "The input turned devices away"},
     {fleet::unheard_reason::wrong_login, "A device had a wrong login; the agent's log has its address"},
     {fleet::unheard_reason::server_dropped, "The site's MQTT server dropped messages of some client"},
+    {fleet::unheard_reason::withheld, "The site's MQTT server withheld messages; check its access list"},
+    {fleet::unheard_reason::unmapped, "No message fitted the input's mapping"},
+    {fleet::unheard_reason::session_kept,
+     "The agent was stopped, but its session was kept and the server dropped nothing"},
     {fleet::unheard_reason::hub_down, "The hub was down"},
     {fleet::unheard_reason::several, "Several faults, close together"},
     {fleet::unheard_reason::not_recorded,
@@ -39,6 +43,7 @@ std::optional<fleet::UnheardPeriod> long_unheard_period(const Snapshot& snapshot
     for (const Assignment& one : site->agents)
       if (one.agent == agent.name && !one.other_sites.empty()) moved_in_ms = one.since_ms;
   for (const fleet::UnheardPeriod& period : page->periods) {
+    if (period.reason == fleet::unheard_reason::session_kept) continue;
     // A hub's death is one fault, which was told while it lasted.
     if (period.reason == fleet::unheard_reason::hub_down || period.reason == fleet::unheard_reason::not_recorded)
       continue;

@@ -32,9 +32,10 @@ def listens(port):
 class MissedSite(Installation):
     """The agent `a1` serves `ams`. Each input has a topic of its own name."""
 
-    def __init__(self, args, *inputs, settings=''):
+    def __init__(self, args, *inputs, settings='', mosquitto=''):
         super().__init__(args.bin, args.log, free_base_port())
         self.inputs, self.settings, self.known_run = inputs, settings, None
+        self.mosquitto_settings = mosquitto
         self.ports = {name: harness.free_port() for name in INPUTS}
         self.data = self.folder / 'disk/agent'
 
@@ -43,7 +44,7 @@ class MissedSite(Installation):
         self.data.parent.mkdir()
         write_text(self.folder / 'token', 'a-token-of-the-cameras')
         config = write_text(self.folder / 'site.conf', f'user root\nlistener {self.ports["subscriber"]} 127.0.0.1\n'
-                            'allow_anonymous true\nsys_interval 1\n')
+                            'allow_anonymous true\nsys_interval 1\n' + self.mosquitto_settings.format(folder=self.folder))
         self.mosquitto = Process('site', [find_mosquitto(), '-c', config], self.folder / 'site.log')
         self.started.callback(self.mosquitto.kill)
         self.start_mosquitto()

@@ -1,4 +1,5 @@
 """`edgelog-agent subscribe` at a Mosquitto that demands a login."""
+import json
 import subprocess
 import tomllib
 from pathlib import Path
@@ -19,10 +20,10 @@ class Subscribing(harness.TestCase):
         harness.until(lambda: port_answers(self.port), 'Mosquitto listens')
         self.config = write_text(self.folder / 'agent.toml', f'id = "a"\ndata = "{self.folder}/data"\n')
 
-    def retain(self, topic):
+    def retain(self, topic, payload='online'):
         subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.port), '-u', 'edgelog', '-P',
                         self.password.read_text().strip(),
-                        '-q', '1', '-r', '-t', topic, '-m', 'online'], check=True, timeout=60)
+                        '-q', '1', '-r', '-t', topic, '-m', payload], check=True, timeout=60)
 
     def subscribe(self, code, password=None):
         before = self.config.read_text()
@@ -35,7 +36,7 @@ class Subscribing(harness.TestCase):
 
     def test_it_adds_one_input_that_takes_the_first_table_of_the_manual(self):
         self.retain('home/"z2m"/bridge/state')
-        self.assertIn('queue_qos0_messages true', self.subscribe(0))
+        self.assertIn('upgrade_outgoing_qos true', self.subscribe(0))
         self.assertIn('Kept the input zigbee2mqtt', self.subscribe(0))
         [made] = tomllib.loads(self.config.read_text())['input']
         self.assertEqual((made['mapping'], made['base_topic']), ('zigbee2mqtt-2', 'home/"z2m"'))
@@ -43,6 +44,25 @@ class Subscribing(harness.TestCase):
         write_text(self.config, self.config.read_text() + manual('commands.md', 'toml')[0])
         checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
         self.assertEqual(checked.returncode, 0, checked.stderr)
+
+    def test_it_names_the_detectors_that_it_hears(self):
+        self.retain('zigbee2mqtt/attic', '{"smoke":false}')
+        for kind, name in ('smoke', 'Kitchen'), ('heat', 'Boiler'), ('door', 'Porch'):
+            self.retain(f'homeassistant/binary_sensor/ring/{kind}/config',
+                        json.dumps({'dev_cla': kind, 'stat_t': f'ring/{kind}', 'dev': {'ids': kind, 'name': name}}))
+        self.retain('ring/smoke', 'OFF')
+        shown = self.subscribe(0)
+        self.assertIn('with the mapping homeassistant-4', shown)
+        self.assertRegex(shown, 'detectors:\n  Boiler/heat: heat; undecided.*may read ring/heat\n  Kitchen/smoke: smoke\n'
+                                '  zigbee2mqtt/attic\n.*\nRestart them')
+
+    def test_a_hub_that_is_read_at_another_port_or_name_gets_no_second_input(self):
+        self.retain('zigbee2mqtt/bridge/state')
+        self.retain('homeassistant/status')
+        before = self.config.read_text() + '[[input]]\nmapping = "zigbee2mqtt-2"\nhost = "127.0.0.2"\nport = 1883\n'
+        write_text(self.config, before)
+        self.assertIn('already reads that machine, at 127.0.0.2:1883', self.subscribe(0))
+        self.assertEqual(self.config.read_text(), before)
 
     def test_the_packaged_input_goes_unless_it_has_had_a_server(self):
         self.retain('zigbee2mqtt/bridge/state')

@@ -1,6 +1,7 @@
 #include "common/mqtt/io/session_link.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/base/log.h"
@@ -89,6 +90,11 @@ void SessionLink::leave() {
   alarm_.wake_at(boottime_now() + leave_timeout);
   link_.flush();
   link_.read_on();  // The closed session discards what comes, and the server keeps it.
+}
+
+void SessionLink::connect_again() {
+  constexpr std::array disconnect{std::byte{0xe0}, std::byte{0}};  // the same in MQTT 3.1.1 and 5
+  link_.send(disconnect);
 }
 
 std::size_t SessionLink::receive(Bytes bytes) {

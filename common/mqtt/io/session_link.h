@@ -31,6 +31,8 @@ class SessionLink {
   // Like close(), but gives the server a moment to end the connection. A socket that is closed while messages arrive
   // answers with a reset, and the server then discards the acknowledgements that it has not read.
   void leave();
+  // Asks the server to end this connection, reads what it still sends, and then connects as after any other end.
+  void connect_again();
   bool leaving() const { return leaving_; }
   mqtt::Session& session() { return session_; }
   bool server_failed() const { return retry_.server_failed(); }

@@ -12,8 +12,9 @@
 #include "common/io/child.h"
 #include "common/io/files.h"
 #include "common/io/process.h"
-#include "common/mqtt/io/mqtt_client.h"
+#include "common/mqtt/io/session_link.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/heard_detectors.h"
 #include "edge-agent/adapters/enrolment/listen_plan.h"
 #include "edge-agent/adapters/enrolment/owned_file.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
@@ -24,8 +25,8 @@ namespace {
 
 constexpr const char* subscribe_help =
     R"(edgelog-agent subscribe: connects the agent to the site's MQTT server, where hubs such as Zigbee2MQTT publish.
-It tries the login, sees which hubs are there, adds their inputs to the agent's file, and prints the settings that
-server and hubs need. Run it again after you have added a hub. docs/hubs.md has more.
+It tries the login, sees which hubs are there, adds their inputs to the agent's file, and prints the detectors that
+it hears and the settings that server and hubs need. Run it again after you have added a hub. docs/hubs.md has more.
 
 Usage: edgelog-agent subscribe [FLAGS]
 
@@ -68,14 +69,15 @@ Result<io::MqttOptions> server_to_subscribe(const enrol::Form& given) {
   return server;
 }
 
+// It has the client of the inputs, so it accepts the same servers and certificates.
 // Some servers refuse the filter for everything, so it asks for the usual topics too.
-Result<SeenSenders> look_for_senders(const io::MqttOptions& server, Duration wait) {
+Result<SeenSenders> look_for_senders(const io::MqttOptions& server, Duration wait, HeardDetectors& detectors) {
   io::Loop loop;
   io::Alarm end(loop, [&] { loop.stop(); });
   SeenSenders seen;
   std::string failure = fmt::format("{}:{} does not answer; check --server", server.host, server.port);
-  io::MqttHandlers handlers;
-  handlers.connected = [&] {
+  io::SessionLinkHandlers handlers;
+  handlers.session.subscribed = [&](bool) {
     failure.clear();
     end.wake_at(io::boottime_now() + wait);
   };
@@ -83,11 +85,20 @@ Result<SeenSenders> look_for_senders(const io::MqttOptions& server, Duration wai
     failure = why;
     loop.stop();
   };
-  handlers.message = [&](const io::MqttMessage& message) { recognise_sender(message.topic, seen); };
-  handlers.published = [](std::uint64_t, int) {};
-  handlers.refused = [](const std::string&, const std::vector<std::string>&) {};
-  io::MqttClient client(loop, server, std::move(handlers));
-  for (const char* filter : {"zigbee2mqtt/bridge/state", "homeassistant/#", "#"}) client.subscribe(filter, 0);
+  handlers.session.message = [&](const mqtt::Publish& message, std::size_t) {
+    recognise_sender(message.topic, seen);
+    detectors.hear(message.topic, as_text(message.payload));
+    return true;
+  };
+  handlers.session.published = [](std::uint64_t, std::uint8_t) {};
+  handlers.session.refused = [](const mqtt::Refusals&) {};
+  handlers.session.granted = [](const std::string&) {};
+  handlers.received = [] {};
+  mqtt::SessionOptions session;
+  session.expiry = Duration{0};
+  for (const char* filter : {"zigbee2mqtt/bridge/state", "homeassistant/#", "#"})
+    session.filters.push_back({filter, mqtt::Qos::at_most_once, true});
+  io::SessionLink client(loop, server, std::move(session), std::move(handlers));
   end.wake_at(io::boottime_now() + seconds(60));
   client.start();
   loop.run();
@@ -118,7 +129,8 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
   TRY(document);
   const auto server = server_to_subscribe(given);
   TRY(server);
-  const auto seen = look_for_senders(*server, *wait);
+  HeardDetectors detectors;
+  const auto seen = look_for_senders(*server, *wait, detectors);
   TRY(seen);
 
   std::error_code ignored;
@@ -142,7 +154,7 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
   if (!plan->inputs.empty()) TRY(replace_for_owner(file, kept + plan->inputs, file));
   if (!plan->inputs.empty() && kept != *content)
     fmt::print("Removed the packaged input site, which has never had a server.\n");
-  fmt::print("{}\n", plan->report);
+  fmt::print("{}\n{}{}\n", plan->report, detectors.report(), plan->advice);
 
   if (plan->inputs.empty() && password_file.empty()) return Ok{};
   const bool restarts = (root.has("id") || enrolment_files(data).may_exist()) && file == installed_config &&

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "edge-agent/adapters/enrolment/same_machine.h"
 #include "edge-agent/agent/hubs/announcement.h"
 #include "edge-agent/agent/mapping_secrets.h"
 
@@ -11,7 +12,7 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t seen_senders_max = 16;
-constexpr std::string_view announced_mapping = "homeassistant-3";
+constexpr std::string_view announced_mapping = "homeassistant-4";
 
 constexpr std::string_view mosquitto_advice = R"(
 So that messages wait while the agent is away, Mosquitto needs these lines and a restart.
@@ -21,7 +22,8 @@ On Debian, put them into /etc/mosquitto/conf.d/edgelog.conf:
   max_queued_messages 100000
   max_queued_bytes 268435456
   max_inflight_messages 1000
-  queue_qos0_messages true
+  upgrade_outgoing_qos true
+Remove any line with queue_qos0_messages, which can hold back alarms after a long queue.
 )";
 constexpr std::string_view zigbee_advice = R"(
 In Zigbee2MQTT's configuration.yaml, add these to the sections that it has, and restart it:
@@ -61,6 +63,36 @@ bool reads_sender(const config::Table& input, const SeenSender& sender) {
   const std::string family = family_of(sender.mapping), base = input.text("base_topic", family);
   return family_of(mapping) == family &&
          (sender.mapping == announced_mapping || base == (sender.base_topic.empty() ? family : sender.base_topic));
+}
+
+bool is_hub_sender(const SeenSender& sender) {
+  return sender.mapping == announced_mapping || sender.mapping == "zigbee2mqtt-2";
+}
+
+std::string name_of_input(const config::Table& input) { return input.text("name", input.text("kind", "mqtt")); }
+
+// An input that reads one of these senders by another port or name of the server's machine, if there is one. Hubs
+// announce each other's devices, and only inputs with one address can tell such copies.
+std::optional<config::Table> reader_elsewhere(const config::Table& root, const io::MqttOptions& server,
+                                              const SeenSender& sender, const SeenSenders& all) {
+  for (const config::Table& input : root.tables("input")) {
+    const auto shares_devices = [&](const SeenSender& one) {
+      return (one == sender || (is_hub_sender(one) && is_hub_sender(sender))) && reads_sender(input, one);
+    };
+    if (input.text("kind", "mqtt") == "mqtt" && !is_at_server(input, server) &&
+        std::ranges::any_of(all, shares_devices) && is_same_machine(input.text("host", "127.0.0.1"), server.host))
+      return input;
+  }
+  return std::nullopt;
+}
+
+std::string doubling_warning(const config::Table& input, const SeenSender& sender) {
+  return fmt::format(
+      "Added no input with the mapping {}: the input {} already reads that machine, at {}:{}, so events would be "
+      "stored twice.\n"
+      "  To move it, set its host, port and ca_file in the agent's file, and run this command again.\n"
+      "  If that is another MQTT server, add the input by hand: docs/inputs.md.\n",
+      sender.mapping, name_of_input(input), input.text("host", "127.0.0.1"), input.integer("port", 1883));
 }
 
 std::string subscriber_table(const std::string& name, const SeenSender& sender, const io::MqttOptions& server,
@@ -120,28 +152,30 @@ void recognise_sender(std::string_view topic, SeenSenders& seen) {
 Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::MqttOptions& server,
                                        const std::string& password_file, const SeenSenders& seen) {
   SubscribePlan plan;
-  std::string advice(mosquitto_advice);
+  plan.advice = mosquitto_advice;
   for (std::set<std::string_view> titles; const SeenSender& one : seen) {
     if (!titles.insert(one.title).second) continue;
     plan.report += fmt::format("Found {}.\n", one.title);
-    advice += one.advice;
+    plan.advice += one.advice;
   }
   std::vector<config::Table> inputs = root.tables("input");
-  const auto name_of_input = [](const config::Table& input) { return input.text("name", input.text("kind", "mqtt")); };
   std::set<std::string> names;
   for (const config::Table& input : inputs) names.insert(name_of_input(input));
   std::erase_if(inputs, [&](const config::Table& input) { return !is_at_server(input, server); });
   for (const SeenSender& sender : one_for_each_input(seen)) {
     const auto known =
         std::ranges::find_if(inputs, [&](const config::Table& one) { return reads_sender(one, sender); });
-    const bool is_hub = sender.mapping == announced_mapping || sender.mapping == "zigbee2mqtt-2";
-    if (known != inputs.end() && is_hub && known->text("kind", "") == "mqtt-proxy")
+    if (known != inputs.end() && is_hub_sender(sender) && known->text("kind", "") == "mqtt-proxy")
       return Error{Code::invalid, fmt::format("the proxy {} has a mapping like {}, so messages would be stored twice; "
                                               "docs/hubs.md says how to move a hub from behind the proxy",
                                               name_of_input(*known), sender.mapping)};
     if (known != inputs.end()) {
       plan.report += fmt::format("Kept the input {}, which has the mapping {}.\n", name_of_input(*known),
                                  known->text("mapping", "plain-json"));
+      continue;
+    }
+    if (const auto other = reader_elsewhere(root, server, sender, one_for_each_input(seen))) {
+      plan.report += doubling_warning(*other, sender);
       continue;
     }
     std::string name = family_of(sender.mapping);
@@ -157,7 +191,6 @@ Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::Mqtt
     if (!server.user.empty() && input.text("kind", "mqtt") == "mqtt" && !input.has("user"))
       plan.report +=
           fmt::format("The input {} has no login at this server: give it one, or remove it.\n", name_of_input(input));
-  plan.report += advice;
   return plan;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// What `edgelog-agent subscribe` concludes from the topics at a site's MQTT server. Pure.
+// What `edgelog-agent subscribe` concludes from the topics at a site's MQTT server.
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,7 +21,8 @@ void recognise_sender(std::string_view topic, SeenSenders& seen);
 
 struct SubscribePlan {
   std::string inputs;  // to append to the agent's file
-  std::string report;  // what was found, and the settings that the server and its hubs need
+  std::string report;  // what was found
+  std::string advice;  // the settings that the server and its hubs need
 };
 
 // `root` is the agent's file. Code::invalid: a proxy has one of the senders, whose messages would be stored twice.

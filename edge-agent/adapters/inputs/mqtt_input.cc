@@ -7,7 +7,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
-#include "common/text/numbers.h"
+#include "edge-agent/agent/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {
@@ -82,33 +82,22 @@ void MqttInput::restore(const InputRows& rows) {
   InputNotes place;
   place.apply(place_);
   copies_.restore(place.find("copies"));
-  if (notes_.find(identity_) == nullptr) return;
-  const Moment now = driver_.now();
-  const auto time = driver_.core().true_time(now);
-  const WallMillis read_until{
-      text::to_number<std::int64_t>(place.find("read")).value_or(driver_.last_run().last_event.value())};
-  const std::int64_t long_ms = to_millis(QueueAge::tolerated);
-  const std::int64_t away_ms =
-      time ? std::clamp<std::int64_t>(time->value() - read_until.value(), 0, long_ms) : long_ms;
-  queue_age_.waited(received_at_ + milliseconds(-away_ms), received_at_);
-}
-
-void MqttInput::note_place() {
-  std::string place;
-  if (const std::string awaited = copies_.awaited(); !awaited.empty() && last_acknowledged_was_stored_)
-    place += InputNotes::entry("copies", awaited);
-  if (!read_until_.empty()) place += InputNotes::entry("read", read_until_);
-  if (place == place_) return;
-  place_ = place;
-  driver_.keep_notes({place_name_, std::move(place), true});
+  if (notes_.find(identity_) != nullptr) restore_absence(place);
 }
 
 std::vector<std::string> MqttInput::notes() const {
-  if (copies_.doubted_filters().empty()) return {};
-  return {
-      fmt::format("messages may be stored twice: equal ones in a row fit the filters {}, and {} has no subscription "
-                  "identifiers; set `filters` that do not overlap",
-                  copies_.doubted_filters(), address_)};
+  std::vector<std::string> all;
+  if (server_queues_qos0_)
+    all.push_back(fmt::format(
+        "in the settings of Mosquitto at {}, replace `queue_qos0_messages true` by "
+        "`upgrade_outgoing_qos true`; the old line lets queues grow without limit, and can hold back alarms",
+        address_));
+  if (!copies_.doubted_filters().empty())
+    all.push_back(
+        fmt::format("messages may be stored twice: equal ones in a row fit the filters {}, and {} has no subscription "
+                    "identifiers; set `filters` that do not overlap",
+                    copies_.doubted_filters(), address_));
+  return all;
 }
 
 io::SessionLinkHandlers MqttInput::handlers() {
@@ -164,10 +153,21 @@ mqtt::SessionOptions MqttInput::session_options() const {
 void MqttInput::start() {
   announced_ = intake_.entities().announced().topics();
   std::erase_if(announced_, [this](const std::string& topic) { return listed(filters_, topic); });
-  for (const std::string& topic : announced_) session_.subscribe(filter_for(topic));
+  for (const std::string& topic : announced_) {
+    note_overlaps(topic, announced_);
+    session_.subscribe(filter_for(topic));
+  }
   announced_version_ = 0;
   follow_announced();
   link_.start();
+}
+
+void MqttInput::note_overlaps(const std::string& topic, const AnnouncedEntities::Topics& others) {
+  const bool is_filter = topic.find('+') != std::string::npos;
+  for (const std::string& other : is_filter ? others : announced_filters_) copies_.subscribed_together({topic, other});
+  if (!is_filter) return;
+  announced_filters_.insert(topic);
+  for (const std::string& own : filters_) copies_.subscribed_together({topic, own});
 }
 
 // Each by its own name, so that the agent gets no picture or command that lies beside it.
@@ -176,10 +176,16 @@ void MqttInput::follow_announced() {
   if (std::exchange(announced_version_, entities.version()) == entities.version()) return;
   AnnouncedEntities::Topics wanted;
   if (intake_.mapping().entities.used() && !filters_.empty()) wanted = entities.topics();
-  std::erase_if(wanted, [&](const std::string& topic) { return !entities.follows(topic) || subscribes_to(topic); });
+  std::erase_if(wanted, [&](const std::string& topic) {
+    return !entities.follows(topic) ||
+           std::ranges::any_of(filters_, [&](const std::string& own) { return filter_covers(own, topic); });
+  });
   if (wanted == announced_) return;
   for (const std::string& topic : wanted)
-    if (announced_.erase(topic) == 0) session_.subscribe(filter_for(topic));
+    if (announced_.erase(topic) == 0) {
+      note_overlaps(topic, wanted);
+      session_.subscribe(filter_for(topic));
+    }
   for (const std::string& topic : std::exchange(announced_, std::move(wanted)))
     if (!listed(filters_, topic)) session_.unsubscribe(topic);
   await_snapshots();
@@ -189,11 +195,8 @@ void MqttInput::stop() {
   // Only with the second SUBSCRIBE is the answer known to come behind the snapshots.
   if (session_.tells_retained()) snapshots_ended();
   stopping_ = true;
-  const Instant now = io::boottime_now();
-  if (!has_session_ || session_.blocked()) queue_age_.waited(received_at_, now);
-  if (const auto time = driver_.core().true_time(driver_.now()))
-    read_until_ = std::to_string(time->value() - to_millis(queue_age_.age(now)));
-  note_place();
+  if (const auto time = driver_.core().true_time(driver_.now()); time && !is_behind()) read_until_ = *time;
+  review_absence(io::boottime_now());
 }
 
 void MqttInput::tend() {
@@ -205,6 +208,7 @@ void MqttInput::tend() {
   }
   follow_announced();
   if (session_.ready() && !session_.blocked()) queue_age_.review(io::boottime_now(), session_.unacknowledged());
+  review_absence(io::boottime_now());
   if (stopping_ && all_acknowledged()) link_.leave();
 }
 
@@ -291,6 +295,8 @@ bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) 
     snapshots_.passed(packet);
   else
     ++arrived_;
+  if (!session_.ready() && packet.qos == mqtt::Qos::at_most_once && !is_snapshot(packet)) ++queued_at_qos0_;
+  if (!is_snapshot(packet)) restart_.received();
   return true;
 }
 
@@ -304,17 +310,19 @@ bool MqttInput::take_old_snapshot(const mqtt::Publish& packet, std::size_t paylo
 }
 
 bool MqttInput::take(const mqtt::Publish& packet, std::size_t payload_bytes) {
-  if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
+  if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload), packet.retain), true;
+  if (take_uptime(packet)) return true;
   if (is_test(packet.topic, as_text(packet.payload))) return test_message_came(packet.topic, packet.payload), true;
   if (is_unwanted_discovery(packet.topic)) return true;
   const Arrival arrival = arrival_of(packet);
   if (arrival == Arrival::snapshot) await_snapshots();
   const std::uint64_t subscriptions = arrival == Arrival::snapshot ? subscriptions_digest() : 0;
   if (intake_.deliver_subscribed(packet.topic, {packet.payload, payload_bytes}, arrival, subscriptions,
-                                 queue_age_.is_old()) == Outcome::blocked)
+                                 queue_age_.is_old(), earliest_time(arrival)) == Outcome::blocked)
     return false;
   // What makes no event gets no digest, which would give a PIN away.
   was_stored_ = intake_.tally().stored + intake_.tally().dropped > 0;
+  if (was_stored_ && arrival != Arrival::snapshot) note_qos(packet.qos);
   if (was_stored_ && arrival == Arrival::snapshot && intake_.mapping().snapshots &&
       stored_snapshots_.size() < retained_topics_max)
     stored_snapshots_.insert(mqtt::digest_of(packet.topic, packet.payload));
@@ -353,7 +361,9 @@ void MqttInput::await_snapshots() { snapshots_end_.wake_at(io::boottime_now() + 
 // A filter that is refused, or whose messages are withheld, may still bring old ones.
 void MqttInput::snapshots_ended() {
   if (stopping_ || !session_.ready()) return;
-  if (session_.blocked() || session_.subscribing() || !refused_.empty() || !tests_.empty()) return await_snapshots();
+  if (session_.blocked() || session_.subscribing()) return await_snapshots();
+  awaits_snapshots_ = false;
+  if (!refused_.empty() || !tests_.empty()) return await_snapshots();
   intake_.snapshots_ended(subscriptions_digest());
 }
 
@@ -370,9 +380,23 @@ void MqttInput::resume() {
   link_.resume();
 }
 
+// Each message with QoS 0 that Mosquitto has queued takes a place in the connection's window for good. Once none is
+// left, it sends nothing with QoS 1 (db__message_dequeue_first in its src/database.c).
+bool MqttInput::renews_window() {
+  constexpr std::uint32_t surely_queued = 1000;
+  server_queues_qos0_ = server_queues_qos0_ || queued_at_qos0_ >= surely_queued;
+  if (queued_at_qos0_ < unacknowledged_max / 2) return false;
+  LOG(warning, "input {}: connecting again after {} queued messages with QoS 0; {}", name_, queued_at_qos0_,
+      notes().front());
+  link_.connect_again();
+  return true;
+}
+
 void MqttInput::subscribed(bool kept) {
   const SessionNote* before = notes_.find(identity_);
   const bool known = before != nullptr && before->server == address_;
+  is_first_session_ = !known;
+  restart_.subscribed(io::boottime_now(), known && kept);
   if (outage_) outage_ = Outage{outage_->from, io::boottime_now(), outage_->lost_session || (known && !kept)};
   if (known && !kept && options_.session_expiry.value() > 0) {
     sessions_lost_.add();
@@ -386,24 +410,28 @@ void MqttInput::subscribed(bool kept) {
              {address_, filters_, known ? before->dropped : server_total_, "", queue_.others_drop(io::boottime_now())});
   LOG(info, "input {}: connected to {}{}", name_, address_,
       session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
+  if (renews_window()) return;
   queue_age_.review(io::boottime_now(), session_.unacknowledged());
   await_snapshots();
   send_test_messages();
 }
 
 // The figure is of all clients since the server started. What came between two readings may be ours.
-void MqttInput::server_dropped(std::string_view total) {
+void MqttInput::server_dropped(std::string_view total, bool retained) {
   std::uint64_t now = 0;
   if (std::from_chars(total.data(), total.data() + total.size(), now).ec != std::errc{}) return;
   server_total_ = now;
+  restart_.told_drops();
   const SessionNote* known = notes_.find(identity_);
   if (known == nullptr || known->server != address_) return;
   SessionNote note = *known;
-  const auto before = std::exchange(note.dropped, now);
+  // Up to 2.0.15, Mosquitto forgets a figure that has not changed for a minute, so no figure means 0.
+  const std::uint64_t before = std::exchange(note.dropped, now).value_or(retained && is_first_session_ ? now : 0);
   notes_.put(identity_, std::move(note));
-  const std::uint64_t more = !before ? 0 : now < *before ? now : now - *before;
+  const std::uint64_t more = now < before ? now : now - before;
   if (more == 0) return;
   dropped_.add(more);
+  restart_.doubt();
   queue_.dropped(io::boottime_now(), more);
   LOG(warning,
       "input {}: {} dropped {} messages since its queue for some client was full. If it was this agent's, they are "
@@ -414,6 +442,7 @@ void MqttInput::server_dropped(std::string_view total) {
 
 // An access list may let a client subscribe and withhold the messages. Nothing but a message shows that.
 void MqttInput::send_test_messages() {
+  tested_at_ = io::boottime_now();
   tests_.clear();
   // A server of MQTT 3.1.1 hides a refusal, or disconnects. Some servers of MQTT 5 disconnect too.
   if (session_.version() != mqtt::Version::v5 || tests_cut_off_ >= tests_cut_off_max || refusals_disconnect_) {
@@ -464,6 +493,11 @@ void MqttInput::evaluate_test() {
   if (!session_.ready()) return;
   const bool late = io::boottime_now() >= test_ends_;
   if (!tests_.empty() && !late) return;
+  if (!tests_.empty() && (session_.blocked() || queue_age_.has_queue()))  // They wait behind other messages.
+    return test_timeout_.wake_at(test_ends_ = io::boottime_now() + test_timeout);
+  deaf_since_ = tests_.empty() && refused_.empty()
+                    ? std::nullopt
+                    : std::optional(deaf_since_.value_or(tests_.empty() ? io::boottime_now() : tested_at_));
   test_ends_ = never;
   if (tests_.empty()) return say(refused_.empty() ? refused_confirmation_ : refused_);
   test_again_.wake_at(io::boottime_now() + test_pause);
@@ -486,6 +520,11 @@ void MqttInput::ended(const std::string& why) {
     }
   }
   packets_.disconnected();
+  restart_.doubt();
+  deaf_since_.reset();
+  awaits_snapshots_ = true;
+  // After any other end, the server may have got new settings.
+  server_queues_qos0_ = std::exchange(queued_at_qos0_, 0) >= unacknowledged_max / 2;
   snapshots_.clear();
   stored_snapshots_.clear();
   // A connection that dies in silence was last known to work when something came.

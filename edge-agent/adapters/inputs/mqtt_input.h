@@ -13,6 +13,7 @@
 #include "common/mqtt/io/session_link.h"
 #include "edge-agent/adapters/inputs/message_copies.h"
 #include "edge-agent/adapters/inputs/queue_age.h"
+#include "edge-agent/adapters/inputs/restart_check.h"
 #include "edge-agent/adapters/inputs/seen_snapshots.h"
 #include "edge-agent/adapters/inputs/session_notes.h"
 #include "edge-agent/adapters/inputs/window_guess.h"
@@ -58,6 +59,9 @@ class MqttInput : public Inlet {
   };
   // When it was not subscribed since the last call. An outage that goes on is returned again.
   std::optional<Outage> take_outage();
+  // Since when the server has refused a filter, or withheld its messages. Nothing: it delivers, as far as is known.
+  std::optional<Instant> deaf_since() const { return deaf_since_; }
+  bool has_missed_nothing_in_restart() const { return restart_.is_proved() && problem_.empty(); }
   ServerQueue& queue() { return queue_; }
 
  private:
@@ -67,25 +71,35 @@ class MqttInput : public Inlet {
   io::SessionLinkHandlers handlers();
   void subscribe_to_discovery();
   void follow_announced();
+  void note_overlaps(const std::string& topic, const AnnouncedEntities::Topics& others);
+  bool renews_window();
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool is_snapshot(const mqtt::Publish& packet) const;
   bool take_old_snapshot(const mqtt::Publish& packet, std::size_t payload_bytes);
-  void note_place();
   Arrival arrival_of(const mqtt::Publish& packet) const;
   bool is_unwanted_discovery(std::string_view topic) const;
   void subscribed(bool kept);
   std::uint64_t subscriptions_digest() const;
   void await_snapshots();
   void snapshots_ended();
-  void server_dropped(std::string_view total);
+  void server_dropped(std::string_view total, bool retained);
   void send_test_messages();
   void test_message_came(std::string_view topic, Bytes payload);
   void published(std::uint64_t ticket, std::uint8_t reason);
   void evaluate_test();
   void ended(const std::string& why);
   void say(const std::string& problem);
+  // mqtt_input_absence.cc
+  void restore_absence(const InputNotes& place);
+  void date_absence(Instant now);
+  void review_absence(Instant now);
+  bool is_behind() const;
+  bool take_uptime(const mqtt::Publish& packet);  // False: it is another message.
+  WallMillis earliest_time(Arrival arrival) const;
+  void note_qos(mqtt::Qos qos);
+  void note_place();
 
   const MqttInputOptions options_;
   std::vector<std::string> filters_;
@@ -103,7 +117,17 @@ class MqttInput : public Inlet {
   QueueAge queue_age_;
   // What the next run needs to know about the server's queue: docs/internals/formats.md.
   const std::string place_name_ = identity_ + "/place";
-  std::string place_, read_until_;
+  std::string place_;
+  WallMillis read_until_{-1};           // The server had no older message for this input.
+  std::string least_qos_, former_qos_;  // of the events of this run, and of the last one that had any
+  RestartCheck restart_;
+  bool is_absence_undated_ = false, awaits_snapshots_ = true, reads_uptime_ = false;
+  bool is_first_session_ = false;     // The input had never been at this server before this connection.
+  std::uint32_t queued_at_qos0_ = 0;  // messages that came on this connection before its subscriptions were answered
+  bool server_queues_qos0_ = false;
+  std::optional<Instant> deaf_since_;
+  Instant tested_at_{};
+  AnnouncedEntities::Topics announced_filters_;  // with a wildcard
   StoredPackets packets_;
   const std::string packets_name_ = identity_ + "/packets";
   bool last_acknowledged_was_stored_ = true;

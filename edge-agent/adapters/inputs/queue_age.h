@@ -11,7 +11,7 @@ namespace edgelog::agent {
 
 class QueueAge {
  public:
-  // An ordinary restart must mark nothing, since an entry at an uncertain time counts as one at night.
+  // An ordinary restart must mark nothing.
   static constexpr Duration tolerated = seconds(60);
 
   // The server has queued from `from` until `now`, because the input was away or held up.
@@ -31,6 +31,7 @@ class QueueAge {
   void emptied() { since_ = never; }
 
   Duration age(Instant now) const { return since_ == never ? Duration{0} : now - since_; }
+  bool has_queue() const { return since_ != never; }
   bool is_old() const { return age(reads_since_) >= tolerated; }
 
  private:

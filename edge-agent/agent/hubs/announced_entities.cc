@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/hash.h"
 #include "common/json/object.h"
@@ -39,9 +40,10 @@ std::string heard_entry(std::string_view topic, std::string_view word) {
 
 }  // namespace
 
-void AnnouncedEntities::use(std::vector<std::string> secrets) {
-  if (secrets == secrets_) return;
-  secrets_ = std::move(secrets);
+void AnnouncedEntities::use(const Mapping& mapping) {
+  const bool was_literal = std::exchange(rule_, mapping.entities).literal;
+  if (mapping.secrets == secrets_ && was_literal == rule_.literal) return;
+  secrets_ = mapping.secrets;
   for (auto& [path, source] : sources_)
     for (Known& entity : source.entities) check(entity);
   ++version_;
@@ -68,8 +70,10 @@ void AnnouncedEntities::check(Known& entity) const {
     entity.fault = private_entity;
   else if (!form)
     entity.fault = "its value_template has none of the usual forms";
-  else if (!is_followable(entity.topic()))
-    entity.fault = "its state topic has a wildcard, is one for commands, or is not valid";
+  else if (!is_followable(entity.topic()) && !is_followable_filter(entity.topic()))
+    entity.fault = "its state topic has a wildcard at its end, is one for commands, or is not valid";
+  else if (!rule_.literal && (form->has_joined_guards || !is_followable(entity.topic())))
+    entity.fault = "its wildcard or value_template needs the mapping homeassistant-4";
   else
     entity.fault = all.get("device").size() + all.get("sensor").size() > device_name_max ? "its name is too long" : "";
 }
@@ -82,10 +86,12 @@ std::string_view AnnouncedEntities::announce(std::string_view path, std::string_
   const auto known = sources_.find(path);
   const Source none{fnv1a(std::string_view())};
   const Source& before = known == sources_.end() ? none : known->second;
-  if (before.digest == fnv1a(encoded)) return {};
   if (count_ - before.entities.size() + entities->size() > entities_max ||
       bytes_ - before.bytes + encoded.size() > bytes_max)
     return "the input has reached its limit of announcements";
+  const bool is_news = before.digest != fnv1a(encoded);
+  note_device(before, *entities, announced_device_name(payload), is_news, step);
+  if (!is_news) return {};
   step.notes += InputNotes::entry(fmt::format("{}{}", announcement_note, path), encoded);
   for (const Known& entity : before.entities) {
     step.notes += heard_entry(entity.topic(), {});
@@ -103,6 +109,9 @@ void AnnouncedEntities::index(const Known& entity, bool add) {
     if (place->second.empty()) all.erase(place);
   };
   change(by_topic_, entity.topic());
+  if (add && is_followable_filter(entity.topic())) filters_.emplace(entity.topic());
+  if (!by_topic_.contains(entity.topic())) filters_.erase(std::string(entity.topic()));
+  for (const std::string& identifier : entity.identifiers) change(by_identifier_, identifier);
   for (const auto& one : entity.availability.values) change(by_topic_, one.first);
   change(by_name_, entity.attributes.get("id"));
   change(by_name_, entity.attributes.get("name"));
@@ -112,6 +121,7 @@ void AnnouncedEntities::index(const Known& entity, bool add) {
 }
 
 void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
+  devices_.apply(key, value);
   if (text::skip(key, heard_note)) {
     heard_.erase(std::string(key));
     if (!value.empty()) heard_.emplace(key, value);
@@ -138,26 +148,26 @@ void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
     if (const double time_s = text::to_number<double>(entity.attributes.get("expire_after")).value_or(0);
         time_s >= 1 && entity.attributes.get("domain").ends_with("sensor") && !entity.attributes.has("part"))
       entity.expire_after = seconds(static_cast<std::int64_t>(std::min(time_s, expire_after_s_max)));
+    entity.identifiers = AnnouncedDevices::identifiers_of(entity.attributes);
     check(entity);
     index(entity, true);
   }
 }
 
 bool AnnouncedEntities::follows(std::string_view topic) const {
-  const auto found = by_topic_.find(topic);
-  return found != by_topic_.end() &&
-         std::ranges::any_of(found->second, [&](const Known* one) { return is_ours(*one); });
+  const auto has_ours = [&](std::string_view name) {
+    const auto found = by_topic_.find(name);
+    return found != by_topic_.end() &&
+           std::ranges::any_of(found->second, [&](const Known* one) { return is_ours(*one); });
+  };
+  return has_ours(topic) || (std::ranges::any_of(filters_for(topic), has_ours) && !is_taken_(topic));
 }
 
 AnnouncedEntities::Topics AnnouncedEntities::topics() const {
-  Topics all;
+  Topics all = rule_.literal ? filters_ : Topics();
   for (const auto& one : by_topic_)
     if (is_followable(one.first)) all.insert(all.end(), one.first);
   return all;
-}
-
-bool AnnouncedEntities::has_device(std::string_view device) const {
-  return by_name_.contains(fmt::format("/{}", device));
 }
 
 bool AnnouncedEntities::covers(std::string_view id_or_name, bool heard) const {
@@ -168,12 +178,11 @@ bool AnnouncedEntities::covers(std::string_view id_or_name, bool heard) const {
          });
 }
 
-std::vector<std::string> AnnouncedEntities::unread(std::size_t count_max) const {
+std::vector<std::string> AnnouncedEntities::unread() const {
   std::vector<std::string> all;
   for (const auto& [path, source] : sources_)
     for (const Known& entity : source.entities)
-      if (all.size() < count_max && !entity.fault.empty() && !is_private_domain(entity.attributes.get("domain")) &&
-          !is_taken_(entity.topic()))
+      if (!entity.fault.empty() && !is_private_domain(entity.attributes.get("domain")) && !is_taken_(entity.topic()))
         all.push_back(fmt::format("{} ({})", path, entity.fault));
   return all;
 }
@@ -192,6 +201,12 @@ std::string AnnouncedEntities::hub_at(std::string_view availability_topic) const
 }
 
 void AnnouncedEntities::read(std::string_view topic, std::string_view payload, bool old, EntityStep& step) {
+  read_at(topic, payload, old, step);
+  for (const std::string_view filter : filters_for(topic))
+    if (!is_taken_(topic)) read_at(filter, payload, old, step);
+}
+
+void AnnouncedEntities::read_at(std::string_view topic, std::string_view payload, bool old, EntityStep& step) {
   const auto found = by_topic_.find(topic);
   if (found == by_topic_.end()) return;
   for (const Known* entity : found->second) {
@@ -225,7 +240,7 @@ bool AnnouncedEntities::read_state(const Known& entity, std::string_view payload
     if (!on && *state != "unavailable") return false;  // Several sensors of a radio bridge share one topic.
     if (on) state = *on ? "on" : "off";
   } else if (domain == "sensor" && is_measured_class(all.get("device_class")) && !is_json_number(*state) &&
-             *state != "unavailable") {
+             !state_as_number(*state) && *state != "unavailable") {
     state = "unknown";
   } else if (const std::string_view meant = all.get(fmt::format("={}", text::lower_case(*state))); !meant.empty()) {
     state = std::string(meant);  // It is a cover's or a lock's own word.
@@ -239,8 +254,8 @@ void AnnouncedEntities::add_state(const Known& entity, std::string_view state, E
   Attributes all = entity.attributes;
   all.set("state", state);
   if (all.get("domain") == "event") all.set("event_type", state);
-  EntityEvent event{std::string(all.get("device")), std::string(all.get("sensor"))};
-  describe_entity(all.get("domain"), all, event);
+  EntityEvent event = named(entity);
+  describe_entity(rule_, all.get("domain"), all, event);
   for (const auto& one : entity.availability.values)
     if (event.hub.empty() && !entity.needs_any()) event.hub = hub_at(one.first);
   step.events.push_back(std::move(event));
@@ -276,20 +291,20 @@ bool AnnouncedEntities::changes_availability(const Known& entity, std::string_vi
 }
 
 void AnnouncedEntities::read_availability(std::string_view topic, std::string_view payload, EntityStep& step) const {
-  std::set<std::string_view> devices;
+  Topics devices;
   std::optional<std::string> hub;
   std::string_view word;
   for (const Known* entity : by_topic_.find(topic)->second) {
-    const std::string_view device = entity->attributes.get("device");
-    if (!entity->availability.has(topic) || !is_ours(*entity) || !devices.insert(device).second) continue;
+    if (!entity->availability.has(topic) || !is_ours(*entity)) continue;
+    const std::string device = named(*entity).device;
+    if (!devices.insert(device).second) continue;
     if (!hub) hub = hub_at(topic);
     const auto online = says_available(entity->availability.get(topic), payload);
     if (!hub->empty() && !step.status && (online || payload.empty())) step.status = EntityStep::HubStatus{*hub, online};
     if (!online || (!hub->empty() && !entity->needs_any())) continue;
     word = *online ? "true" : "false";
     if (changes_availability(*entity, topic, *online))
-      step.events.push_back(
-          {std::string(device), "online", std::string(entities_stream), fmt::format(R"({{"online":{}}})", word)});
+      step.events.push_back({device, "online", std::string(entities_stream), fmt::format(R"({{"online":{}}})", word)});
   }
   const auto before = heard_.find(topic);
   if (!word.empty() && (before == heard_.end() || before->second != word)) step.notes += heard_entry(topic, word);

@@ -11,10 +11,20 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "edge-agent/agent/hubs/announced_devices.h"
 #include "edge-agent/agent/hubs/entity_model.h"
 #include "edge-agent/agent/hubs/value_template.h"
+#include "edge-agent/agent/mapping.h"
 
 namespace edgelog::agent {
+
+// An entity that makes events, with its keys but without a state.
+struct ListedEntity {
+  std::string_view domain;
+  const Attributes& attributes;
+  EntityEvent named, named_literally;  // by the input's mapping, and by a literal one
+};
+using EntityVisitor = std::function<void(const ListedEntity&)>;
 
 class AnnouncedEntities {
  public:
@@ -22,8 +32,8 @@ class AnnouncedEntities {
   using Topics = std::set<std::string, std::less<>>;
   using IsTaken = std::function<bool(std::string_view topic)>;
 
-  // `secrets` are the mapping's.
-  void use(std::vector<std::string> secrets);
+  void use(const Mapping& mapping);
+  const EntitiesRule& rule() const { return rule_; }
   // Says which topics another input stores. Call it again whenever its answers may have changed.
   void leave_to_others(IsTaken is_taken);
 
@@ -36,7 +46,7 @@ class AnnouncedEntities {
   void expire(Instant now, EntityStep& step);
   void apply(std::string_view key, std::string_view value);
 
-  bool names(std::string_view topic) const { return by_topic_.contains(topic); }
+  bool names(std::string_view topic) const { return by_topic_.contains(topic) || !filters_for(topic).empty(); }
   bool follows(std::string_view topic) const;
   Topics topics() const;                              // that are named, and can be subscribed to
   std::uint64_t version() const { return version_; }  // changes with those that it follows
@@ -44,7 +54,8 @@ class AnnouncedEntities {
   // Whether an entity of this id or name needs no copy from Statestream. With `heard`, its state must have come once.
   bool covers(std::string_view id_or_name, bool heard) const;
   // Entities that are not stored, each with the reason.
-  std::vector<std::string> unread(std::size_t count_max) const;
+  std::vector<std::string> unread() const;
+  void visit(const EntityVisitor& visitor) const;
 
  private:
   struct Known {
@@ -52,6 +63,7 @@ class AnnouncedEntities {
     ValueTemplate form = {};
     std::string_view fault = {};  // static text
     Duration expire_after{0};     // 0: never
+    AnnouncedDevices::Identifiers identifiers = {};
 
     std::string_view topic() const { return attributes.get("topic"); }
     std::string key() const {
@@ -67,6 +79,14 @@ class AnnouncedEntities {
   };
   using Index = std::map<std::string, std::vector<const Known*>, std::less<>>;
 
+  // announced_keys.cc
+  void note_device(const Source& before, const std::vector<Attributes>& entities, std::string name, bool is_news,
+                   EntityStep& step) const;
+  EntityEvent named(const Known& entity) const;
+  EntityEvent named_literally(const Known& entity) const;
+  std::vector<std::string_view> filters_for(std::string_view topic) const;  // announced with `+`
+
+  void read_at(std::string_view topic, std::string_view payload, bool old, EntityStep& step);
   void check(Known& entity) const;
   void index(const Known& entity, bool add);
   bool is_ours(const Known& entity) const { return entity.fault.empty() && !is_taken_(entity.topic()); }
@@ -78,9 +98,12 @@ class AnnouncedEntities {
   bool changes_availability(const Known& entity, std::string_view topic, bool online) const;
 
   std::vector<std::string> secrets_;
+  EntitiesRule rule_;
+  AnnouncedDevices devices_;
+  Topics filters_;  // those of by_topic_ that have a `+`
   IsTaken is_taken_ = [](std::string_view) { return false; };
   std::map<std::string, Source, std::less<>> sources_;  // by path
-  Index by_topic_, by_name_;
+  Index by_topic_, by_name_, by_identifier_;
   InputNotes::Values heard_;                     // by topic: a mark, or for availability the last word
   std::map<const Known*, Instant> quiet_since_;  // expire() sets it, and a state removes it
   Topics expired_;                               // keys of entities

@@ -9,6 +9,7 @@
 #include "common/text/utf8.h"
 #include "edge-agent/agent/hubs/entity_privacy.h"
 #include "edge-agent/agent/mapping_secrets.h"
+#include "edge-agent/agent/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {
@@ -110,6 +111,8 @@ void name_entity(const AnnouncedSettings& settings, std::string_view component, 
   std::string id = settings.get({"default_entity_id", "def_ent_id"});
   id = id.empty() ? settings.get({"object_id", "obj_id"}, name) : id.substr(id.find('.') + 1);
   if (device) entity.set("maker_id", AnnouncedSettings{*device, *device}.get({"identifiers", "ids"}, first));
+  if (device && !device->has("identifiers") && !device->has("ids"))
+    entity.set("connections", AnnouncedSettings{*device, *device}.get({"connections", "cns"}));
   // Zigbee2MQTT announces a device under its address, and keeps the names unique.
   if (entity.get("device").starts_with("0x") && !first.empty()) entity.set("device", first);
   entity.set("name", fmt::format("{} {}", component, text::lower_case(name)));
@@ -202,6 +205,17 @@ std::optional<std::vector<Attributes>> read_announcement(std::string_view path, 
     if (own.fields().size() > 1) add_entity(settings, settings.get({"platform", "p"}), keyed(path, field.name), all);
   }
   return all;
+}
+
+std::string announced_device_name(std::string_view payload) {
+  const auto message = json::Object::parse(payload);
+  return message ? message->object(message->has("device") ? "device" : "dev").text("name") : "";
+}
+
+bool is_followable_filter(std::string_view topic) {
+  std::string example(topic);
+  std::ranges::replace(example, '+', 'x');
+  return example != topic && !topic.ends_with('+') && valid_filter(topic) && is_followable(example);
 }
 
 // MQTT 5, 1.5.4: a server may close the connection for a control character or a non-character.

@@ -13,6 +13,11 @@ namespace edgelog::agent {
 // state, such as a button, becomes none. Nothing: the payload is no JSON object.
 std::optional<std::vector<Attributes>> read_announcement(std::string_view path, std::string_view payload);
 
+// The `name` of the message's `device`. It is empty if there is none.
+std::string announced_device_name(std::string_view payload);
+
+// A state topic with `+`. Its last level must be spelled out, so that it brings nothing that lies beside the state.
+bool is_followable_filter(std::string_view topic);
 // Whether the agent may subscribe to a topic that an announcement names.
 bool is_followable(std::string_view topic);
 

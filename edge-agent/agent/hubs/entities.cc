@@ -4,13 +4,14 @@
 
 #include <utility>
 
+#include "common/base/hash.h"
 #include "common/text/strings.h"
 #include "edge-agent/agent/hubs/hub_status.h"
 
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t unread_entities_max = 100;
+constexpr std::size_t unread_entities_max = 1000, counted_faults_max = 20'000;
 
 // Empty if the topic lies elsewhere.
 std::string_view levels_below(std::string_view base, std::string_view topic) {
@@ -94,13 +95,32 @@ void Entities::apply(std::string_view key, std::string_view value) {
 
 void Entities::note_fault(std::string name, std::string_view fault) {
   faults_.erase(name);
-  if (!fault.empty() && faults_.size() < unread_entities_max) faults_.emplace(std::move(name), fault);
+  further_faults_.erase(fnv1a(name));
+  if (fault.empty()) return;
+  if (faults_.size() < unread_entities_max)
+    faults_.emplace(std::move(name), fault);
+  else if (further_faults_.size() < counted_faults_max)
+    further_faults_.insert(fnv1a(name));
+}
+
+std::size_t Entities::unread_count() const {
+  return announced_.unread().size() + faults_.size() + further_faults_.size();
 }
 
 std::vector<std::string> Entities::unread() const {
-  std::vector<std::string> all = announced_.unread(unread_entities_max);
+  std::vector<std::string> all = announced_.unread();
   for (const auto& [name, fault] : faults_) all.push_back(fmt::format("{} ({})", name, fault));
+  const std::size_t count = all.size() + further_faults_.size();
+  all.resize(std::min(all.size(), unread_entities_max));
+  if (count > all.size())
+    all.push_back(fmt::format("{}{} more entities", further_faults_.size() < counted_faults_max ? "" : "at least ",
+                              count - all.size()));
   return all;
+}
+
+void Entities::visit(const EntityVisitor& visitor) const {
+  announced_.visit(visitor);
+  stream_.visit(visitor);
 }
 
 }  // namespace edgelog::agent

@@ -2,6 +2,7 @@
 // What a mapping with [entities] makes of Home Assistant's two languages, MQTT discovery and MQTT Statestream. Reading
 // a message changes nothing until commit(), so one that finds no room can come again. One thread.
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,8 +35,10 @@ class Entities {
   AnnouncedEntities& announced() { return announced_; }
   const AnnouncedEntities& announced() const { return announced_; }
   bool has_device(std::string_view device) const { return announced_.has_device(device) || stream_.has_device(device); }
-  // The first of the entities that are not stored, each with the reason.
+  // The entities that are not stored, each with the reason. Beyond a limit, a last line counts the others.
   std::vector<std::string> unread() const;
+  std::size_t unread_count() const;
+  void visit(const EntityVisitor& visitor) const;
 
  private:
   void apply(std::string_view key, std::string_view value);
@@ -45,6 +48,7 @@ class Entities {
   Statestream stream_{announced_};
   EntityStep step_;
   std::map<std::string, std::string_view> faults_;
+  std::set<std::uint64_t> further_faults_;  // digests of their names
 };
 
 }  // namespace edgelog::agent

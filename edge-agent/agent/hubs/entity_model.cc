@@ -7,6 +7,7 @@
 
 #include "common/json/builder.h"
 #include "edge-agent/agent/hubs/entity_privacy.h"
+#include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"
 
@@ -66,16 +67,13 @@ const EntityClass* find_class(std::span<const EntityClass> classes, std::string_
 // Each function for a domain writes its fields, and returns the stream.
 class EntityWriter {
  public:
-  explicit EntityWriter(const Attributes& entity) : entity_(entity), state_(entity.get("state")) {}
+  EntityWriter(const EntitiesRule& rule, const Attributes& entity)
+      : rule_(rule), entity_(entity), state_(entity.get("state")) {}
 
-  std::string_view binary(std::string_view name) {
+  std::string_view binary(const EntityEvent& named) {
     const EntityClass* const known = find_class(binary_classes, entity_.get("device_class"));
-    // Home Assistant has one class for rain and leaks.
-    const bool is_rain = known != nullptr && known->field == "water_leak" &&
-                         fits_any({"*.rain", "*_rain", "*.raining", "*_raining", "*.rain_state*", "*_rain_state*",
-                                   "*.rain_sensor", "*_rain_sensor"},
-                                  name);
-    if (known == nullptr || is_rain) return other();
+    if (known == nullptr || (known->stream == "alarms" && detects(rule_, entity_, named) != Detects::yes))
+      return other();
     if (state_ != "on" && state_ != "off") return other(known->stream);
     value_.boolean(known->field, state_ == "on");
     if (state_ == "on" && entity_.has("off_delay")) value_.boolean("momentary", true);
@@ -103,6 +101,8 @@ class EntityWriter {
     const bool is_of_device = entity_.get("entity_category") == "diagnostic";  // its processor, or its battery
     const std::string_view stream = is_of_device ? entities_stream : known->stream;
     const std::string_view field = is_of_device && known->name == "temperature" ? "device_temperature_c" : known->field;
+    // Heating systems give differences in kelvin.
+    if (rule_.literal && (unit == "K" || is_amount_without_total(entity_))) return other(stream);
     return measurement(field, "state", unit) ? stream : other(stream);
   }
 
@@ -123,7 +123,7 @@ class EntityWriter {
     value_.text("state", state_);
     if (state_ == "unavailable") value_.boolean("online", false);
     if (entity_.has("event_type")) value_.text("action", entity_.get("event_type"));
-    const auto number = as_measurement(state_);
+    const auto number = entity_.has("unit_of_measurement") ? state_as_number(state_) : as_measurement(state_);
     if (number) value_.raw("value", *number);
     if (number && entity_.has("unit_of_measurement")) value_.text("unit", entity_.get("unit_of_measurement"));
     return stream;
@@ -142,7 +142,7 @@ class EntityWriter {
   bool measurement(std::string_view field, std::string_view attribute, std::string_view unit) {
     const auto* const known = std::ranges::find_if(
         entity_units, [&](const EntityUnit& one) { return one.name == unit && field.ends_with(one.ending); });
-    const auto number = text::to_number<double>(as_measurement(entity_.get(attribute)).value_or(""));
+    const auto number = text::to_number<double>(state_as_number(entity_.get(attribute)).value_or(""));
     if (known == std::end(entity_units) || !number) return false;
     const bool is_ours = known->factor == 1 && known->offset == 0;
     const double converted = is_ours ? *number : std::round((*number + known->offset) * known->factor * 1000) / 1000;
@@ -150,6 +150,7 @@ class EntityWriter {
     return std::isfinite(converted);
   }
 
+  const EntitiesRule& rule_;
   const Attributes& entity_;
   const std::string_view state_;
   json::Builder value_;
@@ -175,10 +176,40 @@ std::string_view Attributes::get(std::string_view name) const {
   return found == values.end() ? std::string_view() : found->second;
 }
 
-void describe_entity(std::string_view domain, const Attributes& entity, EntityEvent& event) {
-  EntityWriter writer(entity);
+std::optional<std::string> state_as_number(std::string_view state) {
+  const std::string sign = state.starts_with('-') ? "-" : "";
+  if (state.starts_with('-') || state.starts_with('+')) state.remove_prefix(1);
+  if (state.empty() || !text::is_digit(state.front())) return std::nullopt;
+  while (state.size() > 1 && state.front() == '0' && text::is_digit(state[1])) state.remove_prefix(1);
+  return as_measurement(sign + std::string(state));
+}
+
+bool is_amount_without_total(const Attributes& sensor) {
+  return fits_any({"energy", "gas", "water"}, sensor.get("device_class")) &&
+         !fits_any({"total", "total_increasing"}, sensor.get("state_class"));
+}
+
+// Home Assistant has one class for a boiler's flame and a fire, and one for rain and leaks.
+Detects detects(const EntitiesRule& rule, const Attributes& binary_sensor, const EntityEvent& named) {
+  const EntityClass* const known = find_class(binary_classes, binary_sensor.get("device_class"));
+  if (known == nullptr || known->stream != "alarms" || fits_any(rule.not_detectors, named.key())) return Detects::no;
+  if (fits_any(rule.detectors, named.key())) return Detects::yes;
+  if (known->name == "heat" && rule.literal)
+    return binary_sensor.get("topic").ends_with("/Heat_Alarm/Heat_sensor_status") ? Detects::yes : Detects::undecided;
+  if (known->name != "moisture") return Detects::yes;
+  const std::string name = named.sensor.empty() ? named.device : '.' + named.sensor;
+  const bool is_rain = fits_any({"*.rain", "*_rain", "*.raining", "*_raining", "*.rain_state*", "*_rain_state*",
+                                 "*.rain_sensor", "*_rain_sensor"},
+                                name);
+  if (!rule.literal) return is_rain ? Detects::no : Detects::yes;
+  return is_rain || fits_any({"*.rain_detected", "*_rain_detected", "*.regen", "*_regen"}, name) ? Detects::undecided
+                                                                                                 : Detects::yes;
+}
+
+void describe_entity(const EntitiesRule& rule, std::string_view domain, const Attributes& entity, EntityEvent& event) {
+  EntityWriter writer(rule, entity);
   if (domain == "binary_sensor")
-    event.stream = writer.binary(event.sensor.empty() ? event.device : '.' + event.sensor);
+    event.stream = writer.binary(event);
   else if (domain == "sensor")
     event.stream = writer.sensor(event.sensor.empty() ? event.device : event.sensor);
   else if (domain == "climate")

@@ -1,6 +1,7 @@
 #pragma once
 // Makes an event of our model (docs/event-model.md) from the state of one of Home Assistant's entities. Source: its
 // device classes of sensors and binary sensors. Pure.
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +10,8 @@
 #include "edge-agent/agent/input_notes.h"
 
 namespace edgelog::agent {
+
+struct EntitiesRule;
 
 inline constexpr std::string_view entities_stream = "homeassistant";  // for all that has no topic of its own
 
@@ -29,6 +32,8 @@ struct EntityEvent {
   std::string time = {};  // as the hub writes it
   std::string hub = {};   // empty: the device speaks for itself
   bool old = false;       // the server had retained it before the agent first looked
+
+  std::string key() const { return sensor.empty() ? device : device + '/' + sensor; }
 };
 
 // What a message means. Nothing has changed until its notes are applied, so it can be read again.
@@ -40,10 +45,21 @@ struct EntityStep {
   std::vector<EntityEvent> events;
   std::string notes;  // entries of InputNotes
   std::optional<HubStatus> status;
+  struct Rename {
+    std::string from, to;
+  };
+  std::optional<Rename> rename = {};  // of a device
 };
 
 // Sets the event's stream and value. Attributes whose names begin with `+` are JSON, and go into `extra`.
-void describe_entity(std::string_view domain, const Attributes& entity, EntityEvent& event);
+void describe_entity(const EntitiesRule& rule, std::string_view domain, const Attributes& entity, EntityEvent& event);
+// `undecided`: its class fits both a detector and something harmless, so only the installer can tell.
+enum class Detects : std::uint8_t { no, undecided, yes };
+Detects detects(const EntitiesRule& rule, const Attributes& binary_sensor, const EntityEvent& named);
+// An amount of energy, gas or water that is not announced as a total, such as a forecast.
+bool is_amount_without_total(const Attributes& sensor);
+// The state as a number of JSON, also if it has a plus or leading zeros.
+std::optional<std::string> state_as_number(std::string_view state);
 // Whether the model has a number for sensors of this class.
 bool is_measured_class(std::string_view device_class);
 

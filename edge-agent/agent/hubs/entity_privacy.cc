@@ -19,8 +19,8 @@ constexpr std::string_view private_words[] = {
     "gps",      "location", "coordinates", "geohash",     "owntracks", "passcode",  "passphrase", "passkey", "pwd",
     "pincode",  "apikey",   "credential",  "credentials", "otp",       "totp"};
 constexpr std::string_view harmless_codes[] = {"error", "fault", "status"};
-constexpr std::string_view harmless_figures[] = {"error", "fault",  "count",   "counter",
-                                                 "total", "uptime", "version", "firmware"};
+constexpr std::string_view harmless_figures[] = {"error",  "fault",   "count",    "counter", "total",
+                                                 "uptime", "version", "firmware", "tariff"};
 
 // wifiPassword and pin2 have two words each.
 std::string with_words_apart(std::string_view name) {

@@ -11,6 +11,7 @@ namespace {
 
 // A hub that stops still logs for a moment.
 constexpr Duration last_words_time = seconds(5);
+constexpr Duration advice_pause = seconds(15);
 
 // Only a running Zigbee2MQTT publishes there, and it retains none of it.
 bool is_voice_of_bridge(std::string_view hub_topic, std::string_view topic) {
@@ -18,6 +19,11 @@ bool is_voice_of_bridge(std::string_view hub_topic, std::string_view topic) {
   if (!topic.starts_with(bridge)) return false;
   topic.remove_prefix(bridge.size());
   return topic == "/logging" || topic.starts_with("/response/");
+}
+
+bool may_be_renamed_detector(const Mapping& mapping, const Translated& message) {
+  if (mapping.entities.literal) return message.events.front().stream == alarms_stream;
+  return message.detector && !mapping.models.list_topic.empty();
 }
 
 HubWatch::Backlog backlog_of_stream(const Agent& core, std::string_view topic) {
@@ -36,7 +42,7 @@ void Intake::note_hubs(std::span<const Translated> messages, Bytes payload) {
     if (message.detector) keep_notes(hubs_.found_detector(message.device, message.hub));
     if (message.verdict != Mapped::Verdict::events) continue;
     keep_notes(hubs_.stored(message.device, message.events.front()));
-    if (message.detector && !mapping().models.list_topic.empty()) {
+    if (may_be_renamed_detector(mapping(), message)) {
       for (const MappedEvent& event : std::span(message.events).first(message.count)) {
         const std::string sensor = event.key.substr(std::min(message.key.size() + 1, event.key.size()));
         keep_notes(note_alarm_states(notes_, {message.device, sensor, event.stream, event.value}));
@@ -48,6 +54,7 @@ void Intake::note_hubs(std::span<const Translated> messages, Bytes payload) {
       keep_notes(hubs_.said(driver_.now().now, hub.topic, {hub.name, true}));
   }
   keep_notes(note_rename(notes_, hub.topic, topic_, as_text(payload)));
+  if (const auto& rename = entities().step().rename) keep_notes(note_rename(notes_, *rename));
   std::optional<EntityStep::HubStatus> status = entities().step().status;
   // An empty message clears the status of a hub that was removed.
   if (!topic_.empty() && topic_ == hub.topic)
@@ -57,6 +64,8 @@ void Intake::note_hubs(std::span<const Translated> messages, Bytes payload) {
   const auto away = hubs_.away_since();
   if (away && driver_.now().now - *away >= last_words_time && is_voice_of_bridge(hub.topic, topic_))
     keep_notes(hubs_.said(driver_.now().now, hub.topic, {hub.name, true}));
+  // A gateway that was retired before the agent came has left its `offline` at the server.
+  if (status && status->online == false && messages.front().snapshot && !hubs_.has_spoken(topic_)) status.reset();
   if (status) keep_notes(hubs_.said(driver_.now().now, topic_, *status));
   keep_notes(entities().commit());
 }
@@ -86,6 +95,10 @@ void Intake::take_if_room(std::span<const EntityEvent> events, const std::functi
 void Intake::tend() {
   if (mapping().hub.name.empty()) return;
   const Instant now = driver_.now().now;
+  if (now >= advise_at_) {
+    advice_ = mapping().entities.used() ? advise_on(entities()) : std::vector<EntityAdvice>();
+    advise_at_ = now + advice_pause;
+  }
   const auto note_entities = [this](std::span<Translated> messages) { note_hubs(messages, {}); };
   entities().complete(mapping(), now);
   if (!entities().step().notes.empty()) take_unprompted(entities().step().events, note_entities);

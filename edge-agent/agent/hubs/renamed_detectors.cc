@@ -52,7 +52,11 @@ std::string note_rename(const InputNotes& notes, std::string_view hub_topic, std
   const auto answer = json::Object::parse(payload);
   if (!answer || answer->value("status").text != "ok") return {};
   const json::Object data = answer->object("data");
-  const std::string_view from = data.value("from").text, to = data.value("to").text;
+  return note_rename(notes, {data.text("from"), data.text("to")});
+}
+
+std::string note_rename(const InputNotes& notes, const EntityStep::Rename& rename) {
+  const std::string_view from = rename.from, to = rename.to;
   std::string entries;
   each_note_below(notes, fmt::format("{}{}#", sounding_note, from), [&](const std::string& key, std::string_view rest) {
     const std::string moved = fmt::format("{}{}#{}", sounding_note, to, rest);

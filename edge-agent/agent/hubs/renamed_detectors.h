@@ -1,5 +1,5 @@
 #pragma once
-// A Zigbee device's name is its key, so one that is renamed during an alarm sends its all-clear under another key.
+// A device's name is its key, so one that is renamed during an alarm sends its all-clear under another key.
 // These functions repeat that all-clear under the names that raised the alarm. They return entries of InputNotes. Pure.
 #include <string>
 #include <string_view>
@@ -10,6 +10,7 @@
 namespace edgelog::agent {
 
 std::string note_alarm_states(const InputNotes& notes, const EntityEvent& event);
+std::string note_rename(const InputNotes& notes, const EntityStep::Rename& rename);
 // Any message of the hub whose status is on `hub_topic`.
 std::string note_rename(const InputNotes& notes, std::string_view hub_topic, std::string_view topic,
                         std::string_view payload);

@@ -159,7 +159,7 @@ void Statestream::end_change(Entity& entity, EntityStep& step) const {
                     .sensor = {},
                     .time = std::string(change.get(change.has("last_updated") ? "last_updated" : "last_changed")),
                     .old = change.has("old")};
-  describe_entity(domain_of(entity.id), change, event);
+  describe_entity(announced_.rule(), domain_of(entity.id), change, event);
   // Home Assistant publishes everything again when an attribute changes that we do not store.
   const std::string digest = std::to_string(fnv1a(event.value, fnv1a(change.get("last_changed"))));
   const bool is_repeat = change.has("last_changed") && digest == entity.lasting.get("digest");
@@ -182,6 +182,13 @@ bool Statestream::is_copy(const Entity& entity) const {
   const auto [first, end] = ids_.equal_range(name);
   return entity.lasting.has("friendly_name") && announced_.covers(name, has_reading) &&
          std::all_of(first, end, [&](const auto& one) { return one.second == entity.id; });
+}
+
+void Statestream::visit(const EntityVisitor& visitor) const {
+  for (const auto& [id, lasting] : lasting_) {
+    const Entity entity{id, Attributes::decode(lasting)};
+    if (!is_copy(entity)) visitor({domain_of(id), entity.lasting, {id, {}}, {id, {}}});
+  }
 }
 
 void Statestream::complete(Instant now, EntityStep& step) {

@@ -34,6 +34,7 @@ class Statestream {
   // Ends changes that have waited long enough, or with `never` those that wait at all; a bounded number in one call.
   void complete(Instant now, EntityStep& step);
   void apply(std::string_view key, std::string_view value);
+  void visit(const EntityVisitor& visitor) const;
   bool has_device(std::string_view id) const { return lasting_.contains(id); }
 
  private:

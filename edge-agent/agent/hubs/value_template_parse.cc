@@ -116,9 +116,16 @@ class TemplateForms {
     }
   }
 
+  // Each asks whether the value, or an object around it, is there.
   bool guard() {
-    std::vector<std::string> guarded;
-    if (!take("value_json") || !path(guarded) || guarded != made.path || !take("is") || !take("defined")) return false;
+    while (true) {
+      std::vector<std::string> guarded;
+      if (!take("value_json") || !path(guarded) || !take("is") || !take("defined")) return false;
+      if (std::ranges::mismatch(guarded, made.path).in1 != guarded.end()) return false;
+      const bool goes_on = take("and");
+      made.has_joined_guards = made.has_joined_guards || goes_on || guarded != made.path;
+      if (!goes_on) break;
+    }
     std::string ignored;
     return !take("else") || take("None") || take("none") || literal(ignored);
   }

@@ -48,6 +48,11 @@ TEST_F(Sites, ASiteThatAlwaysHasABacklogAdvancesOneHeartbeatBehind) {
   EXPECT_EQ(after({.at = 50, .taken = 12, .acknowledged = 12}), 49);
 }
 
+TEST_F(Sites, ABoxWithoutNtpAdvancesIfItsAgentCorrectsTimes) {
+  EXPECT_EQ(after({.at = 30, .ahead_ms = -180 * minute_ms, .more = R"("software":"0.6.0",)", .trusted = false}), -1);
+  EXPECT_EQ(after({.at = 30, .ahead_ms = -180 * minute_ms, .more = R"("software":"0.7.0",)", .trusted = false}), 19);
+}
+
 TEST_F(Sites, NothingAdvancesWhileTheHeartbeatIsInDoubt) {
   EXPECT_EQ(after({.at = 0}), -1);
   EXPECT_EQ(after({.at = 10}), 9);

@@ -34,6 +34,9 @@ TEST(Dating, ACorrectionJudgesTheDevicesTimeAgain) {
   EXPECT_EQ(sealed({{9'000'000}}), "9001000 k {} edgelog.time=9000000 edgelog.clock=ok");
   EXPECT_EQ(sealed({{5'000}}), "6000 k {} edgelog.time=9000000 edgelog.clock=ahead");
   EXPECT_EQ(sealed({{}, true}), "1000 k {} edgelog.time=9000000 edgelog.clock=ahead edgelog.uncertain=clock");
+  EXPECT_TRUE(sealed({{}, true, WallMillis{5}, WallMillis{9}}).ends_with("=clock edgelog.earliest=5 edgelog.latest=9"));
+  EXPECT_TRUE(sealed({{}, true, WallMillis{5}}).ends_with("=clock"));
+  EXPECT_TRUE(sealed({.skew_ms = -70'000}).ends_with("=ahead edgelog.skew=-70000"));
 }
 
 TEST(Driver, AnEventInDoubtBecomesAWholeDeadLetterBetweenOthers) {

@@ -71,6 +71,22 @@ TEST(ValueTemplates, TheUsualFormsAreReadAndNoOtherIsGuessed) {
   }
 }
 
+TEST_F(Hubs, ADeviceThatIsRenamedDuringAnAlarmEndsItUnderBothNamesAlsoAfterARestart) {
+  announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"s","dev":{"ids":"1","name":"Hall"})");
+  restart("homeassistant-4");
+  b.deliver("s", "ON");
+  announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"s","dev":{"ids":"1","name":"Attic"})");
+  restart("homeassistant-4");
+  b.deliver("s", "OFF");
+  EXPECT_EQ(after(), (Events{R"(Hall/s {"smoke":true})", R"(Attic/s {"smoke":false})", R"(Hall/s {"smoke":false})"}));
+}
+
+TEST_F(Hubs, AHubThatWasRetiredBeforeTheFirstStartIsNotDead) {
+  snapshot("homeassistant/status", "offline");
+  EXPECT_EQ(after(20), Events{});
+  EXPECT_FALSE(b.intake->hub_down_since());
+}
+
 TEST_F(Hubs, InterleavedChangesKeepTheirOwnUnitsAlsoAcrossARestart) {
   stream("sensor/t", {"state 21.5", "state 71.6", R"(unit_of_measurement "\u00b0C")"});
   restart();

@@ -1,0 +1,97 @@
+"""What becomes of the messages that wait at a site's Mosquitto, and what `losses` says of that time.
+
+Put another Mosquitto first in PATH to try its version."""
+import contextlib
+import json
+import re
+import subprocess
+
+import pytest
+from procs import write_text
+
+from tests.agent.missed_site import now_ms
+from tests.agent.missed_test import Case
+from tests.agent.mqtt_wire import Client, Message
+from tests.support import harness
+from tests.support.harness import until
+
+ADVICE = 'persistence_location {folder}/\n' + re.findall('^persistence true[^`]*', (harness.ROOT / 'docs/inputs.md').read_text(),
+                                                         re.M)[0]
+
+
+class Queue(Case):
+    def await_events(self, count):
+        until(lambda: len(self.site.read('subscriber')) >= count, f'{count} events have arrived')
+        self.assertEqual(len(self.site.read('subscriber')), count)
+
+    def send(self, *messages):
+        with contextlib.closing(Client(self.site.ports['subscriber'])) as device:
+            device.ask(device.hello('front', 'devices'))
+            for message in messages:
+                device.complete(message)
+
+    def outlast_a_long_queue(self, settings):
+        site = self.begin('subscriber', mosquitto=settings)
+        site.agent.stop()
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(site.ports['subscriber']), '-t', 'events/subscriber/hall',
+                        '-l'], input=''.join(f'{{"n":{n}}}\n' for n in range(21_000)), text=True, check=True, timeout=120)
+        self.publish(1)
+        site.start_agent()
+        self.publish(1)
+        self.await_events(21_002)
+
+    @pytest.mark.full
+    def test_the_printed_settings_outlast_a_long_queue(self):
+        self.outlast_a_long_queue(ADVICE)
+        self.assertNotIn('connecting again', self.site.agent.tail(100))
+
+    @pytest.mark.full
+    def test_a_site_with_the_old_line_recovers_from_a_long_queue_and_names_it(self):
+        self.outlast_a_long_queue(ADVICE.replace('upgrade_outgoing_qos', 'queue_qos0_messages'))
+        until(lambda: 'replace `queue_qos0_messages true`' in json.dumps(self.site.report()), 'the site names the line', 180, 2)
+
+    def test_an_overflow_is_a_gap_even_if_the_server_had_never_told_its_count(self):
+        site = self.begin('subscriber')
+        site.agent.stop()
+        notes = json.loads((site.data / 'mqtt-sessions.json').read_text())
+        notes['subscriber'].pop('dropped', None)
+        write_text(site.data / 'mqtt-sessions.json', json.dumps(notes))
+        sent_ms = self.publish(1100)
+        site.start_agent()
+        self.await_period('lost', 'queue_overflow', sent_ms)
+
+    def test_a_restart_with_a_kept_session_is_complete(self):
+        site = self.begin('subscriber', mosquitto=ADVICE)
+        self.publish(1, qos=0)
+        self.await_events(1)
+        site.agent.stop()
+        sent_ms = self.publish(5, qos=0)
+        site.start_agent()
+        self.assertIn('dropped nothing', self.await_period('complete', 'session_kept', sent_ms)['explanation'])
+        self.await_events(6)
+        self.assertNotIn('stopped', [period['reason'] for period in site.periods('unheard')])
+
+    def test_a_state_that_changed_during_a_stop_has_an_earliest_time(self):
+        began_ms = now_ms()
+        site = self.begin('subscriber')
+        self.send(Message('events/subscriber/front', '{"open":false}', 1, retain=True))
+        self.await_events(1)
+        site.agent.stop()
+        stopped_ms = now_ms()
+        self.send(Message('events/subscriber/front', '{"open":true}', 0, retain=True))
+        site.start_agent()
+        self.await_events(2)
+        headers = site.read('subscriber')[1][2]
+        self.assertIn(int(headers['edgelog.earliest']), range(began_ms - 2000, stopped_ms))
+
+    @pytest.mark.full
+    def test_an_access_list_that_withholds_everything_is_a_period(self):
+        rules = write_text(self.folder / 'acl', 'topic readwrite #\npattern readwrite #\n')
+        site = self.begin('subscriber', mosquitto=f'acl_file {rules}\n')
+        site.agent.stop()
+        site.mosquitto.stop()
+        write_text(rules, 'topic write #\npattern write #\n')
+        site.start_mosquitto()
+        site.agent.start()
+        until(lambda: 'delivers nothing' in site.agent.tail(), 'the agent knows')
+        self.await_period('unheard', 'withheld', self.publish(1))
