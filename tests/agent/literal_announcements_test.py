@@ -73,5 +73,5 @@ class Announcements(harness.TestCase):
     def test_each_word_of_kamheat_for_a_leak_raises_one(self):
         words = [*(f'IN_{port}_LEAKAGE_IN_THE_SYSTEM' for port in ('A1', 'A2', 'B1', 'B2')), 'LEAKAGE_COLD_WATER',
                  *(f'V1_V2_{fault}_WATER_{way}' for fault in ('BURST', 'LEAKAGE') for way in ('LOSS', 'PENETRATION'))]
-        lines = [f'wmbusmeters {json.dumps({"media": "heat", "meter": "kamheat", "id": "1", "status": word})}\n' for word in words]
+        lines = [f'wmbusmeters {json.dumps({"media": "heat", "meter": "kamheat", "id": 1, "status": word})}\n' for word in words]
         self.assertEqual(self.expect(lines, mapping='wmbusmeters').count('"water_leak":true'), len(words))

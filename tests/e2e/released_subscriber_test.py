@@ -42,7 +42,8 @@ class Subscriber(harness.TestCase):
         port = harness.free_port()
         self.start('mosquitto', find_mosquitto(), '-c', mosquitto.write_site(self.folder / 'site', port)['conf'])
         stack.start(120)
-        inputs = ''.join(f'[[input]]\nname = "{name}"\nmapping = "{name}"\nport = {port}\n' for name in ('json', 'homeassistant-3'))
+        inputs = ''.join(f'[[input]]\nname = "{name}"\nmapping = "{name}"\nport = {port}\n'
+                         for name in ('json', 'homeassistant-3'))
         config = write_text(self.folder / 'agent.toml', 'id = "a1"\nsite = "north"\n' + inputs)
         agent = Agent(self.bin, 'a1', self.folder / 'a1.log', '--config', config, '--data', self.folder / 'a1',
                       '--uplink-port', stack.ports.mqtt, '--uplink-password-file', stack.passwords['a1'])
