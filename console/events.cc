@@ -6,10 +6,12 @@
 #include "common/text/event_columns.h"
 #include "common/text/strings.h"
 #include "console/cursors.h"
+#include "console/missing.h"
 #include "console/routes.h"
 #include "ops/kafka/letter_rights.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
+#include "ops/lake/chart_reading.h"
 #include "ops/model/event_sheet.h"
 #include "ops/model/happened.h"
 #include "ops/model/series.h"
@@ -28,7 +30,7 @@ std::int64_t total_size(const std::vector<Range>& ranges) {
 }
 
 // These figures count the events of all sites, so a viewer learns only whether anything remains.
-Status put_progress(Document& out, Visit& visit, const Cursors& cursors, std::int64_t before,
+Status put_progress(Document& out, Visit& visit, const Cursors& cursors, const LookBack& look_back, std::int64_t before,
                     const std::vector<Range>& remaining, RangeSide side) {
   const std::int64_t left = total_size(remaining);
   out.put("scanned", visit.is_viewer() ? 0 : before - left);
@@ -36,7 +38,7 @@ Status put_progress(Document& out, Visit& visit, const Cursors& cursors, std::in
   out.put("next", left > 0 ? cursors.of(remaining, side) : "");
   const auto overtaken = cursors.overtaken_by();
   TRY(overtaken);
-  if (overtaken->empty()) return Ok{};
+  if (overtaken->empty() || (*overtaken == "retention" && look_back.makes_up_for_retention())) return Ok{};
   out.put("overtaken", *overtaken);
   visit.caught_up.reset();  // The caller must hear of it.
   return Ok{};
@@ -46,6 +48,7 @@ Status put_progress(Document& out, Visit& visit, const Cursors& cursors, std::in
 std::int64_t select_by_event_time(Search& search, bool with_parts) {
   const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
   const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
+  search.happened = {from_ms, to_ms};
   if (with_parts) search.within = {search.filter.key};
   search.also = [from_ms, to_ms, with_parts, key = search.filter.key](const EventView& event) {
     const std::int64_t at_ms = when_happened(event).at_ms;
@@ -95,8 +98,8 @@ bool keep_to_shown_sites(const Visit& visit, Search& search) {
 }
 
 // Reads the parameters that all three paths have.
-Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors& cursors, Search& search,
-                                         bool is_chart = false) {
+Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors& cursors, LookBack& look_back,
+                                         Search& search, bool is_chart = false) {
   Filter& filter = search.filter;
   const http::Request& request = visit.request;
   if (visit.is_viewer() && !(request.parameter("partition").empty() && request.parameter("from_offset").empty()))
@@ -118,6 +121,7 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
+  look_back.fall_back_on({filter.from_ms, filter.to_ms});
   const auto since_ms = select_by_time(request, search, is_chart);
   TRY(since_ms);
   hide_unreadable_letters(search, cluster.options());
@@ -125,10 +129,13 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors
   if (!ranges) return ranges;
   for (Range& range : *ranges) range.from = std::max(range.from, offset);
   TRY(cursors.begin(*ranges));
+  look_back.widen(*ranges, partition, offset);
   TRY(cursors.apply("after", *ranges, &Range::from));
   // The cursor stays where it is, since a new site's first events may arrive before the console knows that site.
-  if (visit.is_viewer() && !keep_to_shown_sites(visit, search))
+  if (visit.is_viewer() && !keep_to_shown_sites(visit, search)) {
+    look_back.keep_to_log(*ranges);
     for (Range& range : *ranges) range.to = range.from;
+  }
   return ranges;
 }
 
@@ -144,6 +151,7 @@ Result<std::vector<Event>> search_step(Scan& scan, std::int64_t limit) {
     else
       TRY(scan.read());
   }
+  while (!found.empty() && scan.has_twin_of(found.back())) found.push_back(*scan.take());
   return found;
 }
 
@@ -176,7 +184,12 @@ void put_messages(Document& out, const Visit& visit, const std::vector<Event>& e
   });
 }
 
-using SeriesByKey = std::map<std::string, Series, std::less<>>;
+// Whether the request is a chart's first step, and selects by keys and time alone.
+bool begins_plain_chart(const Visit& visit, const Search& search) {
+  const auto is_absent = [&](const char* name) { return visit.request.parameter(name).empty(); };
+  if (!std::ranges::all_of(std::array{"cursor", "after", "partition", "from_offset", "text"}, is_absent)) return false;
+  return !visit.is_viewer() || !search.within.empty();
+}
 
 // The devices of `keys`, which has one on each line, or else that of `key`.
 Result<std::vector<std::string>> charted_keys(const http::Request& request) {
@@ -213,17 +226,21 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   TRY(read_parameter(request, "limit", limit, 200));
   Search search{visit.name, {}, newest_first, 16 << 10};
   Cursors cursors(visit, cluster);
-  auto ranges = select_events(visit, cluster, cursors, search);
+  LookBack look_back;
+  auto ranges = select_events(visit, cluster, cursors, look_back, search);
   if (!ranges) return ranges.error();
   CaughtUp end{awaited_after(visit, search, *ranges), cursors.of(*ranges, &Range::to)};
   out.put("end", end.cursor);
   TRY(cursors.apply("cursor", *ranges, moving));
+  TRY(look_back.open(cluster, search, *ranges));
+  if (!newest_first || !request.parameter("after").empty()) TRY(refuse_if_missing(visit, look_back.missing()));
+  put_missing_period(out, visit, look_back.missing());
   Scan scan(cluster, std::move(search), *ranges);
   auto found = search_step(scan, limit);
   if (!found) return found.error();
   put_messages(out, visit, *found);
   if (found->empty() && scan.finished()) visit.caught_up = std::move(end);
-  return put_progress(out, visit, cursors, total_size(*ranges), scan.remaining(), moving);
+  return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), moving);
 }
 
 // The header must not change between two steps. So each step is told the columns that are known, and returns them with
@@ -232,11 +249,14 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   Search search{visit.name};
   Cursors cursors(visit, cluster);
-  auto ranges = select_events(visit, cluster, cursors, search);
+  LookBack look_back;
+  auto ranges = select_events(visit, cluster, cursors, look_back, search);
   if (!ranges) return ranges.error();
   TRY(cursors.apply("until", *ranges, &Range::to));
   out.put("end", cursors.of(*ranges, &Range::to));
   TRY(cursors.apply("cursor", *ranges, &Range::from));
+  TRY(look_back.open(cluster, search, *ranges));
+  TRY(refuse_if_missing(visit, look_back.missing()));
   Scan scan(cluster, std::move(search), *ranges);
   const auto found = search_step(scan, INT32_MAX);
   if (!found) return found.error();
@@ -259,7 +279,7 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   out.put("other", sheet.has_other());
   out.put("device_time", sheet.has_device_time());
   out.put("uncertain", sheet.has_uncertain());
-  return put_progress(out, visit, cursors, total_size(*ranges), scan.remaining(), &Range::from);
+  return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), &Range::from);
 }
 
 Status write_series(Document& out, Visit& visit, Cluster& cluster) {
@@ -272,23 +292,24 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   Search search{.topic = visit.name, .filter = {.whole_key = is_single}};
   for (const std::string& key : *keys) search.within.emplace_back(sites::path_of(key));
   Cursors cursors(visit, cluster);
-  auto ranges = select_events(visit, cluster, cursors, search, true);
+  LookBack look_back;
+  auto ranges = select_events(visit, cluster, cursors, look_back, search, true);
   if (!ranges) return ranges.error();
   TRY(cursors.apply("cursor", *ranges, &Range::from));
 
   SeriesByKey all;
   for (const std::string& key : *keys)
     all.try_emplace(key, std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
-  const Reader::Visit add = [&](const EventView& event) {
-    if (const auto found = all.find(event.key()); found != all.end() && search.matches(event)) found->second.add(event);
-    return true;
-  };
-  Reader reader(cluster);
-  reader.select_sites(search.site_tags());
+  ChartReading reading(cluster, search, look_back, all);
+  if (begins_plain_chart(visit, search)) {
+    TRY(reading.begin(*ranges));
+    TRY(cursors.begin(*ranges));  // The table may have passed the ends that the cursors knew.
+  } else {
+    TRY(reading.resume(*ranges));
+  }
   const std::int64_t before = total_size(*ranges);
-  const Instant deadline = io::boottime_now() + step_time;
-  for (Range& range : *ranges)
-    while (range.size() > 0 && io::boottime_now() < deadline) TRY(reader.read_retrying(visit.name, range, add));
+  TRY(reading.read_until(*ranges, io::boottime_now() + step_time));
+  put_missing_period(out, visit, reading.missing());
   note_chart(visit, all);
   if (is_single)
     describe(out, all.begin()->second);
@@ -298,7 +319,7 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
       describe(out, all.at(key));
     });
   out.put("end", cursors.of(*ranges, &Range::to));
-  return put_progress(out, visit, cursors, before, *ranges, &Range::from);
+  return put_progress(out, visit, cursors, look_back, before, *ranges, &Range::from);
 }
 
 }  // namespace edgelog::ops::console

@@ -3,6 +3,7 @@
 
 #include "common/sasl/scram.h"
 #include "common/text/strings.h"
+#include "console/missing.h"
 #include "console/routes.h"
 #include "ops/adapters/zones.h"
 #include "ops/devices/logbook_answers.h"
@@ -87,15 +88,20 @@ Status read_logbook_step(Visit& visit, const LogbookSubject& subject, std::uniqu
 
 std::int64_t logbook_kept_from(const Visit& visit, const LogbookReading& reading) {
   std::int64_t kept_from_ms = unknown;
-  for (const std::string& name : reading.topics())
-    if (const Topic* topic = find_named(visit.snapshot.topics, name); topic && topic->retention_ms >= 0)
-      kept_from_ms = std::max(kept_from_ms, io::wall_now().value() - topic->retention_ms);
+  for (const std::string& name : reading.topics()) {
+    const Topic* const topic = find_named(visit.snapshot.topics, name);
+    if (topic == nullptr || topic->retention_ms < 0) continue;
+    std::int64_t from_ms = io::wall_now().value() - topic->retention_ms;
+    if (reading.in_lake_since().contains(name)) from_ms = std::min(from_ms, reading.in_lake_since().at(name));
+    kept_from_ms = std::max(kept_from_ms, from_ms);
+  }
   return kept_from_ms;
 }
 
 // An empty logbook must not pass for a quiet building, so each answer says what it could not see.
 void put_logbook_reach(Document& out, const Visit& visit, const LogbookReading& reading) {
   out.put("kept_from_ms", logbook_kept_from(visit, reading));
+  put_missing_period(out, visit, reading.missing());
   out.put("lacks_rights", reading.lacks_rights());
   out.put_texts("topics", {reading.topics().begin(), reading.topics().end()});
 }
@@ -128,6 +134,7 @@ Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindi
   });
   if (is_busy(read)) return read.error();
   if (!read) caveats.push_back({unknown, "It is not known whether the site lost events: " + read.error().what});
+  if (const auto& missing = found.reading.missing()) caveats.push_back({unknown, missing_period_text(visit, *missing)});
   if (found.reading.lacks_rights()) caveats.push_back({unknown, "This login may not read the events of every door"});
   if (const std::int64_t kept_ms = logbook_kept_from(visit, found.reading); kept_ms - hour_ms > asked.from_ms)
     caveats.push_back({kept_ms, "Events that arrived before this time may have been deleted"});

@@ -105,8 +105,7 @@ Status Visit::connect_showing(Turns& turns, Shows shows, const std::string& topi
   options.shows = std::move(shows);
   Status status = connect(turns, std::move(options), topic, work);
   if (status || status.error().code == Code::invalid || status.error().code == Code::full) return status;
-  // The cause may name offsets.
-  return Error{status.error().code == Code::timeout ? Code::timeout : Code::io, "The log cannot be read now."};
+  return Error{status.error().code == Code::timeout ? Code::timeout : Code::io, failure_for_viewer};
 }
 
 Status Visit::with_own_login(const std::function<Status(Cluster&)>& work) {

@@ -73,6 +73,8 @@ class Visit {
   std::set<std::string> topics_read;
   // What a route wants written. That happens only after the audit trail has the entry.
   std::optional<Act> act;
+  // What a viewer is told if reading fails, since the cause may name offsets.
+  std::string failure_for_viewer = "The log cannot be read now.";
   // A request with `wait_ms` then waits, and is answered again from that cursor.
   std::optional<CaughtUp> caught_up;
 

@@ -870,6 +870,15 @@ components:
         scanned: {type: integer, format: int64, description: '0 for a viewer.'}
         remaining: {type: integer, format: int64, description: '1 or 0 for a viewer.'}
         overtaken: {type: string, enum: [retention, restore], description: 'Events behind the cursor were deleted unread, or the log went back.'}
+        missing: {$ref: '#/components/schemas/MissingPeriod'}
+    MissingPeriod:
+      type: object
+      description: 'Events that the log no longer has, and that the lake cannot give now.'
+      required: [from_ms, to_ms, text]
+      properties:
+        from_ms: {type: [integer, 'null'], format: int64}
+        to_ms: {type: integer, format: int64}
+        text: {type: string}
     Record:
       type: object
       required: [partition, offset, time_ms, bytes, headers]
@@ -1292,6 +1301,7 @@ components:
         matching: {type: integer, format: int64}
         kept_from_ms: {type: [integer, 'null'], format: int64}
         lacks_rights: {type: boolean}
+        missing: {$ref: '#/components/schemas/MissingPeriod'}
         topics: {type: array, items: {type: string}}
     Logbook:
       allOf: [{$ref: '#/components/schemas/LogbookStep'}]

@@ -23,6 +23,7 @@ export async function load({ name, query }, api, device) {
     const read = step.messages.map((m) => ({ ...m, fields: fieldsOf(m.value) }));
     Object.assign(s, { messages: [...s.messages, ...read], scanned: s.scanned + step.scanned, remaining: step.remaining, next: step.next });
     s.messages.sort((a, b) => b.event_ms - a.event_ms);
+    s.missing ??= step.missing?.text;
     s.running &&= step.next !== '' && s.messages.length < page;
   }
   return { entries: s, again_ms: s.running ? 0 : undefined };
@@ -90,6 +91,7 @@ export function render({ name: topic, entries: s, failure, device_topics = [] },
         && menu('topic', 'Topic', device_topics.map((one) => [one, one]), topic, change('topic'))),
     h('p', { class: 'pages' }, h('span', { class: 'steps' }, summary(s, hidden, context)),
       download([topic, s.filter.key?.replace(/\/$/, '')].filter(Boolean).join('-'), fetchSheet(topic, s.filter), redraw)),
+    s.missing && h('p', { role: 'status' }, status('warning', s.missing)),
     table({ caption: 'Events', columns, rows: s.messages, key: (m) => `${m.partition}:${m.offset}`,
       empty: s.running ? 'Nothing yet.' : 'No matching events in this period.' }));
 }

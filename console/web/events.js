@@ -24,6 +24,7 @@ export function start(from = '') {
 async function searchOn(s, api) {
   const step = await api('messages', { ...s.filter, cursor: s.next, limit: page - s.messages.length });
   Object.assign(s, { messages: [...s.messages, ...step.messages], scanned: s.scanned + step.scanned, remaining: step.remaining, next: step.next });
+  s.missing ??= step.missing?.text;
   s.running &&= step.next !== '' && s.messages.length < page;
 }
 
@@ -116,5 +117,6 @@ export function render({ name, found, failure }, context) {
       filter('from', 'From time or offset', '2h, 09:30', { follow: '' }),
       h('button', { type: 'button', class: 'follow', 'aria-pressed': String(!!query.follow), onclick: toggle }, 'Follow')),
     h('p', { class: 'pages' }, found && summary(found, context)),
+    found?.missing && h('p', { role: 'status' }, status('warning', found.missing)),
     eventTable(name, found?.messages ?? [], failure ?? (found.running || query.follow ? 'Nothing yet.' : 'No matching events.'), redraw));
 }

@@ -118,12 +118,13 @@ function caveats({ answer, filter, failure, missed = [] }) {
   const beyondRetention = answer?.kept_from_ms - 3_600_000 > Number(filter.from_ms);
   return [failure, ...missed,
     answer?.lacks_rights && 'This login may not read the events of every door, so entries are missing here.',
+    answer?.missing?.text,
     beyondRetention && `Events that arrived before ${time.date(answer.kept_from_ms)} may have been deleted.`,
   ].filter(Boolean);
 }
 
 function emptyText({ answer, filter }) {
-  if (answer.matching > 0 || answer.next || answer.lacks_rights) return '';
+  if (answer.matching > 0 || answer.next || answer.lacks_rights || answer.missing) return '';
   if (answer.topics.length === 0) return 'This login sees no topic with door events.';
   return `${filter.text ? 'Nothing matches' : questions[filter.show][1]} in this period.`;
 }
@@ -141,7 +142,7 @@ function summary(b, { set, reload }) {
 
 function tools({ answer, filter }, { route, set }) {
   const query = { ...defaults, ...route.query }, change = (id) => (value) => set({ [id]: value, skip: '' });
-  const counts = answer && !answer.next && !answer.lacks_rights ? answer.counts : {};
+  const counts = answer && !answer.next && !answer.lacks_rights && !answer.missing ? answer.counts : {};
   return [
     choices('Question', Object.entries(questions).map(([id, [name]]) => [id, name, counts[id]]), filter.show,
       change('show')),

@@ -132,23 +132,22 @@ lake::Selection selection_of(const Search& search) {
   return selection;
 }
 
-void LookBack::widen(std::vector<Range>& ranges, std::int64_t only) {
+void LookBack::widen(std::vector<Range>& ranges, std::int64_t only, std::int64_t offset) {
   for (Range& range : ranges) {
     log_from_[range.partition] = range.from;
-    if (only == unknown || only == range.partition.value()) range.from = 0;
+    if (only == unknown || only == range.partition.value()) range.from = offset;
   }
 }
 
 void LookBack::keep_to_log(std::vector<Range>& ranges) const {
-  for (Range& range : ranges) {
-    range.from = std::max(range.from, log_from_.at(range.partition));
-    range.to = std::max(range.to, std::min(range.from, log_from_.at(range.partition)));
-  }
+  for (Range& range : ranges) range.from = std::max(range.from, log_from_.at(range.partition));
 }
 
 Status LookBack::open(Cluster& cluster, Search& search, std::vector<Range>& ranges) {
   topic_ = search.topic;
-  selection_ = selection_of(search);
+  Search in_period = search;
+  if (search.period() == sites::Period{}) in_period.happened = happened_;
+  selection_ = selection_of(in_period);
   archive_.reset();
   const auto reaches_back = [this](const Range& range) {
     return range.size() > 0 && range.from < end(range.partition);

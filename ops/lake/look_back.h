@@ -17,9 +17,11 @@ lake::Selection selection_of(const Search& search);
 
 class LookBack final : public EarlierEvents {
  public:
-  // Lets each range begin at offset 0; with `only`, just that of this partition.
-  void widen(std::vector<Range>& ranges, std::int64_t only = unknown);
-  // Undoes that, but not what has narrowed the ranges since.
+  // Lets each range begin at `offset`; with `only`, just that of this partition.
+  void widen(std::vector<Range>& ranges, std::int64_t only = unknown, std::int64_t offset = 0);
+  // The period of event_time for a search that names none itself.
+  void fall_back_on(sites::Period happened) { happened_ = happened; }
+  // Undoes widen(), but not what has narrowed the ranges since.
   void keep_to_log(std::vector<Range>& ranges) const;
   // Makes this the search's source of earlier events, or else keeps the ranges to the log. It asks nobody if they
   // are in the log anyway.
@@ -38,6 +40,7 @@ class LookBack final : public EarlierEvents {
   Status open_archive(Cluster& cluster);
 
   std::map<PartitionIndex, std::int64_t> log_from_;  // The log has no match below it.
+  sites::Period happened_;
   std::string topic_;
   lake::Selection selection_;
   std::optional<Archive> archive_;

@@ -57,6 +57,7 @@ T
   --quick          use the demo's unoptimised programs instead of building optimised ones
   --nodes 3        three brokers that form a cluster, on consecutive ports; one that is killed is restarted after 5 s
   --secure         TLS, logins and ACLs at the brokers, and logins in the console; it names the passwords' files
+  --lake [TOPIC,...]   keep climate, energy and water, or these topics, for ten years; charts and queries read them
   --base-port N    Kafka's port; MQTT is +100, the admin pages +200 (broker) and +300 (gateway), the console +800
   --data DIR       keep data here and continue with it; without it, a temporary directory that is removed
   --brokers HOST:PORT,...   use a log that is already running instead of our broker

@@ -1,0 +1,14 @@
+#pragma once
+// How an answer names the events that the lake could not give. A viewer learns the period, but not the cause.
+#include "console/visit.h"
+#include "ops/lake/archive.h"
+
+namespace edgelog::ops::console {
+
+std::string missing_period_text(const Visit& visit, const MissingPeriod& missing);
+// Writes the member `missing`, if anything is.
+void put_missing_period(Document& out, const Visit& visit, const std::optional<MissingPeriod>& missing);
+// For an answer that has no way to say so, or whose cursor would pass those events.
+Status refuse_if_missing(Visit& visit, const std::optional<MissingPeriod>& missing);
+
+}  // namespace edgelog::ops::console
