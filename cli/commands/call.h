@@ -45,7 +45,8 @@ class Call {
 
   // By --show, --text and --sort; as a table, --names or --json.
   template <class Row>
-  Status print_list(const std::vector<Row>& rows, const std::string& sort, Cells head, auto cells) const;
+  Status print_list(const std::vector<Row>& rows, const std::string& sort, Cells head, auto cells,
+                    const std::function<void(Document&, const Row&)>& more_json = {}) const;
 
  private:
   std::unique_ptr<Cluster> cluster_;
@@ -55,14 +56,18 @@ class Call {
 Status print_json(const Members& members);
 
 template <class Row>
-Status Call::print_list(const std::vector<Row>& rows, const std::string& sort, Cells head, auto cells) const {
+Status Call::print_list(const std::vector<Row>& rows, const std::string& sort, Cells head, auto cells,
+                        const std::function<void(Document&, const Row&)>& more_json) const {
   const auto listing = list(rows, {text("show"), text("text"), text("sort", sort), texts("label")});
   if (!listing) return Error{Code::invalid, "--" + listing.error().what};
   std::vector<Cells> table;
   if (!has("json") && !has("names")) table.push_back(std::move(head));
   for (const std::size_t index : listing->rows) {
     if (has("json"))
-      TRY(print_json([&](Document& out) { describe(out, rows[index]); }));
+      TRY(print_json([&](Document& out) {
+        describe(out, rows[index]);
+        if (more_json) more_json(out, rows[index]);
+      }));
     else
       table.push_back(has("names") ? Cells{rows[index].name} : cells(rows[index]));
   }

@@ -5,6 +5,7 @@
 #include "cli/commands/command_topic.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/deleted.h"
+#include "cli/lake/kept_topics.h"
 #include "common/config/quantity.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
@@ -134,13 +135,33 @@ Consequences consequences_of_changes(Cluster& cluster, const std::string& name,
   return all;
 }
 
+bool changes_what_is_kept(const SettingChanges& changes) {
+  return changes.contains("retention.ms") || changes.contains("retention.bytes") || changes.contains("cleanup.policy");
+}
+
+std::string next_sentences(const std::string& text) { return text.empty() ? text : ". " + text; }
+
 }  // namespace
 
 Status topic_list(Call& call) {
   if (call.has("deleted")) return topic_list_deleted(call);
   const auto topics = survey_topics(call, "");
   if (!topics) return topics.error();
-  return call.print_list(*topics, "name", topic_head(), topic_cells);
+  if (call.has("names")) return call.print_list(*topics, "name", topic_head(), topic_cells);
+  const KeptTopics lakes(call.cluster());
+  const auto in_log_ms = oldest_events_ms(call.cluster(), *topics);
+  Cells head = topic_head();
+  head.emplace_back("SINCE");
+  const auto cells = [&](const Topic& topic) {
+    Cells all = topic_cells(topic);
+    all.push_back(lakes.reach_text(topic.name, in_log_ms.at(topic.name)));
+    return all;
+  };
+  return call.print_list<Topic>(*topics, "name", std::move(head), cells, [&](Document& out, const Topic& topic) {
+    out.put("oldest_ms", lakes.oldest_ms(topic.name, in_log_ms.at(topic.name)).value_or(unknown));
+    if (const auto kept = lakes.find(topic.name))
+      out.put("lake_retention_ms", kept->retention_ms > 0 ? kept->retention_ms : unknown);
+  });
 }
 
 Status topic_describe(Call& call) {
@@ -222,6 +243,8 @@ Status topic_set(Call& call) {
                                   ? Consequences()
                                   : consequences_of_changes(call.cluster(), name, *settings, *changes);
   if (partitions > present) consequences.warn("More partitions move keys to other partitions. That cannot be undone.");
+  const std::string of_lakes = changes_what_is_kept(*changes) ? KeptTopics(call.cluster()).on_change(name) : "";
+  if (!of_lakes.empty()) consequences.tell(of_lakes);
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   const WallMillis began = io::wall_now();
@@ -231,7 +254,8 @@ Status topic_set(Call& call) {
   if (partitions > present) TRY(add_partitions(call.cluster(), name, static_cast<std::int32_t>(partitions)));
   if (call.has("partitions")) told.push_back(plural(partitions, "partition"));
   return call.done(fmt::format("Changed topic {}: {}", name, joined(told)) +
-                   (ends_tiering(*settings, *changes) ? set_aside_text(call.cluster(), name, began) : ""));
+                   (ends_tiering(*settings, *changes) ? set_aside_text(call.cluster(), name, began) : "") +
+                   next_sentences(of_lakes));
 }
 
 Status topic_delete(Call& call) {
@@ -240,6 +264,8 @@ Status topic_delete(Call& call) {
   if (name == watch_topic) return clear_watch_topic(call);
   Consequences consequences;
   if (!call.has("yes") || call.has("dry-run")) add_deletion(consequences, call.cluster(), name);
+  const std::string of_lakes = KeptTopics(call.cluster()).on_deletion(name);
+  if (!of_lakes.empty()) consequences.tell(of_lakes);
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   const WallMillis began = io::wall_now();
@@ -247,7 +273,7 @@ Status topic_delete(Call& call) {
   TRY(delete_topic(call.cluster(), name));
   if (was_for_commands) TRY(withdraw_declaration(call.cluster(), name));
   announce_if_erased(call.cluster(), name, began);
-  return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began));
+  return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began) + next_sentences(of_lakes));
 }
 
 }  // namespace edgelog::ops::cli

@@ -12,6 +12,7 @@
 #include "ops/kafka/sites.h"
 #include "ops/kafka/trail.h"
 #include "ops/kafka/users.h"
+#include "ops/lake/offers.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -302,9 +303,12 @@ Status user_describe(Call& call) {
 
 Status user_add(Call& call) {
   const std::string& name = call.words[0];
-  const auto wanted = wanted_rights(call);
+  auto wanted = wanted_rights(call);
   if (!wanted) return wanted.error();
   TRY(call.await_cluster());
+  // Where there are lakes, a reader's `edgelog query` has to find them.
+  if (std::ranges::count(listed_values(call, "role"), "reader") > 0 && call.cluster().topic(lakes_topic))
+    wanted->insert({Resource::topic, lakes_topic, false, Operation::read});
   auto prepared = prepare_change(call, *wanted);
   if (!prepared) return prepared.error();
   UserChange& change = *prepared;

@@ -160,7 +160,8 @@ void Granting::source() {
 // It reads the sites' reports to know how complete its tables are. A sink lacks these rights, since whoever writes to
 // the topic of erasures can erase from every lake.
 void Granting::lake() {
-  allow({read}, Resource::topic, required("topics"));
+  allow({read, describe_configs}, Resource::topic, required("topics"));
+  allow({read, write, create}, Resource::topic, {"edgelog.connect.lakes"});
   allow({read}, Resource::topic,
         {std::string(uplink::fleet_topic), std::string(fleet::sites_topic), std::string(uplink::gaps_topic)});
   allow({read, write}, Resource::topic, {"edgelog.connect.erasures"});

@@ -169,6 +169,20 @@ std::int64_t oldest_event_ms(Cluster& cluster, const Topic& topic) {
   return oldest == INT64_MAX ? -1 : oldest;
 }
 
+// A partition that has events and no answer leaves its topic unknown.
+std::map<std::string, std::int64_t> oldest_events_ms(Cluster& cluster, std::vector<Topic> topics) {
+  for (Topic& topic : topics)
+    for (Partition& partition : topic.partitions) partition.start = partition.events() == 0 ? INT64_MAX : unknown;
+  std::ignore = list_offsets(cluster, topics, {0, &Partition::start, false, true, true});
+  std::map<std::string, std::int64_t> by_name;
+  for (const Topic& topic : topics) {
+    std::int64_t oldest = INT64_MAX;
+    for (const Partition& partition : topic.partitions) oldest = std::min(oldest, partition.start);
+    by_name[topic.name] = oldest == INT64_MAX ? unknown : oldest;
+  }
+  return by_name;
+}
+
 void add_retention(Cluster& cluster, std::vector<Topic>& topics) {
   wire::DescribeConfigsRequest request;
   const std::vector<std::string> keys{"cleanup.policy", "retention.ms"};

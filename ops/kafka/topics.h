@@ -22,6 +22,8 @@ Status move_starts_to(Cluster& cluster, std::vector<Topic>& topics, std::int64_t
 void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t now_ms);
 // The timestamp of the topic's first event, or -1 if that is not known at once.
 std::int64_t oldest_event_ms(Cluster& cluster, const Topic& topic);
+// After add_offsets(): the same for many topics, by their names.
+std::map<std::string, std::int64_t> oldest_events_ms(Cluster& cluster, std::vector<Topic> topics);
 // The same request tells about the nodes' disks.
 std::vector<Node> add_sizes(Cluster& cluster, std::vector<Topic>& topics);
 

@@ -1,0 +1,57 @@
+#include "cli/lake/kept_topics.h"
+
+#include <fmt/format.h>
+
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::cli {
+namespace {
+
+std::string kept_for_text(const KeptTopic& kept) {
+  return kept.retention_ms > 0 ? "for " + duration_text(kept.retention_ms) : "without limit";
+}
+
+}  // namespace
+
+std::optional<KeptTopic> KeptTopics::find(const std::string& topic) const {
+  const std::vector<Offer> keeping = offers_ ? offers_of(*offers_, topic) : std::vector<Offer>();
+  return keeping.empty() ? std::nullopt : std::optional(keeping[0].topics.at(topic));
+}
+
+std::optional<std::int64_t> KeptTopics::oldest_ms(const std::string& topic, std::int64_t in_log_ms) const {
+  const std::optional<std::int64_t> in_lake_ms = find(topic).value_or(KeptTopic{}).oldest_ms;
+  if (in_log_ms < 0) return in_lake_ms;
+  return std::min(in_log_ms, in_lake_ms.value_or(INT64_MAX));
+}
+
+std::string KeptTopics::reach_text(const std::string& topic, std::int64_t in_log_ms) const {
+  const auto oldest = oldest_ms(topic, in_log_ms);
+  std::string text = oldest ? local_time_text(*oldest).substr(0, sizeof "2025-01-01" - 1) : "-";
+  if (const auto kept = find(topic)) text += fmt::format(" (in the lake {})", kept_for_text(*kept));
+  return text;
+}
+
+std::string KeptTopics::with_keepers(const std::string& topic, std::string_view consequence) const {
+  if (!offers_) return "It is not known whether a lake keeps these events: " + offers_.error().what;
+  std::string text;
+  for (const Offer& offer : offers_of(*offers_, topic))
+    text += fmt::format("The lake {} keeps its events {}. ", offer.lake, kept_for_text(offer.topics.at(topic)));
+  return text.empty() ? text : text.append(consequence);
+}
+
+std::string KeptTopics::on_change(const std::string& topic) const {
+  return with_keepers(
+      topic,
+      "Unless the topic is compacted, charts, searches and queries still show them; to change that, set "
+      "the lake's `retention`, or use `edgelog lake erase`.");
+}
+
+std::string KeptTopics::on_deletion(const std::string& topic) const {
+  return with_keepers(
+      topic,
+      "Only analysts with a token can still read them. A new topic of this name shows none of them, and "
+      "its table waits until you decide; `edgelog status` then says how.");
+}
+
+}  // namespace edgelog::ops::cli
