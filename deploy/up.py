@@ -16,11 +16,14 @@ line then names the administrator's login: kafka_config for `edgelog --kafka-con
 The console then asks for a login too: admin, or trial-caretaker, who may act at every site. console_logins names
 their passwords' files.
 
+With --lake, a lake keeps climate, energy and water for ten years, as on a new server. Its ports are +802 and +803.
+
 With --quick, it uses the demo's unoptimised programs, so after ./run demo nothing is compiled.
 
   ./run up
   ./run up --quick --secure --sites home
   ./run up --secure
+  ./run up --lake
   ./run up --nodes 3
   ./run up --sites house-1 --mapping my-devices.toml
   ./run up --base-port 10092 --data /var/tmp/edgelog
@@ -34,6 +37,7 @@ import tomllib
 from pathlib import Path
 
 import foreground
+import local_lake
 from brokers import Brokers
 from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
 from flags import BROKERS, number, words
@@ -76,6 +80,9 @@ def arguments():
     parser.add_argument('--alerts', type=lambda text: Path(text).absolute(), metavar='FILE',
                         help='settings of edgelog watch, whose [[notify]] tables say where alerts go')
     parser.add_argument('--secure', action='store_true', help='TLS, logins and ACLs at the brokers, and logins in the console')
+    parser.add_argument('--lake', nargs='?', const=local_lake.TOPICS, default=[], metavar='TOPIC,...',
+                        type=words(r'[A-Za-z0-9_-][A-Za-z0-9._-]{0,248}', 'the whole name of a topic'),
+                        help=f'keep these topics for years, for charts and queries (without a list: {local_lake.TOPICS})')
     args = parser.parse_args()
     if args.brokers and args.secure:
         parser.error('--secure sets up the brokers that it starts, --brokers uses others: expected one of them')
@@ -104,7 +111,8 @@ def mapping_of(args: argparse.Namespace, folder: Path) -> Path | str:
 
 
 def chosen_programs(args: argparse.Namespace) -> Path:
-    bin_dir: Path = programs(args.bin, group='demo', preset='quick') if args.quick else programs(args.bin)
+    more = ['edgelog-connect'] if args.lake else []
+    bin_dir: Path = programs(args.bin, *more, group='demo', preset='quick') if args.quick else programs(args.bin)
     if not args.bin and (ROOT / 'run').exists():
         say("These are the demo's unoptimised programs. Before you measure anything, leave out --quick." if args.quick else
             'These programs are less optimised than the packages, so they may be slower. To use the same build: '
@@ -134,12 +142,14 @@ def main():
                       security=security)
         mapping = mapping_of(args, folder)
         sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
-        console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers,
+        lakes = [local_lake.LocalLake(bin_dir, folder, args.base_port, args.lake, security)] if args.lake else []
+        workers = [*args.workers, *(lake.address for lake in lakes)]
+        console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=workers,
                           flags=[*security.client_flags('console'), '--logins'] if security else ())
-        watch = Watch(bin_dir, stack.brokers, args.base_port + WATCH_PORT, stack.logs, workers=args.workers,
+        watch = Watch(bin_dir, stack.brokers, args.base_port + WATCH_PORT, stack.logs, workers=workers,
                       flags=[*(security.client_flags('watch') if security else ()),
                              *(('--config', args.alerts) if args.alerts else ())], links=not names_console(args.alerts))
-        check_free([console.port, watch.port, *(port for site in sites for port in site.ports)])
+        check_free([console.port, watch.port, *(port for part in (*sites, *lakes) for port in part.ports)])
         if brokers:
             stack.check_ports()
             brokers.check_ports()
@@ -151,6 +161,9 @@ def main():
         for site in sites:
             started.callback(site.stop)
             site.start()
+        for lake in lakes:
+            started.callback(lake.stop)
+            lake.start(stack.brokers)
         started.callback(watch.stop)
         watch.start()
         started.callback(console.stop)
@@ -167,7 +180,7 @@ def main():
             time.sleep(0.2)
             if brokers:
                 brokers.restart_killed()
-            for process in (*stack.processes, console.process, watch.process,
+            for process in (*stack.processes, console.process, watch.process, *(lake.process for lake in lakes),
                             *(process for site in sites for process in site.processes)):
                 process.must_run()
 

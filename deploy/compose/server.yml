@@ -18,6 +18,7 @@ services:
     working_dir: /backup  # A file that a command writes there outlives the container.
     environment:
       EDGELOG_HOST: ${EDGELOG_HOST:?set it to the name under which sites reach this machine}
+      EDGELOG_LAKE: ${EDGELOG_LAKE:-yes}  # With "no", a new server gets no lake.
       SVDIR: /run/edgelog-services
     ulimits: {nofile: "${EDGELOG_OPEN_FILES:-65536}"}
     stop_grace_period: 1m

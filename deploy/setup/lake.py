@@ -4,6 +4,7 @@ import re
 import secrets
 import time
 from pathlib import Path
+from typing import Any
 
 import machine
 import server
@@ -31,29 +32,44 @@ def name_of(place: Place) -> str:
     return f'server-{place.node}'
 
 
-def tables(place: Place, topics: list[str]) -> str:
+def own_settings(place: Place) -> dict[str, Any]:
+    """Empty if setup has made no lake."""
+    return dict(machine.read_toml(ETC / 'connect.toml').get('lake', {}).get(name_of(place), {}))
+
+
+def loopback_lines() -> str:
+    return f'listen = "127.0.0.1:{PORT}"  # `edgelog setup` opens it with --lake, and in a cluster\n'
+
+
+def open_lines(place: Place) -> str:
+    return f'listen = "{texts.endpoint(server.every_address(), PORT)}"\nurl = "https://{texts.endpoint(place.host, PORT)}"\n'
+
+
+def tables(place: Place, topics: list[str], address_lines: str, more: str = '') -> str:
     return f"""
 [lake.{name_of(place)}]
 topics = {toml(topics)}{MARK}
 url = {toml(FOLDER)}
-
+{more}
 [lake.{name_of(place)}.catalog]
-listen = "{texts.endpoint(server.every_address(), PORT)}"
-url = "https://{texts.endpoint(place.host, PORT)}"
-certificate_file = "{ETC}/connect/catalog.pem"
+{address_lines}certificate_file = "{ETC}/connect/catalog.pem"
 key_file = "{ETC}/connect/catalog.key"
 ca_file = "{texts.KAFKA_CA}"
 tokens_file = "{ETC}/connect/catalog.tokens"
 """
 
 
-def check(topics: list[str]) -> None:
+def existing_topics() -> list[str]:
+    return machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m').split()
+
+
+def check(topics: list[str], flag: str = '--lake') -> None:
     if 'connect' not in workers.installed():
-        raise SetupError('--lake needs the package edgelog-connect: install it, and run this command again.')
+        raise SetupError(f'{flag} needs the package edgelog-connect: install it, and run this command again.')
     if not server.has_our_logins():
-        raise SetupError(f"--lake needs the logins and certificates that setup makes for its own broker. With another log, add "
+        raise SetupError(f"{flag} needs the logins and certificates that setup makes for its own broker. With another log, add "
                          f'[lake.NAME] to {ETC}/connect.toml; `edgelog-connect --print-config` shows how.')
-    existing = machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m').split()
+    existing = existing_topics()
     if missing := [topic for topic in topics if topic not in existing]:
         raise SetupError(f'--lake: there is no topic {missing[0]} yet. Check its spelling, or create it: '
                          f'sudo edgelog topic create {missing[0]}')
@@ -71,7 +87,7 @@ def with_topics(place: Place, config: Path, topics: list[str]) -> str:
     """Returns the text of connect.toml with these topics in the lake. Topics that it has already stay."""
     text, own = config.read_text(), machine.read_toml(config).get('lake', {}).get(name_of(place))
     if own is None:
-        return text + tables(place, topics)
+        return text.replace(workers.UNUSED, '') + tables(place, topics, open_lines(place))
     if not (added := [topic for topic in topics if topic not in own.get('topics', [])]):
         return text
     if not OWN_TOPICS.search(text):
@@ -94,8 +110,9 @@ def give_token_to_console() -> None:
 
 def await_tables(place: Place, admin: str) -> None:
     """A worker is ready as soon as it has started, which is before its tables exist and its catalog listens."""
-    own = machine.read_toml(ETC / 'connect.toml')['lake'][name_of(place)]
-    hints = [FOLDER / f'topics/{topic}/metadata/version-hint.text' for topic in own['topics'] if own['url'] == str(FOLDER)]
+    own = own_settings(place)
+    topics = set(own['topics']) & set(existing_topics())
+    hints = [FOLDER / f'topics/{topic}/metadata/version-hint.text' for topic in topics if own['url'] == str(FOLDER)]
     give_up = time.monotonic() + machine.READY_SECONDS
     while True:
         ready, reason = machine.readiness(admin) if admin else (True, '')
@@ -108,16 +125,10 @@ def await_tables(place: Place, admin: str) -> None:
         time.sleep(0.3)
 
 
-def make_lake(place: Place, topics: list[str]) -> None:
-    """Without topics it only renews the certificate of a lake that exists."""
-    if not topics:
-        if (ETC / 'connect/catalog.pem').exists() and (server.CA / 'server.pem').exists():
-            copy_certificate()
-        return
-    check(topics)
+def start(place: Place, wanted: str) -> None:
+    """Runs the worker with this text as its connect.toml."""
     say('Starting the lake')
     config = ETC / 'connect.toml'
-    wanted = with_topics(place, config, topics)
     copy_certificate()
     give_token_to_console()
     if wanted != config.read_text():
@@ -128,7 +139,18 @@ def make_lake(place: Place, topics: list[str]) -> None:
     await_tables(place, admin)
 
 
+def make_lake(place: Place, topics: list[str]) -> None:
+    """Without topics it only renews the certificate of a lake that exists, and opens it to the cluster's servers."""
+    config = ETC / 'connect.toml'
+    if topics:
+        check(topics)
+    if topics or (place.cluster and own_settings(place) and loopback_lines() in config.read_text()):
+        start(place, with_topics(place, config, topics).replace(loopback_lines(), open_lines(place)))
+    elif (ETC / 'connect/catalog.pem').exists() and (server.CA / 'server.pem').exists():
+        copy_certificate()
+
+
 def report(place: Place) -> None:
-    lake = machine.read_toml(ETC / 'connect.toml').get('lake', {}).get(name_of(place), {})
+    lake = own_settings(place)
     if url := lake.get('catalog', {}).get('url'):
         print(f'  Analysts      {url}, for {", ".join(lake.get("topics", []))}; the console\'s page Lake has their two commands')

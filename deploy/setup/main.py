@@ -1,5 +1,6 @@
 #!/usr/bin/python3 -B
-"""Makes this machine a secured server: broker, gateway, console, alerts, Mosquitto and the enrolment of sites.
+"""Makes this machine a secured server: broker, gateway, console, alerts, Mosquitto and the enrolment of sites. A new
+server also keeps climate, energy and water in a lake for ten years.
 
 It creates what is missing and keeps every configuration that exists, so it is safe to run again: after an error, after
 installing edgelog-connect or edgelog-streams, to renew the broker's certificate, or with a name for a server that was
@@ -9,6 +10,7 @@ examples:
   sudo edgelog setup log1.example.org
   sudo edgelog setup log1.example.org --backup /mnt/backups
   sudo edgelog setup log1.example.org --lake doors,climate
+  sudo edgelog setup log1.example.org --no-lake
   sudo edgelog setup log1.example.org --bucket s3://acme/log --bucket-region eu-central-1 --bucket-credentials keys.txt
   sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
   sudo edgelog setup log2.example.org --join CODE
@@ -25,6 +27,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 import backups
 import bucket
 import certificates
+import default_lake
 import lake
 import machine
 import runit
@@ -65,6 +68,7 @@ def arguments() -> argparse.Namespace:
                         help='more names of this server, for its certificates')
     parser.add_argument('--lake', metavar='TOPIC,...', type=lake.topic_names, default=[],
                         help=f'keep these topics as tables in {lake.FOLDER}, for SQL through port {lake.PORT}')
+    default_lake.add_arguments(parser)
     growth = parser.add_mutually_exclusive_group()
     growth.add_argument('--add', metavar='HOST,...', type=host_names, default=[],
                         help='form a cluster with these servers, and print the command that joins each. It adds them '
@@ -160,12 +164,16 @@ def report(place: Place) -> None:
     if server.has_our_logins():
         print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
     bucket.report()
+    if server.has_our_logins():
+        default_lake.report(place)
     lake.report(place)
     if server.has_own_broker():
         backups.report(place.host)
         backups.report_restore(ETC / machine.read_toml(ETC / 'broker.toml').get('data', server.BROKER_DATA))
     if place.cluster:
-        print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
+        for_lakes = f', and {lake.PORT} for their lakes' if lake.own_settings(place).get('union_read') else ''
+        print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them'
+              + for_lakes)
     console = machine.read_toml(ETC / 'console.toml')
     has_token = console.get('events_token_file') == f'{ETC}/console/events.token'
     if has_token or console.get('logins'):
@@ -197,14 +205,18 @@ def setup(args: argparse.Namespace) -> None:
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
     is_new_server = server.has_own_broker() and not server.BROKER.exists() and not args.join
+    default_lake.plan(args, is_new=server.has_own_broker() and not server.BROKER.exists())
     has_new_backups = backups.configure(args.backup, is_new_server=is_new_server)
     if args.join:
         place = wanted = joined(args.join, place, args.names)
     if server.has_lost_kafka_ca():
         say(f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
-    make_server(place, args.names, remote, with_lake=bool(args.lake))
-    lake.make_lake(place, args.lake)
+    make_server(place, args.names, remote, with_lake=bool(args.lake or args.union_read or default_lake.plan_file().exists()))
+    default_lake.settle(place, args)
+    lake.make_lake(wanted, args.lake)
+    if args.lake or args.no_lake or args.union_read:
+        workers.register_all()
     backups.start(has_changed=has_new_backups)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

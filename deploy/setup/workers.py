@@ -12,6 +12,7 @@ from texts import ETC, Place
 
 DEFAULT_ADMINS = {'connect': '127.0.0.1:8083', 'streams': '127.0.0.1:9500'}
 MARK = '  # kept up to date by `edgelog setup` while this comment is here'
+UNUSED = '# No connector is left. After you add one, run `edgelog setup` again, so that its failures raise alerts.\n'
 OWN_LINE = re.compile(rf'^workers = .*{re.escape(MARK)}\n', re.M)
 
 
@@ -33,9 +34,15 @@ def configure(place: Place, name: str, *, gets_work: bool) -> None:
             say(f'Add {what}, then: sudo systemctl enable --now edgelog-{name}')
 
 
+def has_connectors() -> bool:
+    return bool({'sink', 'source', 'lake'} & machine.read_toml(ETC / 'connect.toml').keys())
+
+
 def admin_address(name: str) -> str:
     """Where this machine reaches the worker's status. Empty if it has no configuration or no admin port."""
     config = ETC / f'{name}.toml'
+    if config.exists() and UNUSED in config.read_text() and not has_connectors():
+        return ''
     address = str(machine.read_toml(config).get('admin', DEFAULT_ADMINS[name])) if config.exists() else ''
     return re.sub(r'^(0\.0\.0\.0|\[::\]):', '127.0.0.1:', address)
 
@@ -61,7 +68,11 @@ def make_workers(place: Place, *, with_lake: bool = False) -> None:
     if server.has_our_logins():
         for name in names:
             configure(place, name, gets_work=with_lake and name == 'connect')
-    addresses = [address for name in names if (address := admin_address(name))]
+    register_all()
+
+
+def register_all() -> None:
+    addresses = [address for name in installed() if (address := admin_address(name))]
     register(server.CLIENT, addresses)
     if register(ETC / 'console.toml', addresses):
         Service('console').stop()

@@ -29,7 +29,7 @@ from tests.support import harness
 from tests.support.alerting import MailServer
 
 SERVER = 'log.example.org'
-INSTALL_SERVER = 'sudo apt install ./edgelog{,-broker,-gateway,-server}_*.deb'
+INSTALL_SERVER = 'sudo apt install ./edgelog{,-broker,-connect,-gateway,-server}_*.deb'
 INSTALL_SITE = 'sudo apt install ./edgelog-agent_*.deb mosquitto mosquitto-clients'
 WIPE = 'sudo apt purge "edgelog*"; sudo rm -r /var/lib/edgelog-*'
 FINGERPRINT = 'sudo find /etc/edgelog -type f -exec sha256sum {} + | sort; systemctl show -p MainPID "edgelog-*"'
@@ -197,7 +197,7 @@ def check_workers(server, events):
                 '[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:/var/lib/edgelog-connect/building.db"\n')
     server.write('/etc/edgelog/queries/seventh.toml',
                  'sql = "SELECT key, count FROM doors WHERE count = 7"\nto = "seventh"\nfrom.doors = { count = "integer?" }\n')
-    server.type('sudo systemctl enable --now edgelog-connect edgelog-streams')
+    server.type('sudo systemctl enable edgelog-connect edgelog-streams; sudo systemctl restart edgelog-connect edgelog-streams')
     rows = ('sudo python3 -c "import sqlite3; print(sqlite3.connect(\'file:/var/lib/edgelog-connect/building.db?mode=ro\', '
             'uri=True).execute(\'SELECT count(count) FROM doors\').fetchone()[0])"')
     until('the sink has all rows', lambda: server.attempt(rows).stdout == f'{sum(events.sent.values())}\n', server.journal)

@@ -1,5 +1,6 @@
 """`edgelog setup --lake` with a real broker and a real worker. Its files are in a temporary folder, and systemd is a
 stand-in that starts the worker with the settings that setup wrote."""
+import argparse
 import contextlib
 import io
 import json
@@ -10,6 +11,7 @@ from pathlib import Path
 from unittest import mock
 
 import certificates
+import default_lake
 import lake
 import machine
 import server
@@ -53,12 +55,29 @@ class SetupLake(harness.TestCase):
             mock.patch.multiple(
                 machine,
                 replace=lambda path, text, *_: path.write_text(text),
-                run=lambda *words: self.call(*words, '--brokers', self.world.brokers).stdout,
+                run=self.run_program,
             ),
+            mock.patch.multiple(default_lake, ETC=self.folder, Service=units.get),
             mock.patch.object(texts, 'KAFKA_CA', authority),
             contextlib.redirect_stderr(io.StringIO()),
         ):
             self.enterContext(patch)
+
+    def run_program(self, program, *words):
+        return '' if program == 'systemctl' else self.call(program, *words, '--brokers', self.world.brokers).stdout
+
+    def set_up_lake(self, is_new=False, **flags):
+        """Returns what setup says of it at its end."""
+        args = argparse.Namespace(**{'lake': [], 'no_lake': False, 'union_read': False} | flags)
+        with contextlib.redirect_stdout(io.StringIO()) as printed, mock.patch('sys.stdin', io.StringIO()):
+            default_lake.plan(args, is_new=is_new)
+            default_lake.settle(self.place, args)
+            lake.make_lake(self.place, args.lake)
+            default_lake.report(self.place)
+        return printed.getvalue()
+
+    def await_kept(self, text):
+        harness.until(lambda: text in self.run_program('edgelog', 'topic', 'list'), self.worker.tail)
 
     def start_worker(self, admin):
         if not self.worker.running():
@@ -87,3 +106,28 @@ class SetupLake(harness.TestCase):
         self.assertEqual(
             tomllib.loads((self.folder / 'connect.toml').read_text())['lake']['server-1']['topics'], ['doors', 'climate']
         )
+
+    def test_a_new_server_keeps_ten_years_before_its_topics_exist_until_that_is_declined(self):
+        said = self.set_up_lake(is_new=True)
+        for words in ('climate, energy, water for ten years', '--no-lake', '--lake doors'):
+            self.assertIn(words, said)
+        self.assertEqual(lake.own_settings(self.place)['catalog']['listen'], f'127.0.0.1:{lake.PORT}')
+        self.assertEqual(self.call('edgelog-connect', '--config', self.folder / 'connect.toml', '--check-config').returncode, 0)
+        self.world.create('water')
+        self.await_kept('in the lake for 3')
+        self.assertEqual((self.set_up_lake(), self.worker.starts), (said, 1))
+        self.world.create('doors')
+        self.assertIn('doors without limit', self.set_up_lake(lake=['doors']))
+        self.assertEqual(self.tables(), ['doors', 'water'])
+
+        self.set_up_lake(no_lake=True)
+        self.assertIn('--union-read', self.set_up_lake())
+        self.assertEqual((self.worker.running(), workers.admin_address('connect')), (False, ''))
+        self.assertNotIn('in the lake', self.run_program('edgelog', 'topic', 'list'))
+        self.assertTrue((self.folder / 'lake/topics/water').exists())
+
+    def test_an_older_server_gets_union_read_only_by_its_flag(self):
+        self.world.create('doors')
+        self.assertIn('--union-read', self.set_up_lake(lake=['doors']))
+        self.assertIn('keeps doors without limit', self.set_up_lake(union_read=True))
+        self.await_kept('in the lake without limit')

@@ -1,0 +1,146 @@
+"""The lake that a new server gets unasked, and that `--union-read` gives an older one."""
+import argparse
+import os
+import re
+import shutil
+from pathlib import Path
+
+import lake
+import machine
+import runit
+import server
+import union_read
+import workers
+from machine import Service, SetupError, say
+from texts import ETC, Place
+
+TOPICS = ['climate', 'energy', 'water']
+RETENTION = '3653d'  # ten years
+GIB = 1 << 30
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument('--union-read', action='store_true',
+                        help='on a server from before 0.8: let charts, searches and `edgelog query` read the lake, and '
+                        'make one if there is none. It first says who will see what')
+    choice.add_argument('--no-lake', action='store_true',
+                        help=f'do not keep {", ".join(TOPICS)} for ten years; it ends the lake that setup has made, and '
+                        'deletes no file')
+
+
+def plan_file() -> Path:
+    """It exists while a new server still lacks its lake, so that an interrupted setup continues."""
+    return ETC / 'lake.planned'
+
+
+def plan(args: argparse.Namespace, *, is_new: bool) -> None:
+    if args.no_lake and args.lake:
+        raise SetupError('--lake adds to the lake, and --no-lake ends it: expected one of them.')
+    if is_new and os.environ.get('EDGELOG_LAKE') != 'no':
+        plan_file().touch()
+    if args.no_lake:
+        plan_file().unlink(missing_ok=True)
+
+
+def keep_free_line() -> str:
+    """A tenth of the disk, from 1 to 20 GiB. On a disk that is nearly full already, half of what is left."""
+    home = runit.VOLUME if runit.FOLDER.exists() else next(folder for folder in lake.FOLDER.parents if folder.exists())
+    disk = shutil.disk_usage(home)
+    kept = min(max(GIB, disk.total // 10), 20 * GIB, disk.free // 2)
+    return f'keep_free = "{max(kept >> 20, 256)}MiB"  # With less room on its disk, the lake pauses.\n'
+
+
+def with_union_read(place: Place, text: str) -> str:
+    """Returns the text of connect.toml. A lake that exists keeps its topics, its retention and its address."""
+    switch = 'union_read = true  # Charts, searches and `edgelog query` read these tables too.\n'
+    own = lake.own_settings(place)
+    if not own:
+        retentions = ''.join(f'tables.{topic}.retention = "{RETENTION}"\n' for topic in TOPICS)
+        return text + lake.tables(place, TOPICS, lake.loopback_lines(), switch + retentions + keep_free_line())
+    head = f'[lake.{lake.name_of(place)}]\n'
+    if 'union_read' in own or 'catalog' not in own or head not in text:
+        raise SetupError(f'You have changed {head.strip()} in {ETC}/connect.toml, so set union_read = true there, give it a '
+                         'catalog, and restart edgelog-connect.')
+    return text.replace(head, head + switch, 1)
+
+
+def turn_on(place: Place) -> None:
+    config = ETC / 'connect.toml'
+    wanted = with_union_read(place, config.read_text()).replace(workers.UNUSED, '')
+    topics = ','.join(lake.own_settings(place).get('topics', TOPICS))
+    machine.run('edgelog', 'user', 'add', f'connect-{place.node}', '--role', 'lake', '--topics', topics,
+                '--password-file', ETC / 'connect/kafka.password', '--timeout', '2m')
+    lake.start(place, wanted)
+
+
+def has_offers() -> bool:
+    return union_read.OFFERS_TOPIC in lake.existing_topics()
+
+
+def turn_on_as_asked(place: Place) -> None:
+    lake.check([], '--union-read')
+    lakes = machine.read_toml(ETC / 'connect.toml').get('lake', {})
+    own = lake.own_settings(place)
+    if own.get('union_read'):
+        return
+    if lakes and not own:
+        raise SetupError(f'Setup has not made the lake in {ETC}/connect.toml. "Turn on union read" in the manual\'s '
+                         'history.md has the steps for it.')
+    union_read.get_consent(own.get('topics', TOPICS))
+    turn_on(place)
+
+
+def make_planned(place: Place) -> None:
+    """A server that joins does as its cluster does, so that it shows nobody more."""
+    if not lake.own_settings(place) and (not place.cluster or place.node == 1 or has_offers()):
+        turn_on(place)
+    elif lake.own_settings(place):
+        lake.start(place, (ETC / 'connect.toml').read_text())
+    plan_file().unlink()
+
+
+def end(place: Place) -> None:
+    """Other servers' lakes announce themselves again within seconds."""
+    config, url = ETC / 'connect.toml', lake.own_settings(place).get('url')
+    if not url:
+        return
+    Service('connect').stop()
+    if has_offers():
+        machine.run('edgelog', 'topic', 'delete', union_read.OFFERS_TOPIC, '--yes', '--timeout', '2m')
+    own_table = rf'^\[lake\.{lake.name_of(place)}[\].].*\n(?:(?![ \t]*\[).*\n?)*'
+    machine.edit(config, re.sub(own_table, '', config.read_text(), flags=re.M))
+    if workers.has_connectors():
+        Service('connect').start(workers.admin_address('connect'))
+    else:
+        machine.edit(config, workers.UNUSED + config.read_text())
+        if not runit.FOLDER.exists():
+            machine.run('systemctl', 'disable', 'edgelog-connect')
+    say(f'The lake has ended. Its files stay in {url}, where nothing expires or is erased any more.')
+
+
+def settle(place: Place, args: argparse.Namespace) -> None:
+    if args.no_lake:
+        end(place)
+    elif args.union_read:
+        turn_on_as_asked(place)
+        plan_file().unlink(missing_ok=True)
+    elif plan_file().exists() and 'connect' in workers.installed() and server.has_our_logins():
+        make_planned(place)
+
+
+def report(place: Place) -> None:
+    own, setup = lake.own_settings(place), f'sudo edgelog setup {place.host}'
+    if not own.get('union_read'):
+        remedy = f'install the package edgelog-connect, then: {setup}' if plan_file().exists() else f'{setup} --union-read'
+        print(f'  History       charts and queries end with the retention of the log; for years, {remedy}')
+        return
+    kept: dict[str, list[str]] = {}
+    for topic in own['topics']:
+        age = own.get('tables', {}).get(topic, {}).get('retention', own.get('retention', 'unlimited'))
+        kept.setdefault({RETENTION: 'for ten years', 'unlimited': 'without limit'}.get(age, f'for {age}'), []).append(topic)
+    print(f'  History       the lake in {own["url"]} keeps '
+          + '; '.join(f'{", ".join(topics)} {age}' for age, topics in kept.items()))
+    print(f'                Change that in {ETC}/connect.toml, or decline it: {setup} --no-lake')
+    if 'doors' not in own['topics']:
+        print(f'                Doors name people, so they are kept only after: {setup} --lake doors')
