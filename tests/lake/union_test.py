@@ -1,0 +1,219 @@
+"""Charts, searches, the logbook and questions reach back into the lake, with the rights of the log."""
+import json
+import re
+import ssl
+import time
+import urllib.error
+import urllib.request
+
+import pytest
+import union_read
+from procs import write_text
+
+from tests.cli.estate import basic
+from tests.lake.union import Lake, World
+from tests.support import harness, quirky_s3
+from tests.support.harness import until
+
+DAY_MS = 86_400_000
+
+
+def readings(numbers, **more):
+    return [{'key': 'north/hall', 'value': json.dumps({'n': n}), **more} for n in numbers]
+
+
+class UnionTest(harness.TestCase):
+    nodes = 1
+
+    def setUp(self):
+        super().setUp()
+        self.world = self.enterContext(World().opened(self.bin, self.args.log, self.nodes))
+        self.world.prepare()
+
+    def archive(self, records, topic='climate', name='years'):
+        """Afterwards only the lake has them."""
+        self.world.produce(topic, records)
+        lake = Lake(self.world, name, [topic]).start()
+        lake.catch_up(topic)
+        lake.await_offer(topic)
+        self.world.trim(topic)
+        return lake
+
+    def numbers(self, user='admin', topic='climate', **query):
+        return sorted(json.loads(one['value'])['n'] for one in self.world.messages(topic, user, **query))
+
+    def charted(self, user='admin', topic='climate', key='north/hall'):
+        return sum(count for count, *_ in self.world.chart(topic, user, key=key).values())
+
+    def fetch(self, lake, path, headers):
+        """Returns the status with which the catalog answers."""
+        secure = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.world.log.authority.file))
+        request = urllib.request.Request(f'https://localhost:{lake.port}/union/{lake.name}/{path}',
+                                         headers=headers | {'X-Sasl-Mechanism': self.world.log.mechanism})
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({}), secure).open(request, timeout=60) as reply:
+                return reply.status
+        except urllib.error.HTTPError as refusal:
+            return refusal.code
+
+
+@pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
+class Years(UnionTest):
+    def test_last_years_import_is_charted_and_summed_for_its_viewer_and_no_other(self):
+        world, year = self.world, time.gmtime().tm_year - 1
+        lake = Lake(world, 'years', ['energy', 'water']).start()
+        lake.await_reason('none of its topics exists yet')
+        self.assertFalse({'waiting', 'stopped'} & {state for state, _ in lake.states()})
+        world.edgelog('topic', 'create', 'energy', '--partitions', '2', '--retention', '5m')
+        rows = ''.join(f'{year}-{month:02}-15T12:00:00Z,meter,{month * 1000}\n' for month in range(1, 13))
+        world.import_file(write_text(self.folder / 'meter.csv', 'time,device,energy_wh\n' + rows), 'north', 'energy')
+        lake.catch_up('energy')
+        lake.await_offer('energy')
+        self.assertIn('The lake years keeps', world.edgelog('topic', 'set', 'energy', '--retention', '1s', '--yes'))
+        if not world.ours:  # Apache Kafka looks at its retention every five minutes.
+            world.trim('energy')
+        until(lambda: not world.edgelog('consume', 'energy'), 'retention has emptied the log')
+
+        self.assertRegex(world.edgelog('topic', 'list'), rf'energy\t.*{year}-01-1\d \(in the lake without limit\)')
+        until(lambda: self.charted('north', 'energy', 'north/meter') == 12, "the viewer's chart has the year")
+        self.assertEqual(sum(total for _, total, *_ in world.chart('energy', 'north', key='north/meter').values()), 78_000)
+        self.assertEqual(len(world.messages('energy', 'north')), 12)
+        self.assertEqual((self.charted('south', 'energy', 'north/meter'), world.messages('energy', 'south')), (0, []))
+
+        world.add_user('billing', 'reader', '--topics', 'energy')
+        world.add_user('other', 'reader', '--topics', 'climate')
+        for login, status in ((basic('billing'), 200), (basic('other'), 403), (basic('north'), 403), (basic('watch', 'x'), 401),
+                              ({}, 401)):
+            self.assertEqual(self.fetch(lake, 'topics/energy/newest', login), status, login)
+        self.assertEqual(self.fetch(lake, 'edgelog/sites/newest', basic('billing')), 404)
+        world.await_entry(source='catalog', user='billing', action='read', topic='energy')
+        world.await_entry(source='console', user='north', action='chart', topic='energy')
+        self.assertEqual(world.ask('SELECT sum(consumption(energy_wh)) AS wh FROM energy', user='billing'), [{'wh': 11_000}])
+
+
+@pytest.mark.full
+class Edges(UnionTest):
+    def test_a_lake_that_is_down_is_named_and_the_log_still_answers(self):
+        world, now_ms = self.world, int(time.time() * 1000)
+        lake = self.archive(readings(range(5), timestamp=now_ms - 5 * DAY_MS))
+        world.produce('climate', readings([5], timestamp=now_ms - 2 * DAY_MS) + readings([6]))
+        self.assertEqual((self.numbers(), self.charted()), ([*range(7)], 7))
+        lake.process.stop()
+        for path in ('messages', 'series'):
+            step = world.api(f'topics/climate/{path}', 'admin', key='north/hall')
+            self.assertRegex(step['missing']['text'], 'Events of climate from before 20.* are missing: .*catalog')
+            self.assertNotIn('missing', world.api(f'topics/climate/{path}', 'admin', key='north/hall', from_ms=now_ms - DAY_MS))
+        self.assertEqual(self.numbers(), [5, 6])
+        for path in ('messages', 'csv'):  # A cursor must not pass them.
+            self.assertIn('are missing', world.api(f'topics/climate/{path}', 'admin', 503, from_ms=0)['error'])
+        self.assertIn('are missing', world.edgelog('query', 'SELECT count(*) FROM climate', code=1))
+        self.assertEqual(world.ask('SELECT n FROM climate', '--from', '1d'), [{'n': 6}])
+
+    def test_a_recreated_topic_shows_nothing_of_its_predecessor(self):
+        world, lake = self.world, self.archive(readings(range(5)))
+        earlier = next(lake.folder.glob('topics/climate/data/*/*.parquet')).relative_to(lake.folder)
+        self.assertIn('The lake years keeps', world.edgelog('topic', 'delete', 'climate', '--yes'))
+        world.edgelog('topic', 'create', 'climate', '--partitions', '1')
+        world.produce('climate', readings(range(10, 18)))
+        self.assertEqual((self.numbers(), self.charted()), ([*range(10, 18)], 8))
+        remedy = re.search(r'start_over = \[.*?\]', lake.await_reason('start_over'))[0]
+        self.assertEqual(self.charted(), 8)
+        lake.start(f'union_read = true\n{remedy}')
+        for n in range(18, 30):  # enough files for a merge
+            world.produce('climate', readings([n]))
+            lake.catch_up('climate')
+        world.trim('climate')
+        self.assertEqual((self.numbers(), self.charted()), ([*range(10, 30)], 20))
+        self.assertEqual(self.fetch(lake, earlier, basic('admin')), 403)
+
+    def test_nobody_sees_more_until_it_is_turned_on_and_viewers_see_no_row_without_a_sender(self):
+        world, lake = self.world, Lake(self.world, 'years', ['climate']).start('')
+
+        def store(n):
+            file = write_text(self.folder / f'{n}.csv', f'time,device,n\n2024-03-0{n}T08:00:00Z,hall,{n}\n')
+            world.import_file(file, 'north', 'climate')
+            lake.catch_up('climate')
+        store(1)
+        world.trim('climate')
+        store(2)
+        self.assertEqual(self.numbers(), [2])
+        world.add_user('billing', 'reader', '--topics', 'cl*')
+        users = [json.loads(line) for line in world.edgelog('user', 'list', '--json').splitlines()]
+        told = '\n'.join(union_read.audience(users, ['climate']))
+        for words in ('admin, billing, console, lake, watch,', 'from now on: caretaker, north, south', 'the logins billing,'):
+            self.assertIn(words, told)
+        lake.start()
+        store(3)
+        lake.await_offer('climate')
+        until(lambda: self.numbers('north') == [2, 3], 'the viewer has what the log has')
+        self.assertEqual((self.charted(), self.charted('north')), (3, 2))
+        world.trim('climate')
+        self.assertEqual((self.numbers(), self.numbers('north'), self.charted('north')), ([1, 2, 3], [3], 1))
+
+    def test_a_compacted_topic_stays_as_it_is(self):
+        self.archive(readings(range(3)))
+        self.world.edgelog('topic', 'set', 'climate', 'cleanup.policy=compact', '--yes')
+        until(lambda: self.numbers() == [], 'only the log answers')
+
+    def test_the_lake_pauses_before_the_disk_is_full_and_names_what_it_then_misses(self):
+        world, lake = self.world, self.archive(readings(range(3)))
+        lake.start('union_read = true\nkeep_free = "1000000GiB"').await_reason('paused, because the disk')
+        world.produce('climate', readings([3, 4]))
+        self.assertEqual(self.charted(), 5)
+        self.assertIn('paused, because the disk', world.run('status', '--workers', f'127.0.0.1:{lake.admin}').stdout)
+        self.assertEqual(lake.positions('climate'), {0: 3})
+        world.trim('climate', {0: 4})
+        self.assertIn('has not stored', world.api('topics/climate/series', 'admin', key='north/hall')['missing']['text'])
+        lake.start().catch_up('climate')
+        self.assertEqual(self.numbers(), [0, 1, 2, 4])
+
+    def test_no_password_goes_to_an_announced_catalog_without_tls(self):
+        lake = self.archive(readings(range(3)))
+        lake.process.stop()
+        offer = {'urls': [f'http://127.0.0.1:{lake.port}'], 'topics': [{'name': 'climate'}]}
+        self.world.produce('edgelog.connect.lakes', [{'key': 'years', 'value': json.dumps(offer)}])
+        self.assertIn('gets no password', self.world.api('topics/climate/messages', 'admin')['missing']['text'])
+
+    def test_the_logbook_pairs_an_opening_in_the_lake_with_its_closing_in_the_log(self):
+        world, began = self.world, int(time.time() * 1000) - 3 * DAY_MS
+        world.start_gateway(['box'])
+        world.start_agent('box', 'north')
+        until(lambda: world.request('/api/v1/logbook/north', basic('admin'))[0] == 200, 'the site is known')
+        world.produce('doors', [{'key': 'north/gate', 'value': json.dumps({'open': n % 2 == 1}), 'timestamp': began + n * 60_000}
+                                for n in range(7)])
+
+        def logbook():
+            return [*world.steps('logbook/north', 'admin', from_ms=began + 1)][-1]
+        whole, lake = logbook()['rows'], Lake(world, 'years', ['doors']).start()
+        lake.catch_up('doors')
+        lake.await_offer('doors')
+        world.trim('doors', {0: 4})
+        self.assertGreaterEqual(len(whole), 3)
+        self.assertEqual((logbook()['rows'], logbook()['kept_from_ms']), (whole, 0))
+        lake.process.stop()
+        self.assertIn('are missing', logbook()['missing']['text'])
+
+    def test_a_bucket_serves_a_search_in_many_steps(self):
+        world, store = self.world, self.enterContext(quirky_s3.QuirkyS3(self.folder))
+        world.produce('climate', [{'key': f'north/d{n % 7}', 'value': json.dumps({'n': n, 'text': 'x' * 10_000})}
+                                  for n in range(1000)])
+        Lake(world, 'years', ['climate']).start(store=store.toml('lake')).await_offer('climate')
+        until(lambda: '"committed":1000' in world.run('group', 'describe', 'connect-years.lake', '--json').stdout, 'the rows')
+        world.trim('climate', {0: 990})
+        for query, order in (({}, range(999, -1, -1)), ({'from_ms': 0}, range(1000))):
+            self.assertEqual([one['offset'] for one in world.messages('climate', limit=200, **query)], [*order])
+
+
+@pytest.mark.full
+class ThreeServers(UnionTest):
+    nodes = 3
+
+    def test_a_younger_lake_stands_in_only_for_its_own_time(self):
+        first = self.archive(readings(range(3)), name='server-2')
+        self.world.produce('climate', readings([3]))
+        first.catch_up('climate')
+        self.archive([], name='server-1')
+        self.assertEqual((self.numbers(), self.charted()), ([0, 1, 2, 3], 4))
+        first.process.stop()
+        self.assertEqual(self.numbers(), [3])
+        self.assertIn('are missing', self.world.api('topics/climate/messages', 'admin')['missing']['text'])
