@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/lake/iceberg/table.h"
-#include "common/lake/rows/results.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/topics.h"
 
@@ -80,7 +79,7 @@ Status Announcer::read_table(const ops::Topic& topic, ops::Offer& offer) {
   auto& [metadata, hint] = tables_[topic.name];
   TRY(lake::follow_hint(store_, folder.prefix, metadata, hint, limits_));
   if (!metadata) return Ok{};
-  if (metadata->progress.has_results || lake::holds_current_results(metadata->columns)) {
+  if (metadata->progress.has_results) {
     offer.topics.erase(topic.name);
     return Ok{};
   }

@@ -99,10 +99,10 @@ Status Scan::read_lane(Lane& lane) {
 
 Status Scan::read_earlier(Lane& lane, std::int64_t end) {
   Range part{lane.range.partition, lane.range.from, std::min(lane.range.to, end)};
-  auto found = search_.earlier->read_some(search_, part, found_bytes_max / lanes_.size());
-  if (!found) return found.error();
-  lane.found = std::move(*found);
-  if (!lane.found.empty()) lane.reached_ms = lane.found.back().time_ms;
+  auto step = search_.earlier->read_some(search_, part, found_bytes_max / lanes_.size());
+  if (!step) return step.error();
+  lane.found = std::move(step->found);
+  lane.reached_ms = step->reached_ms.value_or(lane.reached_ms);
   if (search_.newest_first)
     lane.range.to = part.to;
   else

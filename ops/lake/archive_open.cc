@@ -6,6 +6,7 @@
 #include "common/lake/iceberg/table.h"
 #include "common/lake/requests/request.h"
 #include "common/text/iso8601.h"
+#include "common/text/numbers.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/lake/archive_state.h"
@@ -41,6 +42,7 @@ class Opening {
   Cut cut_of(const Range& in_log, const lake::Position& position);
   bool log_continues(const Range& in_log, const lake::Position& position);
   bool hides_rows_in(const Range& in_log) const;
+  std::optional<std::int64_t> only_retention_ms();
   std::int64_t deleted_until_ms();
   void note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_ms, const std::string& cause);
 
@@ -169,19 +171,32 @@ bool Opening::hides_rows_in(const Range& in_log) const {
   return state_.shows && std::ranges::any_of(state_.files, has_hidden);
 }
 
-// What the log has deleted is older than its first events, or, since those may be late ones, than its retention.
+// Nothing if the settings are unknown, or if the topic also deletes by size.
+std::optional<std::int64_t> Opening::only_retention_ms() {
+  const auto settings = topic_settings(cluster_, state_.topic);
+  if (!settings) return std::nullopt;
+  const auto limit = [&](const std::string& name) {
+    const TopicSetting* const setting = find_named(*settings, name);
+    return setting != nullptr ? text::number_in<std::int64_t>(setting->value) : unknown;
+  };
+  if (limit("retention.bytes") >= 0 || limit("retention.ms") < 0) return std::nullopt;
+  return limit("retention.ms");
+}
+
+// What a partition has deleted is older than its first event. Retention by time cuts all alike, so a quiet partition
+// then does not count. The first event may also be a late one, from before the retention.
 std::int64_t Opening::deleted_until_ms() {
-  std::vector<Topic> topics{topic_};
-  add_retention(cluster_, topics);
   const std::int64_t now_ms = io::wall_now().value();
-  const bool knows_retention = topics[0].retention_ms >= 0;
-  std::int64_t until_ms = knows_retention ? now_ms - topics[0].retention_ms : 0;
+  std::set<std::int64_t> firsts_ms;
   for (const Range& range : in_log_) {
     if (range.from == 0) continue;
     const auto first = fetch_batches(cluster_, {state_.topic, range.partition, range.from}, 1);
-    const bool has_first = first && !first->all.empty();
-    until_ms = std::max(until_ms, has_first ? first->all[0].header.max_timestamp : now_ms);
+    firsts_ms.insert(first && !first->all.empty() ? first->all[0].header.base_timestamp : now_ms);
   }
+  if (firsts_ms.empty()) return 0;
+  const auto retention_ms = only_retention_ms();
+  const std::int64_t until_ms =
+      retention_ms ? std::max(*firsts_ms.begin(), now_ms - *retention_ms) : *firsts_ms.rbegin();
   return std::min(until_ms, now_ms) + device_lead_ms_max;
 }
 

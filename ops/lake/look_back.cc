@@ -109,6 +109,19 @@ Result<std::vector<FileOffsets>> files_in(const Archive& archive, const Search& 
   return files;
 }
 
+bool overlap(const Range& one, const Range& other) { return one.from < other.to && one.to > other.from; }
+
+// A partition without matches must still tell how far it has come, or the others would wait for its end.
+std::optional<std::int64_t> first_time_in(const std::vector<FileOffsets>& files, const Search& search,
+                                          const Range& rest) {
+  std::vector<std::int64_t> times_ms;
+  for (const auto& [file, offsets] : files)
+    if (overlap(offsets, rest))
+      times_ms.push_back((search.newest_first ? file->times.second : file->times.first) / 1000);
+  if (times_ms.empty()) return std::nullopt;
+  return search.newest_first ? std::ranges::max(times_ms) : std::ranges::min(times_ms);
+}
+
 // A step ends with the offsets of the first file, so a search for something rare reads each file about once.
 Range step_through(const std::vector<FileOffsets>& files, const Search& search, Range range) {
   if (files.size() <= 1) return range;
@@ -182,19 +195,21 @@ std::int64_t LookBack::end(PartitionIndex partition) const {
 
 bool LookBack::repeats(const EventView& event) const { return archive_ && archive_->repeats(event); }
 
-Result<std::deque<Event>> LookBack::read_some(const Search& search, Range& range, std::size_t bytes_max) const {
+Result<LookBack::Step> LookBack::read_some(const Search& search, Range& range, std::size_t bytes_max) const {
   ASSERT(archive_ && range.size() > 0);
   const Range in_lake{range.partition, range.from, std::min(range.to, archive_->cut(range.partition))};
   const auto files = in_lake.size() > 0 ? files_in(*archive_, search, in_lake) : std::vector<FileOffsets>();
   if (!files) return files.error();
   Window window(*archive_, search, step_through(*files, search, range), bytes_max);
   for (const auto& [file, offsets] : *files)
-    if (offsets.from < window.range().to && offsets.to > window.range().from) TRY(window.read(*file));
+    if (overlap(offsets, window.range())) TRY(window.read(*file));
   if (search.newest_first)
     range.to = window.range().from;
   else
     range.from = window.range().to;
-  return window.take();
+  Step step{window.take(), std::nullopt};
+  step.reached_ms = step.found.empty() ? first_time_in(*files, search, range) : step.found.back().time_ms;
+  return step;
 }
 
 }  // namespace edgelog::ops

@@ -32,7 +32,7 @@ class LookBack final : public EarlierEvents {
   bool makes_up_for_retention() const;
 
   std::int64_t end(PartitionIndex partition) const override;
-  Result<std::deque<Event>> read_some(const Search& search, Range& range, std::size_t bytes_max) const override;
+  Result<Step> read_some(const Search& search, Range& range, std::size_t bytes_max) const override;
   bool repeats(const EventView& event) const override;
   Status renew(Cluster& cluster) override;
 

@@ -25,7 +25,10 @@ Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const 
     evidence = Eras::Evidence::other_records;
   std::int64_t newest_file_ms = 0;
   for (const DataFile* file : table_->table().files()) newest_file_ms = std::max(newest_file_ms, stored_ms_of(*file));
-  if (progress.eras.empty() && !table_->table().files().empty()) progress.senders_since = io::wall_now();
+  if (progress.eras.empty() && !table_->table().files().empty()) {
+    progress.senders_since = io::wall_now();
+    progress.has_results = holds_current_results(table_->schema().columns());
+  }
   progress.eras.follow(*id, evidence, newest_file_ms);
   progress.is_stopped = !stopped_.empty();
   return Ok{};
