@@ -64,6 +64,19 @@ class Subscribing(harness.TestCase):
         self.assertIn('already reads that machine, at 127.0.0.2:1883', self.subscribe(0))
         self.assertEqual(self.config.read_text(), before)
 
+    def test_it_takes_only_a_certificate_that_an_input_would_take(self):
+        for extension in [], ['-addext', 'subjectAltName=IP:127.0.0.1']:
+            port = harness.free_port()
+            key, certificate = self.folder / f'{port}.key', self.folder / f'{port}.pem'
+            subprocess.run(['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=127.0.0.1', *extension,
+                            '-keyout', key, '-out', certificate], check=True, capture_output=True, timeout=60)
+            settings = f'user root\nlistener {port} 127.0.0.1\nallow_anonymous true\ncertfile {certificate}\nkeyfile {key}\n'
+            self.start(f'tls-{port}', find_mosquitto(), '-c', write_text(self.folder / f'{port}.conf', settings))
+            harness.until(lambda port=port: port_answers(port), 'Mosquitto listens')
+            done = self.call('edgelog-agent', 'subscribe', '--config', self.config, '--server', f'127.0.0.1:{port}',
+                             '--ca-file', certificate, '--wait', '1s')
+            self.assertIn('the login works' if extension else 'certificate', done.stderr)
+
     def test_the_packaged_input_goes_unless_it_has_had_a_server(self):
         self.retain('zigbee2mqtt/bridge/state')
         packaged = (Path(__file__).parents[2] / 'deploy/etc/agent.toml').read_text()
