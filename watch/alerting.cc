@@ -7,6 +7,7 @@
 #include "common/worker/pause.h"
 #include "ops/model/document.h"
 #include "ops/model/format.h"
+#include "ops/model/loss_alerts.h"
 #include "watch/dispatcher.h"
 #include "watch/stored_alerts.h"
 
@@ -27,7 +28,8 @@ struct Term {
   TableWriter state;
   std::string state_text;
   Instant state_due{}, chores_due{};
-  Instant surveyed_at{};  // of the last survey that the ledger has seen
+  Instant surveyed_at{};         // of the last survey that the ledger has seen
+  std::vector<Finding> mishaps;  // of that survey
 };
 
 class Alerting {
@@ -95,7 +97,8 @@ class Alerting {
     term_->chores_due = io::boottime_now() + chores_period;
     if (!paused_) {
       term_->alerts.tidy();
-      dispatcher_.send_digests(term_->alerts.faults(), board_.digests.load());
+      dispatcher_.send_digests(term_->alerts.faults(), board_.digests.load(),
+                               term_->alerts.digest_sources(term_->mishaps, *surveyed.sites));
       if (surveyed.error.empty()) ping_outside();
     }
     return write_state(*surveyed.sites);
@@ -111,17 +114,20 @@ class Alerting {
       const Observation nothing_known{{}, [](const std::string&, const std::string&) { return true; }};
       Observation seen = surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known;
       std::ranges::copy(dispatcher_.long_pauses(), std::back_inserter(seen.findings));
+      term_->mishaps = past_mishaps(*surveyed.snapshot);
       alerts.update_faults(std::move(seen), *surveyed.sites);
     }
     TRY(alerts.flush());
     dispatcher_.note_marks_stored();
     if (board_.term() != term_->number) return Ok{};
+    dispatcher_.send_news(alerts.alarms(), Channel::dangers);
     dispatcher_.send_news(alerts.alarms(), Channel::alarms);
     dispatcher_.send_news(alerts.faults(), Channel::faults);
     return Ok{};
   }
 
   void collect() {
+    dispatcher_.collect(term_->alerts.alarms(), Channel::dangers);
     dispatcher_.collect(term_->alerts.alarms(), Channel::alarms);
     dispatcher_.collect(term_->alerts.faults(), Channel::faults);
     dispatcher_.collect(term_->alerts.faults(), Channel::digest);
@@ -201,6 +207,7 @@ class Alerting {
       out.put_texts("troubles", problems);
       put_coverage(out, sites);
       out.put("unusable_devices", term_->alerts.unusable_devices());
+      out.put("refilled_ms", term_->alerts.alarms().memo(RefillWait::memo));
       out.put("paused", paused_);
     });
     if (text == term_->state_text && io::boottime_now() < term_->state_due) return Ok{};

@@ -82,11 +82,13 @@ void read_audience(const config::Table& table, Destination& d) {
   std::string identity = d.mail ? joined(d.to) : d.url;
   read_labels(table, audience);
   for (const auto& [name, values] : audience.labels) identity += fmt::format("\n{}={}", name, joined(values));
-  const std::string level = table.choice("level", "warning", {std::begin(level_names), std::end(level_names)});
+  const std::string level = table.choice("level", "warning", {"warning", "critical", "alarm", "today", "danger"});
   audience.level = level == "alarm" ? Level::alarm : level == "critical" ? Level::critical : Level::warning;
+  audience.lowest_class = class_named(level).value_or(AlertClass::record);
+  audience.people = d.reaches_people();
   audience.personal = table.boolean("personal", false);
   audience.reminders = table.boolean("reminders", d.reaches_people());
-  audience.id = fmt::format("{:016x}", fnv1a(audience.level == Level::warning ? identity : identity + '\n' + level));
+  audience.id = fmt::format("{:016x}", fnv1a(audience.hears_all() ? identity : identity + '\n' + level));
 }
 
 // It may print the token alone, or the answer of an OAuth server or of `az account get-access-token`.

@@ -17,6 +17,13 @@ constexpr Duration repost_period = seconds(60);
 
 std::int64_t steady_now_ms() { return io::boottime_now().value() / 1'000'000; }
 
+bool carries_alarms(Dispatcher::Channel channel) { return channel <= Dispatcher::Channel::alarms; }
+
+Part part_on(Dispatcher::Channel channel) {
+  if (!carries_alarms(channel)) return Part::all;
+  return channel == Dispatcher::Channel::dangers ? Part::dangers : Part::others;
+}
+
 void add_once(std::vector<std::string>& texts, const std::string& text) {
   if (!text.empty() && std::ranges::count(texts, text) == 0) texts.push_back(text);
 }
@@ -36,7 +43,7 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
                        std::function<void(Journal&)> taken) {
   // Receivers drop a message whose id they know, and one address may be in several tables with different filters.
   const Audience& audience = destination.audience;
-  if (!audience.labels.empty() || audience.level != Level::warning) message.id += '-' + audience.id.substr(0, 8);
+  if (!audience.labels.empty() || !audience.hears_all()) message.id += '-' + audience.id.substr(0, 8);
   if (line.brief) message = brief_message(std::move(message));
   line.title = message.title;
   line.taken = std::move(taken);
@@ -54,9 +61,9 @@ void Dispatcher::retry_later(Line& line, const Destination& destination, Channel
   const bool shortens = refusal.cause == Refusal::Cause::content && !std::exchange(line.brief, true);
   line.failures = std::min(line.failures + 1, 5);
   const Duration usual = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
-  const Duration pause = shortens                     ? message_pause
-                         : channel == Channel::alarms ? std::min(usual, seconds(1 << (line.failures - 1)))
-                                                      : usual;
+  const Duration pause = shortens                  ? message_pause
+                         : carries_alarms(channel) ? std::min(usual, seconds(1 << (line.failures - 1)))
+                                                   : usual;
   const std::int64_t asked_ms = limit.wait_ms(steady_now_ms());
   LOG(warning, "{}; retrying in {} s{}", refusal.what, (std::max(to_millis(pause), asked_ms) + 500) / 1000,
       line.brief ? " with only the title and the link" : "");
@@ -77,7 +84,7 @@ void Dispatcher::finish(Line& line, const Destination& destination, Channel chan
   rate_limits_[destination.url].note_success();
   // The title of an alarm names a device, which does not belong in a log.
   if (!line.title.empty())
-    LOG(info, "sent to {}: {}", destination.name(), channel == Channel::alarms ? "news of alarms" : line.title);
+    LOG(info, "sent to {}: {}", destination.name(), carries_alarms(channel) ? "news of alarms" : line.title);
   board_.messages.add();
   line.allowance_from = std::max(line.allowance_from, now) + people_pause;
   refusals_[destination.audience.id] = sent.problem;
@@ -97,30 +104,31 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   Line& line = line_of(destination, channel);
   const Audience& audience = destination.audience;
   if (!is_free(line, destination)) return;
-  News news = journal.news_for(audience);
+  const Part part = part_on(channel);
+  News news = journal.news_for(audience, part);
   const bool keeps_state = destination.format == Format::alertmanager;
   // A fault that has only gained its site is not over.
   if (!keeps_state) std::erase_if(news.resolved, [](const Notice& notice) { return notice.ended_by == "site"; });
   const bool changed = !news.empty();
   // What is repeated must not keep the news from a receiver that has refused all of it together.
   if (keeps_state && io::boottime_now() >= line.repost_at && !(line.brief && changed)) {
-    news.opened = journal.open_for(audience);
+    news.opened = journal.open_for(audience, part);
     line.ends.add_to(news, steady_now_ms());
     line.repost_at = io::boottime_now() + repost_period;
   }
   if (news.empty()) {
-    journal.mark_sent(audience, journal.last_id());
+    journal.mark_sent(audience, journal.last_id(), part);
     line.brief = false;
     return line.failure.clear();  // nothing waits for it any more, so no success would clear this
   }
   const Sender sender = config_.sender();
   News told = keeps_state ? news : News{};
-  Message message = channel == Channel::alarms ? alarm_message(std::move(news), sender, audience.personal)
-                                               : fault_message(std::move(news), sender);
+  Message message = carries_alarms(channel) ? alarm_message(std::move(news), sender, audience.personal)
+                                            : fault_message(std::move(news), sender);
   if (!changed) message.title.clear();
   start(line, destination, std::move(message),
-        [&line, &audience, id = journal.last_id(), taken = std::move(told)](Journal& its) {
-          its.mark_sent(audience, id);
+        [&line, &audience, part, id = journal.last_id(), taken = std::move(told)](Journal& its) {
+          its.mark_sent(audience, id, part);
           line.ends.note_sent(taken, steady_now_ms());
         });
 }
@@ -129,27 +137,26 @@ void Dispatcher::send_news(Journal& journal, Channel channel) {
   for (const Destination& destination : config_.destinations) send_news_to(destination, journal, channel);
 }
 
-void Dispatcher::send_digests(Journal& journal, const Digests& digests) {
-  constexpr std::int64_t day_ms = 86'400'000;
+void Dispatcher::send_digests(Journal& journal, const Digests& digests, const DigestSources& sources) {
   collect(journal, Channel::digest);
   for (const Destination& destination : config_.destinations) {
     Line& line = line_of(destination, Channel::digest);
     const auto found = digests.find(destination.audience.id);
     if (found == digests.end() || !is_free(line, destination)) continue;
-    const Digest& digest = found->second;
-    const std::string time_memo = found->first + "/digest", overdue_memo = found->first + "/overdue";
+    const Audience& audience = destination.audience;
     const Sender sender = config_.sender();
-    const std::int64_t since_last_ms = std::abs(sender.now_ms - journal.memo(time_memo));
-    if (digest.overdue == 0) journal.set_memo(overdue_memo, 0);
-    const bool urgent = digest.overdue != journal.memo(overdue_memo) && since_last_ms >= to_millis(config_.alert_after);
-    if (digest.silent + digest.low_batteries == 0 || (since_last_ms < day_ms && !urgent)) {
+    Digest digest;
+    if (is_digest_due(journal, audience, found->second, to_millis(config_.alert_after),
+                      {steady_now_ms(), sender.now_ms})) {
+      digest = found->second;
+      complete_digest(digest, audience, sources, sender.now_ms);
+    }
+    if (digest.empty()) {
       line.failure.clear();
       continue;
     }
-    start(line, destination, digest_message(digest, sender), [=, overdue = digest.overdue](Journal& its) {
-      its.set_memo(time_memo, sender.now_ms);
-      its.set_memo(overdue_memo, overdue);
-    });
+    start(line, destination, digest_message(digest, sender),
+          [&audience, digest, at_ms = sender.now_ms](Journal& its) { note_digest_sent(its, audience, digest, at_ms); });
   }
 }
 

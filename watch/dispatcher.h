@@ -4,14 +4,15 @@
 #include <future>
 
 #include "ops/model/alerts.h"
+#include "watch/alerts/digest_parts.h"
 #include "watch/board.h"
 
 namespace edgelog::ops::watch {
 
 class Dispatcher {
  public:
-  // A destination has one message of each channel on its way at most.
-  enum class Channel : std::uint8_t { alarms, faults, outage, digest };
+  // A destination has one message of each channel on its way at most, and an allowance for each.
+  enum class Channel : std::uint8_t { dangers, alarms, faults, outage, digest };
 
   Dispatcher(const WatchConfig& config, Board& board) : config_(config), board_(board) {}
 
@@ -20,7 +21,7 @@ class Dispatcher {
   // Starts the messages that are due. The log must have all changes of the journal (O6).
   void send_news(Journal& journal, Channel channel);
   // The same for the digests, which are by the destinations' ids. Their times are kept in `journal`.
-  void send_digests(Journal& journal, const Digests& digests);
+  void send_digests(Journal& journal, const Digests& digests, const DigestSources& sources);
 
   // Tells the board whether a stop would now make the next start repeat a message.
   void note_marks_stored();

@@ -59,6 +59,8 @@ Status StoredAlerts::load_devices() {
   std::multimap<std::int64_t, Notice*> unnamed;
   for (auto& [key, alarm] : alarm_journal_.notices())
     if (!alarm.event) unnamed.emplace(alarm.alarm.key_hash, &alarm);
+  for (auto& [key, series] : alarm_journal_.repeats().all())
+    unnamed.emplace(series.newest.alarm.key_hash, &series.newest);
   return device_records_.read_on([&](const EventView& record) {
     alarms_->sensing().load(record);
     alarms_->read_name(record);

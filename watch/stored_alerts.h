@@ -4,6 +4,7 @@
 #include "ops/kafka/follower.h"
 #include "ops/kafka/table_writer.h"
 #include "watch/alerts/alarms.h"
+#include "watch/alerts/digest_parts.h"
 #include "watch/board.h"
 #include "watch/event_feed.h"
 
@@ -25,6 +26,9 @@ class StoredAlerts {
 
   Journal& faults() { return faults_; }
   Journal& alarms() { return alarm_journal_; }
+  DigestSources digest_sources(const std::vector<Finding>& mishaps, const Presences& sites) {
+    return {alarm_journal_.repeats(), alarms_->sensing().table(), faults_.notices(), mishaps, {sites, mutes_}};
+  }
   std::int64_t unusable_devices() const { return alarms_->sensing().unusable_devices(); }
   // Why alarms may go unnoticed; empty: they do not.
   std::string problem() const;

@@ -23,7 +23,9 @@ void publish_survey(Cluster& cluster, Survey& survey, const WatchConfig& config,
   surveyed.at = io::boottime_now();
   surveyed.error = snapshot ? "" : snapshot.error().what;
   if (snapshot) {
+    const std::int64_t refilled_ms = snapshot->watch.refilled_ms;
     snapshot->watch = {snapshot->at_ms, std::ssize(config.destinations), board.problems.load()};
+    snapshot->watch.refilled_ms = refilled_ms;
     record_sites(cluster, *snapshot);
     if (!worker::is_paused()) ask_workers(workers_in_use(config.workers), *snapshot);
     surveyed.sites = std::make_shared<const Presences>(presence_of(*snapshot));

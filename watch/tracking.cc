@@ -49,13 +49,14 @@ class Tracking {
       feed_.load(record);
       return !board_.stopping;
     }));
-    TRY(own_rows_.read_on([this](const EventView& record) {
-      read_device_row(registry_, json_, record);
-      return !board_.stopping;
-    }));
     if (since_ms < 0)
       sites_.put(since_key, fmt::format(R"({{"v":1,"since_ms":{}}})", since_ms = io::wall_now().value()));
     tracker_.emplace(registry_, since_ms);
+    TRY(own_rows_.read_on([this](const EventView& record) {
+      read_device_row(registry_, json_, record);
+      tracker_->learn_duties(record);
+      return !board_.stopping;
+    }));
     swept_from_ = feed_.places();
     LOG(info, "watching {}", plural(std::ssize(registry_), "known device"));
     return sites_.flush();
@@ -65,6 +66,7 @@ class Tracking {
   Status read_tombstones() {
     std::set<std::string, std::less<>> forgotten;
     TRY(own_rows_.read_on([&](const EventView& record) {
+      tracker_->learn_duties(record);
       if (registry_.names().read(json_, record)) return true;
       if (read_interval_row(registry_, json_, record) || record.key().starts_with('/')) return true;
       if (!record.record.value) {
@@ -97,8 +99,8 @@ class Tracking {
         const auto mutes = std::ranges::equal_range(surveyed.snapshot->mutes, site, {}, &Mute::site);
         return audience.covers(site, labels_of(*surveyed.sites, site)) && std::ranges::none_of(mutes, &Mute::of_site);
       };
-      if (audience.level == Level::warning && destination.format != Format::alertmanager)
-        digests[audience.id] = digest_of(registry_, wanted, io::wall_now().value());
+      if (destination.format == Format::alertmanager) continue;
+      digests[audience.id] = audience.hears_all() ? digest_of(registry_, wanted, io::wall_now().value()) : Digest{};
     }
     board_.digests.store(digests);
   }

@@ -34,7 +34,7 @@ constexpr const char* notify_sample = R"(# Where alerts go. Write one table for 
 # ca_file = "mail-ca.pem"            # default: the system's CAs
 # format = "ntfy"                    # default: by the URL. json, slack, mattermost, teams, google-chat, discord, ntfy, alertmanager
 # labels = { region = "north" }      # only the sites with these labels; default: all, and the pipeline itself
-# level = "alarm"                    # only this and above: warning (the default), critical, alarm
+# level = "alarm"                    # only this and above: warning (the default), critical, alarm; or by class: today, danger
 # personal = true                    # messages may say who was involved; default: they leave out person, name and card
 # reminders = true                   # repeat urgent alarms until somebody takes them; default: only to mail and chat
 )";

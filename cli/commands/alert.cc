@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "cli/commands/alert_losses.h"
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
 #include "cli/fleet/signer.h"
@@ -79,7 +80,8 @@ Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
           state,
           minute_text(notice.since_ms),
           duration_text(std::max<std::int64_t>(0, (notice.open ? now_ms : notice.ended_ms) - notice.since_ms)),
-          detail.empty() ? "-" : detail};
+          detail.empty() ? "-" : detail,
+          std::string(class_title(notice.alert_class()))};
 }
 
 Status alert_list(Call& call) {
@@ -111,7 +113,7 @@ Status alert_list(Call& call) {
     if (notice.is_alarm() && (registry || !notice.event)) devices.name(listed(), notice);
   if (!devices_read && devices_read.error().code == Code::timeout) fetched = devices_read;
   name_unusable_devices(call, notices);
-  std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL"}};
+  std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL", "CLASS"}};
   for (const Notice& notice : notices) {
     if (call.has("json")) TRY(print_json([&](Document& out) { describe(out, notice); }));
     table.push_back(notice_cells(notice, snapshot->at_ms));
@@ -147,14 +149,37 @@ Status await_effect(Call& call, const std::set<std::string>& ids) {
                "the acknowledgement is stored, but `edgelog watch` has not acted on it; it will once it runs"};
 }
 
+// Mail names only the first alarm of a door that keeps being forced, so its id stands for the one that has replaced it.
+std::string present_name(const Snapshot& snapshot, const std::string& name) {
+  const auto named = std::ranges::find(snapshot.notices, name, &Notice::cause);
+  if (named == snapshot.notices.end() || (*named)->ended_by != "repeat" || (*named)->is_urgent()) return name;
+  const auto source = [](const Notice& one) {
+    return std::tuple(one.site, one.subject, one.alarm.source_hash(), one.alarm.sender);
+  };
+  for (const auto& alarm : snapshot.alarms)
+    if (source(*alarm) == source(**named)) return alarm->cause;
+  return name;
+}
+
+Status acknowledge_alarms(Call& call, const std::set<std::string>& ids) {
+  if (ids.empty()) return Ok{};
+  const bool takes = call.has("take");
+  TableWriter writer(call.cluster(), alerts_topic);
+  const Acknowledgement acknowledgement{author_name(), call.text("note"), takes, takes};
+  call.concerned = (takes ? "took alarm " : "alarm ") + some_of({ids.begin(), ids.end()}, std::ssize(ids));
+  for (const std::string& id : ids) writer.put(acknowledgement_key(id, acknowledgement), encode(acknowledgement));
+  TRY(writer.flush());
+  return await_effect(call, ids);
+}
+
 Status alert_ack(Call& call) {
   if (call.text("note").size() > 1000) return Error{Code::invalid, "--note: expected up to 1,000 bytes"};
   const bool takes = call.has("take");
   if (takes && call.has("force"))
     return Error{Code::invalid, "expected either --take, which leaves a state open, or --force, which ends it"};
-  const std::string& name = call.words[0];
-  const auto snapshot = survey_alerts(call, false);
+  const auto snapshot = survey_alerts(call, true);
   TRY(snapshot);
+  const std::string name = present_name(*snapshot, call.words[0]);
   std::set<std::string> ids, sites;
   std::int64_t still_on = 0;
   for (const auto& alarm : snapshot->alarms) {
@@ -171,25 +196,28 @@ Status alert_ack(Call& call) {
       "{} still on, and will end when the device or query says so; if that is gone for good, pass --force. To say that "
       "you are on it, pass --take",
       still_on == 1 ? "1 alarm is" : plural(still_on, "alarm") + " are");
+  call.concerned_sites.assign(sites.begin(), sites.end());
+  TRY(acknowledge_alarms(call, ids));
+  const bool may_name_losses = !takes && (ids.empty() || sites.contains(name));
+  const auto losses = may_name_losses ? acknowledge_losses(call, name) : Result<std::int64_t>(0);
+  TRY(losses);
   if (ids.empty() && still_on > 0) return Error{Code::locked, left};
-  if (ids.empty())
+  if (ids.empty() && *losses == 0)
     return Error{
         Code::not_found,
-        fmt::format("no open alarm has the id, site, device or title \"{}\"; `edgelog alert list` shows all", name)};
-  TableWriter writer(call.cluster(), alerts_topic);
-  const Acknowledgement acknowledgement{author_name(), call.text("note"), takes, takes};
-  call.concerned_sites.assign(sites.begin(), sites.end());
-  call.concerned = (takes ? "took alarm " : "alarm ") + some_of({ids.begin(), ids.end()}, std::ssize(ids));
-  for (const std::string& id : ids) writer.put(acknowledgement_key(id, acknowledgement), encode(acknowledgement));
-  TRY(writer.flush());
-  TRY(await_effect(call, ids));
+        fmt::format(
+            "no open alarm has the id, site, device or title \"{}\", and no loss; `edgelog alert list` shows all",
+            name)};
   if (still_on > 0) tell(left);
-  if (call.has("force"))
+  if (call.has("force") && !ids.empty())
     tell(
         "A device that is stuck raises its alarm again; `edgelog alert mute SITE/DEVICE --alarm KIND` keeps that "
         "quiet.");
-  return call.done((takes ? "Took " : "Acknowledged ") + plural(std::ssize(ids), "alarm"),
-                   {{"alarms", std::ssize(ids)}, {"still_on", still_on}});
+  std::vector<std::string> parts;
+  if (!ids.empty()) parts.push_back(plural(std::ssize(ids), "alarm"));
+  if (*losses > 0) parts.push_back(plural(*losses, "cause") + " of losses");
+  return call.done((takes ? "Took " : "Acknowledged ") + joined(parts),
+                   {{"alarms", std::ssize(ids)}, {"still_on", still_on}, {"losses", *losses}});
 }
 
 // Takes the field or the title of a kind. Other texts are the title of a query's alarm or the field of a limit.
@@ -301,16 +329,60 @@ Status alert_unmute(Call& call) {
 
 }  // namespace
 
-void print_alarms(const Snapshot& snapshot) {
-  if (snapshot.alarms.empty()) return;
-  std::map<std::string, std::set<std::string>> sites;  // by title
-  for (const auto& alarm : snapshot.alarms)
-    sites[alarm->subject].insert(alarm->site.empty() ? "topic " + alarm->topic : alarm->site);
-  print_line(plural(std::ssize(snapshot.alarms), "open alarm"));
+namespace {
+
+void add_alarm_lines(std::vector<std::string>& lines, const Notices& alarms, AlertClass alert_class) {
+  std::map<std::pair<int, std::string>, std::set<std::string>> sites;  // by rank and title
+  for (const auto& alarm : alarms)
+    if (alarm->alert_class() == alert_class)
+      sites[{alarm_rank(alarm->subject), alarm->subject}].insert(alarm->site.empty() ? "topic " + alarm->topic
+                                                                                     : alarm->site);
   for (const auto& [title, names] : sites)
-    print_line(printable(
-        fmt::format("{:<10}{}: {}", "Alarm", title, some_of({names.begin(), names.end()}, std::ssize(names)))));
-  print_line(fmt::format("{:<10}`edgelog alert list` names the devices.\n", ""));
+    lines.push_back(
+        fmt::format("{:<10}{}: {}", "Alarm", title.second, some_of({names.begin(), names.end()}, std::ssize(names))));
+  if (!sites.empty()) lines.push_back(fmt::format("{:<10}`edgelog alert list` names the devices.", ""));
+}
+
+void print_class(const Snapshot& snapshot, AlertClass alert_class) {
+  std::vector<std::string> lines;
+  add_alarm_lines(lines, snapshot.alarms, alert_class);
+  for (const Alert& alert : snapshot.alerts) {
+    if (class_of_fault(alert.kind) != alert_class) continue;
+    lines.push_back(fmt::format("{:<10}{}: {}", alert.critical ? "Critical" : "Warning", alert.title, alert.detail));
+    lines.push_back(fmt::format("{:<10}{}", "", alert.remedy));
+  }
+  if (!lines.empty()) print_line(fmt::format("\n{}:", class_title(alert_class)));
+  for (const std::string& line : lines) print_line(printable(line));
+}
+
+}  // namespace
+
+void print_attention(const Snapshot& snapshot) {
+  const auto active = std::ranges::count_if(
+      snapshot.alerts, [](const Alert& alert) { return class_of_fault(alert.kind) > AlertClass::record; });
+  if (!snapshot.alarms.empty()) print_line(plural(std::ssize(snapshot.alarms), "open alarm"));
+  if (active > 0) print_line(plural(active, "active alert"));
+  if (active == 0 && snapshot.alarms.empty()) print_line("No active alerts");
+  for (const AlertClass each : {AlertClass::danger, AlertClass::today, AlertClass::later, AlertClass::record})
+    print_class(snapshot, each);
+}
+
+// A site is done once it has been heard since the restore, and none of its streams refills.
+void print_refill(const Snapshot& snapshot) {
+  constexpr std::int64_t shown_ms = 7 * 86'400'000LL;
+  std::int64_t restored_ms = unknown;
+  for (const Node& node : snapshot.nodes)
+    if (snapshot.at_ms - node.restored_ms < shown_ms) restored_ms = std::max(restored_ms, node.restored_ms);
+  std::vector<std::string> waiting;
+  for (const Agent& agent : snapshot.agents)
+    if (agent.report->seen_ms < restored_ms ||
+        std::ranges::count(agent.report->streams, std::string_view("refilling"), &Stream::state) > 0)
+      waiting.push_back(agent.name);
+  const std::int64_t all = std::ssize(snapshot.agents);
+  if (all == 0 || (waiting.empty() && restored_ms < 0)) return;
+  print_line(
+      printable(fmt::format("Refill    {} of {} done{}{}", count_text(all - std::ssize(waiting)), plural(all, "site"),
+                            waiting.empty() ? "" : "; waiting for ", some_of(waiting, std::ssize(waiting)))));
 }
 
 void print_coverage(const Snapshot& snapshot) {
@@ -340,10 +412,10 @@ std::vector<Command> alert_commands() {
       {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in the title, note, device, site or labels"},
       {"limit", "N", "the newest N; default: 1000"}},
      {"", "--show alarms --site ams-0042"}},
-    {"alert ack", "ALARM", "End or take the alarms with this id, site, device or title", alert_ack,
+    {"alert ack", "ALARM", "End or take the alarms with this id, site, device or title; or acknowledge losses", alert_ack,
      {{"take", "", "say that you are on it; that stops its reminders, and ends only what has no all-clear"},
       {"force", "", "also end those that a device or query still reports as on"}, {"note", "TEXT", "for those who get its messages"}},
-     {"3f9c01d27be4", "ams-0042/kitchen --take --note 'on my way'", "ams-0042/back-door", "ams-0042"}},
+     {"3f9c01d27be4", "ams-0042/kitchen --take --note 'on my way'", "ams-0042/back-door", "ams-0042", "lost_events"}},
     {"alert mute", "SITE[/DEVICE]", "Send no faults of a site, or one kind of alarm of a device, for some time", alert_mute,
      {{"for", "DURATION", "how long, up to 30d; required"}, {"why", "TEXT", "the reason, which others see; required"},
       {"alarms", "", "send none of the site's alarms either"},

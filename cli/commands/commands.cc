@@ -60,8 +60,9 @@ std::vector<Flag> topic_list_flags() {
 std::vector<Command> fleet_commands() {
   return {
     {"status", "", "Show what needs attention; exit code 1 if anything does", status,
-     {{"workers", "HOST:PORT,...", "admin addresses of edgelog-connect and edgelog-streams, to check them too"}},
-     {"", "--json | jq .alerts"}},
+     {{"workers", "HOST:PORT,...", "admin addresses of edgelog-connect and edgelog-streams, to check them too"},
+      {"fail-on", "later|today|danger", "exit with 1 only for this class and more urgent ones; default: the first"}},
+     {"", "--fail-on today", "--json | jq .alerts"}},
     {"console", "", "Serve the web console and Prometheus metrics", misplaced_console, {}, {"--help"}},
     {"setup", "HOST", "Make this machine a secured server", nullptr,
      {{"names", "NAME,...", "more names for its certificates"}, {"add", "HOST,...", "form a cluster with these servers"},

@@ -3,6 +3,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
+#include "cli/fleet/signer.h"
 #include "common/config/quantity.h"
 #include "ops/devices/device_sheet.h"
 #include "ops/devices/rows.h"
@@ -20,7 +21,7 @@ Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
   if (device.low_battery()) battery += battery.empty() ? "Low" : ", low";
   std::string state = row.state == DeviceState::ok ? "OK" : label(row.state_name());
   if (!row.silent_keys.empty()) state += ": " + joined(row.silent_keys);
-  for (const DeviceAlarm& alarm : row.alarms) state = fmt::format("Alarm: {}", alarm.title);
+  if (!row.alarms.empty()) state = "Alarm: " + row.alarms.front().title;
   const bool named = !row.given.name.empty() || !row.given.room.empty();
   return {named ? fmt::format("{} ({})", row.key(), row.given.text(device.name)) : row.key(),
           state,
@@ -122,12 +123,56 @@ Status device_set(Call& call) {
   return call.done(subject + ' ' + outcome, {{"devices", std::ssize(*devices)}});
 }
 
+Notices open_alarms_of(const std::vector<ChosenDevice>& devices, const Snapshot& snapshot) {
+  std::set<std::pair<std::string_view, std::int64_t>> keys;
+  for (const ChosenDevice& device : devices)
+    for (const std::string& key : device.keys) keys.emplace(device.site, alarm_key_hash(key));
+  Notices own;
+  for (const auto& alarm : snapshot.alarms)
+    if (!alarm->alarm.stranger && keys.contains({alarm->site, alarm->alarm.key_hash})) own.push_back(alarm);
+  return own;
+}
+
+// ", and ends 2 open alarms: Smoke, Tampering"
+std::string ending_text(const Notices& alarms, std::string_view verb) {
+  std::vector<std::string> titles;
+  for (const auto& alarm : alarms)
+    if (std::ranges::count(titles, alarm->subject) == 0) titles.push_back(alarm->subject);
+  return alarms.empty() ? ""
+                        : printable(fmt::format(", and {} {}: {}", verb, plural(std::ssize(alarms), "open alarm"),
+                                                joined(titles)));
+}
+
+// A device that is gone sends no all-clear.
+Status end_forgotten_alarms(Call& call, const Notices& alarms) {
+  if (alarms.empty()) return Ok{};
+  TableWriter writer(call.cluster(), alerts_topic);
+  const Acknowledgement forgotten{author_name(), "its device was forgotten"};
+  for (const auto& alarm : alarms) writer.put(acknowledgement_key(alarm->cause, forgotten), encode(forgotten));
+  return writer.flush();
+}
+
+void tell_rules_left(const std::vector<ChosenDevice>& devices) {
+  std::set<std::string> rules;
+  for (const ChosenDevice& device : devices)
+    for (const DetectorRow& row : device.detectors)
+      if (!row.condition.empty()) rules.insert(row.devices + ": " + row.condition);
+  for (const std::string& rule : rules)
+    tell(printable(fmt::format("The rule \"{}\" stays, and does not follow a device to a new name.", rule)));
+}
+
 Status device_forget(Call& call) {
   const auto devices = choose_devices(call, call.words[0]);
   TRY(devices);
   const bool one_key = devices->front().name != call.words[0] && !call.words[0].ends_with('/');
   const std::string count = one_key ? "1 key of " + devices->front().name : plural(std::ssize(*devices), "device");
-  TRY(call.confirmed(fmt::format("This forgets {}. One that sends again is listed again. Events stay.", count)));
+  const auto snapshot = call.survey({.fleet = true, .losses = false});
+  TRY(snapshot);
+  const Notices alarms = open_alarms_of(*devices, *snapshot);
+  tell_rules_left(*devices);
+  TRY(call.confirmed(fmt::format("This forgets {}{}. One that sends again is listed again. Events stay.", count,
+                                 ending_text(alarms, "ends"))));
+  TRY(end_forgotten_alarms(call, alarms));
   TableWriter writer(call.cluster(), devices_topic);
   for (const ChosenDevice& device : *devices) {
     for (const std::string& key : device.keys) writer.put(key, std::nullopt);
@@ -135,7 +180,7 @@ Status device_forget(Call& call) {
     if (!one_key) writer.put(std::string(name_prefix) + device.name, std::nullopt);
   }
   TRY(writer.flush());
-  return call.done("Forgot " + count, {{"devices", std::ssize(*devices)}});
+  return call.done("Forgot " + count + ending_text(alarms, "ended"), {{"devices", std::ssize(*devices)}});
 }
 
 // main() takes these two before the table is asked, unless a flag comes first.
@@ -211,8 +256,8 @@ std::vector<Command> device_commands() {
      {"ams-0042/cellar --alarm water_leak --field decoded.leakage_status --when leak",
       "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --remove",
       "ams-0042/back-door --open-for 10m", "ams-0042/ --entry-between 22:00-06:00", "ams-0042/ --field entry --remove",
-      "ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt"}},
-    {"device forget", "SITE/[DEVICE]", "Remove a device, or all of a site, from the list", device_forget,
+      "ams-0042/side-door --field forced --alarm none", "ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt"}},
+    {"device forget", "SITE/[DEVICE]", "Remove a device, or all of a site, from the list, and end its alarms", device_forget,
      {{"yes", "", "do not ask"}}, {"ams-0042/old-sensor", "ams-0042/"}},
   };
 }

@@ -11,6 +11,7 @@
 #include "common/text/personal.h"
 #include "common/text/strings.h"
 #include "ops/adapters/zones.h"
+#include "ops/devices/flags.h"
 #include "ops/kafka/readings.h"
 #include "ops/kafka/table_writer.h"
 
@@ -65,6 +66,16 @@ Result<std::vector<DeviceRule>> rules_of_call(const Call& call) {
   if (rules.size() == 2 && rules[0].judge({json::Kind::string, rules[1].limit, ""}) == DeviceRule::Verdict::alarming)
     return Error{Code::invalid, "expected --below to be less than --above, since every value would raise an alarm"};
   return rules;
+}
+
+std::string_view plain_field(const DeviceRule& rule) {
+  return std::string_view(rule.field).substr(rule.field.rfind('/') + 1);
+}
+
+// With --alarm none, these stand for the values of `event` too, so the latest values need not have them.
+bool quiets_events(const DeviceRule& rule) {
+  return rule.alarm == DeviceRule::no_alarm &&
+         (plain_field(rule) == "event" || std::ranges::count(alarm_events, plain_field(rule)) > 0);
 }
 
 struct RuleReach {
@@ -126,7 +137,7 @@ void tell_reach(const RuleReach& reach, const DeviceRule& rule) {
   if (reach.devices == 0)
     return tell(printable(fmt::format(
         "edgelog: warning: no device matches \"{}\" yet; the rule applies to those that appear later", rule.devices)));
-  if (reach.with_field == 0 && reach.examined > 0)
+  if (reach.with_field == 0 && reach.examined > 0 && !quiets_events(rule))
     return tell(printable(
         fmt::format("edgelog: warning: no matching device has the field \"{}\" among its latest values, which are {}",
                     rule.field, joined({reach.other_fields.begin(), reach.other_fields.end()}))));
@@ -174,6 +185,37 @@ Status remove_rules(Call& call) {
                    {{"rules", std::ssize(removed)}});
 }
 
+// Whether the watcher raises an alarm or a warning for such a field without a rule.
+bool is_read_by_name(const DeviceRule& rule) {
+  const std::string_view field = plain_field(rule), last = field.substr(field.rfind('.') + 1);
+  constexpr std::string_view by_value[] = {"event", "action", "status", "type", "state", "value"};
+  return quiets_events(rule) || may_name_an_alarm(field) || alarm_name_of(last).kind ||
+         std::ranges::count(by_value, last) > 0;
+}
+
+// --alarm none overrides the operators' rules for more devices, and replaces an --alarm for the same ones.
+Status check_none_takes_effect(const DeviceRule& none, const Rules& known) {
+  bool has_effect = is_read_by_name(none);
+  for (const auto& [key, entry] : known.all()) {
+    const DeviceRule& other = entry.rule;
+    if (plain_field(other) != plain_field(none) || other.alarm == DeviceRule::no_alarm) continue;
+    const bool stays =
+        other.devices == none.devices ? other.alarm.empty() || other.of_caretaker() : none.covers(other.devices);
+    has_effect = has_effect || !stays;
+    if (stays)
+      tell(printable(
+          fmt::format("The rule \"{}: {}\" still raises alarms; --remove ends it.", other.devices, other.condition())));
+  }
+  if (has_effect || known.all().contains(rule_key(none))) return Ok{};
+  return Error{
+      Code::invalid,
+      fmt::format(
+          "--alarm none would change nothing for the field \"{}\"; expected forced, held_open, tamper, or a field "
+          "that `edgelog device list --show detectors` shows. To exempt a device from a pattern's rule, set that rule "
+          "first",
+          none.field)};
+}
+
 // A field is either an alarm or none, so each of the two replaces the other.
 Status write_rules(Call& call, const Rules& known, const std::vector<DeviceRule>& rules) {
   TableWriter writer(call.cluster(), devices_topic);
@@ -209,6 +251,9 @@ Status set_device_rule(Call& call) {
   TRY(snapshot);
   Registry registry;
   TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));
+  if (first.alarm == DeviceRule::no_alarm) TRY(check_none_takes_effect(first, registry.detectors().rules));
+  if (quiets_events(first) && (plain_field(first) == "event" || plain_field(first) == "duress"))
+    tell("An `event` of duress still raises its alarm.");
   const auto reach = reach_of(call, registry, *rules);
   for (const DeviceRule& rule : *rules) note_in_trail(call, "set", rule, registry);
   TRY(write_rules(call, registry.detectors().rules, *rules));

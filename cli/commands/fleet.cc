@@ -36,6 +36,7 @@ std::string health_text(const Agent& agent) {
     lines.push_back(fmt::format("{} with a low battery", plural(agent.low_batteries, "device")));
   if (agent.misplaced()) lines.insert(lines.begin(), claim_text(agent));
   if (agent.twin()) lines.insert(lines.begin(), "two machines use this name");
+  if (!agent.dangers.empty()) lines.insert(lines.begin(), "Danger: " + joined(agent.dangers));
   if (!agent.failed_order().empty()) lines.push_back(agent.failed_order());
   if (std::string upgrade = upgrade_text(agent); !upgrade.empty()) lines.push_back(std::move(upgrade));
   return !lines.empty() ? joined(lines) : agent.health_name() == "ok" ? "OK" : "Unknown";
@@ -101,15 +102,6 @@ Cells loss_cells(const Loss& loss) {
       loss.subject, local_time_text(loss.last_ms).substr(0, 16), loss.explanation()};
 }
 
-void print_alerts(const std::vector<Alert>& alerts) {
-  print_line(alerts.empty() ? "No active alerts" : plural(std::ssize(alerts), "active alert"));
-  for (const Alert& alert : alerts) {
-    print_line(
-        printable(fmt::format("{:<10}{}: {}", alert.critical ? "Critical" : "Warning", alert.title, alert.detail)));
-    print_line(fmt::format("{:<10}{}", "", alert.remedy));
-  }
-}
-
 // It finds nothing unless it runs on a broker's machine, with the right to read its directory.
 std::vector<std::string> find_former_logs(const std::vector<Node>& nodes) {
   std::set<std::string> found;
@@ -167,6 +159,10 @@ void print_streams(const Report& report) {
 }  // namespace
 
 Status status(Call& call) {
+  const auto fails_from = class_named(call.text("fail-on", "later"));
+  if (!fails_from || *fails_from == AlertClass::record)
+    return Error{Code::invalid,
+                 fmt::format("--fail-on: expected later, today or danger, got \"{}\"", call.text("fail-on"))};
   const auto workers = call.has("workers")
                            ? parse_addresses("--workers", call.text("workers"))
                            : registered_workers({call.text("brokers"), {}, call.text("kafka-config"), true});
@@ -177,12 +173,12 @@ Status status(Call& call) {
   ask_workers(workers_in_use(*workers), *snapshot);
   snapshot->former_logs = find_former_logs(snapshot->nodes);
   snapshot->alerts = alerts_of(*snapshot);
-  const auto fails = [](const Alert& alert) { return class_of_fault(alert.kind) > AlertClass::record; };
-  if (std::ranges::any_of(snapshot->alerts, fails) || !snapshot->alarms.empty()) call.exit_code = 1;
+  // Without a watcher, nobody knows whether there is a danger.
+  if (highest_class(*snapshot) >= *fails_from || snapshot->watch.misses_alarms(snapshot->at_ms)) call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
-  print_alarms(*snapshot);
-  if (!snapshot->alerts.empty() || snapshot->alarms.empty()) print_alerts(snapshot->alerts);
+  print_attention(*snapshot);
   print_totals(*snapshot);
+  print_refill(*snapshot);
   print_coverage(*snapshot);
   print_unusable_fields(call, *snapshot);
   return Ok{};

@@ -10,6 +10,10 @@
 namespace edgelog::ops::cli {
 namespace {
 
+std::string alarms_cell(const SiteSummary& site) {
+  return count_text(site.alarms) + (site.dangers.empty() ? "" : ", danger: " + joined(site.dangers));
+}
+
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
 
 std::string building_labels(const Building& building) { return building.labels ? labels_text(*building.labels) : ""; }
@@ -47,10 +51,11 @@ Status site_list(Call& call) {
             or_dash(joined(site.building->agent_names(false))),
             count_text(site.alarms),
             site_devices_text(site),
-            or_dash(building_labels(*site.building))};
+            or_dash(building_labels(*site.building)),
+            site.dangers.empty() ? "-" : joined(site.dangers)};
   };
   return call.print_list(summarize_sites(*snapshot), "-urgency",
-                         {"SITE", "STATE", "AGENTS", "ALARMS", "DEVICES", "LABELS"}, cells);
+                         {"SITE", "STATE", "AGENTS", "ALARMS", "DEVICES", "LABELS", "DANGER"}, cells);
 }
 
 Status site_describe(Call& call) {
@@ -68,7 +73,7 @@ Status site_describe(Call& call) {
     });
   print_table({{"Site", site->building->name},
                {"State", label(site->state_name())},
-               {"Open alarms", count_text(site->alarms)},
+               {"Open alarms", alarms_cell(*site)},
                {"Devices", site_devices_text(*site)},
                {"Labels", or_dash(building_labels(*site->building))},
                {"Viewers", all_viewers ? or_dash(joined(viewers)) : "Unknown: " + all_viewers.error().what}});

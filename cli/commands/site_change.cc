@@ -129,8 +129,9 @@ Status agent_move(Call& call) {
     tell(fmt::format("edgelog: warning: no agent {} has connected yet", agent));
   else if (known->health && known->reported_site() != site)
     tell(
-        printable(fmt::format("edgelog: warning: {} still reports {}. Change its setting `site`, or invite it again "
-                              "with --replace and --site",
+        printable(fmt::format("edgelog: warning: {} still reports {}. If it is enrolled, invite it again with "
+                              "--replace and --site; otherwise change its setting `site`. Rules and labels stay with "
+                              "the old name, so to rename a building, set its label `name` instead",
                               agent, known->reported_site())));
   return call.done(fmt::format("{} {} {}", agent, call.has("dry-run") ? "would serve" : "serves", site));
 }

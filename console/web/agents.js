@@ -27,7 +27,7 @@ const eta = (a) => (a.stalled ? 'Not draining' : a.eta_ms !== null && duration(a
 
 const filters = { all: 'All', attention: 'Problems', alarms: 'Alarms', offline: 'Offline', backlog: 'Backlog', lost: 'Lost events', clock: 'Wrong clock' };
 const alertsLink = (a, content) => h('a', { href: `#/alerts?${new URLSearchParams({ site: a.site })}` }, content);
-const alarms = (a) => [a.alarms > 0 && alertsLink(a, status('critical', plural(a.alarms, 'alarm'))), a.muted_until_ms && h('span', { class: 'muted' }, ' Muted')];
+const alarms = (a) => [a.alarms > 0 && alertsLink(a, a.dangers.length ? status('critical', `Danger: ${a.dangers.join(', ')}`) : status('warning', plural(a.alarms, 'alarm'))), a.muted_until_ms && h('span', { class: 'muted' }, ' Muted')];
 function devices(a) {
   const problems = [a.devices_silent && 'All silent', a.silent_devices > 0 && `${count(a.silent_devices)} silent`,
     a.low_batteries > 0 && `${count(a.low_batteries)} low on battery`].filter(Boolean).join(', ');

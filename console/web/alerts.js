@@ -15,6 +15,9 @@ export const loadAlarms = (api, query) => withValues(api, 'alarms', query);
 export const labelText = (labels) => Object.entries(labels).filter(([name, value]) => value && !['bundle', 'zone', 'time_zone'].includes(name))
   .toSorted(([a], [b]) => (b === 'address') - (a === 'address')).map(([name, value]) => (['address', 'name'].includes(name) ? value : `${label(name)} ${value}`)).join(' · ');
 
+const classes = { danger: ['critical', 'Danger'], today: ['warning', 'Act today'], later: ['ok', 'Fix later'], record: ['ok', 'On record'] };
+export const classMark = (n) => status(...classes[n.class]);
+
 const siteLink = (site) => link('sites', site);
 const keyOf = (n) => n.event?.key || n.device_key;
 
@@ -40,11 +43,12 @@ function alarm(n, data, context, devices) {
   const device = devices?.find((d) => d.alarms.some(({ id }) => id === n.id)), acting = data.acts && n.site;
   const where = device ? link('devices', device.key, [deviceTitle(device), device.room].filter(Boolean).join(', ')) : (keyOf(n) || !devices) && place(n);
   return h('li', { 'data-key': n.id, class: n.urgent ? 'urgent' : 'ordinary' },
-    status(n.urgent ? 'critical' : 'warning', n.urgent ? 'Danger' : 'Alarm'),
+    classMark(n),
     h('p', {}, h('b', {}, plainCondition(n.title)), where && ' at ', where,
       h('span', { class: 'remedy' }, sentences(devices ? `Since ${time.date(n.since_ms)}` : labelText(n.labels), !device && values(n), repeats(n))),
       n.doubts.length > 0 && h('span', { class: 'remedy' }, n.doubts.join(' ')),
       (n.taken_by || n.urgent) && h('strong', { class: 'taker' }, taken(n) || 'Nobody has taken it yet.'),
+      n.urgent && h('span', { class: 'remedy' }, n.action),
       acting ? n.ends_itself && h('span', { class: 'remedy' }, `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`)
         : !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`)),
       acting && h('span', { class: 'buttons' }, acts.take(n, context),
@@ -59,7 +63,7 @@ export const alarmList = (data, context, site, devices) => data.matching > 0 && 
     h('p', {}, h('a', { href: `#/alerts?${new URLSearchParams({ show: 'open', ...(site && { site }) })}` }, `And ${plural(data.matching - data.alarms.length, 'more alarm')}`))));
 
 const endings = { ack: 'Acknowledged', repeat: 'Repeated', rule: 'Rule changed' };
-const state = (n) => (n.open ? status(n.level === 'warning' ? 'warning' : 'critical', n.taken_by ? 'Taken' : label(n.level)) : status('ok', endings[n.ended_by] ?? 'Over'));
+const state = (n) => (n.open ? status(classes[n.class][0], n.taken_by ? 'Taken' : classes[n.class][1]) : status('ok', endings[n.ended_by] ?? 'Over'));
 const detail = (n) => (n.kind === 'alarm'
   ? [keyOf(n) && place(n), keyOf(n) && ' ', h('span', { class: 'muted' }, sentences(values(n), repeats(n), taken(n), ...n.doubts, n.acknowledged_by && `By ${n.acknowledged_by}`, n.note))]
   : sentences(n.subject !== n.site && n.subject, n.note));
@@ -73,7 +77,12 @@ const columns = (now) => [
   { name: 'Began', num: true, cell: (n) => h('span', { title: time.full(n.since_ms) }, time.moment(n.since_ms)) },
   { name: 'Lasted', num: true, cell: (n) => duration((n.open ? now : n.ended_ms) - n.since_ms) }];
 
-export const load = ({ query }, api) => withValues(api, 'alerts', { ...query, limit: 100 });
+// A message about several buildings leads here, so the open alarms and their buttons stand above the history.
+export async function load({ query }, api) {
+  const data = await withValues(api, 'alerts', { ...query, limit: 100 });
+  const withCards = data.counts.open > 0 && query.show !== 'faults' && !query.cursor && !query.text;
+  return { ...data, open: withCards ? await loadAlarms(api, { ...(query.site && { site: query.site }), limit: query.show === 'open' ? 100 : 10 }) : { matching: 0 } };
+}
 
 export function render(data, context) {
   const { site } = context.route.query, key = (n) => n.id ?? JSON.stringify([n.kind, n.subject, n.note, n.since_ms]);
@@ -81,6 +90,7 @@ export function render(data, context) {
     site && h('p', { class: 'up' }, h('a', { href: '#/alerts' }, 'Alerts'), ' / ', siteLink(site)),
     h('h1', {}, site ? `Alerts of ${site}` : 'Alerts'),
     h('p', { class: 'lead', role: 'status' }, data.values_error && status('warning', `Some devices are missing: ${data.values_error}`)),
+    h('div', {}, alarmList(data.open, context, site)),
     listBody(data, context, { title: 'Alerts', rows: data.alerts, filters, columns: columns(data.now_ms), key, search: 'Title, device, site or label',
       none: 'No alarm or fault in the last 90 days.' }),
     commands(`edgelog alert list --show all${site ? ` --site ${word(site)}` : ''}`, `edgelog alert mute ${site ? word(site) : 'SITE'} --for 4h --why TEXT`));

@@ -1,7 +1,7 @@
 // Overview: open alarms, active alerts, the pipeline from sites to consumers, its history, and the brokers.
-import { alarmList, loadAlarms } from './alerts.js';
+import { alarmList, classMark, loadAlarms } from './alerts.js';
 import { historyChart } from './chart.js';
-import { count, duration, h, label, plural, rate, section, size, status, table, time } from './ui.js';
+import { count, duration, h, plural, rate, section, size, status, table, time } from './ui.js';
 
 export async function load(_, api) {
   const data = await api('overview');
@@ -15,7 +15,7 @@ export async function load(_, api) {
 
 const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
 const alert = (a, now) => h('li', { 'data-key': a.kind },
-  status(a.level, label(a.level)),
+  classMark(a),
   h('p', {}, h('a', { href: a.link }, a.title), ' ', h('span', { class: 'detail' }, a.detail), h('span', { class: 'remedy' }, withCode(a.remedy))),
   h('span', { class: 'since' }, a.since_ms && `for ${duration(now - a.since_ms)}`));
 
@@ -46,7 +46,8 @@ const nodes = (data) => table({ caption: 'Brokers', rows: data.nodes, key: (n) =
   { name: 'Free disk', num: true, cell: (n) => size(n.disk_free_bytes) },
   { name: 'Log size', num: true, narrow: 'hide', cell: (n) => size(n.log_bytes) }] });
 
-const headline = ({ open, alerts }) => [open.matching > 0 && plural(open.matching, 'open alarm'), alerts.length > 0 && plural(alerts.length, 'active alert')]
+const active = (alerts) => alerts.filter((a) => a.class !== 'record').length;
+const headline = ({ open, alerts }) => [open.matching > 0 && plural(open.matching, 'open alarm'), active(alerts) > 0 && plural(active(alerts), 'active alert')]
   .filter(Boolean).join(', ') || 'No active alerts';
 
 const more = (shown, all) => (all > shown ? ` and ${count(all - shown)} more` : '');

@@ -3,8 +3,13 @@
 groups:
   - name: edgelog
     rules:
+      # An alarm keeps firing until its console has read the whole log without it, or has been no target for a day.
       - alert: EdgelogAlarm
-        expr: edgelog_alarms > 0
+        expr: >-
+          edgelog_alarms > 0
+          or (max without (alertname, alertstate, severity) (ALERTS{alertname="EdgelogAlarm"})
+              and on (job, instance) max_over_time(up{job="edgelog"}[1d])
+              unless on (job, instance) edgelog_unreadable_parts == 0)
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.alarm }} at {{ $labels.site }}"
@@ -269,10 +274,11 @@ groups:
           remedy: "`edgelog losses --show lost` names sites and reasons."
 
       - alert: EdgelogDeadLetters
-        expr: delta(edgelog_dead_letters_total[15m]) > 0
+        expr: edgelog_alerts{kind="dead_letters"} == 1
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Messages go to a dead-letter topic"
+          summary: "Messages keep going to a dead-letter topic"
           cause: "A mapping, connector or query cannot read them, or a destination rejects them."
           remedy: "`edgelog losses --show dead_letters` names the reasons."
 
@@ -310,13 +316,18 @@ groups:
           cause: "Its timer does not run, or the command cannot reach the log."
           remedy: "See `journalctl -u edgelog-backup`, or your own job. `edgelog backup --every` sets the period."
 
+      # This covers each kind that has no rule of its own here, also those of later versions.
       - alert: EdgelogNeedsAttention
-        expr: edgelog_alert_active == 1
+        expr: >-
+          edgelog_alerts{class!="record",
+            kind!~"alarm|log_down|unreadable|node_offline|partition_offline|under_replicated|overdue|backup|backup_overdue",
+            kind!~"silent|offline|log_full|blocked|unwell|twin|misplaced|register_lost|order|upgrade|catching_up|clock|server_clock",
+            kind!~"site_silent|devices|hub|watch|paused|lost_events|dead_letters|group_lag|group_overtaken|connector|query|worker"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The alert {{ $labels.kind }} is active"
-          cause: "A detector is stuck, a group's offsets expire soon, the server was restored, or old viewers are not marked."
+          cause: "docs/alert-kinds.md explains each kind."
           remedy: "`edgelog status` names the subject and the remedy."
 
       - alert: EdgelogJobFailing

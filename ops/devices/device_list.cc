@@ -81,6 +81,7 @@ std::vector<DeviceAlarm> alarms_of_device(const AlarmsByKey& of_site, const std:
   for (const std::int64_t hash : hashes)
     for (auto [at, end] = of_site.equal_range(hash); at != end; ++at)
       alarms.push_back({at->second->cause, at->second->subject});
+  std::ranges::stable_sort(alarms, {}, [](const DeviceAlarm& alarm) { return alarm_rank(alarm.title); });
   return alarms;
 }
 
@@ -108,12 +109,20 @@ std::int64_t count_passing(const FilterTally& tally, std::size_t filter) {
   return count;
 }
 
+int urgency_of(const std::vector<DeviceAlarm>& alarms) {
+  int urgency = 0;
+  for (const DeviceAlarm& alarm : alarms)
+    urgency = std::max(urgency, 100 * static_cast<int>(alarm_row(alarm.title).alert_class));
+  return urgency;
+}
+
 // In the order of device_figures.
-std::int64_t figure_of(const WholeDevice& device, DeviceState state, bool in_alarm, std::size_t figure) {
+std::int64_t figure_of(const WholeDevice& device, DeviceState state, const std::vector<DeviceAlarm>& alarms,
+                       std::size_t figure) {
   constexpr int no_battery = 101;
   switch (figure) {
     case 1:
-      return (in_alarm ? 100 : 0) + (state >= DeviceState::site_silent ? 2 * static_cast<int>(state) : 0) +
+      return urgency_of(alarms) + (state >= DeviceState::site_silent ? 2 * static_cast<int>(state) : 0) +
              (device.low_battery() ? 1 : 0);
     case 2: return -device.newest().last_ms;
     case 3: return device.battery_percent() >= 0 ? device.battery_percent() : device.low_battery() ? 0 : no_battery;
@@ -295,7 +304,7 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
       ++tally[passed];
       if ((passed >> shown & 1) == 0) return;
       order += order_sign;
-      const std::int64_t rank = sign * figure_of(device, state, in_alarm, sorted_by);
+      const std::int64_t rank = sign * figure_of(device, state, alarms, sorted_by);
       if (shortlist.wants(rank, order))
         shortlist.add({rank, order, &site, device.name, device.interval_ms, {}, alarms}, device.keys);
     });

@@ -1,5 +1,6 @@
 #pragma once
-// The silent devices and low batteries that the daily digest lists.
+// What the daily digest lists. This file finds the silent devices and low batteries; watch/alerts/digest_parts.h adds
+// the rest.
 #include <functional>
 
 #include "ops/devices/registry.h"
@@ -13,6 +14,15 @@ struct Digest {
   std::vector<std::string> silent_lines, battery_lines;
   // A hash of the silent devices that were given an interval; 0: there are none. A change does not wait for tomorrow.
   std::int64_t overdue = 0;
+
+  struct Noisy {
+    std::string what, command;  // The command is empty where none would quiet only this kind at this device.
+  };
+  std::int64_t noisy = 0, on_record = 0;
+  std::vector<Noisy> noisiest = {};
+  std::vector<std::string> record_lines = {};
+
+  bool empty() const { return silent + low_batteries + noisy + on_record == 0; }
 };
 
 // Covers the sites for which `wanted` returns true, as of the tracker's last update_states().

@@ -60,7 +60,7 @@ AlarmOrder::Effect AlarmOrder::take(const ReadingTime& reading, bool alarming, b
     newest_ms = reading.mark_ms();
     return Effect::applies;
   }
-  if (older) return alarming && was_cleared ? Effect::again : Effect::stale;
+  if (older) return alarming && was_cleared ? Effect::older_onset : Effect::stale;
   newest_ms = reading.mark_ms();
   if (!alarming) {
     newest_ms = std::max(newest_ms, std::exchange(past_ms, unknown));
@@ -69,7 +69,7 @@ AlarmOrder::Effect AlarmOrder::take(const ReadingTime& reading, bool alarming, b
   const bool is_new = (past_ms >= 0 && reading.at_ms > past_ms) || (was_cleared && verdict == Verdict::set_back);
   if (is_new) past_ms = unknown;
   // The older all-clear may have been live, from a clock that has been corrected since.
-  return is_new ? Effect::anew : was_cleared ? Effect::again : Effect::applies;
+  return is_new ? Effect::new_onset : was_cleared ? Effect::older_onset : Effect::applies;
 }
 
 }  // namespace edgelog::ops

@@ -41,9 +41,9 @@ class ClockDoubt {
 struct AlarmOrder {
   enum class Effect : std::uint8_t {
     applies,
-    stale,  // It is older, and ends nothing.
-    again,  // It is an older onset beside the open alarm.
-    anew    // It is an onset after the open alarm, whose end was out of order or is missing.
+    stale,        // It is older, and ends nothing.
+    older_onset,  // It is an older onset beside the open alarm.
+    new_onset     // It is an onset after the open alarm, whose end was out of order or is missing.
   };
   Effect take(const ReadingTime& reading, bool alarming, bool is_on);
 

@@ -30,6 +30,7 @@ Device* Registry::device(Site& site, std::string_view name) {
   // Doubling would leave up to half of the largest structure unused.
   if (devices.size() == devices.capacity()) devices.reserve(devices.size() + devices.size() / 8 + 4);
   ++size_;
+  site.duties_outdated = true;
   return &*devices.insert(devices.begin() + at, Device{std::string(name)});
 }
 
@@ -49,6 +50,7 @@ void Registry::erase(std::string_view key) {
   if (!found) return;
   devices.erase(devices.begin() + (found - devices.data()));
   --size_;
+  site->second.duties_outdated = true;
 }
 
 std::uint32_t Registry::source_number(const Source& source) {

@@ -31,6 +31,10 @@ struct Latest {
 // How urgently the row in the log must be replaced.
 enum class Change : std::uint8_t { none, figures, state };
 
+// Why a device's silence matters even if it does not report regularly. Of several, the last counts.
+enum class Duty : std::uint8_t { none, only_device, door_rule, detector, rule };
+inline constexpr std::string_view duty_names[] = {"", "only_device", "door_rule", "detector", "rule"};
+
 // One key of a device. Most devices have only one; see whole_device.h.
 struct Device {
   static constexpr std::size_t latest_max = 8;
@@ -52,6 +56,7 @@ struct Device {
   bool is_hub : 1 = false;       // the key tells whether a hub is online
   bool via_hub : 1 = false;      // it is offline because its hub is
   Change change = Change::none;
+  Duty duty = Duty::none;             // of its whole device
   std::int64_t battery_ms = unknown;  // the mark of the reading that told of its battery
 
   bool low_battery() const {
@@ -72,6 +77,7 @@ struct Site {
   bool present = false, overfull = false, state_changed = false;
   SiteDevices written;  // what its row in the log says
   std::int64_t written_ms = 0;
+  bool duties_outdated = true;
 };
 
 class Registry {

@@ -12,18 +12,27 @@ namespace {
 
 void put_rhythm(Document& out, const Rhythm& rhythm) {
   const auto& [newest, middle, oldest] = rhythm.longest_s;
-  out.put_json("rhythm", fmt::format("[{},{},{},{},{},{},{},{}]", newest, middle, oldest, rhythm.week,
-                                     rhythm.observed_ms, rhythm.events, rhythm.outage_s, rhythm.outages));
+  out.put_json("rhythm",
+               fmt::format("[{},{},{},{},{},{},{},{},{},{}]", newest, middle, oldest, rhythm.week, rhythm.observed_ms,
+                           rhythm.events, rhythm.outage_s, rhythm.outages, rhythm.last_gap_s, rhythm.steadiness));
 }
 
 Rhythm read_rhythm(const Object& told) {
-  const auto values = told.array("rhythm", 8);
+  const auto values = told.array("rhythm", 10);
   const auto at = [&](std::size_t index) {
     return index < values.size() ? std::max(0, text::number_in<std::int32_t>(values[index].raw)) : 0;
   };
-  return {
-      {at(0), at(1), at(2)}, at(3), std::min(at(4), Rhythm::lesson_ms), std::min(at(5), Rhythm::lesson_events), at(6),
-      std::min(at(7), 3)};
+  // A row of version 0.7 counts as steady until its device shows otherwise, so a dead meter stays silent.
+  const std::int32_t steadiness =
+      values.size() == 8 ? Rhythm::steady_from + 1 : std::min(at(9), Rhythm::steadiness_max);
+  return {{at(0), at(1), at(2)},
+          at(3),
+          std::min(at(4), Rhythm::lesson_ms),
+          std::min(at(5), Rhythm::lesson_events),
+          at(6),
+          std::min(at(7), 3),
+          at(8),
+          steadiness};
 }
 
 std::vector<Latest> read_latest(Registry& registry, json::Reader& reader, const Object& told) {
@@ -62,6 +71,7 @@ std::string device_row(const Registry& registry, std::string_view site_name, con
     if (device.may_sleep) out.put("may_sleep", true);
     if (device.is_hub) out.put("hub", true);
     if (device.via_hub) out.put("via_hub", true);
+    if (device.duty != Duty::none) out.put("duty", duty_names[static_cast<std::size_t>(device.duty)]);
     if (device.battery_ms >= 0) out.put("battery_ms", device.battery_ms);
     out.put_rows("latest", device.latest, [&](const Latest& latest) {
       const Source& source = registry.source(latest.source);
@@ -83,6 +93,8 @@ std::string site_row(const Site& site) {
     out.put("silent", site.written.silent);
     out.put("overfull", site.written.overfull);
     if (site.written.dead_hubs > 0) out.put("dead_hubs", site.written.dead_hubs);
+    if (site.written.silent_with_rule > 0) out.put("silent_with_rule", site.written.silent_with_rule);
+    if (site.written.has_own_rules) out.put("own_rules", true);
     out.put("last_ms", site.last_ms);
     out.put("quiet_ms", site.clock_ms - site.heard_ms);
     put_rhythm(out, site.rhythm);
@@ -135,6 +147,8 @@ Device* read_device_row(Registry& registry, json::Reader& reader, const EventVie
   device->may_sleep = told.is_true("may_sleep");
   device->is_hub = told.is_true("hub");
   device->via_hub = told.is_true("via_hub");
+  const auto* const duty = std::ranges::find(duty_names, told.value("duty").text);
+  device->duty = duty == std::end(duty_names) ? Duty::none : static_cast<Duty>(duty - duty_names);
   device->battery_ms = told.count("battery_ms");
   const bool flagged = told.value("battery_low").kind == json::Kind::boolean;
   device->battery_flag = static_cast<std::int8_t>(flagged ? int{told.is_true("battery_low")} : unknown);
@@ -154,6 +168,8 @@ void read_site_row(Registry& registry, json::Reader& reader, const EventView& re
   site->written = {
       "", count("devices"), count("silent_devices"), count("low_batteries"), told.is_true("silent"), site->overfull};
   site->written.dead_hubs = count("dead_hubs");
+  site->written.silent_with_rule = count("silent_with_rule");
+  site->written.has_own_rules = told.is_true("own_rules");
 }
 
 }  // namespace edgelog::ops

@@ -9,6 +9,7 @@
 #include "common/text/utf8.h"
 #include "ops/devices/door_event.h"
 #include "ops/devices/flags.h"
+#include "ops/model/alert_kinds.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
 #include "ops/model/scope.h"
@@ -290,6 +291,14 @@ std::vector<const Rules::Entry*> Rules::matching(std::string_view key, std::stri
     if (std::ranges::none_of(all, [&](const Entry* other) { return overrides(other->rule, entry->rule, key); }))
       applying.push_back(entry);
   return applying;
+}
+
+bool Rules::quiet(std::string_view key, std::string_view topic, std::string_view title) const {
+  const std::string_view own_field = alarm_row(title).quiet_field;
+  return !own_field.empty() && std::ranges::any_of(matching(key, topic), [&](const Entry* entry) {
+    const std::string_view field = entry->rule.field_in(key);
+    return entry->rule.alarm == DeviceRule::no_alarm && (field == own_field || field == "event");
+  });
 }
 
 }  // namespace edgelog::ops

@@ -88,6 +88,9 @@ class Rules {
   // The rules that apply to an event. Of the operators' rules that differ only in their devices and figures, that is
   // the most specific one. Valid until the next read().
   std::vector<const Entry*> matching(std::string_view key, std::string_view topic) const;
+  // Whether `--alarm none` has turned off the alarm with this title that the field `event` raises. It never does for
+  // duress.
+  bool quiet(std::string_view key, std::string_view topic, std::string_view title) const;
 
  private:
   struct Pattern {

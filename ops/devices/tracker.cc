@@ -95,6 +95,21 @@ void update_key_state(Site& site, Device& key, std::int64_t interval_ms) {
     mark(site, key, Change::figures);
 }
 
+void update_duties(const std::string& name, Site& site, const Duties& duties) {
+  for_each_device(site, [&](const WholeDevice& device) {
+    const Duty duty = std::max(duties.of(name, device), is_alone(site) ? Duty::only_device : Duty::none);
+    for (const Device* key : device.keys) {
+      Device& own = site.devices[static_cast<std::size_t>(key - site.devices.data())];
+      if (std::exchange(own.duty, duty) != duty) mark(site, own, Change::state);
+    }
+  });
+}
+
+// Zigbee2MQTT's bridge tells of each device that joins or leaves under a key of its own, which is no further device.
+bool is_news_of_bridge(std::string_view name, const EventView& event) {
+  return name.starts_with("bridge/0x") && event.value().starts_with(R"({"event":"device_)");
+}
+
 SiteDevices update_site(Site& site) {
   SiteDevices counts{.overfull = site.overfull};
   bool expects_events = false;
@@ -102,9 +117,13 @@ SiteDevices update_site(Site& site) {
     for (const Device* key : device.keys)
       update_key_state(site, site.devices[static_cast<std::size_t>(key - site.devices.data())], device.interval_ms);
     ++counts.devices;
-    counts.silent_devices += device.silent() || device.offline() ? 1 : 0;
+    if (device.silent() || device.offline()) {
+      ++counts.silent_devices;
+      const Duty duty = device.keys.front()->duty;
+      if (duty == Duty::rule || duty == Duty::door_rule) ++counts.silent_with_rule;
+    }
     counts.low_batteries += device.low_battery() ? 1 : 0;
-    expects_events = expects_events || device.limit_ms() >= 0;
+    expects_events = expects_events || (device.interval_ms != Site::exempt && !device.newest().only_online);
   });
   counts.dead_hubs = std::ranges::count_if(site.devices, [](const Device& key) { return key.is_hub && key.offline; });
   counts.silent = expects_events && site_is_silent(site);
@@ -175,7 +194,7 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   if (!event.from_agent || !event.record.value || event.time_ms < 0) return;
   const std::string_view site_name = registry_.site_of(event.key());
   Site* site = registry_.site(site_name);
-  if (!site) return;
+  if (!site || is_news_of_bridge(event.key().substr(site_name.size() + 1), event)) return;
   Device* device = registry_.device(*site, event.key().substr(site_name.size() + 1));
   if (device && was_counted(*device, event, source)) return;
   hear(*site, event);
@@ -222,7 +241,9 @@ void Tracker::update_states(const Write& write_site) {
   for (auto& [name, site] : registry_.sites()) {
     if (registry_.size() < Registry::devices_max && site.devices.size() < Registry::site_devices_max)
       site.overfull = false;
-    const SiteDevices counts = update_site(site);
+    if (std::exchange(site.duties_outdated, false)) update_duties(name, site, duties_);
+    SiteDevices counts = update_site(site);
+    counts.has_own_rules = counts.devices > 0 && duties_.has_rules_for(name);
     const bool renew = counts.devices > 0 && worth_renewing(site.clock_ms - site.written_ms, site.rhythm);
     if (counts == site.written && !renew) continue;
     site.written = counts;

@@ -6,7 +6,7 @@
 #include <functional>
 #include <optional>
 
-#include "ops/devices/registry.h"
+#include "ops/devices/duties.h"
 
 namespace edgelog::ops {
 
@@ -20,6 +20,8 @@ class Tracker {
 
   // Names of sites may contain a slash, so call this before their events are added.
   void learn_sites(const Presences& presences);
+  // Takes any record of edgelog.devices.
+  void learn_duties(const EventView& record) { duties_.read(record, registry_); }
   void add(const EventView& event, std::uint32_t source);
   // Runs the clocks of the sites that are present. Call it only for time in which all events were read.
   void pass(std::int64_t elapsed_ms, const Presences& presences, std::int64_t now_ms);
@@ -44,6 +46,7 @@ class Tracker {
   const std::int64_t since_ms_;
   std::string swept_site_, swept_device_;                  // where the sweep goes on
   std::map<std::string, ClockDoubt, std::less<>> doubts_;  // of the keys whose last readings were older ones
+  Duties duties_;
   json::Reader reader_;
   std::vector<json::Field> fields_;
 };

@@ -38,9 +38,9 @@ std::int64_t interval_of(const Site& site, std::string_view device) {
   return found == site.intervals.end() ? unknown : found->second;
 }
 
-bool sends_regularly(const Device& key) {
-  constexpr std::int64_t regular_limit_ms_max = 6 * 3'600'000;
-  return !key.only_online && !key.rhythm.learning() && key.rhythm.limit_ms() <= regular_limit_ms_max;
+bool sends_often(const Device& key) {
+  constexpr std::int64_t limit_ms_max = 6 * 3'600'000;
+  return !key.only_online && !key.rhythm.learning() && key.rhythm.limit_ms() <= limit_ms_max;
 }
 
 }  // namespace
@@ -61,7 +61,11 @@ std::size_t device_name_bytes(std::string_view key, std::string_view topic, std:
 
 std::int64_t quiet_limit_ms(const Device& key, std::int64_t interval_ms) {
   if (interval_ms == Site::exempt || key.only_online) return unknown;
-  return interval_ms > 0 ? 3 * interval_ms : key.rhythm.limit_ms();
+  if (interval_ms > 0) return 3 * interval_ms;
+  if (key.rhythm.is_regular()) return key.rhythm.limit_ms();
+  constexpr std::int64_t long_weekend_ms = 5 * 86'400'000LL;
+  if (key.duty == Duty::door_rule) return std::max(key.rhythm.limit_ms(), long_weekend_ms);
+  return key.duty == Duty::none ? unknown : key.rhythm.limit_ms();
 }
 
 // A list asks these questions of a million devices, and most of them have one key.
@@ -83,7 +87,7 @@ bool WholeDevice::offline() const {
 bool WholeDevice::silent() const {
   if (interval_ms == Site::exempt) return false;
   if (keys.size() == 1) return keys.front()->silent;
-  const auto is_missed = [](const Device* key) { return key->silent && sends_regularly(*key); };
+  const auto is_missed = [](const Device* key) { return key->silent && sends_often(*key); };
   return newest().silent || (interval_ms < 0 && std::ranges::any_of(keys, is_missed));
 }
 
@@ -101,7 +105,7 @@ std::int8_t WholeDevice::battery_percent() const {
 std::int64_t WholeDevice::limit_ms() const {
   std::int64_t limit = quiet_limit_ms(newest(), interval_ms);
   for (const Device* key : keys)
-    if (interval_ms < 0 && sends_regularly(*key)) limit = std::min(limit, key->rhythm.limit_ms());
+    if (interval_ms < 0 && sends_often(*key)) limit = std::min(limit < 0 ? INT64_MAX : limit, key->rhythm.limit_ms());
   return limit;
 }
 

@@ -27,14 +27,14 @@ struct WholeDevice {
   bool silent() const;
   bool low_battery() const;
   std::int8_t battery_percent() const;
-  // How long it may be quiet; unknown if it is exempt.
+  // How long it may be quiet; unknown if its silence is not judged.
   std::int64_t limit_ms() const;
 };
 
 // Visits the devices of a site in the order of their names.
 void for_each_device(const Site& site, const std::function<void(const WholeDevice&)>& visit);
 
-// How long one key may be quiet, if its device has this interval. Unknown: it is exempt.
+// How long one key may be quiet, if its device has this interval. Unknown: it is exempt, or its silence means nothing.
 std::int64_t quiet_limit_ms(const Device& key, std::int64_t interval_ms);
 
 }  // namespace edgelog::ops

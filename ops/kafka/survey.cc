@@ -137,6 +137,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
   snapshot.backups = healths_.backups();
   attribute_register(snapshot, knows_sites, has_read_alerts);
   snapshot.losses = losses_.all(&site_register_);
+  alerts_.mark_acknowledged(snapshot.losses);
   snapshot.command_topics = command_topics_;
   attribute_losses(snapshot);
   snapshot.watch = watched_.state();

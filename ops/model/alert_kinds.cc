@@ -138,7 +138,7 @@ constexpr FaultRow faults[] = {
      "`edgelog group delete` removes an unused group."},
     {"unheard", today, warning, "{} unable to hear for 15 min or more", "agent", "sites",
      "What devices send may be lost. Remove the cause that it names; `edgelog losses --site SITE` has each period."},
-    {"dead_letters", later, warning, "Dead letters keep coming", "", "losses?show=dead_letters",
+    {"dead_letters", later, warning, "Dead letters are arriving", "", "losses?show=dead_letters",
      "Follow each reason: correct the device, mapping, destination or retention. The dead-letter topic has details."},
     {"connector", today, warning, "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
     {"query", today, warning, "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},

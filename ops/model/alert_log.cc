@@ -20,6 +20,7 @@ bool mentions(const Notice& notice, const SearchText& search) {
 
 void AlertLog::add(const EventView& record) {
   mutes_.add(reader_, record);
+  acknowledged_.add(reader_, record);
   const bool alarm = record.key().starts_with(alarm_prefix), past = record.key().starts_with(past_prefix);
   if (!alarm && !(with_history_ && (past || record.key().starts_with(fault_prefix)))) return;
   ByKey& notices = alarm ? alarms_ : others_;
@@ -37,14 +38,15 @@ void AlertLog::clear() {
   others_.clear();
   sorted_.reset();
   mutes_ = {};
+  acknowledged_ = {};
 }
 
 Notices AlertLog::alarms() const {
   Notices all;
   for (const auto& [key, notice] : alarms_) all.push_back(notice);
   all = newest_first(std::move(all));
-  std::ranges::stable_sort(all, std::greater{},
-                           [](const auto& alarm) { return std::pair(alarm->is_urgent(), alarm->is_in_air()); });
+  std::ranges::stable_sort(
+      all, {}, [](const auto& alarm) { return alarm->is_urgent() ? alarm_rank(alarm->subject) : INT32_MAX; });
   return all;
 }
 
@@ -79,8 +81,7 @@ Result<NoticeListing> list(const Notices& notices, const NoticeQuery& query) {
     for (std::size_t i = 0; i < passes.size(); ++i) listing.counts[i].second += passes[i] ? 1 : 0;
     if (passes[static_cast<std::size_t>(chosen - filters.begin())]) listing.rows.push_back(notice);
   }
-  if (query.show == "open")
-    std::ranges::stable_partition(listing.rows, [](const auto& row) { return row->is_urgent(); });
+  std::ranges::stable_partition(listing.rows, [](const auto& row) { return row->open && row->is_urgent(); });
   return listing;
 }
 

@@ -2,6 +2,7 @@
 // Follows edgelog.alerts for a snapshot: the open alarms, the mutes, and on request the history of all alerts.
 #include <functional>
 
+#include "ops/model/loss_acknowledgements.h"
 #include "ops/model/notice.h"
 #include "ops/model/search_text.h"
 
@@ -21,6 +22,7 @@ class AlertLog {
   // Alarms and faults, open and ended, the newest first. Empty without `with_history`.
   Notices history();
   std::vector<Mute> mutes(std::int64_t now_ms) const { return mutes_.active(now_ms); }
+  void mark_acknowledged(std::vector<Loss>& losses) const { acknowledged_.mark(losses); }
 
  private:
   using ByKey = std::map<std::string, std::shared_ptr<const Notice>, std::less<>>;
@@ -29,6 +31,7 @@ class AlertLog {
   ByKey alarms_, others_;
   std::optional<Notices> sorted_;  // the history, until it changes
   Mutes mutes_;
+  LossAcknowledgements acknowledged_;
   json::Reader reader_;
 };
 

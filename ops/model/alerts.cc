@@ -9,23 +9,14 @@
 #include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
 #include "ops/model/format.h"
+#include "ops/model/loss_alerts.h"
 #include "ops/model/reported_cause.h"
-#include "ops/model/unheard.h"
 #include "ops/model/upgrades.h"
 
 namespace edgelog::ops {
 namespace {
 
 using Findings = std::vector<Finding>;
-
-// An agent chooses the name, and an operator pastes it into a shell.
-std::string shell_word(const std::string& word) {
-  const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
-  if (std::ranges::all_of(word, is_plain)) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
 
 // The cause is the first words of the reason. Numbers, quotations and brackets differ from one attempt to the next.
 Finding finding_by_reason(std::string kind, std::string subject, std::string reason, std::int64_t since_ms = unknown) {
@@ -107,7 +98,7 @@ void examine_restores(const Snapshot& snapshot, Findings& findings) {
   };
   if (std::ranges::any_of(snapshot.nodes, is_recent, &Node::restored_ms))
     findings.push_back({"restored", "", "a broker has started on restored, moved or recovered data"});
-  else if (std::ranges::any_of(snapshot.losses, went_back))
+  else if (std::ranges::any_of(snapshot.losses, went_back) || is_recent(snapshot.watch.refilled_ms))
     findings.push_back({"restored", "", "sites find that the log went back, as it does with a snapshot"});
 }
 
@@ -156,20 +147,19 @@ void examine_fleet(const Snapshot& snapshot, Findings& findings) {
   for (const Agent& agent : snapshot.agents) {
     const std::size_t first = findings.size();
     examine_agent(agent, snapshot.at_ms, findings);
-    if (const auto period = long_unheard_period(snapshot, agent))
-      findings.push_back({"unheard", agent.name, explain_unheard(period->reason), period->until.value()});
     for (Finding& finding : std::span(findings).subspan(first)) finding.site = agent.site();
     // This is for the operators, so it belongs to no site.
     if (agent.misplaced()) findings.push_back({"misplaced", agent.name, claim_text(agent), agent.health->received_ms});
   }
-  constexpr std::int64_t day_ms = 86'400'000;
-  for (const Loss& loss : snapshot.losses) {
-    if (loss.last_ms <= snapshot.at_ms - day_ms) continue;
-    const Agent* agent = loss.of_agent() ? find_named(snapshot.agents, loss.name) : nullptr;
-    findings.push_back({loss.is_gap() ? "lost_events" : "dead_letters", loss.name,
-                        (loss.subject.empty() ? "" : loss.subject + ": ") + loss.explanation(), loss.first_ms,
-                        loss.explanation() + '/' + loss.subject, agent ? agent->site() : "", loss.topic});
-  }
+}
+
+// Rules follow keys, so a device or a site that is renamed leaves its rules behind.
+void examine_rules(const Snapshot& snapshot, const SiteDevices& site, Findings& findings) {
+  const Building* building = site.has_own_rules ? find_named(snapshot.buildings, site.name) : nullptr;
+  if (building && !building->agents.empty() && building->agent_names(false).empty())
+    findings.push_back({"rule", site.name, "no agent serves this site any more", unknown, "", site.name});
+  else if (site.silent_with_rule > 0 && site.present && !site.silent && site.dead_hubs == 0)
+    findings.push_back({"rule", site.name, plural(site.silent_with_rule, "silent device"), unknown, "", site.name});
 }
 
 void examine_devices(const Snapshot& snapshot, Findings& findings) {
@@ -184,6 +174,7 @@ void examine_devices(const Snapshot& snapshot, Findings& findings) {
       findings.push_back({"hub", site.name, plural(site.dead_hubs, "hub"), unknown, "", site.name});
     else if (site.silent && site.present)
       findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms, "", site.name});
+    examine_rules(snapshot, site, findings);
     if (site.overfull)
       findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed", unknown, "", site.name});
   }
@@ -262,6 +253,16 @@ std::string Finding::text() const {
   return subject.empty() || note.empty() ? subject + note : fmt::format("{} ({})", subject, note);
 }
 
+std::string shell_word(const std::string& word) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.' || c == '/';
+  };
+  if (std::ranges::all_of(word, is_plain)) return word;
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
 std::string claim_text(const Agent& agent) {
   return fmt::format("it reports {} but serves {}; `edgelog agent move {} --site {}`", agent.reported_site(),
                      agent.site().empty() ? "no site" : agent.site(), agent.name, shell_word(agent.reported_site()));
@@ -294,6 +295,7 @@ std::vector<Finding> findings_of(const Snapshot& snapshot) {
   examine_backups(snapshot, findings);
   examine_restores(snapshot, findings);
   examine_fleet(snapshot, findings);
+  examine_losses(snapshot, findings);
   examine_devices(snapshot, findings);
   examine_alarms(snapshot, findings);
   examine_idle_groups(snapshot, findings);
@@ -309,5 +311,12 @@ std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t 
 }
 
 std::vector<Alert> alerts_of(const Snapshot& snapshot) { return alerts_of(findings_of(snapshot), 3); }
+
+AlertClass highest_class(const Snapshot& snapshot) {
+  AlertClass highest = AlertClass::record;
+  for (const Alert& alert : snapshot.alerts) highest = std::max(highest, class_of_fault(alert.kind));
+  for (const auto& alarm : snapshot.alarms) highest = std::max(highest, alarm->alert_class());
+  return highest;
+}
 
 }  // namespace edgelog::ops

@@ -22,6 +22,8 @@ struct Finding {
 enum class Gateways : std::uint8_t { unknown, present, gone };
 Gateways gateways_of(const Snapshot& snapshot);
 
+// Quotes a name that a site has chosen, for a command that an operator pastes into a shell.
+std::string shell_word(const std::string& word);
 // What a misplaced agent claims, and the command that confirms it.
 std::string claim_text(const Agent& agent);
 
@@ -33,5 +35,7 @@ std::string title_of(std::string_view kind, std::int64_t subjects);
 // The most urgent class first. Each names at most `examples_max` of its subjects.
 std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max);
 std::vector<Alert> alerts_of(const Snapshot& snapshot);
+// Of its alarms and alerts; `record` also if it has none.
+AlertClass highest_class(const Snapshot& snapshot);
 
 }  // namespace edgelog::ops

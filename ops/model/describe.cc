@@ -67,6 +67,7 @@ void describe(Document& out, const Snapshot& snapshot) {
   out.put_rows("alerts", snapshot.alerts, [&](const Alert& alert) {
     out.put("kind", alert.kind);
     out.put("level", alert.critical ? "critical" : "warning");
+    out.put("class", class_name(class_of_fault(alert.kind)));
     out.put("title", alert.title);
     out.put("detail", alert.detail);
     out.put("remedy", alert.remedy);
@@ -129,6 +130,7 @@ void describe(Document& out, const Agent& agent) {
   out.put("bundle", agent.health ? agent.health->report.running.bundle : "");
   out.put("bundle_version", agent.health ? agent.health->report.running.digest : "");
   out.put("alarms", agent.alarms);
+  out.put_texts("dangers", agent.dangers);
   out.put("devices", agent.devices);
   out.put("silent_devices", agent.silent_devices);
   out.put("low_batteries", agent.low_batteries);

@@ -62,6 +62,7 @@ struct Agent {
   bool devices_silent = false;  // all of them together
   // The site that it is recorded for. Empty: none, because it claims another agent's. Absent: not known yet.
   std::optional<std::string> serves = {};
+  std::vector<std::string> dangers = {};  // see add_danger()
 
   // What the keys of its new events begin with, in its own words.
   const std::string& reported_site() const {

@@ -75,18 +75,24 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
 
 constexpr auto every_row = [](const auto&) { return true; };
 
+// Of an agent or a site. Its first danger is its worst.
+int urgency_of_alarms(const auto& place) {
+  if (!place.dangers.empty()) return 1000 * (100 - alarm_rank(place.dangers.front()));
+  return place.alarms > 0 ? 1000 : 0;
+}
+
 int urgency(const Agent& agent) {
   constexpr int as_bad_as_blocked = static_cast<int>(AgentState::blocked);
   const int state = std::max(static_cast<int>(agent.state),
                              agent.twin() || agent.unwell() || agent.misplaced() ? as_bad_as_blocked : 0);
   const bool devices_missed = agent.devices_silent || agent.silent_devices > 0;
-  return (agent.alarms > 0 ? 1000 : 0) + 16 * state + (devices_missed ? 8 : 0) + (agent.gaps > 0 ? 4 : 0) +
+  return urgency_of_alarms(agent) + 16 * state + (devices_missed ? 8 : 0) + (agent.gaps > 0 ? 4 : 0) +
          (agent.clock_wrong() || !agent.failed_order().empty() || !failed_upgrade(agent).empty() ? 2 : 0) +
          (agent.low_batteries > 0 ? 1 : 0);
 }
 
 int urgency(const SiteSummary& site) {
-  int highest = site.alarms > 0 ? 1000 : 0;
+  int highest = urgency_of_alarms(site);
   for (const auto* agents : {&site.agents, &site.claiming})
     for (const Agent* agent : *agents) highest = std::max(highest, urgency(*agent));
   return highest;

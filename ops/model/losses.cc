@@ -49,7 +49,17 @@ LossCause cause_in_headers(const std::string& topic, const EventView& record) {
   return {topic, "connector", header("connector.name"), header("topic"), "rejected by the connector"};
 }
 
+void extend_run(LossTally& tally, std::int64_t noticed_ms) {
+  constexpr std::int64_t pause_ms_max = 2 * 3'600'000;
+  const std::int64_t pause_ms = noticed_ms - tally.last_ms;
+  if (pause_ms < -pause_ms_max) return;  // Partitions are read in turn.
+  const bool begins = tally.records == 0 || pause_ms > pause_ms_max;
+  tally.run_records = begins ? 1 : tally.run_records + 1;
+  tally.run_pause_ms_max = begins ? 0 : std::max(tally.run_pause_ms_max, pause_ms);
+}
+
 void count_loss(LossTally& tally, std::int64_t events, std::int64_t noticed_ms) {
+  extend_run(tally, noticed_ms);
   if (tally.records++ == 0) tally.first_ms = noticed_ms;
   tally.events += events;
   if (events == 0) ++tally.uncounted;

@@ -27,6 +27,9 @@ struct LossTally {
   std::int64_t events = 0;  // at least: some gaps do not know their size
   std::int64_t first_ms = 0, last_ms = 0;
   std::int64_t uncounted = 0;  // gaps that do not know their size
+  // Of the newest run of records, in which each has followed the last within two hours.
+  std::int64_t run_records = 0, run_pause_ms_max = 0;
+  bool acknowledged = false;  // see LossAcknowledgements
 };
 
 struct Loss : LossCause, LossTally {

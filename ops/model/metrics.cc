@@ -164,6 +164,17 @@ void expose_alarms(Exposition& out, const Notices& alarms) {
   }
 }
 
+void expose_kinds(Exposition& out, const Snapshot& snapshot) {
+  const auto add = [&](std::string_view kind, AlertClass alert_class, std::int64_t count) {
+    out.labels(labelled("class", class_name(alert_class)) + "," + labelled("kind", kind));
+    out.add("edgelog_alerts", count, "1 for each kind of alert that is active; for the kind alarm, how many are open.");
+  };
+  for (const FaultRow& row : fault_rows())
+    add(row.kind, row.alert_class, std::ranges::count(snapshot.alerts, std::string_view(row.kind), &Alert::kind));
+  for (const AlertClass alert_class : {AlertClass::danger, AlertClass::today})
+    add(alarm_kind, alert_class, std::ranges::count(snapshot.alarms, alert_class, &Notice::alert_class));
+}
+
 void expose(Exposition& out, const Job& job, std::string_view kind) {
   out.labels(
       fmt::format("{},{},{}", labelled("kind", kind), labelled("name", job.name), labelled("worker", job.worker)));
@@ -201,7 +212,7 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
   for (const char* kind : {"group_expiring", "restored", "stuck", "unmarked_viewers"}) {
     out.labels(labelled("kind", kind));
     out.add("edgelog_alert_active", std::ranges::count(snapshot.alerts, std::string_view(kind), &Alert::kind),
-            "1 for an active alert that no other metric shows.");
+            "1 for an active alert of four kinds; edgelog_alerts has all.");
   }
 }
 
@@ -211,7 +222,11 @@ std::string metrics_text(const Snapshot& snapshot) {
   Exposition out;
   const bool up = snapshot.at_ms >= 0 && snapshot.log_error.empty();
   out.add("edgelog_log_up", up, "1 if the log answers the console.");
+  // A series that vanishes counts as resolved, so these keep their last known values while the log is down.
+  expose_alarms(out, snapshot.alarms);
+  if (snapshot.at_ms >= 0) expose_kinds(out, snapshot);
   if (!up) return out.take();
+  out.labels("");
   out.add_seconds("edgelog_snapshot_timestamp_seconds", snapshot.at_ms, "When these figures were read.");
   out.add_seconds("edgelog_backup_timestamp_seconds", snapshot.backups.newest_ms, "Of the newest complete backup.");
   out.add("edgelog_backup_failed", snapshot.backups.failed_ms >= 0, "1 if the last backup has failed.");
@@ -223,7 +238,6 @@ std::string metrics_text(const Snapshot& snapshot) {
   for (const Agent& agent : snapshot.agents) expose(out, agent);
   expose_versions(out, snapshot.agents);
   for (const SiteDevices& site : snapshot.sites) expose(out, site);
-  expose_alarms(out, snapshot.alarms);
   for (const Job& job : snapshot.connectors) expose(out, job, "connector");
   for (const Job& job : snapshot.queries) expose(out, job, "query");
   return out.take();

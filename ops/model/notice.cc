@@ -62,15 +62,19 @@ void visit_alarm_facts(auto& facts, auto number, auto flag) {
   flag("old", facts.old);
   flag("stranger", facts.stranger);
   flag("borrowed_labels", facts.borrowed_labels);
-  flag("stuck", facts.stuck);
   flag("unmutable", facts.unmutable);
   flag("follows_told", facts.follows_told);
-  flag("replaces", facts.replaces);
   flag("ended_in_mute", facts.ended_in_mute);
   flag("undated", facts.undated);
-  flag("possible_repeat", facts.possible_repeat);
-  flag("from_absence", facts.from_absence);
-  flag("site_unheard", facts.site_unheard);
+}
+
+// A state is stored as one flag for each value after its first, which is true from that value on.
+void visit_alarm_states(auto& facts, auto state) {
+  using Flags = std::initializer_list<std::string_view>;
+  state(facts.succession, Flags{"replaces", "stuck"});
+  state(facts.arrival, Flags{"possible_repeat", "refilled"});
+  state(facts.evidence, Flags{"from_absence", "site_unheard"});
+  state(facts.reach, Flags{"counted"});
 }
 
 }  // namespace
@@ -84,9 +88,7 @@ bool Notice::is_in_air() const {
   return is_alarm() && (subject == "Smoke" || subject == "Gas" || subject == "Carbon monoxide");
 }
 
-bool Notice::is_urgent() const {
-  return is_in_air() || (is_alarm() && (subject == "Heat" || subject == "Water leak" || subject == "Duress"));
-}
+AlertClass Notice::alert_class() const { return is_alarm() ? alarm_row(subject).alert_class : class_of_fault(kind); }
 
 Level Notice::level() const { return is_alarm() ? Level::alarm : is_critical(kind) ? Level::critical : Level::warning; }
 
@@ -114,6 +116,10 @@ std::string encode(const Notice& notice) {
     out.put("partition", notice.alarm.partition.value());
     const auto put = [&](std::string_view name, auto value) { out.put(name, value); };
     visit_alarm_facts(notice.alarm, put, put);
+    visit_alarm_states(notice.alarm, [&](auto state, auto flags) {
+      int position = 0;
+      for (const std::string_view flag : flags) out.put(flag, static_cast<int>(state) >= ++position);
+    });
   });
 }
 
@@ -140,11 +146,16 @@ std::optional<Notice> decode_notice(json::Reader& reader, std::string_view value
   visit_alarm_facts(
       notice.alarm, [&](std::string_view name, std::int64_t& number) { number = told.count(name); },
       [&](std::string_view name, bool& flag) { flag = told.is_true(name); });
+  const auto is_set = [&](std::string_view flag) { return told.is_true(flag); };
+  visit_alarm_states(notice.alarm, [&]<class State>(State& state, auto flags) {
+    state = static_cast<State>(std::ranges::find_if_not(flags, is_set) - flags.begin());
+  });
   return notice;
 }
 
 void describe(Document& out, const Notice& notice) {
   out.put("level", notice.level_name());
+  out.put("class", class_name(notice.alert_class()));
   out.put("title", notice.title());
   put_notice_basics(out, notice);
   if (!notice.is_alarm() && notice.event) out.put("key", notice.event->key.value_or(""));
@@ -158,8 +169,13 @@ void describe(Document& out, const Notice& notice) {
   out.put("device", notice.device);
   out.put("device_key", notice.device_key);
   out.put("urgent", notice.is_urgent());
+  out.put("action", alarm_row(notice.subject).action);
   out.put_texts("doubts", doubts_of(notice));
   if (notice.event) out.put_object("event", [&] { describe(out, *notice.event, false); });
+}
+
+void add_danger(std::vector<std::string>& titles, const Notice& alarm) {
+  if (alarm.is_urgent() && std::ranges::count(titles, alarm.subject) == 0) titles.push_back(alarm.subject);
 }
 
 std::vector<std::string> doubts_of(const Notice& alarm) {
@@ -167,19 +183,23 @@ std::vector<std::string> doubts_of(const Notice& alarm) {
   const AlarmFacts& facts = alarm.alarm;
   std::vector<std::string> doubts;
   if (facts.undated) doubts.emplace_back("It is of unknown age, and may have begun earlier.");
-  if (facts.possible_repeat && facts.offset >= 0)
+  const bool may_repeat = facts.arrival != AlarmFacts::Arrival::first;
+  if (facts.arrival == AlarmFacts::Arrival::refilled)
+    doubts.emplace_back("It is a possible repeat: its site sent it again after the server was restored.");
+  else if (may_repeat && facts.offset >= 0)
     doubts.emplace_back("It is a possible repeat, and may be over: later events of its device were read before it.");
-  else if (facts.possible_repeat)
+  else if (may_repeat)
     doubts.emplace_back("It is a possible repeat: its site could not tell whether it had delivered this event before.");
   const std::int64_t delay_ms = std::min(facts.event_ms, facts.raised_ms) - alarm.since_ms;
-  if (alarm.open && alarm.is_urgent() && !facts.possible_repeat && delay_ms > late_ms)
+  if (alarm.open && alarm.is_urgent() && !may_repeat && delay_ms > late_ms)
     doubts.push_back(
         fmt::format("It was reported {} after it began. If its device's clock is wrong, it is that much newer.",
                     duration_text(delay_ms)));
-  if (!facts.from_absence) return doubts;
+  if (facts.evidence == AlarmFacts::Evidence::event) return doubts;
   std::string& site = doubts.emplace_back("It rests on a missing event");
-  site += facts.site_unheard ? ", and its site was not heard or was behind, so that event may still come."
-                             : ", which is unconfirmed.";
+  site += facts.evidence == AlarmFacts::Evidence::absence_at_unheard_site
+              ? ", and its site was not heard or was behind, so that event may still come."
+              : ", which is unconfirmed.";
   if (facts.site_heard_ms > 0)
     site += fmt::format(" The site was last heard {} before the alarm.",
                         duration_text(std::max<std::int64_t>(0, alarm.since_ms - facts.site_heard_ms)));

@@ -24,6 +24,20 @@ inline constexpr std::string_view long_pause_kind = "destination_paused";
 
 // What only an alarm has.
 struct AlarmFacts {
+  enum class Succession : std::uint8_t {
+    none,
+    replaces,       // It takes the place of an open alarm, and must share a message with that one's end.
+    replaces_stuck  // Likewise, because its detector has not ended that alarm for a day.
+  };
+  enum class Arrival : std::uint8_t {
+    first,
+    possible_repeat,  // Its event was overtaken, or in a dead letter.
+    refilled          // Its site sent its event again after a restore.
+  };
+  enum class Evidence : std::uint8_t { event, absence, absence_at_unheard_site };
+  // Mail and chat hear only a count of the alarms that keep returning; see watch/alerts/repeats.h.
+  enum class Reach : std::uint8_t { everybody, programs };
+
   // The event that raised it, in the notice's topic.
   PartitionIndex partition{0};
   std::int64_t offset = unknown, event_ms = unknown;
@@ -47,13 +61,12 @@ struct AlarmFacts {
   std::int64_t detector_hash = unknown;  // of its detector's key, if that is not its event's
   bool stranger = false;                 // Its agent was not recorded for its site, so it is not sent for that site.
   bool borrowed_labels = false;          // Nobody served its site, so it has the labels of its agent's recorded site.
-  bool stuck = false;                    // It repeats an alarm that its detector has not ended for a day.
+  Succession succession = Succession::none;
 
   // What may hold it back.
   std::int64_t test_until_ms = unknown;  // Its device was testing itself, which explains it until then.
   bool unmutable = false;                // One of its onsets was outside every mute, or may have been.
   bool follows_told = false;   // It is the next onset after one that was sent, so only a test of its site hides it.
-  bool replaces = false;       // It takes the place of an open alarm, and must share a message with that one's end.
   bool ended_in_mute = false;  // A mute would have hidden its next onset.
 
   // Its life after it was sent. The ids are changes of the journal.
@@ -61,12 +74,15 @@ struct AlarmFacts {
   std::int64_t taken_id = unknown, reminder_id = unknown;
   std::int64_t told_ms = unknown, told_count = unknown;  // at its last message; unknown if version 0.6 sent that
   std::int64_t reminders = unknown;
+  Reach reach = Reach::everybody;
 
   // What is in doubt; see doubts_of().
-  bool undated = false, possible_repeat = false;
-  bool from_absence = false, site_unheard = false;
+  bool undated = false;
+  Arrival arrival = Arrival::first;
+  Evidence evidence = Evidence::event;
   std::int64_t site_heard_ms = unknown;
 
+  bool replaces() const { return succession != Succession::none; }
   std::int64_t source_hash() const { return detector_hash < 0 ? key_hash : detector_hash; }
 };
 
@@ -96,8 +112,9 @@ struct Notice {
   bool is_still_on() const;
   // Smoke, gas or carbon monoxide.
   bool is_in_air() const;
-  // Those, heat, a leak or duress. Such an alarm comes first, and is repeated until somebody takes it.
-  bool is_urgent() const;
+  AlertClass alert_class() const;
+  // A danger comes first, and is repeated until somebody takes it.
+  bool is_urgent() const { return alert_class() == AlertClass::danger; }
   Level level() const;
   std::string_view level_name() const { return level_names[static_cast<std::size_t>(level())]; }
   // "Smoke", or "1 agent offline".
@@ -111,6 +128,9 @@ std::string encode(const Notice& notice);
 std::optional<Notice> decode_notice(json::Reader& reader, std::string_view value);
 // For the API and --json. It includes the key and the value if the notice has its event.
 void describe(Document& out, const Notice& notice);
+
+// Adds the title of an open danger to those of its site, once. Other alarms add nothing.
+void add_danger(std::vector<std::string>& titles, const Notice& alarm);
 
 // Sentences about what is not certain of an alarm. They name no device.
 std::vector<std::string> doubts_of(const Notice& alarm);

@@ -79,6 +79,7 @@ void add_agents(View& view, const Snapshot& all) {
     copy.alarms = copy.silent_devices = copy.low_batteries = copy.lost = copy.gaps = copy.dead_letters = 0;
     copy.devices = copy.muted_until_ms = unknown;
     copy.devices_silent = false;
+    copy.dangers.clear();
   }
   for (const Loss& loss : all.losses) {
     if (!loss.of_agent() || !find_named(own.agents, loss.name)) continue;
@@ -117,7 +118,7 @@ Notices own_notices(const Notices& all, const View& view) {
     if (!find_named(view.snapshot.buildings, notice.site)) return false;
     if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
     if (notice.kind == "site_silent" || notice.kind == "hub" || notice.kind == "devices" || notice.kind == muted_kind ||
-        notice.kind == unusable_kind || notice.kind == "stuck")
+        notice.kind == unusable_kind || notice.kind == "stuck" || notice.kind == "rule")
       return view.whole_sites.contains(notice.site);
     return view.has(notice.site, sender_named(notice.subject)) && !is_loss_of_former_site(notice, view.snapshot);
   };

@@ -18,7 +18,10 @@ std::vector<SiteSummary> summaries_of(const Snapshot& snapshot, const std::vecto
       site->claiming.push_back(&agent);
   }
   for (const auto& alarm : snapshot.alarms)
-    if (SiteSummary* site = find_named(sites, alarm->site)) ++site->alarms;
+    if (SiteSummary* site = find_named(sites, alarm->site)) {
+      ++site->alarms;
+      add_danger(site->dangers, *alarm);
+    }
   return sites;
 }
 
@@ -61,6 +64,7 @@ void describe(Document& out, const SiteSummary& site) {
   for (const Agent* agent : site.claiming) claiming.push_back(agent->name);
   out.put_texts("claimed_by", claiming);
   out.put("alarms", site.alarms);
+  out.put_texts("dangers", site.dangers);
   out.put("devices", site.devices ? site.devices->devices : unknown);
   out.put("silent_devices", site.devices && site.devices->present ? site.devices->silent_devices : unknown);
   out.put("low_batteries", site.devices ? site.devices->low_batteries : unknown);

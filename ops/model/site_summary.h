@@ -13,6 +13,7 @@ struct SiteSummary {
   std::vector<const Agent*> claiming = {};  // that report it without serving it
   const SiteDevices* devices = nullptr;
   std::int64_t alarms = 0;
+  std::vector<std::string> dangers = {};  // see add_danger()
 
   // That of its most urgent agent; "invited" until one has connected, and "closed" once all have left.
   std::string_view state_name() const;

@@ -115,12 +115,17 @@ Presences presence_of(const Snapshot& snapshot) {
 
 void attribute_sites(Snapshot& snapshot) {
   std::map<std::string_view, std::int64_t> alarms, muted_until;
-  for (const auto& alarm : snapshot.alarms)
-    if (!alarm->site.empty()) ++alarms[alarm->site];
+  std::map<std::string_view, std::vector<std::string>> dangers;
+  for (const auto& alarm : snapshot.alarms) {
+    if (alarm->site.empty()) continue;
+    ++alarms[alarm->site];
+    add_danger(dangers[alarm->site], *alarm);
+  }
   for (const Mute& mute : snapshot.mutes)
     if (mute.of_site()) muted_until[mute.site] = std::max(muted_until[mute.site], mute.until_ms);
   for (Agent& agent : snapshot.agents) {
     if (alarms.contains(agent.site())) agent.alarms = alarms[agent.site()];
+    if (dangers.contains(agent.site())) agent.dangers = dangers[agent.site()];
     if (muted_until.contains(agent.site())) agent.muted_until_ms = muted_until[agent.site()];
     const SiteDevices* site = find_named(snapshot.sites, agent.site());
     if (!site) continue;

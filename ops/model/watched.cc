@@ -67,6 +67,7 @@ void Watched::add(const EventView& record) {
       state_.uncovered.emplace_back(site.text.substr(0, problem_bytes_max));
     state_.pipeline_uncovered = told.is_true("pipeline_uncovered");
     state_.unusable_devices = std::max<std::int64_t>(0, told.count("unusable_devices"));
+    state_.refilled_ms = told.count("refilled_ms");
     state_.paused = told.is_true("paused");
   }
   if (!record.key().starts_with(watch_site_prefix)) return;
@@ -83,6 +84,8 @@ void Watched::add(const EventView& record) {
                   told.is_true("overfull"),
                   told.count("last_ms")};
   sites_[name].dead_hubs = count("dead_hubs");
+  sites_[name].silent_with_rule = count("silent_with_rule");
+  sites_[name].has_own_rules = told.is_true("own_rules");
 }
 
 void Watched::clear() {

@@ -25,6 +25,7 @@ struct WatchState {
   bool pipeline_uncovered = false;     // each destination has labels, so none hears of what belongs to no site
   std::int64_t unusable_devices = 0;   // have a field that looks like an alarm and raises none
   bool paused = false;                 // Its server was restored and has not taken over, so it raises no alarm.
+  std::int64_t refilled_ms = unknown;  // when it last read an event that a site had sent again, within an hour
 
   bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
   bool misses_alarms(std::int64_t now_ms) const { return paused || stopped(now_ms); }
@@ -39,6 +40,8 @@ struct SiteDevices {
   bool present = false;  // see presence_of()
   std::string agent = {};
   std::int64_t dead_hubs = 0;  // They have said that they are offline.
+  std::int64_t silent_with_rule = 0;
+  bool has_own_rules = false;  // A rule names this site, and not only a pattern of sites.
 
   bool operator==(const SiteDevices&) const = default;
 };

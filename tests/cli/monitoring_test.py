@@ -29,6 +29,19 @@ def firing(alert):
     return [row['metric'].get('agent') for row in query(f'ALERTS{{alertname="{alert}",alertstate="firing"}}')]
 
 
+class Rules(unittest.TestCase):
+    def test_smoke_keeps_firing_while_the_server_is_down_and_ends_when_the_console_says_so(self):
+        target = 'job="edgelog",instance="a"'
+        series = {f'up{{{target}}}': '1 1 0+0x29 1+0x9', f'edgelog_unreadable_parts{{{target}}}': '0 0 stale _x29 0+0x9',
+                  f'edgelog_alarms{{{target},alarm="Smoke",site="ams"}}': '1 1 stale _x29 1 1 stale'}
+        checks = [{'expr': 'count(ALERTS{alertname="EdgelogAlarm",alertstate="firing"})', 'eval_time': f'{minute}m',
+                   'exp_samples': [{'labels': '{}', 'value': 1}] if minute < 34 else []} for minute in range(40)]
+        test = {'interval': '1m', 'promql_expr_test': checks,
+                'input_series': [{'series': name, 'values': values} for name, values in series.items()]}
+        file = write_text(world.folder / 'test.yml', json.dumps({'rule_files': [str(FILES / 'alerts.yml')], 'tests': [test]}))
+        subprocess.run(['promtool', 'test', 'rules', file], check=True)
+
+
 class Monitoring(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -145,6 +145,34 @@ class Phone(unittest.TestCase):
         until(file.exists, 'the file is saved')
         self.assertEqual([line[:19] for line in file.read_text().splitlines()[1:]], [at for at in times if at.startswith(day)])
 
+    def tap_in_sight(self, selector):
+        """A phone's own bars leave about 660 pixels."""
+        found = until(lambda: self.browser.driver.find_elements('css selector', selector), selector)[0]
+        self.assertLess(self.browser.run('return arguments[0].getBoundingClientRect().bottom + scrollY', found), 660)
+        found.click()
+
+    def test_smoke_among_fifteen_other_alarms_is_taken_in_two_taps(self):
+        for site in ('north', 'south'):
+            estate.edgelog('alert', 'ack', site, '--force')
+        self.browser.driver.get(estate.console.url)
+        self.browser.tab_to('input[name=user]', 'north-office', Keys.TAB, password_of('north-office'), Keys.ENTER)
+        self.browser.shows('No open alarms')
+        doors = [{'stream': 'doors', 'device': f'exit-{n}', 'event': 'forced'} for n in range(15)]
+        estate.send('north', *doors[:8], {'stream': 'climate', 'device': 'kitchen', 'smoke': True}, *doors[8:])
+        body = self.mail_with('Alarm: Smoke at north/kitchen')
+        self.assertNotIn('Door forced', body)
+        for page, text in (('sites', 'Danger: Smoke'), ('alerts?show=alarms', r'Danger[^]*I am on it[^]*Act today')):
+            self.browser.driver.get(f'{estate.console.url}/#/{page}')
+            self.browser.shows(text)
+            self.examine('smoke-' + page.partition('?')[0])
+        self.browser.driver.get(re.search(r'http://\S+', body)[0])
+        self.browser.shows('16 open alarms')
+        self.examine('smoke-link')
+        self.tap_in_sight('li.urgent button')
+        self.examine('smoke-dialog')
+        self.tap_in_sight('dialog [type=submit]')
+        self.browser.shows('Smoke at[^]*Taken by north-office')
+
     def test_from_a_mail_to_a_named_and_compared_building(self):
         self.acknowledge_from_a_mail()
         self.name_a_device()

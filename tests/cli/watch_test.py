@@ -187,7 +187,7 @@ class Destinations(Case):
             return [post for post in small.posts if post['type'] == 'alarms']
 
         until(lambda: sum(post['opened_count'] for post in alarms()) == 20, 'the short message arrives')
-        self.assertRegex(alarms()[-1]['text'], r'alarms at storm: Smoke\n```\nhttp')
+        self.assertRegex(alarms()[-1]['text'], r'more alarms?: Smoke at storm\n```\nhttp')
         for words in ('storm', 'No alarm reaches 1 destination'):
             until(lambda words=words: any(words in subject for subject, _ in mail.messages), f'a mail says "{words}"')
         world.produce('storm', [event('storm/door', now_ms(), event='forced')])

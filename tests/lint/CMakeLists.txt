@@ -12,3 +12,4 @@ edgelog_script(lint.python LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check
 edgelog_script(lint.tidy LABEL lint TIMEOUT 7200 COMMAND ${PYTHON3} tools/check_tidy.py)
 edgelog_script(lint.tidy.self_test LABEL lint COMMAND ${PYTHON3} tools/check_tidy.py --self-test)
 edgelog_script(lint.config_docs LABEL lint COMMAND ${PYTHON3} tools/config_docs.py --check --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(lint.alert_docs LABEL lint COMMAND ${PYTHON3} tools/alert_docs.py --check)

@@ -2,10 +2,13 @@
 
 #include <fmt/core.h>
 
+#include "common/text/refill.h"
 #include "ops/model/scope.h"
 
 namespace edgelog::ops::watch {
 namespace {
+
+using Arrival = AlarmFacts::Arrival;
 
 // A device may report one field in several topics, but the results of two queries have nothing in common.
 std::string source_title(const std::string& title, bool from_query, const std::string& topic, std::int64_t channel) {
@@ -37,11 +40,28 @@ bool is_stuck(const Notice& alarm, const EventView& event, Now now) {
          std::min(event.time_ms, now.wall_ms) - alarm.alarm.raised_ms >= stuck_after_ms;
 }
 
+bool is_outdated(const Notice& alarm, const EventView& event, const Presences& sites, Now now) {
+  return is_stuck(alarm, event, now) || is_orphaned(alarm, event.producer, sites);
+}
+
+AlarmFacts::Succession succession_of(const Notice& earlier, const Signal& signal, const EventView& event, Now now) {
+  using Succession = AlarmFacts::Succession;
+  if (earlier.id == 0) return Succession::none;
+  return signal.says == Signal::Says::on && is_stuck(earlier, event, now) ? Succession::replaces_stuck
+                                                                          : Succession::replaces;
+}
+
 // What happens now must not be a mere count in an alarm that came with an old date.
 bool is_live_after_history(const Notice& next, const Notice& earlier, Now now) {
   constexpr std::int64_t live_ms = 60'000, history_ms = 3'600'000;
+  if (earlier.alarm.arrival == Arrival::refilled && next.alarm.arrival == Arrival::first) return true;
   return now.wall_ms - next.since_ms < live_ms &&
          std::min(earlier.alarm.event_ms, now.wall_ms) - earlier.since_ms > history_ms;
+}
+
+// Nothing says that the last happening is over, so a state that follows it is news too.
+bool is_state_after_happening(const Signal& signal, const Notice& newest) {
+  return !signal.from_query && signal.ends_itself && !newest.alarm.ends_itself;
 }
 
 // Whether an alarm that has ended with this event lay within its device's self-test.
@@ -94,8 +114,10 @@ bool Alarms::is_recent(const Source& source, Now now) const {
   return source.raised_ms >= 0 && std::abs(now.wall_ms - source.raised_ms) < 2 * calm_ms_;
 }
 
-Sensing::Emit Alarms::taker(const Presences& sites, Now now) {
-  return [this, &sites, now](const EventView& event, const Origin& origin, const Signal& signal) {
+// A rule with a time names an earlier event as its cause, and has not kept how that arrived.
+Sensing::Emit Alarms::taker(const Presences& sites, Now now, Arrival arrival) {
+  return [this, &sites, now, arrival](const EventView& event, Origin origin, const Signal& signal) {
+    origin.refilled = arrival == Arrival::refilled;
     take({event, origin, signal, sites, now}, alarm_key_hash(source_key_of(event, signal)));
     // Version 0.5 kept a second alarm under KEY/action, which may still be open.
     if (signal.says == Signal::Says::off && signal.channel == 0 && !sources_.empty())
@@ -103,7 +125,24 @@ Sensing::Emit Alarms::taker(const Presences& sites, Now now) {
   };
 }
 
+bool Alarms::is_quieted(const EventView& event, const Origin& origin, const Signal& signal) const {
+  return !signal.from_query && signal.says != Signal::Says::off &&
+         sensing_.table().rules.quiet(event.key(), origin.topic, signal.title);
+}
+
+// The alarms of the field `event` have no detector that a new rule would retire. A state of tampering has one.
+void Alarms::end_quieted(Now now) {
+  for (auto& [name, source] : sources_) {
+    const Notice* const alarm = open_alarm(source);
+    if (!alarm || !has_counted_repeats(*alarm) || alarm->alarm.channel > 0 || alarm->is_still_on() || !alarm->event)
+      continue;
+    if (sensing_.table().rules.quiet(alarm->event->key.value_or(""), alarm->topic, alarm->subject))
+      end(source, now.wall_ms, Ending::rule, now);
+  }
+}
+
 void Alarms::apply_changed_rules(Now now) {
+  if (sensing_.has_changed_rules()) end_quieted(now);
   sensing_.apply_changed_rules([&](std::string_view key, const Signal& signal) {
     const SourceName plain{alarm_key_hash(key), source_title(signal.title, false, "", signal.channel)};
     for (auto at = sources_.lower_bound(plain); at != sources_.end() && at->first.first == plain.first; ++at) {
@@ -117,14 +156,26 @@ void Alarms::apply_changed_rules(Now now) {
 void Alarms::pass_time(const Presences& sites, Now now) { sensing_.pass(sites, now, taker(sites, now)); }
 
 void Alarms::add(const EventView& event, const Origin& read_from, const Presences& sites, Now now) {
-  if (event.from_agent) sensing_.read(event, read_from, sites, now, taker(sites, now));
+  if (!record::find_header(event.record, text::refill_header)) return read(event, read_from, sites, now);
+  refill_.note_event({agent_sender_of(event), read_from.place}, now);
+  if (event.from_agent && !read_from.old && now.wall_ms - journal_.memo(RefillWait::memo) >= 3'600'000)
+    journal_.set_memo(RefillWait::memo, now.wall_ms);
+  Origin origin = read_from;
+  origin.refilled = true;
+  read(event, origin, sites, now);
+}
+
+void Alarms::read(const EventView& event, const Origin& read_from, const Presences& sites, Now now) {
+  const Arrival arrival = read_from.refilled ? Arrival::refilled : Arrival::first;
+  if (event.from_agent) sensing_.read(event, read_from, sites, now, taker(sites, now, arrival));
   const bool may_raise = SignalReader::may_raise(event);
   if (!may_raise && (sources_.empty() || !event.from_agent)) return;
   const std::int64_t key_hash = alarm_key_hash(event.key());
   const auto known = sources_.lower_bound({key_hash, ""});
   if (!may_raise && (known == sources_.end() || known->first.first != key_hash)) return;
   const Origin origin = origin_of(event, read_from, sites);
-  for (const Signal& signal : signals_.read(event)) take({event, origin, signal, sites, now}, key_hash);
+  for (const Signal& signal : signals_.read(event))
+    if (!is_quieted(event, origin, signal)) take({event, origin, signal, sites, now}, key_hash);
 }
 
 // An alarm that was raised before the sender's site was known stays with its source, or nothing would end it.
@@ -178,7 +229,7 @@ void Alarms::take_overtaken(Source& source, const Step& step) {
   Notice* const alarm = open_alarm(source);
   const bool is_on = alarm != nullptr && alarm->alarm.ends_itself;
   if (step.signal.says == Signal::Says::off) {
-    if (alarm && !is_on && alarm->alarm.possible_repeat && step.event.time_ms >= alarm->alarm.event_ms)
+    if (alarm && !is_on && alarm->alarm.arrival != Arrival::first && step.event.time_ms >= alarm->alarm.event_ms)
       switch_off(source, step);
     return;
   }
@@ -246,45 +297,51 @@ void Alarms::take_older_window(Source& source, const Step& step) {
   if (open_alarm(source)) end(source, step.event.time_ms, Ending::source, step.now);
 }
 
+Alarms::Recurrence Alarms::recurrence_of(const Signal& signal, const Notice& newest) {
+  if (signal.says == Signal::Says::happened || signal.effect == AlarmOrder::Effect::new_onset ||
+      is_state_after_happening(signal, newest))
+    return Recurrence::news;
+  const bool was_off = !newest.open || newest.alarm.off_ms >= 0;
+  return was_off || signal.effect == AlarmOrder::Effect::older_onset ? Recurrence::further_onset
+                                                                     : Recurrence::same_state;
+}
+
+// Whether `next` takes the place of the source's newest alarm, instead of being counted in it.
+bool Alarms::needs_successor(const Source& source, const Step& step, const Notice& next) const {
+  using Effect = AlarmOrder::Effect;
+  // A successor that a mute hides would leave the end of this one as the last message (A5).
+  if (!next.alarm.unmutable) return false;
+  if (step.signal.effect == Effect::stale || step.signal.effect == Effect::older_onset) return false;
+  const Notice& newest = *journal_.find(source.newest);
+  const Recurrence recurrence = recurrence_of(step.signal, newest);
+  if (recurrence != Recurrence::same_state && is_live_after_history(next, newest, step.now)) return true;
+  if (newest.id == 0 || (source.in_a_row >= rattles_at && is_recent(source, step.now))) return false;
+  return recurrence == Recurrence::news || is_outdated(newest, step.event, step.sites, step.now);
+}
+
 void Alarms::switch_on(Source& source, const Step& step) {
-  const std::int64_t window_ms = step.signal.window_ms;
-  const bool same_window = window_ms >= 0 && window_ms == source.on_until_ms;
-  const bool happened = step.signal.says == Signal::Says::happened;
-  if (happened && same_window) return;
-  Notice* newest = journal_.find(source.newest);
-  const bool untold = newest && newest->id == 0;
-  if (!untold && !(newest && newest->open)) return raise(source, step, new_alarm(step));
-  if (untold && newest->alarm.test_until_ms > step.signal.test_until_ms) {
+  const Signal& signal = step.signal;
+  if (signal.says == Signal::Says::happened && signal.window_ms >= 0 && signal.window_ms == source.on_until_ms) return;
+  Notice* const newest = journal_.find(source.newest);
+  if (!newest || stage_of(*newest) == Stage::ended) return raise(source, step, new_alarm(step));
+  if (newest->id == 0 && newest->alarm.test_until_ms > signal.test_until_ms) {
     newest->alarm.test_until_ms = unknown;  // It has outlasted the self-test.
     store(source);
   }
-  using Effect = AlarmOrder::Effect;
-  const Effect effect = step.signal.effect;
-  // Nothing says that the last happening is over, so a state that follows it is news too.
-  const bool follows_happening = !step.signal.from_query && step.signal.ends_itself && !newest->alarm.ends_itself;
-  const bool stuck = !happened && is_stuck(*newest, step.event, step.now);
-  const bool is_news = happened || follows_happening || effect == Effect::anew;
-  const bool is_onset = is_news || effect == Effect::again || !newest->open || newest->alarm.off_ms >= 0;
-  const bool is_outdated = stuck || is_orphaned(*newest, step.event.producer, step.sites);
-  if (!is_onset && !is_outdated && window_ms <= source.on_until_ms) return;
+  const Recurrence recurrence = recurrence_of(signal, *newest);
+  const bool adds_nothing = recurrence == Recurrence::same_state && signal.window_ms <= source.on_until_ms;
+  if (adds_nothing && !is_outdated(*newest, step.event, step.sites, step.now)) return;
 
   Notice next = new_alarm(step);
-  next.alarm.stuck = stuck;
-  next.alarm.replaces = !untold;
-  const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
-  const bool is_older = effect == Effect::stale || effect == Effect::again;
-  // A successor that a mute hides would leave the end of this one as the last message (A5).
-  const bool succeeds = next.alarm.unmutable && !is_older &&
-                        ((is_onset && is_live_after_history(next, *newest, step.now)) ||
-                         (!untold && !rattles && (is_news || is_outdated)));
-  if (succeeds) {
+  if (needs_successor(source, step, next)) {
+    next.alarm.succession = succession_of(*newest, signal, step.event, step.now);
     if (newest->open) end(source, next.since_ms, Ending::successor, step.now);
     return raise(source, step, std::move(next));
   }
-  if (!is_onset && window_ms <= source.on_until_ms) return;
-  if (follows_happening) newest->alarm.ends_itself = true;
-  if (is_onset) count_onset(source, step, next);
-  source.on_until_ms = std::max(source.on_until_ms, window_ms);
+  if (adds_nothing) return;
+  if (is_state_after_happening(signal, *newest)) newest->alarm.ends_itself = true;
+  if (recurrence != Recurrence::same_state) count_onset(source, step, next);
+  source.on_until_ms = std::max(source.on_until_ms, signal.window_ms);
   store(source);
 }
 
@@ -292,6 +349,7 @@ void Alarms::count_onset(Source& source, const Step& step, const Notice& onset) 
   Notice& alarm = *journal_.find(source.newest);
   Life(alarm).recur();
   alarm.alarm.unmutable = alarm.alarm.unmutable || onset.alarm.unmutable;
+  if (alarm.id > 0) journal_.repeats().note_onset(alarm, step.now.wall_ms);
   source.raised_ms = step.now.wall_ms;
 }
 
@@ -325,6 +383,7 @@ void Alarms::switch_off(Source& source, const Step& step) {
 void Alarms::end(Source& source, std::int64_t ended_ms, Ending ending, Now now) {
   Notice& alarm = *open_alarm(source);
   Life(alarm).end(ending, ended_ms, telling(now));
+  if (ending == Ending::rule) journal_.repeats().end(alarm);
   alarm.alarm.ended_in_mute = mutes_.would_hide_next(alarm, now.wall_ms);
   if (stage_of(alarm) == Stage::ended) journal_.archive(alarm);
   store(source);

@@ -7,6 +7,7 @@
 #include "ops/devices/names.h"
 #include "watch/alerts/ledger.h"
 #include "watch/alerts/life.h"
+#include "watch/alerts/refill_wait.h"
 #include "watch/alerts/sensing.h"
 
 namespace edgelog::ops::watch {
@@ -63,13 +64,26 @@ class Alarms {
     Now now;
   };
 
+  // What an alarming signal is to the alarm that its source has already.
+  enum class Recurrence : std::uint8_t {
+    same_state,
+    further_onset,  // of a state, which that alarm can count
+    news            // a happening, or a state that has begun afresh
+  };
+
+  static Recurrence recurrence_of(const Signal& signal, const Notice& newest);
   static SourceName source_name_of(const Notice& notice);
   static std::string_view site_of_alarm(const EventView& event, const Presences& sites);
   static std::int64_t agent_sender_of(const EventView& event);
   // When the signal's state began.
   static std::int64_t time_of(const Step& step);
 
-  Sensing::Emit taker(const Presences& sites, Now now);
+  Sensing::Emit taker(const Presences& sites, Now now, AlarmFacts::Arrival arrival = AlarmFacts::Arrival::first);
+  void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now);
+  // Whether `--alarm none` covers this signal of the SignalReader.
+  bool is_quieted(const EventView& event, const Origin& origin, const Signal& signal) const;
+  void end_quieted(Now now);
+  bool needs_successor(const Source& source, const Step& step, const Notice& next) const;
   std::string own_title(const SourceName& plain, const Step& step);
   void take(const Step& step, std::int64_t key_hash);
   void take_overtaken(Source& source, const Step& step);
@@ -102,6 +116,7 @@ class Alarms {
   std::optional<std::string> overfull_;              // a site that has had too many
   // By key: since when each unsent alarm of an unknown site has been due.
   std::map<std::string, std::int64_t> unplaced_since_ms_;
+  RefillWait refill_;
   SignalReader signals_;
   Sensing sensing_;
   DeviceNames names_;

@@ -26,10 +26,11 @@ bool says_age_unknown(const EventView& event) {
 void note_doubts(Notice& alarm, const EventView& event, const Presences& sites, Now now) {
   AlarmFacts& facts = alarm.alarm;
   facts.undated = reading_time_of(event, now.wall_ms).is_undated || says_age_unknown(event);
-  facts.from_absence = facts.from_query && !event.header("edgelog.absence").empty();
+  if (!facts.from_query || event.header("edgelog.absence").empty()) return;
+  facts.evidence = AlarmFacts::Evidence::absence;
   const auto site = sites.find(alarm.site);
-  if (!facts.from_absence || site == sites.end()) return;
-  facts.site_unheard = !site->second.present;
+  if (site == sites.end()) return;
+  if (!site->second.present) facts.evidence = AlarmFacts::Evidence::absence_at_unheard_site;
   facts.site_heard_ms = site->second.seen_ms;
 }
 
@@ -73,7 +74,8 @@ Notice Alarms::new_alarm(const Step& step) const {
   AlarmFacts& facts = alarm.alarm;
   facts.channel = signal.channel;
   facts.stranger = origin.stranger;
-  facts.possible_repeat = origin.possible_repeat || signal.overtaken;
+  if (origin.possible_repeat || signal.overtaken) facts.arrival = AlarmFacts::Arrival::possible_repeat;
+  if (origin.refilled) facts.arrival = AlarmFacts::Arrival::refilled;
   if (!signal.key.empty() && signal.key != event.key()) facts.detector_hash = alarm_key_hash(signal.key);
   note_doubts(alarm, event, sites, now);
   facts.test_until_ms = signal.test_until_ms;
@@ -83,14 +85,14 @@ Notice Alarms::new_alarm(const Step& step) const {
 }
 
 void Alarms::raise(Source& source, const Step& step, Notice alarm) {
-  ASSERT(!open_alarm(source));                             // A6
-  ASSERT(!alarm.alarm.replaces || alarm.alarm.unmutable);  // A5
+  ASSERT(!open_alarm(source));                               // A6
+  ASSERT(!alarm.alarm.replaces() || alarm.alarm.unmutable);  // A5
   // Doors, limits and queries must leave room for the detectors.
   const bool detector =
       !alarm.alarm.from_query && std::ranges::count(alarm_kinds, alarm.subject, &AlarmKind::title) > 0;
   const bool is_full = site_alarms_[alarm.site] >= (detector ? 2 * site_alarms_max : site_alarms_max) ||
                        journal_.notices().size() >= (detector ? Journal::notices_max : Journal::notices_max / 4 * 3);
-  if (is_full && !alarm.alarm.replaces) {
+  if (is_full && !alarm.alarm.replaces()) {
     overfull_ = alarm.site;
     return;
   }
@@ -120,7 +122,8 @@ void Alarms::add_dead_letter(const EventView& letter, Origin origin, const Prese
     take({cause, from, signal, sites, now}, alarm_key_hash(signal.key.empty() ? cause.key() : signal.key));
   };
   sensing_.read(event, origin, sites, now, emit);
-  for (const Signal& signal : signals_.read(event)) emit(event, origin_of(event, origin, sites), signal);
+  for (const Signal& signal : signals_.read(event))
+    if (!is_quieted(event, origin, signal)) emit(event, origin_of(event, origin, sites), signal);
 }
 
 }  // namespace edgelog::ops::watch

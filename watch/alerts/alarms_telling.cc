@@ -32,7 +32,7 @@ void place_alarm(Notice& alarm, const Presences& sites) {
 // Whether its end may be about to follow, in a backlog or after a self-test.
 bool may_end_soon(const Notice& alarm, Now now) {
   const AlarmFacts& facts = alarm.alarm;
-  if (!alarm.open || !facts.ends_itself || facts.count > 1 || facts.replaces) return false;
+  if (!alarm.open || !facts.ends_itself || facts.count > 1 || facts.replaces()) return false;
   const std::int64_t held_ms = std::abs(now.wall_ms - facts.raised_ms);
   return (now.wall_ms < facts.test_until_ms && held_ms < Sensing::self_test_ms) ||
          (facts.raised_ms - alarm.since_ms > backlog_age_ms && held_ms < backlog_wait_ms);
@@ -44,8 +44,10 @@ void Alarms::acknowledge(std::string_view id, const Acknowledgement& acknowledge
   Notice* notice = journal_.find(std::string(alarm_prefix).append(id));
   if (!notice || !notice->open) return add_note(id, acknowledgement, now);
   const std::optional<Ending> ending = ending_by(acknowledgement, *notice);
+  if (!ending && !acknowledgement.takes) return;
+  notice->alarm.reach = AlarmFacts::Reach::everybody;
+  journal_.repeats().end(*notice);
   if (!ending) {
-    if (!acknowledgement.takes) return;
     Life(*notice).take(acknowledgement, telling(now));
     return journal_.store(std::string(alarm_prefix).append(id));
   }
@@ -92,10 +94,17 @@ void Alarms::release(const std::string& key, const Presences& sites, Now now) {
   Notice& alarm = *journal_.find(key);
   const bool was_old = std::exchange(alarm.alarm.old, false);
   place_alarm(alarm, sites);
+  // Its end would pass for the all-clear of the alarm that has followed it.
+  if (!alarm.open && alarm.alarm.arrival == AlarmFacts::Arrival::refilled &&
+      open_alarm(sources_[source_name_of(alarm)]))
+    return drop_unsent(key, "it came in a refill, and its device has a newer alarm");
   if (!mutes_.hides(alarm, now.wall_ms)) {
     Life(alarm).tell(telling(now));
+    if (journal_.repeats().continues(alarm, now.wall_ms)) alarm.alarm.reach = AlarmFacts::Reach::programs;
     if (!alarm.open) journal_.archive(alarm);
     journal_.store(key);
+    // A crash between the two records must not make the first alarm a repeat of itself.
+    journal_.repeats().note_alarm(alarm, now.wall_ms);
   } else if (!alarm.open) {
     drop_unsent(key, mutes_.mutes(alarm.site, Level::alarm, now.wall_ms) ? "the site was muted" : "it was muted");
   } else if (was_old) {
@@ -126,7 +135,7 @@ void Alarms::hold_for_survey(std::vector<std::string>& due, const Presences& sit
   const auto before = std::exchange(unplaced_since_ms_, {});
   std::erase_if(due, [&](const std::string& key) {
     const Notice& alarm = *journal_.find(key);
-    if (alarm.alarm.sender <= 0 || alarm.alarm.replaces || !attribution_now(alarm, sites).site.empty()) return false;
+    if (alarm.alarm.sender <= 0 || alarm.alarm.replaces() || !attribution_now(alarm, sites).site.empty()) return false;
     const std::int64_t since_ms = unplaced_since_ms_[key] = before.contains(key) ? before.at(key) : now.steady_ms;
     return now.steady_ms - since_ms < survey_wait_ms;
   });
@@ -135,16 +144,21 @@ void Alarms::hold_for_survey(std::vector<std::string>& due, const Presences& sit
 void Alarms::update(const Presences& sites, const CaughtUp& caught_up, Now now) {
   std::vector<std::string> due;
   site_alarms_.clear();
+  refill_.pass(now);
   if (std::exchange(names_changed_, false))
     for (auto& [key, notice] : journal_.notices())
       if (notice.event) notice.device = names_.text_for(notice.site, notice.event->key.value_or(""));
   for (const auto& [key, notice] : journal_.notices()) {
     if (notice.open) ++site_alarms_[notice.site];
-    if (notice.id == 0 && (notice.alarm.old ? caught_up(notice.topic) : !may_end_soon(notice, now))) due.push_back(key);
+    if (notice.id > 0 || refill_.holds(notice, now)) continue;
+    if (notice.alarm.old ? caught_up(notice.topic) : !may_end_soon(notice, now)) due.push_back(key);
   }
   hold_for_survey(due, sites, now);
+  // The last one of a source becomes the newest of its series.
+  std::ranges::stable_partition(due, [this](const std::string& key) { return !journal_.find(key)->open; });
   for (const std::string& key : due) release(key, sites, now);
   remind(now);
+  journal_.repeats().update(mutes_, [&] { return journal_.next_id(now.wall_ms); }, now.wall_ms);
   for (auto at = sources_.begin(); at != sources_.end();) {
     Source& source = at->second;
     const Notice* alarm = open_alarm(source);

@@ -50,6 +50,7 @@ std::string alert_json(const Notice& notice, std::int64_t ends_ms, const Message
       if (!notice.alarm.taken_by.empty()) out.put("taken_by", printable(notice.alarm.taken_by));
       if (const auto doubts = doubts_of(notice); !doubts.empty())
         out.put("doubts", fmt::format("{}", fmt::join(doubts, " ")));
+      out.put("class", class_name(notice.alert_class()));
       out.put("source", message.sender.name);
       if (!notice.open && notice.ended_ms >= 0) out.put("ended", text::format_iso8601(WallMillis{notice.ended_ms}));
     });

@@ -90,12 +90,12 @@ std::string text_run(std::string text, std::string_view style) {
 // A Teams workflow needs an Adaptive Card, and takes 28 KB, which Teams counts in UTF-16.
 std::string teams_json(const Message& message) {
   constexpr std::size_t blocks_bytes_max = 12'000;
-  const auto level = message.level();
+  const auto urgency = message.alert_class();
   std::string blocks = text_run(
       cut_for_chat(full_title(message), 500),
-      fmt::format(R"(,"weight":"Bolder","size":"Medium","color":"{}")", !level                    ? "Default"
-                                                                        : *level > Level::warning ? "Attention"
-                                                                                                  : "Warning"));
+      fmt::format(R"(,"weight":"Bolder","size":"Medium","color":"{}")", !urgency                         ? "Default"
+                                                                        : *urgency == AlertClass::danger ? "Attention"
+                                                                                                         : "Warning"));
   for (const std::string& line : text::split(message.brief ? "" : without_links(message.body), '\n')) {
     if (line.empty()) continue;
     const std::string block = text_run(cut_for_chat(line, 2000), "");
@@ -116,13 +116,13 @@ std::string teams_json(const Message& message) {
 
 // Above 4,096 bytes, ntfy makes an attachment of a message, or refuses it.
 Post ntfy_post(const Message& message) {
-  const auto level = message.level();
+  const auto urgency = message.alert_class();
   std::string title = full_title(message);
   title.resize(text::valid_utf8(std::string_view(title).substr(0, 200)));
   Post post{cut_for_chat(without_links(message.body), 3500), {"Content-Type: text/plain; charset=utf-8"}};
   post.headers.push_back(fmt::format("Title: =?UTF-8?B?{}?=", text::base64(as_bytes(title))));
-  post.headers.push_back(fmt::format("Priority: {}", level ? 3 + static_cast<int>(*level) : 3));
-  if (level) post.headers.emplace_back(*level == Level::alarm ? "Tags: rotating_light" : "Tags: warning");
+  post.headers.push_back(fmt::format("Priority: {}", 2 + static_cast<int>(urgency.value_or(AlertClass::later))));
+  if (urgency) post.headers.emplace_back(*urgency == AlertClass::danger ? "Tags: rotating_light" : "Tags: warning");
   if (!message.link.empty()) post.headers.push_back("Click: " + message.link);
   return post;
 }

@@ -54,11 +54,20 @@ std::vector<Notice>* list_in(News& news, const Notice& notice, const Audience& a
   return notice.alarm.taken_id > sent ? &news.taken : notice.alarm.reminder_id > sent ? &news.reminded : nullptr;
 }
 
+bool is_in_part(const Notice& notice, Part part) { return part == Part::all || part_of(notice) == part; }
+
 std::int64_t last_change_of(const Notice& notice) {
   return std::max({notice.id, notice.alarm.taken_id, notice.alarm.reminder_id});
 }
 
 }  // namespace
+
+// What a refill brings that is long over asks for nothing, and shares one message.
+Part part_of(const Notice& notice) {
+  const bool is_past =
+      notice.alarm.arrival == AlarmFacts::Arrival::refilled && !notice.open && notice.id == notice.opened_id;
+  return notice.is_urgent() && !is_past ? Part::dangers : Part::others;
+}
 
 bool Audience::covers(const std::string& site, const fleet::Labels& its_labels) const {
   return std::ranges::all_of(labels, [&](const auto& wanted) {
@@ -77,7 +86,8 @@ std::string Audience::pause_cause() const {
 
 bool Audience::wants(const Notice& notice) const {
   if (notice.kind == long_pause_kind) return may_stand_in(*this, notice.cause);
-  if (notice.level() < level) return false;
+  if (notice.level() < level || notice.alert_class() < lowest_class) return false;
+  if (people && notice.alert_class() == AlertClass::record) return false;
   if (notice.kind == "misplaced" || notice.kind == "register_lost") return labels.empty() || is_last_resort;
   if (!notice.alarm.stranger) return covers(notice.site, notice.labels);
   // If nobody serves the claimed site, the label `site` names the agent's recorded one. Either name may match.
@@ -86,14 +96,16 @@ bool Audience::wants(const Notice& notice) const {
 
 void Journal::load(const EventView& record) {
   const std::string key(record.key());
+  if (sort_ == Sort::alarms) last_id_ = std::max(last_id_, repeats_.load(reader_, record));
   if (key.starts_with(sent_prefix)) {
     const Object told = Object::parse(reader_, record.value());
     const std::string name = key.substr(sent_prefix.size());
     cursors_.erase(name);
     if (!told.valid()) return;
-    cursors_[name] = {std::max<std::int64_t>(0, told.count("id")), std::max<std::int64_t>(0, told.count("introduced"))};
+    const auto id = [&](std::string_view field) { return std::max<std::int64_t>(0, told.count(field)); };
+    const Cursor& own = cursors_[name] = {id("id"), id("introduced"), id("dangers_id"), id("others_id")};
     if (name.find('/') == std::string::npos || name.ends_with("/alarms"))
-      last_id_ = std::max({last_id_, cursors_[name].sent, cursors_[name].introduced});
+      last_id_ = std::max({last_id_, own.sent, own.introduced, own.dangers_sent, own.others_sent});
   } else if (key.starts_with(std::string(past_prefix).append(prefix()))) {
     history_.erase(key);
     last_ended_.erase(key);
@@ -160,39 +172,88 @@ Journal::Cursor Journal::cursor(const std::string& name) const {
 
 void Journal::set_cursor(const std::string& name, Cursor cursor) {
   cursors_[name] = cursor;
+  const bool is_split = std::max(cursor.dangers_sent, cursor.others_sent) > cursor.sent;
+  const std::string parts =
+      is_split ? fmt::format(R"("dangers_id":{},"others_id":{},)", cursor.dangers_sent, cursor.others_sent) : "";
   write_(std::string(sent_prefix) + name,
-         fmt::format(R"({{"v":1,"introduced":{},"id":{}}})", cursor.introduced, cursor.sent));
+         fmt::format(R"({{"v":1,{}"introduced":{},"id":{}}})", parts, cursor.introduced, cursor.sent));
 }
 
 void Journal::introduce(const Audience& audience) {
   if (!cursors_.contains(cursor_name(audience))) set_cursor(cursor_name(audience), {0, last_id_});
 }
 
-News Journal::news_for(const Audience& audience) const {
+std::int64_t Journal::Cursor::sent_of(Part part) const {
+  return part == Part::all ? sent : std::max(sent, part == Part::dangers ? dangers_sent : others_sent);
+}
+
+const Notice* Journal::open_alarm_of(const Series* series) const {
+  const auto found = series ? notices_.find(std::string(alarm_prefix) + series->newest.cause) : notices_.end();
+  return found != notices_.end() && found->second.open ? &found->second : nullptr;
+}
+
+// To people, the first alarm of a series stands for all. So it is not over while a later one is open.
+void Journal::add_counted_kind(News& news, const Notice& alarm, const Audience& audience, Cursor told) const {
+  std::vector<Notice>* const list = list_in(news, alarm, audience, told.sent);
+  const bool is_introduction = list == &news.opened && alarm.id <= told.introduced;
+  if (alarm.alarm.reach == AlarmFacts::Reach::programs && !is_introduction) return;
+  const Series* const series = repeats_.find(alarm);
+  if (list == &news.reminded && series) return;
+  const Notice* const later = alarm.open || alarm.ended_by == "ack" ? nullptr : open_alarm_of(series);
+  if (list == &news.resolved && (later || alarm.ended_by == "repeat")) return;
+  if (later && later->alarm.reach == AlarmFacts::Reach::programs)
+    news.opened.push_back(shown_to(audience, *later));
+  else
+    list->push_back(shown_to(audience, alarm));
+}
+
+void Journal::add_counts(News& news, const Audience& audience, Cursor told) const {
+  for (const auto& [key, series] : repeats_.all()) {
+    if (series.id <= std::max(told.sent, told.introduced) || !audience.wants(series.newest)) continue;
+    Series& copy = news.repeated.emplace_back(series);
+    copy.newest = shown_to(audience, series.newest);
+    copy.newest.open = open_alarm_of(&series) != nullptr;
+    news.id = std::max(news.id, series.id);
+  }
+}
+
+News Journal::news_for(const Audience& audience, Part part) const {
   News news;
-  const Cursor told = cursor(cursor_name(audience));
+  Cursor told = cursor(cursor_name(audience));
+  told.sent = told.sent_of(part);
   if (told.sent >= last_id_) return news;
   for (const auto& [key, notice] : notices_) {
     std::vector<Notice>* const list = list_in(news, notice, audience, told.sent);
-    if (!list || (!notice.open && notice.id <= told.introduced) || !audience.wants(notice)) continue;
-    list->push_back(shown_to(audience, notice));
+    if (!list || (!notice.open && notice.id <= told.introduced)) continue;
+    if (!is_in_part(notice, part) || !audience.wants(notice)) continue;
+    if (audience.people && has_counted_repeats(notice))
+      add_counted_kind(news, notice, audience, told);
+    else
+      list->push_back(shown_to(audience, notice));
     news.id = std::max(news.id, last_change_of(notice));
   }
+  if (audience.people && part != Part::dangers) add_counts(news, audience, told);
   return news;
 }
 
-std::vector<Notice> Journal::open_for(const Audience& audience) const {
+std::vector<Notice> Journal::open_for(const Audience& audience, Part part) const {
   std::vector<Notice> open;
   for (const auto& [key, notice] : notices_)
-    if (notice.open && notice.id > 0 && audience.wants(notice)) open.push_back(shown_to(audience, notice));
+    if (notice.open && notice.id > 0 && is_in_part(notice, part) && audience.wants(notice))
+      open.push_back(shown_to(audience, notice));
   return open;
 }
 
 std::int64_t Journal::sent(const Audience& audience) const { return cursor(cursor_name(audience)).sent; }
 
-void Journal::mark_sent(const Audience& audience, std::int64_t id) {
-  const Cursor before = cursor(cursor_name(audience));
-  if (id > before.sent) set_cursor(cursor_name(audience), {id, before.introduced});
+// Version 0.7 reads only `sent`. It stays behind both parts, so a watcher of that version skips nothing.
+void Journal::mark_sent(const Audience& audience, std::int64_t id, Part part) {
+  Cursor told = cursor(cursor_name(audience));
+  if (id <= told.sent_of(part)) return;
+  if (part != Part::others) told.dangers_sent = std::max(told.dangers_sent, id);
+  if (part != Part::dangers) told.others_sent = std::max(told.others_sent, id);
+  told.sent = std::min(told.sent_of(Part::dangers), told.sent_of(Part::others));
+  set_cursor(cursor_name(audience), told);
 }
 
 std::int64_t Journal::memo(const std::string& name) const { return cursor(name).sent; }

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "ops/model/notice.h"
+#include "watch/alerts/repeats.h"
 
 namespace edgelog::ops::watch {
 
@@ -26,21 +27,30 @@ struct Audience {
   bool personal = false;         // its messages may say who was involved
   bool is_last_resort = false;   // Every destination has labels, so it also gets those of strangers.
   bool reminders = false;        // It also hears of open alarms again, and of who has taken them.
+  AlertClass lowest_class = AlertClass::record;
+  bool people = false;  // It is mail or chat, which gets counts of repeats, and advice only in the digest.
 
+  bool hears_all() const { return level == Level::warning && lowest_class == AlertClass::record; }
   bool covers(const std::string& site, const fleet::Labels& its_labels) const;
   bool wants(const Notice& notice) const;
   // The cause of the fault about its long pause, which tells the other destinations whether they share its sites.
   std::string pause_cause() const;
 };
 
+// Dangers travel in messages of their own, so a destination has a cursor for each part of the alarms.
+enum class Part : std::uint8_t { all, dangers, others };
+Part part_of(const Notice& notice);
+
 struct News {
   std::int64_t id = 0;  // of the newest change in it
   std::vector<Notice> opened = {}, resolved = {};
   std::vector<Notice> missed = {};                // began and ended since the last message
   std::vector<Notice> reminded = {}, taken = {};  // open alarms of which it has heard before
+  std::vector<Series> repeated = {};              // with `newest.open` as it is now
 
   bool empty() const {
-    return opened.empty() && resolved.empty() && missed.empty() && reminded.empty() && taken.empty();
+    return opened.empty() && resolved.empty() && missed.empty() && reminded.empty() && taken.empty() &&
+           repeated.empty();
   }
 };
 
@@ -59,6 +69,7 @@ class Journal {
 
   // The open notices, and those whose end a destination has yet to hear. Call store() after changing one.
   ByKey& notices() { return notices_; }
+  Repeats& repeats() { return repeats_; }
   Notice* find(std::string_view key);
   void store(const std::string& key);
   void erase(const std::string& key);
@@ -75,12 +86,12 @@ class Journal {
 
   // A destination that is new hears of what is open, but of nothing that has ended before this call.
   void introduce(const Audience& audience);
-  News news_for(const Audience& audience) const;
+  News news_for(const Audience& audience, Part part = Part::all) const;
   // All that is open, whether it has heard of it or not.
-  std::vector<Notice> open_for(const Audience& audience) const;
+  std::vector<Notice> open_for(const Audience& audience, Part part = Part::all) const;
   // The last id that it was sent, or 0.
   std::int64_t sent(const Audience& audience) const;
-  void mark_sent(const Audience& audience, std::int64_t id);
+  void mark_sent(const Audience& audience, std::int64_t id, Part part = Part::all);
 
   // Other numbers that are kept for a destination, such as the time of its last digest; 0 if there is none.
   std::int64_t memo(const std::string& name) const;
@@ -91,8 +102,14 @@ class Journal {
 
  private:
   struct Cursor {
-    std::int64_t sent = 0, introduced = 0;  // ids
+    std::int64_t sent = 0, introduced = 0;           // ids
+    std::int64_t dangers_sent = 0, others_sent = 0;  // One part may be ahead of `sent`.
+
+    std::int64_t sent_of(Part part) const;
   };
+  const Notice* open_alarm_of(const Series* series) const;
+  void add_counted_kind(News& news, const Notice& alarm, const Audience& audience, Cursor told) const;
+  void add_counts(News& news, const Audience& audience, Cursor told) const;
   std::string_view prefix() const { return sort_ == Sort::faults ? fault_prefix : alarm_prefix; }
   std::string cursor_name(const Audience& audience) const;
   Cursor cursor(const std::string& name) const;
@@ -101,6 +118,7 @@ class Journal {
 
   const Sort sort_;
   const Write write_;
+  Repeats repeats_{write_};
   ByKey notices_;
   std::map<std::string, Cursor, std::less<>> cursors_;
   std::set<std::string, std::less<>> history_;                               // its keys, which sort by time

@@ -56,11 +56,12 @@ std::string mail_text(const Message& message, const std::string& from, const std
   for (const std::string& address : to) recipients += (recipients.empty() ? "" : ",\r\n ") + address;
   return fmt::format(
       "Date: {}\r\nFrom: edgelog <{}>\r\nTo: {}\r\nSubject: {}\r\nMessage-ID: <{}.{:x}{}>\r\n"
-      "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
+      "{}Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
       "Content-Transfer-Encoding: quoted-printable\r\n\r\n{}",
       mail_date(message.sender.now_ms), from, recipients,
       header_text(printable(fmt::format("[{}] {}", message.sender.name, message.title))), message.id,
       fnv1a(recipients, fnv1a(message.sender.name)), from.substr(from.find('@')),
+      message.alert_class() == AlertClass::danger ? "Importance: high\r\nX-Priority: 1\r\n" : "",
       quoted_printable(body_with_link(message)));
 }
 

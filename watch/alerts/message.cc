@@ -82,11 +82,11 @@ std::string fault_headline(const std::vector<Notice>& faults) {
   return alerts[0].title + (one_subject && !faults[0].subject.empty() ? ": " + shortened(faults[0].subject, 80) : "");
 }
 
-// `heading` is empty for open faults, which get their level and remedy.
+// `heading` is empty for open faults, which get their class and remedy.
 std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view heading, const Sender& sender) {
   std::string text;
   for (const Alert& alert : by_kind(faults)) {
-    text += fmt::format("{}: {}\n", !heading.empty() ? heading : alert.critical ? "Critical" : "Warning", alert.title);
+    text += fmt::format("{}: {}\n", !heading.empty() ? heading : class_title(class_of_fault(alert.kind)), alert.title);
     std::size_t count = 0;
     for (const Notice& fault : faults) {
       if (fault.kind != alert.kind || ++count > examples_max) continue;
@@ -114,10 +114,22 @@ std::string alarm_name(const Notice& alarm, bool personal) {
 }
 
 // Nothing may hide smoke, so it comes before the doors in a long message.
-int rank_of(const Notice& alarm) { return !alarm.is_urgent() ? 2 : alarm.subject == "Water leak" ? 1 : 0; }
+int rank_of(const Notice& alarm) { return alarm.is_urgent() ? alarm_rank(alarm.subject) : INT32_MAX; }
+
+// "Smoke at ams/kitchen, and 2 more alarms: Smoke at ams, Water leak at rtm"
+std::string danger_headline(const std::vector<Notice>& alarms, bool personal) {
+  std::vector<std::string> others;
+  for (const Notice& alarm : std::span(alarms).subspan(1)) {
+    std::string other = alarm.subject + (alarm.site.empty() ? "" : " at " + alarm.site);
+    if (others.size() < examples_max && std::ranges::count(others, other) == 0) others.push_back(std::move(other));
+  }
+  return fmt::format("{}, and {}: {}", alarm_name(alarms[0], personal), plural(std::ssize(alarms) - 1, "more alarm"),
+                     inert_text(shortened(joined(others), 100)));
+}
 
 std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
   if (alarms.size() == 1) return alarm_name(alarms[0], personal);
+  if (alarms[0].open && alarms[0].is_urgent()) return danger_headline(alarms, personal);
   constexpr std::size_t titles_bytes_max = 100;
   std::set<std::string> titles, sites;
   for (const Notice& alarm : alarms) {
@@ -161,9 +173,11 @@ std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const
     text += fmt::format(
         "  Nobody has taken it. Say that you are on it, in the console or with `edgelog alert ack --take {}`.\n",
         alarm.cause);
+  if (alarm.open && alarm.is_urgent() && alarm.alarm.taken_by.empty())
+    text += fmt::format("  {}\n", alarm_row(alarm.subject).action);
   if (alarm.alarm.stranger)
     text += "  Its agent is not recorded for this site, so it may be from elsewhere. See `edgelog status`.\n";
-  if (alarm.open && alarm.alarm.stuck)
+  if (alarm.open && alarm.alarm.succession == AlarmFacts::Succession::replaces_stuck)
     text +=
         "  Its detector has not ended the last alarm for a day. This is a new one, or the detector or its hub is stuck "
         "and would hide a new one. Check the room, and then reset the detector.\n";
@@ -188,6 +202,22 @@ std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view
                             without_links(printable(shortened(joined({places.begin(), places.end()}), 2000))));
 }
 
+std::string series_paragraphs(const std::vector<Series>& repeated, const Message& message) {
+  std::string text;
+  const std::int64_t now_ms = message.sender.now_ms;
+  for (const Series& series : std::span(repeated).first(std::min(repeated.size(), examples_max)))
+    text += fmt::format("Again: {}\n  It was raised {} in {}, last {} ago, and is {} now.\n{}\n",
+                        alarm_name(series.newest, message.personal), plural(series.onsets, "time"),
+                        span_text(series.began_ms, now_ms), span_text(series.last_ms, now_ms),
+                        series.newest.open ? "open" : "off", labels_line(series.newest, "  "));
+  if (repeated.size() > examples_max) text += fmt::format("And {} more.\n\n", repeated.size() - examples_max);
+  if (!repeated.empty())
+    text +=
+        "Repeats are counted, and after a day they are only in the digest. Take the alarm to hear of the next one at "
+        "once.\n";
+  return text;
+}
+
 std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {
   std::set<std::string> links;
   for (const auto* notices : {&news.opened, &news.reminded, &news.taken, &news.resolved, &news.missed}) {
@@ -196,17 +226,54 @@ std::string link_for(const News& news, const Sender& sender, std::string_view pa
     for (const Notice& notice : std::span(*notices).first(std::min(notices->size(), examples_max)))
       links.insert(link_to(notice, sender));
   }
+  for (const Series& series : news.repeated) links.insert(link_to(series.newest, sender));
   return links.size() == 1 || sender.console_url.empty() ? (links.empty() ? "" : *links.begin())
                                                          : fmt::format("{}/#/{}", sender.console_url, page_for_several);
 }
 
 std::string digest_part(const std::string& heading, std::int64_t count, const std::vector<std::string>& lines,
-                        std::string_view filter) {
+                        std::string_view command) {
   if (count == 0) return "";
   std::string text = heading + "\n";
   for (const std::string& line : lines) text += fmt::format("  {}\n", inert_text(line));
   if (count > std::ssize(lines)) text += fmt::format("  and {} more\n", count_text(count - std::ssize(lines)));
-  return text + fmt::format("`edgelog device list --show {}` lists them.\n\n", filter);
+  return text + fmt::format("{} lists them.\n\n", command);
+}
+
+// A command whose device's name had to be disarmed would name another device.
+std::string noisy_part(const Digest& digest) {
+  if (digest.noisy == 0) return "";
+  std::string text = "Alarms that keep returning:\n";
+  for (const auto& [what, command] : digest.noisiest) {
+    text += fmt::format("  {}\n", inert_text(shortened(what, 400)));
+    if (!command.empty() && inert_text(command) == command && command.find_first_of("`<") == std::string::npos)
+      text += fmt::format("    {}\n", command);
+  }
+  if (digest.noisy > std::ssize(digest.noisiest))
+    text += fmt::format("  and {} more\n", count_text(digest.noisy - std::ssize(digest.noisiest)));
+  return text + "Repair each, or run its command, which turns off only that kind of alarm at that device.\n\n";
+}
+
+std::string digest_title(const Digest& digest) {
+  std::vector<std::string> parts;
+  if (digest.silent + digest.low_batteries > 0)
+    parts.push_back(fmt::format("{} silent, {} with a low battery", plural(digest.silent, "device"),
+                                count_text(digest.low_batteries)));
+  if (digest.noisy > 0) parts.push_back(plural(digest.noisy, "noisy device"));
+  if (digest.on_record > 0) parts.push_back(plural(digest.on_record, "note") + " for the record");
+  return joined(parts);
+}
+
+std::string_view digest_page(const Digest& digest) {
+  if (digest.silent + digest.low_batteries > 0) return "devices?show=attention";
+  return digest.noisy > 0 ? "alerts?show=alarms" : "losses";
+}
+
+// A round of reminders is one change of the journal, which the messages of both parts may have as their newest.
+std::string alarms_message_id(const News& news) {
+  for (const auto* alarms : {&news.opened, &news.reminded, &news.taken, &news.resolved, &news.missed})
+    if (!alarms->empty() && part_of(alarms->front()) == Part::dangers) return fmt::format("alarms-{}-danger", news.id);
+  return fmt::format("alarms-{}", news.id);
 }
 
 // Nested values are the device's own, and may hold a name under any field.
@@ -240,16 +307,24 @@ std::string alarms_title(const News& news, const std::vector<Notice>& resolved, 
   if (!news.missed.empty())
     return fmt::format("{}, {} ago", part("Over by now: ", news.missed),
                        span_text(news.missed[0].since_ms, message.sender.now_ms));
+  std::vector<Notice> repeated;
+  repeated.reserve(news.repeated.size());
+  for (const Series& series : news.repeated) repeated.push_back(series.newest);
+  if (!repeated.empty()) return part("Again: ", repeated);
   if (!news.taken.empty()) return part("Taken: ", news.taken) + part("; ended: ", resolved);
   return part(fmt::format("{}: ", word_for_ends(resolved)), resolved);
 }
 
 }  // namespace
 
-std::optional<Level> Message::level() const {
-  std::optional<Level> highest;
+std::optional<AlertClass> Message::alert_class() const {
+  std::optional<AlertClass> highest;
+  const auto raise_to = [&](AlertClass one) { highest = std::max(highest.value_or(one), one); };
   for (const auto* notices : {&news.opened, &news.missed, &news.reminded})
-    for (const Notice& notice : *notices) highest = std::max(highest.value_or(Level::warning), notice.level());
+    for (const Notice& notice : *notices)
+      raise_to(part_of(notice) == Part::dangers ? AlertClass::danger
+                                                : std::min(notice.alert_class(), AlertClass::today));
+  for (const Series& series : news.repeated) raise_to(series.newest.alert_class());
   return highest;
 }
 
@@ -318,7 +393,7 @@ Message fault_message(News news, const Sender& sender) {
 }
 
 Message alarm_message(News news, const Sender& sender, bool personal) {
-  Message message{fmt::format("alarms-{}", news.id), "alarms", sender};
+  Message message{alarms_message_id(news), "alarms", sender};
   message.personal = personal;
   for (auto* alarms : {&news.opened, &news.missed, &news.reminded})
     std::ranges::sort(*alarms, {}, [](const Notice& alarm) { return std::pair(rank_of(alarm), alarm.opened_id); });
@@ -327,10 +402,11 @@ Message alarm_message(News news, const Sender& sender, bool personal) {
   if (!news.opened.empty() || !news.missed.empty())
     std::erase_if(resolved, [](const Notice& alarm) { return alarm.ended_by == "repeat" && alarm.alarm.count == 1; });
   message.title = alarms_title(news, resolved, message);
-  message.body =
-      alarm_paragraphs(news.opened, "Alarm", message) + alarm_paragraphs(news.reminded, "Still open", message) +
-      alarm_paragraphs(news.missed, "Over by now", message) + alarm_paragraphs(news.taken, "Taken", message) +
-      alarm_paragraphs(resolved, "Resolved", message) + "`edgelog alert list` shows all open alarms.\n";
+  message.body = alarm_paragraphs(news.opened, "Alarm", message) +
+                 alarm_paragraphs(news.reminded, "Still open", message) +
+                 alarm_paragraphs(news.missed, "Over by now", message) +
+                 alarm_paragraphs(news.taken, "Taken", message) + alarm_paragraphs(resolved, "Resolved", message) +
+                 series_paragraphs(news.repeated, message) + "`edgelog alert list` shows all open alarms.\n";
   message.link = link_for(news, sender, "alerts?show=alarms");
   message.news = std::move(news);
   return message;
@@ -338,17 +414,22 @@ Message alarm_message(News news, const Sender& sender, bool personal) {
 
 Message digest_message(const Digest& digest, const Sender& sender) {
   constexpr std::int64_t day_ms = 86'400'000;
+  std::string body =
+      digest_part("Silent:", digest.silent, digest.silent_lines, "`edgelog device list --show silent`") +
+      digest_part("Low battery:", digest.low_batteries, digest.battery_lines, "`edgelog device list --show battery`");
+  if (!body.empty())
+    body +=
+        "`edgelog device set` exempts a device that is often quiet, and `edgelog device forget` removes one that is "
+        "gone.\n\n";
+  body += noisy_part(digest) + digest_part("For the record:", digest.on_record, digest.record_lines,
+                                           "`edgelog losses --site SITE` or `edgelog status`");
   return {fmt::format("digest-{}{}", sender.now_ms / day_ms,
                       digest.overdue == 0 ? "" : fmt::format("-{:x}", digest.overdue)),
           "digest",
           sender,
-          fmt::format("{} silent, {} with a low battery", plural(digest.silent, "device"),
-                      count_text(digest.low_batteries)),
-          digest_part("Silent:", digest.silent, digest.silent_lines, "silent") +
-              digest_part("Low battery:", digest.low_batteries, digest.battery_lines, "battery") +
-              "`edgelog device set` exempts a device that is often quiet, and `edgelog device forget` removes one that "
-              "is gone.\n",
-          sender.console_url.empty() ? "" : sender.console_url + "/#/devices?show=attention"};
+          digest_title(digest),
+          body,
+          sender.console_url.empty() ? "" : fmt::format("{}/#/{}", sender.console_url, digest_page(digest))};
 }
 
 Message brief_message(Message message) {

@@ -24,8 +24,8 @@ struct Message {
   bool personal = false;  // it may say who was involved
   bool brief = false;     // see brief_message()
 
-  // The highest level of what is new in it; nothing if it has only good news.
-  std::optional<Level> level() const;
+  // The highest class of what is new in it; nothing if it has only good news.
+  std::optional<AlertClass> alert_class() const;
 };
 
 Message fault_message(News news, const Sender& sender);

@@ -17,11 +17,12 @@ bool is_among(std::string_view kind, std::initializer_list<std::string_view> kin
 // A site tells these itself, so they are unknown while it is away.
 bool is_told_by_agent(std::string_view kind) {
   return is_among(kind, {"log_full", "blocked", "catching_up", "throttled", "clock", "in_memory", "receiver", "unwell",
-                         "order", "upgrade"});
+                         "order", "upgrade", "unheard"});
 }
 
 bool is_about_sites(std::string_view kind) {
-  return is_told_by_agent(kind) || is_among(kind, {"offline", "silent", "gateway", "twin", "site_silent", "hub"});
+  return is_told_by_agent(kind) ||
+         is_among(kind, {"offline", "silent", "gateway", "twin", "site_silent", "hub", "rule"});
 }
 
 // The gateways through which several agents were connected and none is heard any more, with their number.
@@ -64,6 +65,10 @@ bool cannot_be_known(const Snapshot& snapshot, const std::string& kind, const st
   if (kind == "hub") {
     const SiteDevices* site = find_named(snapshot.sites, subject);
     return site != nullptr && site->dead_hubs > 0;
+  }
+  if (kind == "rule") {
+    const SiteDevices* site = find_named(snapshot.sites, subject);
+    return site != nullptr && site->silent_with_rule > 0 && !site->agent.empty();
   }
   if (kind == "site_silent") {
     const SiteDevices* site = find_named(snapshot.sites, subject);

@@ -32,6 +32,7 @@ class Sensing {
   // Takes any record of edgelog.devices: at first all, and later the rules and the devices that are forgotten.
   void load(const EventView& record);
   void follow(const EventView& record);
+  bool has_changed_rules() const { return !stale_.empty(); }
   // Drops the detectors whose rules have changed or gone. Nothing else would end their alarms.
   void apply_changed_rules(const Retired& retired);
 
@@ -91,7 +92,7 @@ class Sensing {
   bool may_be_released_elsewhere(const Sighting& seen) const;
   // Drops the opening that has waited for a release at this time. Returns whether there was one.
   bool excuse_opening(std::string_view door, std::int64_t at_ms);
-  int minute_at_site(const Presence* site, const DeviceRule& rule, std::int64_t at_ms) const;
+  MinuteOfDay clock_of(const Presence* site, const DeviceRule& rule) const;
   std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
                                              bool alarming);
   void follow_verdict(const Sighting& seen, Detector& detector, const DeviceRule& rule, DeviceRule::Verdict verdict);

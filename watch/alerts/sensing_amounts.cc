@@ -42,7 +42,8 @@ void Sensing::follow_density(const Sighting& seen, std::string_view key, Detecto
     if (!density) density = find_amount(detector.field + suffix);
   const bool was_clean = detector.near_ms >= 0;
   if (!density || (meaning_of(*density) == Meaning::off) == was_clean) return;
-  if (was_clean && seen.event.time_ms - detector.near_ms >= clean_ms_min) detector.effect = AlarmOrder::Effect::anew;
+  if (was_clean && seen.event.time_ms - detector.near_ms >= clean_ms_min)
+    detector.effect = AlarmOrder::Effect::new_onset;
   detector.near_ms = was_clean ? unknown : detector.last_ms;
   note_change(key, detector);
 }

@@ -1,5 +1,6 @@
 // The rules that raise an alarm for any entry during certain hours. An entry is that somebody is let in, or that the
 // door opens without a reader or an exit button having just released it. So a card and its opening are one entry.
+#include "common/text/time_bounds.h"
 #include "ops/model/building.h"
 #include "ops/model/happened.h"
 #include "watch/alerts/sensing.h"
@@ -21,13 +22,28 @@ bool is_exit(const DoorEvent& event) {
          (event.kind == DoorEvent::Kind::badge && event.direction == "out");
 }
 
+// An entry at an uncertain time may have been at any minute within its bounds, and without them at any time.
+bool may_be_within(const Hours& hours, const MinuteOfDay& minute_of_day, const EventView& entry, const Happened& time) {
+  constexpr std::int64_t minute_ms = 60'000, day_ms = 86'400'000;
+  if (!time.uncertain) return hours.contains(minute_of_day(time.at_ms));
+  text::BoundHeaders given;
+  record::HeaderReader headers(entry.record);
+  for (record::HeaderView header; headers.next(header);)
+    given.note(header.key, as_text(header.value.value_or(Bytes{})));
+  const auto bounds = given.bounds(time.arrival_ms);
+  if (!bounds || bounds->latest_ms - bounds->earliest_ms >= day_ms) return true;
+  for (std::int64_t minute = bounds->earliest_ms / minute_ms; minute <= bounds->latest_ms / minute_ms; ++minute)
+    if (hours.contains(minute_of_day(minute * minute_ms))) return true;
+  return false;
+}
+
 }  // namespace
 
 // The site's label is read for each entry, so a rule for many sites follows the clock of each.
-int Sensing::minute_at_site(const Presence* site, const DeviceRule& rule, std::int64_t at_ms) const {
+MinuteOfDay Sensing::clock_of(const Presence* site, const DeviceRule& rule) const {
   for (const std::string& zone : {site && site->labels ? zone_of(*site->labels) : "", rule.zone})
-    if (const MinuteOfDay minute_of_day = zones_ ? zones_(zone) : nullptr) return minute_of_day(at_ms);
-  return static_cast<int>(at_ms / 60'000 % 1440);
+    if (MinuteOfDay minute_of_day = zones_ ? zones_(zone) : nullptr) return minute_of_day;
+  return [](std::int64_t at_ms) { return static_cast<int>(at_ms / 60'000 % 1440); };
 }
 
 // Each reader or button has at most one release, and the oldest is used first.
@@ -84,6 +100,12 @@ bool Sensing::excuse_opening(std::string_view door, std::int64_t at_ms) {
 bool Sensing::follow_door(const Sighting& seen, const DoorEvent& event, std::int64_t at_ms) {
   using Kind = DoorEvent::Kind;
   const bool is_request = event.kind == Kind::badge || event.kind == Kind::exit_button;
+  // A door whose alarm for being forced is turned off must still raise that for an entry at night.
+  if (event.kind == Kind::forced && table_.rules.quiet(seen.event.key(), seen.origin.topic, forced_title)) {
+    DoorEvent opening = event;
+    opening.kind = Kind::opened;
+    return !event.open || follow_door(seen, opening, at_ms);
+  }
   if (is_request ? event.result == "denied" : !event.open) return false;
   const std::string_view key = door_key_of(seen.event.key());
   Detector& door = detector_of(seen, key, {Detector::door_field, ""});
@@ -129,8 +151,7 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
     if (!is_for_entries(entry)) continue;
     const DeviceRule& rule = entry->rule;
     Detector& detector = detector_of(seen, key, {rule.field, rule.title(), entry->id});
-    // An entry at an uncertain time may have been at night.
-    const bool alarming = entered && (time.uncertain || rule.hours().contains(minute_at_site(site, rule, time.at_ms)));
+    const bool alarming = entered && may_be_within(rule.hours(), clock_of(site, rule), seen.event, time);
     change_state(seen, key, detector, Detector::State::quiet);
     if (!alarming) continue;
     settle_overtaken(std::string(key), detector, seen.emit);  // Only one opening waits, and alarms keep their order.

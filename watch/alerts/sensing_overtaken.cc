@@ -111,8 +111,8 @@ void Sensing::note_all_clear(const Sighting& seen, Detector& detector, std::int6
 }
 
 void Sensing::note_alarming(const Sighting& seen, std::string_view key, Detector& detector) {
-  if (detector.state != Detector::State::on || detector.effect == AlarmOrder::Effect::anew ||
-      detector.effect == AlarmOrder::Effect::again)
+  if (detector.state != Detector::State::on || detector.effect == AlarmOrder::Effect::new_onset ||
+      detector.effect == AlarmOrder::Effect::older_onset)
     return;
   for (OtherPartition& other : detector.others) {
     if (other.place == seen.origin.place || other.alarming_until_ms < detector.since_ms || other.repeat.at_ms >= 0)

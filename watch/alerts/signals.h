@@ -14,6 +14,7 @@ struct Origin {
   bool old = false;              // the event was in the log before the first start, so only what is still on counts
   bool stranger = false;         // its agent does not serve its site, so it changes no detector's state
   bool possible_repeat = false;  // It was in a dead letter, so it changes no state either.
+  bool refilled = false;         // Its site has sent it again after a restore.
 };
 
 // The origin with `stranger` set. That costs a search among the sites, so call it only for events that matter.

@@ -128,6 +128,35 @@ TEST(Devices, OneThatDiesOnItsFirstDayIsSilentADayLater) {
   EXPECT_EQ(b.silent(), (Names{"hall", "meter"}));
 }
 
+TEST(Devices, SilenceIsJudgedOnlyWhereItMeansSomething) {
+  Building b;
+  const auto learn = [&](const std::string& key, const std::string& value) {
+    b.tracker->learn_duties({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+  };
+  for (const std::int64_t hours : {3, 9, 4, 14, 3, 7}) {
+    for (const char* device : {"lamp", "door", "smoke", "freezer"}) b.send(device);
+    b.live(hours * hour, {{"hall", 30}, {"meter", 360}});
+  }
+  learn("/detectors/ams/smoke", detectors_row({{"smoke", "Smoke", 0, Detector::State::quiet}}));
+  for (const DeviceRule& rule : {DeviceRule{"ams/freezer", "temperature_c", DeviceRule::Test::above, "-15"},
+                                 DeviceRule{"ams/door", "entry", DeviceRule::Test::entry, "22:00-06:00"}})
+    learn(rule_key(rule), encode(rule));
+  b.live(3 * day, {{"hall", 30}});
+  EXPECT_EQ(b.silent(), (Names{"freezer", "meter", "smoke"}));
+  EXPECT_EQ(b.site().written.silent_with_rule, 1);
+  EXPECT_TRUE(b.site().written.has_own_rules);
+}
+
+TEST(Devices, ASiteOfLampsCanFallSilentAndADeviceThatLeavesIsNoNewOne) {
+  Building b;
+  b.send("lamp");
+  b.send("door");
+  b.send("bridge/0x00158d0001", R"({"event":"device_leave"})");
+  b.live(day + hour, {});
+  EXPECT_TRUE(b.site().written.silent);
+  EXPECT_EQ(b.site().written.devices, 2);
+}
+
 TEST(Devices, AFlatBatteryDoesNotBecomeTheRhythm) {
   Building b;
   b.live(2 * day, usual);

@@ -152,15 +152,15 @@ TEST_F(AlarmsTest, ARattlingSensorAndAStormAreGrouped) {
   EXPECT_THAT(last().body, HasSubstr("It was raised 48 times"));
   for (int i = 0; i < 500; ++i) publish(fmt::format("site-{}/door", i), i == 499 ? smoke_on : forced);
   turn();
-  ASSERT_EQ(titles().size(), 7U);
-  EXPECT_EQ(last().title, "500 alarms at 500 sites: Door forced, Smoke");
-  EXPECT_TRUE(last().body.starts_with("Alarm: Smoke at site-499"));
+  ASSERT_EQ(titles().size(), 8U);
+  EXPECT_EQ(titles()[6], "Smoke at site-499/door");
+  EXPECT_EQ(last().title, "499 alarms at 499 sites: Door forced");
 }
 
-TEST_F(AlarmsTest, SmokeThatHasClearedIsInTheTitleBesideAnOpenAlarm) {
+TEST_F(AlarmsTest, SmokeThatHasClearedHasItsOwnMessageBesideAnOpenAlarm) {
   for (const char* value : {smoke_on, smoke_off}) publish("ams/kitchen", value);
   say("ams/back", forced);
-  EXPECT_THAT(titles(), ElementsAre("Door forced at ams/back; over by now: Smoke at ams/kitchen"));
+  EXPECT_THAT(titles(), ElementsAre("Over by now: Smoke at ams/kitchen, 1 s ago", "Door forced at ams/back"));
 }
 
 TEST_F(AlarmsTest, WhatWaitsForADeadDestinationKeepsNoAlarmFromTheOthers) {

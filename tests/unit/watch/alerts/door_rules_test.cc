@@ -29,6 +29,25 @@ class DoorRulesTest : public testing::Test, protected Watchtower {
   const std::string let_in = R"({"event":"badge","result":"granted","person_name":"Cleaner"})";
 };
 
+TEST_F(DoorRulesTest, AnUncertainEntryAlarmsOnlyIfItsBoundsTouchTheHours) {
+  turn((10 * 60 + 14) * 60'000);  // 09:14
+  more_headers = {{"edgelog.uncertain", "queued"}, {"edgelog.earliest", std::to_string(now_ms - 40'000)}};
+  EXPECT_EQ(say("ams/front", let_in), 0);
+  more_headers["edgelog.earliest"] = std::to_string(now_ms - (3 * 60 + 15) * 60'000);  // 05:59
+  EXPECT_EQ(say("ams/side", let_in), 1);
+  more_headers.erase("edgelog.earliest");
+  EXPECT_EQ(say("ams/back", let_in), 2);
+  more_headers = {{"edgelog.skew", "7200000"}};
+  EXPECT_EQ(say("ams/yard", let_in), 2);
+}
+
+TEST_F(DoorRulesTest, AQuietedForcedDoorIsStillAnEntryAtNight) {
+  set({.devices = "ams/*", .field = "forced", .alarm = "none"});
+  EXPECT_EQ(say("ams/front", R"({"event":"forced"})"), 1);
+  EXPECT_EQ(say("ams/back", R"({"event":"forced","open":true})"), 2);
+  EXPECT_THAT(titles(), testing::Each(testing::StartsWith("Entry between")));
+}
+
 TEST_F(DoorRulesTest, ACardAndItsOpeningAreOneEntryWhichNamesNobody) {
   EXPECT_EQ(say("ams/front/access", let_in), 1);
   EXPECT_EQ(say("ams/front", R"({"event":"opened"})"), 1);

@@ -75,7 +75,7 @@ TEST_F(Lives, UrgentAlarmsShareRemindersAtGrowingIntervals) {
   for (const Message& message : listeners[0].messages) {
     minutes.push_back((message.sender.now_ms - first_ms) / minute);
     EXPECT_EQ(message.news.reminded.size(), 6U);
-    EXPECT_EQ(message.level(), Level::alarm);
+    EXPECT_EQ(message.alert_class(), AlertClass::danger);
   }
   EXPECT_THAT(minutes, ElementsAre(5, 15, 35, 75));
   EXPECT_EQ(titles(1).size(), 7U);
@@ -218,7 +218,7 @@ TEST_F(Lives, AnImportEndsNoFlagLimitOrOpenDoor) {
     if (row % 70 == 0) restart();
   }
   EXPECT_EQ(open().size(), 4U);
-  EXPECT_EQ(titles(1).size(), 2U);
+  EXPECT_EQ(titles(1).size(), 3U);
   say(R"("smoke":false,"c":1,"d":1,"open":false)", 0);
   EXPECT_THAT(open(), IsEmpty());
 }

@@ -83,17 +83,17 @@ TEST_F(RetriesTest, AlertmanagerGetsAnEndInThePastAndAMissedAlarmInTheFuture) {
 
 TEST_F(RetriesTest, TheShortMessageHasTheTitleAndTheLinkAndStaysUrgent) {
   for (int i = 0; i < 300; ++i) {
-    set({fmt::format("ams/{}", i), "c", DeviceRule::Test::above, std::to_string(i)});
+    set({fmt::format("ams/{}", i), "c", DeviceRule::Test::above, std::to_string(i), {}, 0, "heat_alarm"});
     publish(fmt::format("ams/{}", i), R"({"c":1000,"note":"filler"})");
   }
   publish("ams/last", R"({"water_leak":true})");
   publish("ams/very-last", R"({"smoke":true})");
   turn();
-  const Message brief = brief_message(last());
+  const Message brief = brief_message(listeners[0].messages.at(0));
   for (const Format format : {Format::json, Format::slack, Format::teams, Format::discord, Format::ntfy}) {
     const Post post = post_of(brief, format);
     EXPECT_LT(post.body.size(), 1000U);
-    EXPECT_THAT(post.body, testing::AllOf(HasSubstr("302 alarms at ams: Smoke"), Not(HasSubstr("filler"))));
+    EXPECT_THAT(post.body, testing::AllOf(HasSubstr("Smoke at ams/very-last, and 301 more"), Not(HasSubstr("filler"))));
     EXPECT_THAT(post.body + testing::PrintToString(post.headers), HasSubstr("console.example.org"));
   }
   EXPECT_THAT(post_of(brief, Format::ntfy).headers, testing::Contains("Priority: 5"));

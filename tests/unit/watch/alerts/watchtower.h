@@ -4,6 +4,7 @@
 
 #include "common/record/builder.h"
 #include "watch/alerts/alarms.h"
+#include "watch/alerts/digest_parts.h"
 #include "watch/alerts/formats.h"
 
 namespace edgelog::ops::watch {
@@ -67,14 +68,28 @@ class Watchtower {
     // A crash may come between the alarms' records and the place that follows them.
     if (marks && std::exchange(changed_, false)) saved_next_ = next_;
     for (Listener& listener : listeners) {
-      tell(listener, *alarm_journal, marks);
-      tell(listener, *fault_journal_, marks);
+      for (const Part part : {Part::dangers, Part::others}) tell(listener, *alarm_journal, part, marks);
+      tell(listener, *fault_journal_, Part::all, marks);
     }
     if (!marks) return restart();
     for (Journal* journal : {&*alarm_journal, &*fault_journal_}) journal->tidy(audiences(), now_ms);
   }
   void pass(std::int64_t time_ms) {
     for (const std::int64_t end = now_ms + time_ms; now_ms < end;) turn(5000);
+  }
+
+  // Sends the digests that are due, with these silent devices and low batteries.
+  void send_digests(const Digest& of_devices = {}, const std::vector<Finding>& mishaps = {}) {
+    const DigestSources sources{
+        alarm_journal->repeats(), alarms->sensing().table(), fault_journal_->notices(), mishaps, {sites, mutes}};
+    for (Listener& listener : listeners) {
+      Digest digest = of_devices;
+      if (!is_digest_due(*fault_journal_, listener.audience, digest, wait_ms, {now_ms, now_ms})) continue;
+      complete_digest(digest, listener.audience, sources, now_ms);
+      if (digest.empty()) continue;
+      listener.messages.push_back(digest_message(digest, {"test", "", now_ms}));
+      note_digest_sent(*fault_journal_, listener.audience, digest, now_ms);
+    }
   }
 
   void restart() {
@@ -153,15 +168,15 @@ class Watchtower {
     ASSERT(opened->next(event.record));
     alarms->add(event, {"events", stored.place, offset < old_end_}, sites, now);
   }
-  void tell(Listener& listener, Journal& journal, bool marks) {
-    News news = journal.news_for(listener.audience);
+  void tell(Listener& listener, Journal& journal, Part part, bool marks) {
+    News news = journal.news_for(listener.audience, part);
     if (!listener.reachable && !news.empty()) return;
     const Sender sender{"test", "https://console.example.org", now_ms};
     if (!news.empty())
       listener.messages.push_back(&journal == &*alarm_journal
                                       ? alarm_message(std::move(news), sender, listener.audience.personal)
                                       : fault_message(std::move(news), sender));
-    if (marks) journal.mark_sent(listener.audience, journal.last_id());
+    if (marks) journal.mark_sent(listener.audience, journal.last_id(), part);
   }
 
   std::vector<Stored> events_;

@@ -1,0 +1,121 @@
+"""Everyday incidents at real sites, in real time and with default settings, leave `edgelog status` at 0."""
+import json
+import re
+import time
+
+import pytest
+
+from tests.agent.mqtt_wire import Client, Message
+from tests.support import harness
+from tests.support.alerting import MailServer, start_watch
+from tests.support.harness import until
+from tests.support.installation import Installation, free_base_port
+
+QUARTER = 15 * 60
+
+
+class Everyday(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.cloud = self.enterContext(Installation(self.bin, base=free_base_port()))
+        self.cloud.add_gateways(['office', 'house', 'shop'], ['doors:1', 'zigbee:1', '*']).start(300)
+        self.mail = self.enterContext(MailServer())
+        self.watch = start_watch(self.bin, self.folder, self.cloud.brokers, self.mail.notify_table(), alert_after='5m')
+        self.addCleanup(self.watch.stop)
+        self.office = self.cloud.start_site(0, 'office', 'json', 'office')
+
+    def say(self, site, topic, value, retain=False):
+        device = Client(site.mqtt_port)
+        device.ask(device.hello('device', 'device', keep_alive=0))
+        device.complete(Message(topic, value if isinstance(value, str) else json.dumps(value), 1, retain))
+        device.close()
+
+    def status(self, *flags):
+        return self.call('edgelog', 'status', '--brokers', self.cloud.brokers, *flags)
+
+    def await_health(self):
+        until(lambda: self.status().returncode == 0, lambda: self.status().stdout, QUARTER, pause=1)
+
+    def alarms(self):
+        return [row for row in self.cloud.rows('alert', 'list') if row['kind'] == 'alarm']
+
+    def await_alarms(self, *titles):
+        until(lambda: [row['title'] for row in self.alarms()] == list(titles), self.alarms)
+
+    def forget(self, device):
+        until(lambda: device in self.cloud.run('device', 'list', '--names').stdout, 'it is listed')
+        self.assertIn('ended 1 open alarm', self.cloud.run('device', 'forget', device, '--yes').stdout)
+
+    def leave_by_the_handle(self):
+        """The one mail names the first alarm, whose id must still serve."""
+        self.say(self.office, 'events/doors/exit', {'event': 'forced'})
+        body, = until(lambda: [body for subject, body in self.mail.messages if 'Door forced' in subject], 'the door is told')
+        for _ in range(4):
+            self.say(self.office, 'events/doors/exit', {'event': 'forced'})
+        until(lambda: sum(row['count'] for row in self.cloud.rows('alert', 'list', '--show', 'alarms', '--text', 'forced')) == 5,
+              'the history has all five')
+        self.assertEqual([self.status('--fail-on', name).returncode for name in ('today', 'danger', 'soon')], [1, 0, 2])
+        self.cloud.run('alert', 'ack', re.search(r'alert ack (\w+)', body)[1], '--take')
+
+    def test_doors_losses_and_a_removed_detector_each_end_with_one_command(self):
+        self.leave_by_the_handle()
+        self.cloud.run('device', 'set', 'office/exit', '--field', 'event', '--alarm', 'none')
+        self.assertIn('would change nothing',
+                      self.cloud.run('device', 'set', 'office/exit', '--field', 'open', '--alarm', 'none', code=2).stderr)
+        for event in ('forced', 'duress'):
+            self.say(self.office, 'events/doors/exit', {'event': event})
+        self.await_alarms('Duress')
+        self.assertEqual(self.status('--fail-on', 'danger').returncode, 1)
+        self.assertIn('\tDuress\n', self.cloud.run('site', 'list').stdout)
+        self.forget('office/exit')
+        self.await_alarms()
+        self.cloud.produce('edgelog.gaps', [('office', {'agent': 'office', 'stream': 'doors', 'reason': 'full', 'count': 3})])
+        self.assertRegex(self.status().stdout, 'Act today:\nCritical  Events lost')
+        self.cloud.run('alert', 'ack', 'office')
+        self.await_health()
+        self.assertEqual([subject for subject, _ in self.mail.messages if '] Door forced' in subject or 'Replaced' in subject],
+                         ['[test] Door forced at office/exit'])
+
+    def pause(self, seconds, *processes):
+        for process in processes:
+            process.stop()
+        time.sleep(seconds)
+        for process in reversed(processes):
+            process.start()
+
+    def live_with_a_hub(self, house):
+        self.say(house, 'zigbee2mqtt/window', {'battery': 9, 'tamper': True})
+        self.await_alarms('Tampering')
+        self.say(house, 'zigbee2mqtt/window', {'battery': 100, 'tamper': False})
+        self.await_alarms()
+        self.say(house, 'zigbee2mqtt/removed', {'tamper': True})
+        self.await_alarms('Tampering')
+        self.forget('house/removed')
+        for minutes in (2, 8):
+            self.say(house, 'zigbee2mqtt/bridge/state', 'offline', retain=True)
+            until(lambda: 'A hub is offline' in self.status().stdout, 'the hub is missed')
+            time.sleep(60 * minutes)
+            self.say(house, 'zigbee2mqtt/bridge/state', 'online', retain=True)
+            until(lambda: 'A hub is offline' not in self.status().stdout, 'the hub is back')
+
+    @pytest.mark.full
+    def test_status_passes_after_ten_incidents(self):
+        house = self.cloud.start_site(1, 'house', 'zigbee2mqtt-2', 'house', subscribe=True)
+        shop = self.cloud.start_site(2, 'shop', 'json', 'shop')
+        self.await_health()
+        shop.agent.kill()
+        power_returns = time.monotonic() + QUARTER + 10
+        self.leave_by_the_handle()
+        self.say(self.office, 'events/doors/hall', '{"temperature_c":20.6,"hum')
+        until(lambda: 'Dead letters' in self.status().stdout, 'the malformed message shows')
+        self.office.link.cut()
+        time.sleep(60)
+        self.office.link.restore()
+        self.pause(90, self.office.agent, self.office.mosquitto)
+        self.live_with_a_hub(house)
+        self.pause(60, self.watch, self.cloud.stack, self.cloud.log)
+        time.sleep(max(0, power_returns - time.monotonic()))
+        shop.agent.start()
+        until(lambda: 'power_cut' in self.cloud.run('losses', '--site', 'shop', '--json').stdout, 'the power cut is on record')
+        self.await_health()
+        print(*(subject for subject, _ in self.mail.messages), sep='\n')

@@ -1,0 +1,136 @@
+#include "watch/alerts/repeats.h"
+
+#include <fmt/core.h>
+
+#include "common/base/hash.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops::watch {
+namespace {
+
+constexpr std::string_view series_prefix = "series/";
+
+// An agent that only claims a site must not quiet that site's own doors.
+std::string series_key(const Notice& alarm) {
+  const AlarmFacts& facts = alarm.alarm;
+  const std::string identity =
+      fmt::format("{}/{}/{}/{}/{}", facts.source_hash(), std::max<std::int64_t>(0, facts.channel),
+                  facts.stranger ? facts.sender : 0, alarm.subject, alarm.site);
+  return fmt::format("{}{:016x}", series_prefix, fnv1a(identity));
+}
+
+void visit_series(auto& series, auto number) {
+  number("began_ms", series.began_ms);
+  number("last_ms", series.last_ms);
+  number("onsets", series.onsets);
+  number("told_ms", series.told_ms);
+  number("told_onsets", series.told_onsets);
+  number("counts_told", series.counts_told);
+  number("id", series.id);
+}
+
+}  // namespace
+
+bool has_counted_repeats(const Notice& notice) {
+  return notice.is_alarm() && !notice.alarm.from_query && !alarm_row(notice.subject).quiet_field.empty();
+}
+
+// Each interval is four times the last, so a day has room for four counts.
+bool Series::is_count_due(std::int64_t wall_ms) const {
+  const std::int64_t interval_ms = first_interval_ms << (2 * std::clamp<std::int64_t>(counts_told, 0, 8));
+  return onsets > told_onsets && wall_ms - began_ms < day_ms && std::abs(wall_ms - told_ms) >= interval_ms;
+}
+
+bool Series::is_for_digest(std::int64_t wall_ms) const {
+  const std::int64_t from_ms = began_ms + day_ms;
+  return onsets > told_onsets && wall_ms >= from_ms && wall_ms - std::max(from_ms, last_ms) < day_ms;
+}
+
+std::int64_t Repeats::load(json::Reader& reader, const EventView& record) {
+  if (!record.key().starts_with(series_prefix)) return 0;
+  const std::string key(record.key());
+  by_key_.erase(key);
+  const Object told = Object::parse(reader, record.value());
+  Series series;
+  visit_series(series, [&](std::string_view name, std::int64_t& number) { number = told.count(name); });
+  auto newest = decode_notice(reader, std::string(told.value("newest").raw));
+  if (!newest || !has_counted_repeats(*newest) || by_key_.size() >= series_max) return 0;
+  series.newest = std::move(*newest);
+  return by_key_.emplace(key, std::move(series)).first->second.id;
+}
+
+void Repeats::store(const std::string& key, const Series& series) {
+  write_(key, document([&](Document& out) {
+           out.put("v", 1);
+           visit_series(series, [&](std::string_view name, std::int64_t number) { out.put(name, number); });
+           out.put_json("newest", encode(series.newest));
+         }));
+}
+
+const Series* Repeats::find(const Notice& alarm) const {
+  const auto found = has_counted_repeats(alarm) ? by_key_.find(series_key(alarm)) : by_key_.end();
+  return found == by_key_.end() ? nullptr : &found->second;
+}
+
+bool Repeats::continues(const Notice& alarm, std::int64_t wall_ms) const {
+  const Series* const series = find(alarm);
+  return series != nullptr && std::abs(wall_ms - series->last_ms) < Series::day_ms;
+}
+
+// The onsets join the running series, or begin one.
+void Repeats::add(const Notice& alarm, Series onsets) {
+  ASSERT(!alarm.is_urgent());  // A7
+  const std::string key = series_key(alarm);
+  if (by_key_.size() >= series_max && !by_key_.contains(key)) return;
+  const bool joins = continues(alarm, onsets.last_ms);
+  Series& series = by_key_[key];
+  if (joins) {
+    series.onsets += onsets.onsets;
+    series.last_ms = onsets.last_ms;
+  } else {
+    series = std::move(onsets);
+  }
+  series.newest = alarm;
+  store(key, series);
+}
+
+// What happened days ago, as in a long backlog, must not delay the news of today's break-in.
+void Repeats::note_alarm(const Notice& alarm, std::int64_t wall_ms) {
+  if (!has_counted_repeats(alarm)) return;
+  if (wall_ms - alarm.since_ms >= Series::day_ms && !continues(alarm, wall_ms)) return;
+  const std::int64_t count = alarm.alarm.count;
+  add(alarm, {.newest = {},
+              .began_ms = wall_ms,
+              .last_ms = wall_ms,
+              .onsets = count,
+              .told_ms = wall_ms,
+              .told_onsets = count});
+}
+
+// If this begins a series, nobody has heard of it, so its count is due at once.
+void Repeats::note_onset(const Notice& alarm, std::int64_t wall_ms) {
+  if (has_counted_repeats(alarm)) add(alarm, {.newest = {}, .began_ms = wall_ms, .last_ms = wall_ms, .onsets = 1});
+}
+
+void Repeats::end(const Notice& alarm) {
+  const std::string key = series_key(alarm);
+  if (by_key_.erase(key) > 0) write_(key, std::nullopt);
+}
+
+void Repeats::update(const Mutes& mutes, const std::function<std::int64_t()>& next_id, std::int64_t wall_ms) {
+  for (auto& [key, series] : by_key_) {
+    if (!series.is_count_due(wall_ms) || mutes.would_hide_next(series.newest, wall_ms)) continue;
+    series.id = next_id();
+    series.told_ms = wall_ms;
+    series.told_onsets = series.onsets;
+    ++series.counts_told;
+    store(key, series);
+  }
+  std::erase_if(by_key_, [&](const auto& entry) {
+    const bool is_over = std::abs(wall_ms - entry.second.last_ms) > 2 * Series::day_ms;
+    if (is_over) write_(entry.first, std::nullopt);
+    return is_over;
+  });
+}
+
+}  // namespace edgelog::ops::watch
