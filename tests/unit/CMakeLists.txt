@@ -61,6 +61,8 @@ edgelog_script(lake.two_writers LABEL full TIMEOUT 1800
   COMMAND env EDGELOG_LAKE_SEEDS=2000 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=TwoWriters.*)
 edgelog_script(lake.year LABEL full TIMEOUT 3600
   COMMAND env EDGELOG_LAKE_COMMIT_MINUTES=1 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=*AYear*)
+edgelog_script(watch.month LABEL full TIMEOUT 1800
+  COMMAND env EDGELOG_MONTHS=5 $<TARGET_FILE:test_watch_alerts> --gtest_filter=*OrdinaryMonth*)
 add_dependencies(test_helpers test_common_bucket)
 # These take minutes without optimisation, so ./run check runs them instead of ./run test.
 set_property(TEST unit.cloud-broker/partition unit.edge-agent/adapters unit.connect/lake/tables APPEND PROPERTY LABELS slow)
