@@ -91,15 +91,20 @@ void LostReads::note_mark(std::string_view mark) {
 // lie within a leap of the reader's own. A disk that was rolled back makes no leap, but it has no elections either.
 void LostReads::add(const Restore& restore) {
   const std::int64_t read_in = restore.read_in_epoch;
-  if (read_in < 0 || restore.fork < 0 || restore.fork >= restore.next) return;
+  const bool leapt = restore.present_epoch - read_in >= leap_min;
+  if (read_in < 0 || restore.fork < 0 || (restore.fork >= restore.next && !leapt)) return;
+  const std::int64_t read_until = std::max(restore.fork, restore.next);  // A reader that is behind reads on.
   const std::int64_t after_former = ranges_.empty() ? 0 : std::min(ranges_.back().last_epoch + 1, read_in);
   const std::int64_t first_epoch = std::max(after_former, read_in - leap_min + 1);
-  const std::int64_t last_epoch = restore.present_epoch - read_in >= leap_min ? read_in + leap_min - 1 : read_in;
+  const std::int64_t last_epoch = leapt ? read_in + leap_min - 1 : read_in;
   // An older backup also takes what had survived the earlier restores.
-  for (Range& range : ranges_) range.first_offset = std::min(range.first_offset, restore.fork);
+  for (Range& range : ranges_) {
+    if (range.first_offset == range.end_offset) range.end_offset = std::min(range.end_offset, read_until);
+    range.first_offset = std::min(range.first_offset, restore.fork);
+  }
   for (const auto& [input, end] : std::exchange(input_ends_, {}))
     ranges_.push_back({first_epoch, last_epoch, 0, end, input});
-  ranges_.push_back({first_epoch, last_epoch, restore.fork, restore.next});
+  ranges_.push_back({first_epoch, last_epoch, restore.fork, read_until});
   while (ranges_.size() > lost_ranges_max) ranges_.erase(ranges_.begin());
 }
 

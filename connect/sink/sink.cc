@@ -128,7 +128,12 @@ Status Sink::follow_restore(const Place& place, const Ends& ends, std::int64_t e
   if (std::min(*fork, stored.next) > ends.end)
     return Error{Code::timeout,
                  fmt::format("{}-{}: a transaction is open since the restore", place.topic, place.partition)};
-  if (*fork >= stored.next) return Ok{};
+  text::LostReads lost = lost_reads_in(stored.last_record);
+  lost.add({checked_in, epoch, *fork, stored.next});
+  if (*fork >= stored.next) {
+    writer_.recall_lost_reads(place, std::move(lost));
+    return Ok{};
+  }
   // A broker whose directory was only moved looks the same, so the last record decides where it can be read again.
   const bool replaced = replaced_.contains(place) && replaced_[place] == stored;
   if (!replaced && last >= std::max(*fork, ends.first) && stored.next <= ends.end) {
@@ -139,9 +144,10 @@ Status Sink::follow_restore(const Place& place, const Ends& ends, std::int64_t e
       "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps "
       "the rows of the lost records",
       settings_.name, place.topic, place.partition, stored.next, *fork);
-  const Stored moved{*fork, "-1:0" + epoch_word(epoch)};
+  const Stored moved{*fork, "-1:0" + epoch_word(epoch) + lost_reads_word(lost)};
   TRY(move_to(place, moved.next, moved.last_record));
   stored = moved;
+  writer_.recall_lost_reads(place, std::move(lost));
   return Ok{};
 }
 
@@ -171,8 +177,11 @@ bool Sink::check_identity() {
     const Place& place = reader_.place(record.place);
     const auto found = unchecked_.find(place);
     if (found == unchecked_.end()) return false;
+    // A refill may bring the same event to the same offset, behind other records than before.
+    const bool is_refilled =
+        doubted_.contains(place) && record.owner && !reader_.header(record, text::refill_header).empty();
     const bool decides = doubted_.erase(place) > 0 || record.offset == offset_in(found->second);
-    if (decides && signature_of(record) != found->second.substr(0, found->second.find(' '))) {
+    if (is_refilled || (decides && signature_of(record) != found->second.substr(0, found->second.find(' ')))) {
       replaced_[place] = {stored_[place], found->second};
       assignment_generation_ = 0;
     }
@@ -222,6 +231,7 @@ Status Sink::move_to(const Place& place, std::int64_t offset, const std::string&
 }
 
 Status Sink::write() {
+  std::erase_if(records_, [this](const Record& record) { return writer_.has_row_of(record); });
   TRY(writer_.write(records_));
   if (clock_() - committed_ < commit_every) return Ok{};
   // Passes fences and transaction markers, which would count as missing records once they expire.

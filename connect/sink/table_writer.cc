@@ -33,6 +33,18 @@ std::int64_t epoch_in(const std::string& last_record) {
   return at == std::string::npos ? -1 : text::number_in<std::int64_t>(last_record.substr(at + 2), -1);
 }
 
+std::string lost_reads_word(const text::LostReads& lost) {
+  const std::string word = lost.text();
+  return word.empty() ? "" : " ~" + word;
+}
+
+text::LostReads lost_reads_in(const std::string& last_record) {
+  const std::size_t at = last_record.find(" ~");
+  if (at == std::string::npos) return {};
+  const std::string_view rest = std::string_view(last_record).substr(at + 2);
+  return text::LostReads(rest.substr(0, rest.find(' ')));
+}
+
 TableWriter::TableWriter(const SinkSettings& settings, const LogReader& reader, DeadLetters& dead_letters,
                          TableStore& store, Report& report, Positions& stored, std::function<bool()> going_on)
     : settings_(settings),
@@ -65,6 +77,12 @@ Status TableWriter::write(const std::vector<Record>& records) {
     if (!status) table.known = false;
   }
   return status;
+}
+
+bool TableWriter::has_row_of(const Record& record) const {
+  const auto lost = lost_reads_.find(reader_.place(record.place));
+  return lost != lost_reads_.end() && !lost->second.empty() && record.owner &&
+         lost->second.has(reader_.header(record, text::refill_header));
 }
 
 bool TableWriter::has_results(Records records) const {
@@ -235,11 +253,17 @@ Status TableWriter::refuse(const Record& record, const std::string& reason) {
 std::vector<Advance> TableWriter::advances(Records records, const std::string& mark) const {
   std::map<std::uint32_t, const Record*> last;
   for (const Record* record : records) last[record->place] = record;
+  std::map<Place, text::LostReads> lost = lost_reads_;
+  for (const Record* record : records)
+    if (const std::string header = record->owner ? reader_.header(*record, text::result_mark_header) : "";
+        !header.empty())
+      lost[reader_.place(record->place)].note_mark(header);
   std::vector<Advance> moves;
   for (const auto& [index, record] : last) {
     const Place& place = reader_.place(index);
     const auto epoch = epoch_words_.find(place);
-    const std::string words = signature_of(*record) + (epoch == epoch_words_.end() ? "" : epoch->second) + mark;
+    const std::string words = signature_of(*record) + (epoch == epoch_words_.end() ? "" : epoch->second) +
+                              lost_reads_word(lost[place]) + mark;
     moves.push_back({place, stored_.at(place), record->offset + 1, words});
   }
   // In one order, so that two workers cannot wait for each other's rows.
@@ -365,6 +389,7 @@ void TableWriter::note_written(Table& table, Records records, const std::vector<
   const std::size_t dead = dead_.size();
   for (const Advance& move : moves) {
     stored_[move.place] = move.after;
+    lost_reads_[move.place] = lost_reads_in(move.last_record);
     dead_.erase(dead_.lower_bound({move.place, 0}), dead_.lower_bound({move.place, move.after}));
   }
   if (!sheet.rows.empty()) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/text/refill.h"
 #include "connect/port/report.h"
 #include "connect/port/table_store.h"
 #include "connect/sink/batch.h"
@@ -38,6 +39,9 @@ std::string signature_of(const Record& record);
 // Its second word, with a leading space: the leader epoch in which the sink last checked its position. -1 is none.
 std::string epoch_word(std::int64_t epoch);
 std::int64_t epoch_in(const std::string& last_record);
+// Its third word, if the sink has followed a restore or reads a query's results.
+std::string lost_reads_word(const text::LostReads& lost);
+text::LostReads lost_reads_in(const std::string& last_record);
 
 class TableWriter {
  public:
@@ -52,7 +56,11 @@ class TableWriter {
   void recall(const Place& place, const std::string& last_record, std::int64_t epoch) {
     recalled_[place] = last_record;
     epoch_words_[place] = epoch_word(epoch);
+    lost_reads_[place] = lost_reads_in(last_record);
   }
+  void recall_lost_reads(const Place& place, text::LostReads lost) { lost_reads_[place] = std::move(lost); }
+  // Whether a site has sent this record again after a restore, and the table has its row from before.
+  bool has_row_of(const Record& record) const;
 
   // Not empty once a table has got corrections as further rows. It names the remedy.
   const std::string& notice() const { return notice_; }
@@ -110,6 +118,7 @@ class TableWriter {
   std::string notice_;
   std::map<std::string, Table> tables_;
   std::map<Place, std::string> recalled_, epoch_words_;
+  std::map<Place, text::LostReads> lost_reads_;
   std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch
   std::size_t searches_ = 0;                       // varies the records that accepts_any() tries
 };

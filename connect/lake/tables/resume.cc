@@ -7,10 +7,10 @@
 namespace edgelog::lake {
 namespace {
 
-Position at_fork(const Position& stored, const LogFacts& log) {
+std::string lost_reads_after(const Position& stored, const LogFacts& log) {
   text::LostReads lost(stored.lost_reads);
   lost.add({stored.epoch, log.epoch, log.fork, stored.next});
-  return {.next = log.fork, .lost_reads = lost.text()};
+  return lost.text();
 }
 
 }  // namespace
@@ -22,9 +22,10 @@ Resumption resume(std::optional<Position> stored, const LogFacts& log) {
   // A broker whose directory was only moved also reports a fork, but it still has the last record.
   const bool intact = log.same_record == true && stored->last >= log.fork && stored->next <= log.end;
   if (log.fork >= 0 && log.fork < stored->next && !intact)
-    next = {Resumption::restored, at_fork(*stored, log)};
+    next = {Resumption::restored, {.next = log.fork}};
   else if (stored->next > log.end || log.same_record == false)
     return {Resumption::replaced, *stored};
+  if (log.fork >= next.position.next) next.position.lost_reads = lost_reads_after(*stored, log);
   next.position.epoch = log.epoch;
   next.missing = std::max<std::int64_t>(0, log.first - next.position.next);
   next.position.next += next.missing;
