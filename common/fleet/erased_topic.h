@@ -6,5 +6,7 @@
 namespace edgelog::fleet {
 
 inline constexpr std::string_view erased_topic_prefix = "erased/";  // The topic's name follows.
+// The same for a deletion that can be undone. Sites keep their copies, but do not refill the topic with them.
+inline constexpr std::string_view deleted_topic_prefix = "deleted/";
 
 }  // namespace edgelog::fleet

@@ -187,6 +187,7 @@ enum class StreamPhase : std::int8_t {
   refused = 3,  // by the log, again and again
   full = 4,
   topic_not_listed = 5,
+  refilling = 6,  // It sends again what a restore took from the log.
 };
 
 struct StreamState {

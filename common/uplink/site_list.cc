@@ -7,7 +7,7 @@
 namespace edgelog::uplink {
 namespace {
 
-constexpr std::int8_t erasures_tag = 'E';
+constexpr std::int8_t erasures_tag = 'E', deletions_tag = 'D';
 constexpr std::int32_t pulse_seconds_max = 86'400;
 constexpr std::int64_t listed_partitions_max = 1 << 20;  // of all topics of one list: the agent makes a row of each
 
@@ -81,9 +81,12 @@ Buffer encode(const SiteList& list) {
   const std::size_t count = std::min<std::size_t>(list.assembled->size(), UINT8_MAX);
   encoder.field(static_cast<std::int8_t>(count));
   for (std::size_t i = 0; i < count; ++i) encoder.field((*list.assembled)[i]);
-  if (list.erasures.empty()) return out;
+  if (list.erasures.empty() && list.deletions.empty()) return out;
   encoder.field(erasures_tag);
   encoder.field(list.erasures);
+  if (list.deletions.empty()) return out;
+  encoder.field(deletions_tag);
+  encoder.field(list.deletions);
   return out;
 }
 
@@ -101,6 +104,9 @@ bool decode(Bytes in, SiteList& list) {
   std::int8_t tag = 0;
   if (decoder.ok() && decoder.left() > 0) decoder.field(tag);
   if (tag == erasures_tag) decoder.field(list.erasures);
+  list.deletions.clear();
+  if (tag == erasures_tag && decoder.ok() && decoder.left() > 0) decoder.field(tag);
+  if (tag == deletions_tag) decoder.field(list.deletions);
   std::int64_t partitions = 0;
   for (const SiteTopic& topic : list.topics) {
     if (topic.partition_count < 0 || topic.partition.value() < 0) return false;

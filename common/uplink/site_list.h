@@ -88,7 +88,8 @@ struct SiteList {
   std::vector<SiteTopic> topics;  // those of the heartbeat that agents may write
   // The site's batches that have come in pieces, at most 255. Nothing: the gateway takes no pieces, as up to 0.4.
   std::optional<std::vector<Assembled>> assembled = {};
-  std::vector<Erasure> erasures = {};  // of `topics`; they travel only behind `assembled`
+  std::vector<Erasure> erasures = {};   // of the heartbeat's topics; they travel only behind `assembled`
+  std::vector<Erasure> deletions = {};  // the same for deletions that can still be undone
   template <class V>
   static void describe(V& v, auto& m) {
     v.field(m.format);

@@ -493,10 +493,11 @@ Duration Bridge::spread() const { return milliseconds(fleet_.metrics().agents.va
 void Bridge::tell_sites() {
   const Instant now = ports_.timer.now();
   if (std::max(sites_.send_due(), courier_.erasures_due()) > now) return;
-  const bool sent = sites_.send(now, {ports_.wall(), spread(), &assemblies_, &courier_.erasures()},
-                                [this](const std::string& agent, Bytes payload) {
-                                  return ports_.uplink.answer(uplink::ack_topic(agent), payload);
-                                });
+  const bool sent =
+      sites_.send(now, {ports_.wall(), spread(), &assemblies_, &courier_.erasures(), &courier_.deletions()},
+                  [this](const std::string& agent, Bytes payload) {
+                    return ports_.uplink.answer(uplink::ack_topic(agent), payload);
+                  });
   sites_retry_at_ = sent ? Instant{} : now + no_place_pause;
 }
 

@@ -54,6 +54,7 @@ OwnTopic::Events Courier::site_events() {
             declarations_.clear();
             bookmarks_.clear();
             erasures_.clear();
+            deletions_.clear();
             suspensions_ = {};
             stamps_.forget_log(ports_.timer.now());
             downloads_.forget_log();
@@ -88,20 +89,21 @@ void Courier::refresh_erasures() {
   erasures_due_ = ports_.timer.now() + wait_max;
 }
 
-void Courier::erasure_record(const OwnTopic::Record& record) {
-  constexpr std::size_t erasures_max = 10'000;
-  const std::string topic(record.key.substr(fleet::erased_topic_prefix.size()));
-  erasures_.erase(topic);
+void Courier::deletion_record(const OwnTopic::Record& record, std::map<std::string, WallMillis>& known) {
+  constexpr std::size_t known_max = 10'000;
+  const std::string topic(record.key.substr(record.key.find('/') + 1));
+  known.erase(topic);
   const auto at_ms = text::to_number<std::int64_t>(record.value.value_or(""));
   if (!at_ms) return;
-  if (erasures_.size() >= erasures_max)
-    erasures_.erase(std::ranges::min_element(erasures_, {}, [](const auto& entry) { return entry.second; }));
-  erasures_.emplace(topic, WallMillis{*at_ms});
+  if (known.size() >= known_max)
+    known.erase(std::ranges::min_element(known, {}, [](const auto& entry) { return entry.second; }));
+  known.emplace(topic, WallMillis{*at_ms});
 }
 
 void Courier::site_record(const OwnTopic::Record& record) {
   epoch_seen(record.epoch);
-  if (record.key.starts_with(fleet::erased_topic_prefix)) return erasure_record(record);
+  if (record.key.starts_with(fleet::erased_topic_prefix)) return deletion_record(record, erasures_);
+  if (record.key.starts_with(fleet::deleted_topic_prefix)) return deletion_record(record, deletions_);
   if (record.key == fleet::roll_call_key && caught_up_ && outgoing_.size() < fleet::roll_call_agents_max) {
     const Buffer call(uplink::call_payload.begin(), uplink::call_payload.end());
     for (const std::string& agent : text::split(record.value.value_or(""), '\n'))

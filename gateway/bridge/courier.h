@@ -70,6 +70,7 @@ class Courier {
   void write_bookmark(const std::string& topic, const fleet::Bookmark& next);
   // When topics were deleted for good, by name.
   const std::map<std::string, WallMillis>& erasures() const { return erasures_; }
+  const std::map<std::string, WallMillis>& deletions() const { return deletions_; }
   // Reads edgelog.sites on. erasures_due() lies ahead until that is done, or has taken too long for sites to wait.
   void refresh_erasures();
   Instant erasures_due() const { return sites_.is_refreshing() ? erasures_due_ : Instant{}; }
@@ -83,7 +84,7 @@ class Courier {
   OwnTopic::Events site_events();
   void site_record(const OwnTopic::Record& record);
   void declaration_record(const std::string& topic, const OwnTopic::Record& record);
-  void erasure_record(const OwnTopic::Record& record);
+  static void deletion_record(const OwnTopic::Record& record, std::map<std::string, WallMillis>& known);
   void bookmark_record(const std::string& topic, const OwnTopic::Record& record);
   void upgrade_record(const std::string& agent, const OwnTopic::Record& record);
   void epoch_seen(LeaderEpoch epoch);
@@ -110,7 +111,7 @@ class Courier {
   bool caught_up_ = false;
   Declarations declarations_;
   std::map<std::string, fleet::Bookmark> bookmarks_;
-  std::map<std::string, WallMillis> erasures_;
+  std::map<std::string, WallMillis> erasures_, deletions_;
   Instant erasures_due_{};
   std::string command_secret_;
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Duration failure_pause = seconds(5);
 constexpr Duration write_timeout = seconds(10);
-constexpr std::array stream_states{"flowing", "fencing", "looking", "refused", "full", "waiting"};
+constexpr std::array stream_states{"flowing", "fencing", "looking", "refused", "full", "waiting", "refilling"};
 
 // Why nothing of a stream reaches the log, where its state does not say it.
 std::string_view waits_for(std::int8_t state) {

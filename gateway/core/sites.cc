@@ -24,6 +24,11 @@ constexpr std::int64_t clock_jump_ms = 30'000;
 
 Duration pause_for(std::size_t sites) { return Duration{static_cast<std::int64_t>(sites) * pause_per_site.value()}; }
 
+void add_deletion(std::vector<uplink::Erasure>& to, const std::map<std::string, WallMillis>* known,
+                  const std::string& topic) {
+  if (known != nullptr && known->contains(topic)) to.push_back({topic, known->at(topic)});
+}
+
 }  // namespace
 
 Sites::Site* Sites::find_or_add(const std::string& agent) {
@@ -169,9 +174,10 @@ bool Sites::send_lists(Instant now, Stamp stamp, const Publish& publish) {
     list.gateway_time = stamp.wall;
     list.spread_ms = static_cast<std::int32_t>(to_millis(stamp.spread));
     if (stamp.assemblies != nullptr) list.assembled = stamp.assemblies->of(agent);
-    for (const uplink::SiteTopic& topic : list.topics)
-      if (stamp.erasures != nullptr && stamp.erasures->contains(topic.name))
-        list.erasures.push_back({topic.name, stamp.erasures->at(topic.name)});
+    for (const Stream& stream : site.streams) {  // A site drops its copies even while the topic is missing.
+      add_deletion(list.erasures, stamp.erasures, stream.topic);
+      add_deletion(list.deletions, stamp.deletions, stream.topic);
+    }
     if (!publish(agent, uplink::encode(list))) return false;
     metrics_.lists.add();
     if (!site.uploading) continue;

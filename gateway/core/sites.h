@@ -49,6 +49,7 @@ class Sites {
     Duration spread;
     const Assemblies* assemblies = nullptr;                       // null: lists offer no pieces
     const std::map<std::string, WallMillis>* erasures = nullptr;  // by topic
+    const std::map<std::string, WallMillis>* deletions = nullptr;
   };
   // Publishes the lists and calls that are due. False: one found no room, and is kept.
   bool send(Instant now, Stamp stamp, const Publish& publish);
