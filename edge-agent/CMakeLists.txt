@@ -21,7 +21,7 @@ add_library(edge-agent_mappings STATIC ${CMAKE_CURRENT_BINARY_DIR}/shipped.cc)
 target_link_libraries(edge-agent_mappings PUBLIC edgelog_flags)
 
 edgelog_library(edge-agent/proxy HOT DEPENDS common_mqtt edge-agent_agent)
-edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_fleet common_sqlite PkgConfig::SQLITE)
+edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_fleet common_io common_sqlite PkgConfig::SQLITE)
 edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent edge-agent_proxy common_http common_mqtt_io common_sasl
   nlohmann_json::nlohmann_json)
 edgelog_library(edge-agent/adapters/enrolment DEPENDS edge-agent_agent common_enrol common_mqtt_io common_sasl)

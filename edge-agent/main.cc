@@ -92,6 +92,7 @@ class AgentProcess {
     LogOptions options;
     options.path = config_.data + "/agent.db";
     options.agent = config_.id;
+    options.bytes_max = config_.core.log_bytes_max;
     if (config_.compression == "zstd") options.codec = record::Codec::zstd;
     options.writes_sectors = true;
     options.reserve_bytes = reserve_bytes_within(usable_bytes(config_.data).value_or(INT64_MAX));

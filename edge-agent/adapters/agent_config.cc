@@ -62,6 +62,7 @@ port = 1883
 linger = "0s"                # a batch waits this long for more events; 0s: only while another one is on its way
 bytes = "256MiB"             # unacknowledged events, at most; when_full says what then happens
 age = "400d"                 # of what was never published, counted anew when the agent starts
+keep_delivered = "3d"        # of contact with the log, to refill a restored server; "0s" keeps no copies
 priority = 10                # the greater goes first
 when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest.
                              # The default is block, but drop-oldest if all inputs are sockets. Without this
@@ -208,6 +209,7 @@ StreamSettings read_stream(const Table& table, const StreamSettings& defaults) {
   stream.linger = table.duration("linger", stream.linger);
   stream.bytes_max = table.bytes("bytes", config::ByteSize{stream.bytes_max}).value();
   stream.age_max = table.duration("age", stream.age_max);
+  stream.keep_delivered = table.duration("keep_delivered", stream.keep_delivered);
   stream.priority = static_cast<std::int32_t>(table.integer("priority", stream.priority, {-1000, 1000}));
   const std::string full = table.choice("when_full", "block", {"drop-oldest", "drop-newest", "block"});
   stream.borrows = !table.has("when_full");
@@ -221,6 +223,7 @@ Status read_lists(const Table& root, AgentConfig& config) {
   config.inputs.clear();
   config.core.streams.clear();
   config.core.defaults.linger = config.linger;
+  config.core.defaults.keep_delivered = usual_keep_delivered;
   config.stdin_mapping = locate_mapping(root, config.stdin_mapping);
   const auto inputs = root.tables("input");
   if (inputs.size() > inputs_max) root.refuse("input", fmt::format("at most {} inputs", inputs_max));

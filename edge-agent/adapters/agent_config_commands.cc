@@ -146,7 +146,8 @@ Status complete_commands(AgentConfig& config) {
     if (const Status chosen = choose_command_input(config.command_rules[i], config.inputs); !chosen)
       return Error{Code::invalid, fmt::format("command[{}].{}", i, chosen.error().what)};
   // A sender waits for the outcome, also behind a metered link, and none may be dropped.
-  StreamSettings& outcomes = config.core.streams[std::string(uplink::outcomes_topic)];
+  const StreamSettings usual{.keep_delivered = usual_keep_delivered};
+  StreamSettings& outcomes = config.core.streams.try_emplace(std::string(uplink::outcomes_topic), usual).first->second;
   outcomes.linger = until_answered;
   outcomes.when_full = WhenFull::block;
   return Ok{};

@@ -30,6 +30,7 @@ void let_readings_linger(AgentConfig& config) {
 void apply_link(AgentConfig& config) {
   const bool metered = config.link == "metered";
   config.core.defaults.linger = config.linger;
+  config.core.defaults.keep_delivered = usual_keep_delivered;
   if (metered) config.core.pulse = metered_pulse;
   if (metered && config.drain == Duration{0}) let_readings_linger(config);  // an import has nothing to wait for
   const auto at_once = [](StreamSettings& stream) {

@@ -90,7 +90,7 @@ bool Drain::report() const {
   std::string counts = fmt::format("stdin: {} stored, {} repeated, {} refused, {} dropped", stored, tally.repeated,
                                    tally.refused, dropped);
   if (tally.ignored > 0) counts += fmt::format(", {} ignored", tally.ignored);
-  const bool went_back = driver_.core().counts().went_back > 0;  // how many events that took is unknown
+  const bool went_back = driver_.core().counts().losses_of_log > 0;
   if (went_back) counts += "; the cloud's log lost events that it had acknowledged";
   if (read && tally.refused == 0 && dropped == 0 && !went_back && (events == 0 || !waited)) {
     LOG(info, "{}{}", counts, waited ? "; the log has all events" : "");

@@ -13,7 +13,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr const char* state_names[] = {"flowing", "fencing", "looking", "refused", "full", "waiting", "waiting"};
+constexpr const char* state_names[] = {"flowing", "fencing", "looking", "refused", "full", "waiting", "refilling"};
 
 std::string_view state_name(std::int8_t state) {
   return state >= 0 && static_cast<std::size_t>(state) < std::size(state_names)
@@ -74,6 +74,8 @@ void StatusBoard::describe() {
           [](Board b) { return b.driver_.core().counts().recoveries; });
   counter("edgelog_agent_published_bytes_total", "Payload bytes handed to the uplink.",
           [](Board b) { return b.driver_.bytes_published(); });
+  gauge("edgelog_agent_copies_bytes", "Size of the copies of delivered events, which refill a restored server.",
+        [](Board b) { return static_cast<std::uint64_t>(b.log_.usage().copies_bytes); });
   gauge("edgelog_agent_log_bytes", "Size of the local log on disk: database without free pages, and WAL.",
         [](Board b) { return static_cast<std::uint64_t>(b.log_.usage().log_bytes); });
   gauge("edgelog_agent_written_bytes_per_day",

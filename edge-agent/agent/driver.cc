@@ -243,7 +243,7 @@ void Driver::committed(CommitDone done) {
   forget(done.work.transaction);
   for (BatchBytes& batch : done.to_publish) keep(std::move(batch));
   const auto durable = std::exchange(waiting_under_way_, {});
-  core_.step(ports_.clock(), Committed{id, std::move(done.sealed_bytes)}, effects_);
+  core_.step(ports_.clock(), Committed{id, std::move(done.sealed_bytes), std::move(done.refills)}, effects_);
   tell_usage();
   settle();
   for (const Waiting& one : durable)

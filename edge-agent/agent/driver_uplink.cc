@@ -236,6 +236,10 @@ bool Driver::question_answered(const uplink::SiteList& list) {
   stamp_heard_ = stamp_heard_ || list.number == stamped_question_;
   for (const uplink::Erasure& erasure : list.erasures)
     if (erasure.at <= list.gateway_time) core_.topic_erased(erasure.topic, erasure.at);
+  std::map<std::string, WallMillis> deletions;
+  for (const uplink::Erasure& deletion : list.deletions)
+    if (deletion.at <= list.gateway_time) deletions[deletion.topic] = deletion.at;
+  core_.topics_deleted(deletions);
   queue_.listed(list.number, list.assembled);
   adapt_to_link();
   if (listened) ports_.uplink.listen_to_broadcast(false);

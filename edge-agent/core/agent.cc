@@ -4,6 +4,7 @@
 
 #include "common/uplink/names.h"
 #include "edge-agent/core/bounds.h"
+#include "edge-agent/core/copies.h"
 #include "edge-agent/core/dating.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/gaps.h"
@@ -11,6 +12,7 @@
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/pace.h"
 #include "edge-agent/core/recovery.h"
+#include "edge-agent/core/refill.h"
 #include "edge-agent/core/room.h"
 #include "edge-agent/core/state.h"
 #include "edge-agent/core/taking.h"
@@ -28,6 +30,7 @@ struct Agent::Parts {
     for (const StreamId id : state.by_priority) {
       Stream& stream = state.stream(id);
       enforce_age(state, moment, stream);
+      drop_forbidden_copies(state, stream);
       pump(state, moment, stream, out);
     }
     commit_round(state, moment.now, out);
@@ -70,6 +73,7 @@ void Agent::step(Moment moment, const DeviceSays& in, Effects& out) {
 void Agent::step(Moment moment, const Committed& in, Effects& out) {
   State& state = parts_->state;
   round_committed(state, moment.now, in, out);
+  for (const BatchRow& row : in.refills) refill_sealed(state, moment, row);
   for (auto& [id, stream] : state.streams) {
     settled(state, *stream);
     marked(state, *stream);
@@ -88,7 +92,7 @@ void Agent::step(Moment moment, const Connected& in, Effects& out) {
   state.payload_bytes_max = in.payload_bytes_max;
   state.connected = true;
   state.connected_at = moment.now;
-  state.listed = false;
+  state.listed = state.heard_of_deletions = false;
   forget_publishes(state);
   for (auto& [id, stream] : state.streams) {
     stream->known = false;  // rule 4
@@ -141,6 +145,7 @@ void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
     stream->erasure_told = stream->erasure_coming;
     on_listed(state, *stream);
   }
+  age_copies(state, moment, in);
   parts_->go_on(moment, out);
 }
 
@@ -149,6 +154,7 @@ void Agent::step(Moment moment, const uplink::Answers& in, Effects& out) {
   gateway_told_time(state, moment, in.gateway_time);
   for (const uplink::BatchAnswer& answer : in.batches) on_batch_answer(state, moment, answer);
   for (const uplink::LookAnswer& answer : in.looks) on_look_answer(state, moment, answer);
+  age_copies(state, moment, in);
   parts_->go_on(moment, out);
 }
 
@@ -203,6 +209,14 @@ void Agent::topic_erased(std::string_view topic, WallMillis at) {
   State& state = parts_->state;
   if (const auto id = state.by_topic.find(topic); id != state.by_topic.end())
     state.stream(id->second).erasure_coming = at;
+}
+
+void Agent::topics_deleted(const std::map<std::string, WallMillis>& deletions) {
+  parts_->state.heard_of_deletions = true;
+  for (auto& [id, stream] : parts_->state.streams) {
+    const auto found = deletions.find(stream->row.topic);
+    stream->copies.deleted_at = found == deletions.end() ? WallMillis{-1} : found->second;
+  }
 }
 
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
@@ -269,6 +283,7 @@ uplink::StreamPhase phase_of(const State& state, const Stream& stream) {
   using uplink::StreamPhase;
   if (stream.lacks_topic) return StreamPhase::topic_not_listed;
   if (!stream.waits_for.empty()) return StreamPhase::refused;
+  if (is_refilling(stream)) return StreamPhase::refilling;
   if (!stream.in_state(Flowing{})) return stream.in_state(Fencing{}) ? StreamPhase::fencing : StreamPhase::looking;
   return is_nearly_full(state, stream) ? StreamPhase::full : StreamPhase::flowing;
 }
@@ -287,6 +302,7 @@ std::vector<StreamStatus> Agent::status() const {
                    stream->row.leader_epoch,
                    stream->settings.bytes_max,
                    stream->evicted_before});
+    add_refill_to_backlog(*stream, all.back().state);
   }
   return all;
 }
@@ -328,8 +344,8 @@ bool Agent::all_durable() const { return !parts_->state.journal.under_way() && !
 bool Agent::all_acknowledged() const {
   const auto& streams = parts_->state.streams;
   return all_durable() && std::all_of(streams.begin(), streams.end(), [](const auto& entry) {
-           return std::all_of(entry.second->lanes.begin(), entry.second->lanes.end(),
-                              [](const Lane& lane) { return lane.empty(); });
+           return !is_refilling(*entry.second) && std::all_of(entry.second->lanes.begin(), entry.second->lanes.end(),
+                                                              [](const Lane& lane) { return lane.empty(); });
          });
 }
 

@@ -27,6 +27,7 @@ struct Counts {
   std::uint64_t batches_sealed = 0, batches_resealed = 0, batches_published = 0, batches_sent_again = 0;
   std::uint64_t batches_acknowledged = 0, events_acknowledged = 0, events_found = 0, events_renumbered = 0;
   std::uint64_t answers_ignored = 0, fences = 0, looks = 0, checks = 0, recoveries = 0, went_back = 0, set_aside = 0;
+  std::uint64_t events_refilled = 0, losses_of_log = 0;  // The latter counts gaps log_went_back.
 };
 
 // How a stream stands, for /readyz, the status page and the heartbeat. state as in uplink::StreamState.
@@ -87,6 +88,8 @@ class Agent {
   void hold_commits(bool hold);
   // An operator has erased all that the topic had at that time. Call it before the list that says so.
   void topic_erased(std::string_view topic, WallMillis at);
+  // Replaces the deletions that can be undone, by topic. Call it before the list that names them.
+  void topics_deleted(const std::map<std::string, WallMillis>& deletions);
   // These store it with the next transaction.
   void keep_birth(BirthRow row);
   void keep_notes(NotesRow row);

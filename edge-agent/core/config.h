@@ -15,6 +15,8 @@ enum class WhenFull : std::uint8_t { drop_oldest, drop_newest, block };
 // with small writes (RFC 896). On a full link, urgent streams stop waiting sooner.
 inline constexpr Duration until_answered{-1};
 
+inline constexpr Duration usual_keep_delivered = seconds(3LL * 24 * 3600);
+
 struct StreamSettings {
   Duration linger = seconds(1);                      // how long a batch waits for more events; or until_answered
   std::int64_t bytes_max = std::int64_t{256} << 20;  // unacknowledged, with overhead
@@ -23,6 +25,7 @@ struct StreamSettings {
   WhenFull when_full = WhenFull::drop_oldest;
   // `block` is only the default, so a sender that must not wait uses the log's free room, and then loses its events.
   bool borrows = false;
+  Duration keep_delivered{0};  // of contact with the log, for which acknowledged batches stay as copies (copies.h)
 };
 
 struct Config {

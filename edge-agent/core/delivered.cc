@@ -11,6 +11,8 @@ using IndexRange = std::pair<EventIndex, EventIndex>;  // both included
 
 // The offset of a span that a gap has named. It is remembered, since a later restore may lose that gap.
 constexpr Offset named_as_lost{-1};
+// The offset of a span that is being refilled. take_lost() lowers it to the end of the look.
+constexpr Offset anywhere{INT64_MAX / 2};
 
 bool is_named(const DeliveredSpan& span) { return span.offset == named_as_lost; }
 
@@ -128,7 +130,7 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
       continue;
     }
     // Retention may have taken the beginning of the oldest span that is left.
-    const bool is_oldest = !seen_any && verdicts.gaps.empty() && answer.log_start > Offset{0};
+    const bool is_oldest = !seen_any && verdicts.gaps.empty() && answer.log_start > Offset{0} && span.offset < anywhere;
     EventIndex next = is_oldest && !seen.empty() ? seen.front().first : span.first;
     span.offset = is_named(span) ? answer.to : std::min(span.offset, answer.to);
     for (const auto& [first, last] : seen) {
@@ -143,7 +145,43 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
   if (expired_any && !seen_any && !verdicts.gaps.empty()) verdicts.gaps.front().first = EventIndex{-1};
   row.delivered = std::move(verdicts.kept);
   row.went_back = false;
+  row.epoch_change = EpochChange::none;
   return std::move(verdicts.gaps);
+}
+
+std::optional<Loss> loss_at_end(const StreamRow& row, const uplink::LookAnswer& answer) {
+  EventIndex survivor{-1};
+  for (const DeliveredSpan& span : row.delivered)
+    for (const auto& [first, last] : sighted_of(span, answer)) survivor = std::max(survivor, last);
+  StreamRow trial = row;
+  const std::vector<Gap> gaps = take_lost(trial, answer);
+  const auto gap = std::ranges::find_if(gaps, [&](const Gap& each) { return each.last > survivor; });
+  if (gap == gaps.end()) return std::nullopt;
+  const EventIndex first = std::max(survivor, gap->last + -gap->count) + 1;
+  return Loss{first, gaps.back().last, gaps.back().last_time, survivor.value() >= 0};
+}
+
+void expect_at_new_offsets(StreamRow& row, EventIndex first) {
+  std::vector<DeliveredSpan> spans;
+  for (DeliveredSpan span : row.delivered) {
+    if (span.first < first && first <= span.last && span.offset != anywhere) {
+      spans.emplace_back(span).last = first + -1;
+      span.first = first;
+    }
+    if (span.first >= first) span.offset = anywhere;
+    spans.push_back(span);
+  }
+  row.delivered = std::move(spans);
+}
+
+void forget_offsets(StreamRow& row) {
+  for (DeliveredSpan& span : row.delivered)
+    if (!is_named(span)) span.offset = anywhere;
+}
+
+std::optional<WallMillis> delivering_since(const StreamRow& row) {
+  const auto span = std::ranges::find_if_not(row.delivered, is_named);
+  return span == row.delivered.end() ? std::nullopt : std::optional(span->last_time);
 }
 
 }  // namespace edgelog::agent

@@ -1,5 +1,6 @@
 #pragma once
 // What a stream remembers of its acknowledged events, so that it can say which of them a restore has lost (rule 9).
+#include <optional>
 #include <vector>
 
 #include "common/uplink/messages.h"
@@ -23,5 +24,19 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer);
 
 // Returns gaps for the events that a look which covers the loss did not find, and marks them as named in the row.
 std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer);
+
+// What such a look lacks after the last delivered event that it found.
+struct Loss {
+  EventIndex first, last;
+  WallMillis last_time;
+  bool has_survivor = false;
+};
+std::optional<Loss> loss_at_end(const StreamRow& row, const uplink::LookAnswer& answer);
+// A refill may put the events from `first` on anywhere, so no look may rely on their offsets any more.
+void expect_at_new_offsets(StreamRow& row, EventIndex first);
+// The same for all events that no gap has named, because their offsets are those of another log.
+void forget_offsets(StreamRow& row);
+// About when the first event was delivered that no gap has named.
+std::optional<WallMillis> delivering_since(const StreamRow& row);
 
 }  // namespace edgelog::agent

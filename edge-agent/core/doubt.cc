@@ -25,6 +25,8 @@ void choose_partition_again(State& state, Stream& stream) {
   stream.row.acknowledged = {};
   stream.row.delivered.clear();
   stream.row.went_back = false;
+  stream.row.epoch_change = EpochChange::none;
+  stream.refill = {};
   if (!stream.in_state(Settling{})) stream.state = Flowing{};
   put_stream(state, stream);
   if (!stream.lanes.empty()) must_resolve(state, stream.lanes.front(), "the topic was erased");

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/uplink/messages.h"
+#include "edge-agent/core/copy_ops.h"
 #include "edge-agent/core/rows.h"
 
 namespace edgelog::agent {
@@ -131,7 +132,7 @@ struct SetAside {
 
 using Op = std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource,
                         DeleteSource, PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch,
-                        DeleteBatch, SetAside, PutReceipts, PutBirth, PutNotes, PutTimes, CopyAsLetters>;
+                        DeleteBatch, SetAside, PutReceipts, PutBirth, PutNotes, PutTimes, CopyAsLetters, OnCopies>;
 
 struct Transaction {
   std::int64_t id = 0;

@@ -6,12 +6,14 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
+#include "edge-agent/core/copies.h"
 #include "edge-agent/core/dating.h"
 #include "edge-agent/core/delivered.h"
 #include "edge-agent/core/doubt.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/recovery.h"
+#include "edge-agent/core/refill.h"
 #include "edge-agent/core/sealing.h"
 #include "edge-agent/core/transport.h"
 
@@ -181,13 +183,31 @@ bool can_place(const State& state, const Stream& stream) {
   return there.end.value() >= 0 && there.leader_epoch.value() >= 0;
 }
 
+// Of the lane's first batch. One that take_acknowledgement() has ticked off has the offset of a later batch.
+LogPlace place_of_front(const Lane& lane) {
+  const Batch& batch = lane.batches.front();
+  const bool is_bound = lane.batches.size() > 1 && lane.batches[1].offset == batch.offset;
+  return {is_bound ? LogPlace::Kind::ends_before : LogPlace::Kind::begins_at, batch.leader_epoch, batch.offset};
+}
+
 // A lone event then costs one synced commit instead of two. The stream's row is dirty, so it goes with the deletion.
 void delete_acknowledged(State& state, Instant now, const BatchRow& row) {
+  Stream& stream = state.stream(row.stream);
+  if (auto copy = copy_of(stream, row, place_of_front(stream.lanes.front())))
+    state.journal.add_lingering(std::move(*copy), never, 0);
   const Config& config = state.config;
   const bool lingers = config.deletion_linger > Duration{0} && !state.usage.short_of_space &&
                        state.journal.lingering().bytes + row.bytes <= config.lingering_bytes_max;
   if (!lingers) return state.journal.add(DeleteBatch{row.stream, row.first});
   state.journal.add_lingering(DeleteBatch{row.stream, row.first}, now + config.deletion_linger, row.bytes);
+}
+
+// True if the acknowledged batch has nothing else.
+bool take_provisional_gaps(Stream& stream, const BatchRow& row) {
+  std::set<EventIndex>& gaps = stream.provisional_gaps;
+  const auto count = std::distance(gaps.lower_bound(row.first), gaps.upper_bound(row.last));
+  gaps.erase(gaps.begin(), gaps.upper_bound(row.last));
+  return count == row.count();
 }
 
 // Answered batches at the front go; the last of them is what the log is asked for from now on (rules 5 and 9).
@@ -205,7 +225,8 @@ void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t
                                row.origin,
                                std::max(stream.row.acknowledged.last_index, row.last),
                                batch.offset};
-    note_delivered(stream.row.delivered, {row.origin, row.first, row.last, row.taken, row.newest, batch.offset});
+    if (!take_provisional_gaps(stream, row))
+      note_delivered(stream.row.delivered, {row.origin, row.first, row.last, row.taken, row.newest, batch.offset});
     const bool other_epoch = stream.row.leader_epoch != batch.leader_epoch;
     stream.row.leader_epoch = batch.leader_epoch;
     if (!stream.has_earlier_lanes(state.opening()))
@@ -283,6 +304,7 @@ const uplink::TopicPartition* told(const State& state, const Stream& stream) {
 bool may_pass(std::int16_t error) { return wire::may_pass(static_cast<ErrorCode>(error)); }
 
 bool awaits_answer(const State& state, Instant now, const Stream& stream, const BatchRow& row) {
+  if (stream.in_state(Refilling{})) return refill_awaits(state, now, stream, row);
   if (!stream.in_state(Flowing{}) && !stream.in_state(Checking{})) return false;
   for (std::size_t i = 0; i < in_flight(stream); ++i) {
     const BatchRow& sent = stream.lanes.front().batches[i].row;
@@ -298,6 +320,7 @@ void on_batch_answer(State& state, Moment moment, const uplink::BatchAnswer& ans
   Stream& stream = state.stream(id->second);
   if (answer.partition != stream.row.partition) return void(++state.counts.answers_ignored);
   if (answer.batch.producer_epoch == uplink::fence_epoch) return on_fence_answer(state, moment, stream, answer);
+  if (stream.in_state(Refilling{})) return on_refill_answer(state, moment, stream, answer);
   if (stream.in_state(Flowing{}) && !stream.lanes.empty() && answer.batch.producer_epoch == uplink::event_epoch) {
     Lane& lane = stream.lanes.front();
     for (std::uint64_t number = stream.window.begin(); number != stream.window.end(); ++number) {
@@ -347,6 +370,7 @@ void on_listed(State& state, Stream& stream) {
     return put_stream(state, stream);
   }
   const uplink::TopicPartition* there = told(state, stream);
+  if (there != nullptr && there->leader_epoch.value() >= 0) stream.refill.listed_epoch = there->leader_epoch;
   if (there == nullptr || !stream.in_state(Flowing{})) return;
   const bool other_epoch = there->leader_epoch.value() >= 0 && there->leader_epoch != stream.row.leader_epoch;
   const Acknowledged& acknowledged = stream.row.acknowledged;
@@ -354,6 +378,7 @@ void on_listed(State& state, Stream& stream) {
     const bool ends_before = there->end.value() >= 0 && there->end <= acknowledged.offset;
     if (other_epoch || ends_before) return begin_check(state, stream, there->leader_epoch);
   } else if (other_epoch) {
+    note_epoch_of_loss(state, stream, there->leader_epoch);
     stream.row.look_from = Offset{0};
     put_stream(state, stream);
     if (has_unchecked_backlog(state, stream)) return begin_check(state, stream, there->leader_epoch);

@@ -93,6 +93,7 @@ struct DeviceSays {
 struct Committed {
   std::int64_t id = 0;
   std::vector<std::int32_t> sealed_bytes;
+  std::vector<BatchRow> refills = {};  // one for each SealRefill
 };
 // It was rolled back (a full disk): the core hands the same transaction out again after a while.
 struct CommitFailed {

@@ -88,6 +88,7 @@ void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
   for (auto& [input, rows] : persisted.identities) state.identities_of(input).open(rows);
   open_streams(state, persisted);
   open_queues(state, persisted);
+  for (const StreamId id : persisted.with_copies) state.stream(id).copies.may_exist = true;
   gaps_stream(state).gaps.assign(persisted.gaps.begin(), persisted.gaps.end());
   open_times(state, moment, persisted.times);
   for (const Acknowledgement& last : persisted.acknowledgements)

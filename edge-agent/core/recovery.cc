@@ -8,6 +8,7 @@
 #include "edge-agent/core/delivered.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/other_lives.h"
+#include "edge-agent/core/refill.h"
 #include "edge-agent/core/settle.h"
 #include "edge-agent/core/transport.h"
 
@@ -200,6 +201,7 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
   if (stream.row.went_back) {
+    note_epoch_of_loss(state, stream, answer.leader_epoch);
     const bool covered = covers_the_loss(stream.row, answer) && answer.from <= answer.to;
     stream.row.look_from = covered ? answer.from : std::max(Offset{0}, std::min(answer.from, answer.to) + -1);
     if (!covered) return begin_look(state, stream);
@@ -213,7 +215,17 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
     return begin_look(state, stream);
   }
   if (fence_more(state, stream, answer)) return begin_fencing(stream);
-  settle(state, moment, stream, answer);
+  if (postpones_refill(state, stream)) return;
+  if (!begin_refill(state, moment, stream, answer)) settle(state, moment, stream, answer);
+}
+
+// The offset that an empty server gave may lie below the start of the restored log, as if retention had removed it.
+uplink::LookAnswer without_false_expiry(const Stream& stream, uplink::LookAnswer answer) {
+  const bool gone = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::gone);
+  if (!gone || !ends_replacement(stream.row, answer.leader_epoch)) return answer;
+  answer.expectation = static_cast<std::int8_t>(uplink::Expectation::replaced);
+  answer.found_epoch = answer.leader_epoch;
+  return answer;
 }
 
 }  // namespace
@@ -240,6 +252,7 @@ void begin_check(State& state, Stream& stream, LeaderEpoch told) {
 }
 
 void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {
+  if (stream.in_state(Refilling{})) pump_refill(state, moment, stream, out);
   if (needs_fence_as_proof(stream)) {
     stream.state = Flowing{};
     stream.stale_since = never;
@@ -263,7 +276,8 @@ Instant recovery_due(const Stream& stream) {
   if (const auto* fencing = std::get_if<Fencing>(&stream.state)) return request_due(stream, *fencing);
   if (const auto* looking = std::get_if<Looking>(&stream.state)) return request_due(stream, *looking);
   if (const auto* checking = std::get_if<Checking>(&stream.state)) return request_due(stream, *checking);
-  return never;
+  const auto* refilling = std::get_if<Refilling>(&stream.state);
+  return refilling != nullptr && refilling->batch ? request_due(stream, *refilling) : never;
 }
 
 void recovery_request_left(const State& state, Instant now, Stream& stream) {
@@ -273,12 +287,14 @@ void recovery_request_left(const State& state, Instant now, Stream& stream) {
   postpone(std::get_if<Fencing>(&stream.state));
   postpone(std::get_if<Looking>(&stream.state));
   postpone(std::get_if<Checking>(&stream.state));
+  postpone(std::get_if<Refilling>(&stream.state));
 }
 
 void recovery_reconnected(Stream& stream) {
   if (auto* fencing = std::get_if<Fencing>(&stream.state)) fencing->due = Instant{};
   if (auto* looking = std::get_if<Looking>(&stream.state)) looking->due = Instant{};
   if (auto* checking = std::get_if<Checking>(&stream.state)) checking->due = Instant{};
+  if (auto* refilling = std::get_if<Refilling>(&stream.state)) refilling->due = Instant{};
 }
 
 void on_fence_answer(State& state, Moment moment, Stream& stream, const uplink::BatchAnswer& answer) {
@@ -315,8 +331,8 @@ void on_look_answer(State& state, Moment moment, const uplink::LookAnswer& answe
   if (answer.error != 0) return;  // asked again after a while
   const Offset from = looking != nullptr ? looking->from : checking->from;
   if (answer.from != std::max(from, Offset{0})) return void(++state.counts.answers_ignored);
-  if (checking != nullptr) return checked(state, moment, stream, answer);
-  looked(state, moment, stream, answer);
+  if (checking != nullptr) return checked(state, moment, stream, without_false_expiry(stream, answer));
+  looked(state, moment, stream, without_false_expiry(stream, answer));
 }
 
 void settled(State& state, Stream& stream) {

@@ -54,6 +54,9 @@ struct DeliveredSpan {
   bool operator==(const DeliveredSpan&) const = default;
 };
 
+// How far the leader epoch has advanced since a log that went back last had all events.
+enum class EpochChange : std::uint8_t { none, rise, leap };
+
 struct StreamRow {
   StreamId id;
   std::string topic;
@@ -66,6 +69,8 @@ struct StreamRow {
   bool went_back = false;      // the next look has to find out what the log lost of `delivered`
   bool topic_deleted = false;  // the topic went missing without a restore
   std::vector<DeliveredSpan> delivered = {};
+  EpochChange epoch_change = EpochChange::none;  // while `went_back`
+  bool log_replaced = false;  // by an empty one, not long ago; a restore may yet bring back the former
 };
 
 // What one opening of the log took for one stream, and the producer id under which it goes.
@@ -235,6 +240,7 @@ struct Persisted {
   std::vector<Gap> lost;  // of a damaged log: what is known not to be in these rows
   // What an earlier run has left in memory. It need not be of this database.
   std::vector<Acknowledgement> acknowledgements;
+  std::vector<StreamId> with_copies;  // of acknowledged batches
 };
 
 inline constexpr std::int32_t gap_bytes = 320;  // what an unsealed gap counts for

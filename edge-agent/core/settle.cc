@@ -6,9 +6,11 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
+#include "edge-agent/core/copies.h"
 #include "edge-agent/core/delivered.h"
 #include "edge-agent/core/doubt.h"
 #include "edge-agent/core/gaps.h"
+#include "edge-agent/core/refill.h"
 #include "edge-agent/core/sealing.h"
 
 namespace edgelog::agent {
@@ -60,16 +62,6 @@ class Found {
  private:
   std::vector<std::pair<EventIndex, EventIndex>> ranges_;
 };
-
-bool refused_for_itself(std::int16_t error) {
-  switch (static_cast<ErrorCode>(error)) {
-    case ErrorCode::corrupt_message:
-    case ErrorCode::message_too_large:
-    case ErrorCode::record_list_too_large:
-    case ErrorCode::invalid_timestamp: return true;
-    default: return error == 87;  // INVALID_RECORD
-  }
-}
 
 // Something that was taken later than the lane, by a later opening or another life of this log, is in the log.
 bool later_origin_seen(const Stream& stream, const uplink::LookAnswer& answer) {
@@ -223,7 +215,26 @@ void expect_fence(Stream& stream, const uplink::LookAnswer& answer, ProducerId o
   if (stream.row.acknowledged.any()) stream.row.acknowledged.last_index = last;
 }
 
+// Before the settlement deletes them.
+void copy_found_batches(State& state, Stream& stream, const Found& found, const uplink::LookAnswer& answer) {
+  for (const Batch& batch : stream.lanes.front().batches) {
+    if (!found.missing(batch.row.first, batch.row.last).empty()) continue;
+    if (auto copy = copy_of(stream, batch.row, {LogPlace::Kind::ends_before, answer.leader_epoch, answer.to}))
+      state.journal.add(std::move(*copy));
+  }
+}
+
 }  // namespace
+
+bool refused_for_itself(std::int16_t error) {
+  switch (static_cast<ErrorCode>(error)) {
+    case ErrorCode::corrupt_message:
+    case ErrorCode::message_too_large:
+    case ErrorCode::record_list_too_large:
+    case ErrorCode::invalid_timestamp: return true;
+    default: return error == 87;  // INVALID_RECORD
+  }
+}
 
 void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   Lane& lane = stream.lanes.front();
@@ -239,7 +250,10 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   lane.row.opening = state.opening();
   lane.row.late_before = std::max(lane.row.late_before, later_seen ? stream.row.next : found.highest());
   learn_producer(state, stream, lane.row.producer, false);
+  const bool is_provisional = stream.row.log_replaced && stream.row.epoch_change == EpochChange::none;
   const std::vector<Gap> lost = stream.row.went_back ? take_lost(stream.row, answer) : std::vector<Gap>();
+  stream.refill = {};
+  copy_found_batches(state, stream, found, answer);
   Settlement settlement{state, moment, stream, lane, found, range_is_gone, answer.to, {}};
   for (const Batch& batch : lane.batches) settlement.one(batch);
   lane.batches = std::move(settlement.kept);
@@ -259,7 +273,11 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   stream.cause = {};
   state.urgent = true;
   stream.state = Settling{state.journal.open_id()};
-  for (const Gap& gap : lost) add_gap(state, moment, gap);
+  state.counts.losses_of_log += lost.size();
+  for (const Gap& gap : lost) {
+    if (is_provisional) gaps_stream(state).provisional_gaps.insert(gaps_stream(state).row.next);
+    add_gap(state, moment, gap);
+  }
 }
 
 void went_back(State& state, Stream& stream, LeaderEpoch now) {
@@ -267,6 +285,7 @@ void went_back(State& state, Stream& stream, LeaderEpoch now) {
   stream.row.went_back = true;
   stream.row.look_from = std::max(Offset{0}, std::min(stream.row.look_from, stream.row.acknowledged.offset + -1));
   stream.row.acknowledged = {};
+  note_epoch_of_loss(state, stream, now);
   stream.row.leader_epoch = now;
   put_stream(state, stream);
   // Whatever the first lane's id has in the log ends somewhere before what it was told. Where nothing waits, the

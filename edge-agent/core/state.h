@@ -56,9 +56,10 @@ struct State {
 
   // Uplink.
   bool connected = false;
-  Instant connected_at{};
-  bool listed = false;         // a list of topics came since
-  bool list_unheeded = false;  // the last one came while a stream was in a check or a recovery
+  Instant connected_at{}, log_heard_at{};
+  bool listed = false;              // a list of topics came since
+  bool heard_of_deletions = false;  // one of those lists was the site's own, which names deleted topics
+  bool list_unheeded = false;       // the last one came while a stream was in a check or a recovery
   std::map<std::string, uplink::TopicEntry> topics;
   Duration memory{0};         // of the log for a producer id; 0: not told
   std::uint32_t leaving = 0;  // publishes that the MQTT server has not taken yet

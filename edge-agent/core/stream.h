@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -15,6 +16,7 @@
 
 #include "common/window/window.h"
 #include "edge-agent/core/config.h"
+#include "edge-agent/core/copy_ops.h"
 #include "edge-agent/core/rank.h"
 #include "edge-agent/core/rows.h"
 
@@ -92,9 +94,32 @@ struct Looking {
   Instant due{};
   std::uint32_t sendings = 0;
 };
+// Rule 9: copies of what the log has lost go out, one batch at a time.
+struct Refilling {
+  SealRefill next;
+  std::optional<BatchRow> batch = {};  // once `next` is sealed
+  Instant due{};
+  std::uint32_t sendings = 0;
+  Instant refused_since = never;
+};
 // The renumbering, or that the log went back, is on its way to the disk.
 struct Settling {
   std::int64_t transaction = 0;
+};
+
+// See copies.h.
+struct Copies {
+  bool may_exist = false, has_aged = false;
+  Duration contact{0};        // with the log, by which they have not aged yet
+  WallMillis erased_at{-1};   // the latest erasure for which this run has dropped them
+  WallMillis deleted_at{-1};  // by the last list, a deletion of the topic that can be undone
+};
+
+// What the passes of one recovery have refilled. It holds only under `epoch`, and is not stored.
+struct RefillProgress {
+  LeaderEpoch epoch{-1}, listed_epoch{-1};
+  EventIndex next{0};  // All copies before it were acknowledged or given up.
+  std::uint32_t refused_batches = 0, postponements = 0;
 };
 
 struct Stream {
@@ -119,8 +144,12 @@ struct Stream {
   std::deque<GapRow> gaps;
   using GapKey = std::tuple<std::string, std::string, ProducerId, SourceName, std::string>;
   std::map<GapKey, EventIndex> last_gaps;
+  // Waiting gaps that only say what an empty server lacks. A restore that takes them away has lost nothing.
+  std::set<EventIndex> provisional_gaps;
 
-  std::variant<Flowing, Checking, Fencing, Looking, Settling> state;
+  std::variant<Flowing, Checking, Fencing, Looking, Refilling, Settling> state;
+  Copies copies;
+  RefillProgress refill;
   std::vector<Fence> fences;    // of the recovery that goes on
   LeaderEpoch fence_epoch{-1};  // under which the last of them was answered
   Cause cause;

@@ -35,6 +35,7 @@ struct CommitDone {
   CommitWork work;                         // as it was handed in, for another try
   std::vector<std::int32_t> sealed_bytes;  // of Seal and Reseal, in order
   std::vector<BatchBytes> to_publish;      // what the transaction marked as published
+  std::vector<BatchRow> refills = {};      // one for each SealRefill
 };
 
 struct LogUsage {
@@ -44,6 +45,7 @@ struct LogUsage {
   bool takes_alarms = false;    // though half of the reserve is left
   std::int64_t disk_bytes_max = INT64_MAX;  // what the disk allows `log_bytes`
   std::int64_t reserve_bytes = 0;
+  std::int64_t copies_bytes = 0;  // of acknowledged batches; they give way, so the limits count them as free
 };
 
 class EventLog {

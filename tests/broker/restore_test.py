@@ -1,6 +1,7 @@
 """Backup, more events, restore: on one broker and on four, with sites, a transactional copier, a query and a sink at work.
 
-Afterwards every acknowledged event is in the log or in a gap, no reader skips or sticks, and the table has each event once.
+Afterwards every acknowledged event is in the log, no reader skips or sticks, and the table has each event once.
+One site keeps no copies, and names its lost events in a gap.
 
   ./run e2e restore                 all of it
   ./run e2e restore OneBroker       one class or test; --short sends fewer events
@@ -26,6 +27,7 @@ from tests.support.harness import wait_until
 
 BASE = 29_092
 SITES = 'a1', 'a2', 'a3'
+WITHOUT_COPIES = 'a3'
 PARTITIONS = 3
 PATIENCE = 120
 QUERY = 'sql = "SELECT key, n FROM doors"\nto = "passed"\nfrom.doors = { n = "number" }\n'
@@ -59,9 +61,11 @@ class Site:
 
     def __init__(self, test, name):
         self.name, self.sent = name, 0
+        keep = '0s' if name == WITHOUT_COPIES else '3d'
+        config = write_text(test.folder / f'{name}.toml', f'[stream.doors]\nkeep_delivered = "{keep}"\n')
         self.process = Agent(test.bin, name, test.folder / f'logs/{name}.log', '--id', name, '--data', test.folder / name,
                              '--drain', f'{PATIENCE}s', '--uplink-port', test.stack.ports.mqtt,
-                             '--uplink-password-file', test.stack.passwords[name], lines='json')
+                             '--uplink-password-file', test.stack.passwords[name], '--config', config, lines='json')
         test.addCleanup(self.stop)
 
     def send(self, count, stream='doors'):
@@ -210,7 +214,7 @@ class Pipeline(harness.TestCase):
             self.assertLessEqual(gap['first_ts'], gap['last_ts'])
             self.assertGreaterEqual(gap['last_ts'], since_ms)
             named.update((gap['agent'], n) for n in range(gap['first'], gap['last'] + 1))
-        self.assertEqual({site for site, _ in named}, set(SITES))
+        self.assertEqual({site for site, _ in named}, {WITHOUT_COPIES})
         self.assertEqual(stored + named, self.all_sent())
         total = sum(gap['count'] for gap in gaps)
         self.assertIn(f'{total:,} lost events', self.call('edgelog', 'status', '--brokers', self.stack.brokers).stdout)
@@ -292,7 +296,7 @@ class Unpacked(Pipeline):
             self.send_and_settle(100)
             self.check_losses(copied_ms)
 
-    def test_an_idle_site_names_a_topic_that_vanished(self):
+    def test_an_idle_site_refills_a_topic_that_vanished(self):
         self.copy_directory(self.data[0], self.folder / 'copy')
         self.sites[0].send(7, 'lifts')
         wait_until(lambda: 'lifts' in self.edgelog('topic', 'list', '--names') and len(self.read('lifts')) == 7, 'events arrive')
@@ -301,7 +305,9 @@ class Unpacked(Pipeline):
         self.copy_directory(self.folder / 'copy', self.data[0])
         self.stack.gateways[0].start()
         self.sites[0].send(0)
-        self.await_equal('the gap', lambda: [(gap['stream'], gap['count']) for gap in self.gaps()], [('lifts', 7)])
+        wait_until(lambda: 'lifts' in self.edgelog('topic', 'list', '--names'), 'the topic is back', PATIENCE)
+        self.await_equal('the events', lambda: self.events('lifts'), self.all_sent())
+        self.assertEqual(self.gaps(), [])
 
 
 @pytest.mark.full

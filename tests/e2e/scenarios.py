@@ -162,9 +162,8 @@ class World(Installation):
         return flying
 
 
-def account(world, lost=(), where=None):
-    """Each event that was taken: once, in the order of its life; what is missing is in `lost`, and a gap names it.
-    `where` knows (origin, index) of what was in the log once."""
+def account(world, lost=()):
+    """Each event that was taken: once, in the order of its life; what is missing is in `lost`, and a gap names it."""
     records, gaps = world.records(), world.gaps()
     count = collections.Counter((agent, i) for _, _, agent, i, *_ in records)
     missing = [event for event in world.taken if event not in count]
@@ -179,20 +178,17 @@ def account(world, lost=(), where=None):
     for gap in gaps:
         if 'origin' in gap:
             names[int(gap['origin'])].append((int(gap.get('first', 0)), int(gap['last'])))
-    unnamed = 0
-    if where is not None:
-        unnamed = sum(not any(first <= where[event][1] <= to for first, to in names[where[event][0]]) for event in missing)
     there = collections.defaultdict(set)
     for _, _, _, _, origin, index, _ in records:
         there[origin].add(index)
     holes = sum(not any(first <= index <= to for first, to in names[origin])
                 for origin, indices in there.items() for index in set(range(min(indices), max(indices))) - indices)
     result = {'in': len(world.taken), 'out': len(records), 'repeated': sum(n - 1 for n in count.values()),
-              'missing': len(missing), 'missing_unexpected': len(set(missing) - set(lost)), 'missing_unnamed': unnamed,
+              'missing': len(missing), 'missing_unexpected': len(set(missing) - set(lost)),
               'never_taken': len(set(count) - set(world.taken)), 'disorder': disorder, 'holes': holes,
               'late': sum(record[-1] for record in records), 'partitions': {a: sorted(p) for a, p in places.items()},
               'gaps': dict(collections.Counter(gap['reason'] for gap in gaps))}
-    bad = ('repeated', 'missing_unexpected', 'missing_unnamed', 'never_taken', 'disorder', 'holes')
+    bad = ('repeated', 'missing_unexpected', 'never_taken', 'disorder', 'holes')
     result['good'] = not any(result[name] for name in bad) and all(len(p) == 1 for p in places.values())
     return result
 
@@ -319,7 +315,6 @@ def log_goes_back(args):
         world.log.start()
         agent.take(100, 100, 1)
         agent.await_sent()
-        where = {(name, i): (origin, index) for _, _, name, i, origin, index, _ in world.records()}
         freeze(world.log)
         agent.take(200, 100, 1, pause=0.05)
         agent.await_in_flight()
@@ -328,8 +323,8 @@ def log_goes_back(args):
         world.log.start()
         agent.take(300, 50, 1)
         agent.await_sent()
-        result = account(world, {('told', i) for i in range(100, 200)}, where)
-        result['good'] = result['good'] and result['gaps'].get('log_went_back') == 1
+        result = account(world)
+        result['good'] = result['good'] and not result['gaps']
         return result
 
 

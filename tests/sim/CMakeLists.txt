@@ -16,7 +16,7 @@ if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
 # ./run test runs the label `sim`; ./run check adds `seeds`, at a low priority beside other tests, hence their limit.
-foreach(kind edge commands broker cluster transactions tiered groups restore operator)
+foreach(kind edge refill commands broker cluster transactions tiered groups restore operator)
   add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..3 --jobs 1)
   add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 4..300 --jobs 2)
   add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)
@@ -27,7 +27,7 @@ endforeach()
 # What the simulator found, told by hand: fast, so they run with the unit tests.
 file(GLOB scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.cc)
 add_executable(test_sim_scenarios)
-edgelog_compile(test_sim_scenarios tests ${scenario_sources} edge/store.cc)
+edgelog_compile(test_sim_scenarios tests ${scenario_sources} edge/store.cc edge/kept_copies.cc)
 target_link_libraries(test_sim_scenarios PRIVATE edgelog_flags edge-agent_agent GTest::gtest_main)
 set_target_properties(test_sim_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME unit.edge-agent.scenarios COMMAND test_sim_scenarios)

@@ -11,7 +11,7 @@ const std::vector<Kind>& kinds() {
   static const std::vector<Kind> all{
       edge::kind(),           broker::kind(),         cluster::kind(),         cluster::transactions_kind(),
       cluster::tiered_kind(), cluster::groups_kind(), cluster::restore_kind(), cluster::operator_kind(),
-      commanding::kind()};
+      commanding::kind(),     edge::refill_kind()};
   return all;
 }
 

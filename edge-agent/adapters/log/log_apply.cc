@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -47,7 +48,11 @@ struct LogApply::Statements {
 };
 
 LogApply::LogApply(LogStore& store)
-    : store_(store), sql_(std::make_unique<Statements>()), sealer_(store.options().codec) {}
+    : store_(store),
+      sql_(std::make_unique<Statements>()),
+      sealer_(store.options().codec),
+      copies_(std::filesystem::path(store.options().path).replace_extension(".copies").string(),
+              store.options().codec) {}
 LogApply::~LogApply() = default;
 
 Result<std::unique_ptr<LogApply>> LogApply::create(LogStore& store) {
@@ -106,6 +111,7 @@ Status LogApply::apply(const CommitWork& work, CommitDone& done) {
   if (status) return status;
   done.sealed_bytes.clear();
   done.to_publish.clear();
+  done.refills.clear();
   // A statement that failed may have ended the transaction already (a full disk does).
   if (store_.database().in_transaction()) {
     if (auto undone = sql_->rollback.run(); !undone) return undone;
@@ -247,6 +253,23 @@ Status LogApply::perform(const CopyAsLetters& op) {
   auto bytes = sealer_.copy_as_letters(op, *original, store_.options().agent);
   TRY(bytes);
   return write_batch(op.row, std::move(*bytes));
+}
+
+Status LogApply::perform(const OnCopies& op) {
+  std::visit([&](const auto& one) { on_copies(op.topic, one); }, op.op);
+  return Ok{};
+}
+
+// The log has the batch, so one that is damaged here is no reason to stop.
+void LogApply::on_copies(const std::string& topic, const KeepCopy& op) {
+  Statement& select = sql_->select_batch;
+  const auto found = select.bind(1, key_of(op.row.stream, op.row.first)).step();
+  if (found && *found && is_whole(select.blob(0))) copies_.keep(topic, op, select.blob(0));
+  select.reset();
+}
+
+void LogApply::on_copies(const std::string& topic, const SealRefill& op) {
+  done_->refills.push_back(copies_.seal(topic, op));
 }
 
 Status LogApply::perform(const PutBatch& op) {

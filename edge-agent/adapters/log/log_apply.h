@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "edge-agent/adapters/log/copy_store.h"
 #include "edge-agent/adapters/log/log_store.h"
 #include "edge-agent/adapters/log/run_blob.h"
 #include "edge-agent/agent/seal.h"
@@ -19,6 +20,7 @@ class LogApply {
 
   // One SQLite transaction. On failure everything of it is undone; done.work stays as it was given.
   Status apply(const CommitWork& work, CommitDone& done);
+  CopyStore& copies() { return copies_; }
 
  private:
   // Events as the transaction sees them: of the table, or of this very transaction and not yet written.
@@ -53,6 +55,10 @@ class LogApply {
   Status perform(const PutNotes&);
   Status perform(const PutTimes&);
   Status perform(const CopyAsLetters&);
+  Status perform(const OnCopies&);
+  void on_copies(const std::string& topic, const KeepCopy&);
+  void on_copies(const std::string& topic, const SealRefill&);
+  void on_copies(const std::string& topic, const auto& op) { copies_.perform(topic, op); }
 
   Status put_state(int kind, StreamId stream, std::int64_t id, Bytes row);
   Status delete_state(int kind, StreamId stream, std::int64_t first, std::int64_t last);
@@ -72,6 +78,7 @@ class LogApply {
   LogStore& store_;
   std::unique_ptr<Statements> sql_;
   Sealer sealer_;
+  CopyStore copies_;
   RunBlob blob_;
   // State of the transaction that is being applied.
   const CommitWork* work_ = nullptr;

@@ -93,7 +93,13 @@ void describe(V& v, auto& version, auto& row, const BatchRow&) {
 // varint of its difference to that of the span before.
 using SpanNumbers = std::array<std::int64_t, 6>;
 constexpr std::size_t spans_in_a_row = 8;
-enum StreamFlag : std::uint8_t { flag_went_back = 1, flag_topic_deleted = 2 };
+enum StreamFlag : std::uint8_t {
+  flag_went_back = 1,
+  flag_topic_deleted = 2,
+  flag_epoch_rose = 4,
+  flag_epoch_leapt = 8,
+  flag_log_replaced = 16
+};
 
 std::int64_t wrapped(std::uint64_t sum) { return static_cast<std::int64_t>(sum); }
 
@@ -126,8 +132,10 @@ bool take_spans(Bytes rest, std::vector<DeliveredSpan>& spans) {
 }
 
 void append_delivered(const StreamRow& row, Buffer& out) {
-  out.push_back(
-      static_cast<std::byte>((row.went_back ? flag_went_back : 0) | (row.topic_deleted ? flag_topic_deleted : 0)));
+  out.push_back(static_cast<std::byte>(
+      (row.went_back ? flag_went_back : 0) | (row.topic_deleted ? flag_topic_deleted : 0) |
+      (row.epoch_change == EpochChange::rise ? flag_epoch_rose : 0) |
+      (row.epoch_change == EpochChange::leap ? flag_epoch_leapt : 0) | (row.log_replaced ? flag_log_replaced : 0)));
   append_spans(row.delivered, out);
 }
 
@@ -142,6 +150,9 @@ bool take_delivered(Bytes rest, StreamRow& row) {
   const auto flags = std::to_integer<std::uint8_t>(rest.front());
   row.went_back = (flags & flag_went_back) != 0;
   row.topic_deleted = (flags & flag_topic_deleted) != 0;
+  if ((flags & flag_epoch_rose) != 0) row.epoch_change = EpochChange::rise;
+  if ((flags & flag_epoch_leapt) != 0) row.epoch_change = EpochChange::leap;
+  row.log_replaced = (flags & flag_log_replaced) != 0;
   return take_spans(rest.subspan(1), row.delivered);
 }
 

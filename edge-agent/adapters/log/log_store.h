@@ -32,6 +32,7 @@ struct LogOptions {
   bool on_trial = false;                      // That program may neither rewrite the log nor set it aside.
   bool takes_over = false;                    // It has passed its trial, so no older one may open the log again.
   fleet::Version came_from = {};              // No older one than this may, but nothing is migrated for that.
+  std::int64_t bytes_max = INT64_MAX;  // The copies of acknowledged batches get what the database leaves of this.
 };
 
 // The key of runs and batches: stream << 48 | index of the first event.

@@ -59,7 +59,7 @@ struct SqliteLog::State {
   std::optional<DiskReserve> reserve;
   std::int64_t reserve_bytes = 0;     // constant once the thread runs
   std::optional<DamageMark> unnamed;  // the former log was damaged, and no gap says so yet
-  std::atomic<std::int64_t> bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
+  std::atomic<std::int64_t> bytes{0}, copies_bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
   std::atomic<bool> short_of_space{false}, takes_alarms{false}, tending{false};
   ShrinkSchedule shrinking;
   std::optional<std::int64_t> wipe_from;  // the next page, while free pages are being erased
@@ -68,6 +68,7 @@ struct SqliteLog::State {
   void run();
   void push(std::function<void()> job);
   void measure();
+  void limit_copies(std::int64_t free);
   void shrink_if_due();
   Status tend_wal();
   Status read(const LogOptions& options, Persisted& out);
@@ -99,10 +100,20 @@ void SqliteLog::State::push(std::function<void()> job) {
   wake.notify_one();
 }
 
+// `free` includes what the copies take. They leave it long before waiting events could need it.
+void SqliteLog::State::limit_copies(std::int64_t free) {
+  const LogOptions& options = store->options();
+  const std::int64_t of_disk = free < 0 ? INT64_MAX : std::min(free / 10, free - 2 * options.reserve_bytes);
+  writer->copies().limit_to(std::min(of_disk, options.bytes_max - bytes.load()));
+  copies_bytes.store(writer->copies().bytes(), std::memory_order_relaxed);
+}
+
 void SqliteLog::State::measure() {
   bytes.store(store->bytes(), std::memory_order_relaxed);
   std::int64_t free = free_bytes(store->options().path);
   disk_free.store(free, std::memory_order_relaxed);
+  if (free >= 0) free += writer->copies().bytes();
+  limit_copies(free);
   if (!reserve) return;
   // Short from when the reserve is gone until there is room for twice as much, on the disk or in free pages. What is
   // free on the disk may be closed to this user by a quota.
@@ -144,6 +155,10 @@ Status SqliteLog::State::tend_wal() {
 // A full disk gets the reserve once: without it nothing could be deleted either, since SQLite writes deletions too.
 Status SqliteLog::State::apply(CommitWork& job, CommitDone& result) {
   Status status = writer->apply(job, result);
+  if (!status && status.error().code == Code::full && writer->copies().bytes() > 0) {
+    writer->copies().limit_to(0);
+    status = writer->apply(job, result);
+  }
   if (status || status.error().code != Code::full || !reserve || !reserve->held()) return status;
   LOG(warning, "{}: disk full; releasing the reserve", store->options().path);
   reserve->give_back();
@@ -212,6 +227,7 @@ Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
   store = std::move(*opened);
   writer = std::move(*statements);
   out = std::move(*rows);
+  out.with_copies = writer->copies().open(out.streams);
   return Ok{};
 }
 
@@ -310,6 +326,7 @@ void SqliteLog::read_batch(StreamId stream, EventIndex first, std::function<void
   state_->push([s = state_.get(), stream, first, done = std::move(done)] {
     auto result = std::make_shared<Result<Buffer>>(s->store->read_batch(stream, first));
     if (!*result && result->error().code != Code::not_found) return s->fail(result->error());
+    if (auto refill = *result ? std::nullopt : s->writer->copies().sealed(stream, first)) *result = std::move(*refill);
     s->post([done, result] { done(std::move(*result)); });
   });
 }
@@ -317,7 +334,8 @@ void SqliteLog::read_batch(StreamId stream, EventIndex first, std::function<void
 LogUsage SqliteLog::usage() const {
   return {state_->bytes.load(std::memory_order_relaxed),          state_->disk_free.load(std::memory_order_relaxed),
           state_->short_of_space.load(std::memory_order_relaxed), state_->takes_alarms.load(std::memory_order_relaxed),
-          state_->disk_bytes_max.load(std::memory_order_relaxed), state_->reserve_bytes};
+          state_->disk_bytes_max.load(std::memory_order_relaxed), state_->reserve_bytes,
+          state_->copies_bytes.load(std::memory_order_relaxed)};
 }
 
 void SqliteLog::tend() {

@@ -19,6 +19,7 @@ Config make_config(const Plan& plan, int index) {
   config.batch_bytes = plan.link.is_thin() ? 28'000 : 700;
   config.round_linger = plan.round_linger;
   config.defaults.linger = seconds(1);
+  config.defaults.keep_delivered = plan.keep_delivered;
   if (plan.small_bound) config.defaults.bytes_max = 4'000;
   if (plan.small_age) config.defaults.age_max = seconds(60);
   StreamSettings doors = config.defaults;
@@ -152,6 +153,10 @@ void AgentNode::crash() {
       base_.injected(Fault::agent_log_damaged);
       lost_.push_back(*lost);
     }
+  if (base_.chance(plan_.copies_lost)) {
+    base_.injected(Fault::copies_lost);
+    store_.copies.lose_newest(base_.random.below(5));
+  }
   contents_.clear();
   pending_.clear();
   awaited_.clear();
@@ -270,6 +275,7 @@ void AgentNode::cut_uplink(Duration wait) {
 
 void AgentNode::set_short_of_space(bool is) {
   if (is) base_.injected(Fault::short_of_space);
+  if (is && plan_.copies_lost > 0) store_.copies.lose_oldest(base_.random.below(100));
   if (std::exchange(short_of_space_, is) == is || !driver_) return;
   base_.say("{}: {}short of space", name_, is ? "" : "no longer ");
   drive([](Driver& driver) { driver.tend(); });

@@ -162,6 +162,7 @@ void AgentNode::apply(const CommitWork& work, CommitDone* done) {
   }
   if (done == nullptr) return;
   done->sealed_bytes = std::move(result.sealed_bytes);
+  done->refills = std::move(result.refills);
   for (const Op& op : work.transaction.ops)
     if (const auto* put = std::get_if<PutBatch>(&op); put != nullptr && put->row.published)
       if (const auto* batch = store_.batch(put->row.stream, put->row.first))
@@ -176,7 +177,7 @@ Buffer AgentNode::read_bytes(const Store::StoredBatch& batch) {
 
 void AgentNode::read_batch(StreamId stream, EventIndex first, std::function<void(Result<Buffer>)> done) {
   if (dies()) return;
-  const auto* batch = store_.batch(stream, first);
+  const auto* batch = store_.batch_or_refill(stream, first);
   if (batch != nullptr && batch->row.damaged) return base_.fail(name_ + ": publishes a damaged batch");
   Result<Buffer> bytes =
       batch != nullptr ? Result<Buffer>(read_bytes(*batch)) : Error{Code::not_found, "no such batch"};

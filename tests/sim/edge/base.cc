@@ -64,7 +64,8 @@ const std::vector<std::string>& fault_names() {
                                               "piece sent",
                                               "piece damaged",
                                               "piece did not fit",
-                                              "seed on flash"};
+                                              "seed on flash",
+                                              "copies lost in a power cut"};
   return names;
 }
 
@@ -112,7 +113,10 @@ const std::vector<std::string>& check_names() {
                                               "pieces add up to their batch",
                                               "each byte goes once",
                                               "a door passes the backlog",
-                                              "a thin link drains the backlog"};
+                                              "a thin link drains the backlog",
+                                              "no gap names a kept event",
+                                              "a sink stores a refilled event once",
+                                              "a refill obeys a deletion"};
   return names;
 }
 

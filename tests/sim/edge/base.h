@@ -78,6 +78,7 @@ enum class Fault : std::uint8_t {
   piece_damaged,
   piece_refused,
   on_flash,
+  copies_lost,
   count
 };
 enum class Check : std::uint8_t {
@@ -125,6 +126,9 @@ enum class Check : std::uint8_t {
   each_byte_once,
   door_is_prompt,
   backlog_drains,
+  kept_is_refilled,
+  refill_is_stored_once,
+  deleted_stays_deleted,
   count
 };
 const std::vector<std::string>& fault_names();

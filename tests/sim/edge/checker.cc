@@ -108,6 +108,7 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
       full->second = *grown.fact->gap;
   }
   for (const Gap& gap : result.gaps) judge_gap(agent, gap);
+  for (const Gap& gap : result.gaps) refills_.named(gap, store);
   EventKey before;
   for (const auto& gone : result.gone) {
     const auto event = events_.find(gone.key);

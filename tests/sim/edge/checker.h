@@ -7,6 +7,7 @@
 
 #include "edge-agent/core/inputs.h"
 #include "tests/sim/edge/faults.h"
+#include "tests/sim/edge/refill_checker.h"
 #include "tests/sim/edge/store.h"
 
 namespace edgelog::sim::edge {
@@ -16,7 +17,8 @@ enum class DeviceKind : std::uint8_t { plain, numbered, numbered_without_boot, r
 
 class Checker {
  public:
-  Checker(Base& base, const Plan& plan) : base_(base), plan_(plan) {}
+  Checker(Base& base, const Plan& plan) : base_(base), plan_(plan), refills_(base, plan) {}
+  RefillChecker& refills() { return refills_; }
 
   // Devices.
   void device(int id, DeviceKind kind) { kinds_[id] = kind; }
@@ -133,6 +135,7 @@ class Checker {
 
   Base& base_;
   const Plan& plan_;
+  RefillChecker refills_;
   std::map<int, DeviceKind> kinds_;
   std::map<std::uint64_t, FactPtr> made_;
   std::map<std::uint64_t, std::vector<EventKey>> keys_of_;  // takings of a message

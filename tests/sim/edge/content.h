@@ -31,6 +31,8 @@ struct Record {
   bool late = false;
   FactPtr fact;
   bool uncertain = false;
+  std::string refill = {};         // the header edgelog.refill
+  WallMillis first_timestamp{-1};  // of a refilled record, when it was first delivered
 };
 
 struct Content {

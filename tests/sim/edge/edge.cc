@@ -12,20 +12,27 @@ constexpr Duration liveness_min = seconds(25);  // gateways poll the log every t
 // Together well below the pulse, so that only a call can explain what an idle site learns.
 constexpr Duration settling_time = seconds(130), idle_time = seconds(100), learning_time = seconds(200);
 
+enum class Copies : std::uint8_t { none, kept };
+
 class World {
  public:
-  World(std::uint64_t seed, Trace& trace)
+  World(std::uint64_t seed, Trace& trace, Copies copies)
       : base_(seed, trace),
-        plan_(draw_plan(base_.random, base_.forger)),
+        plan_(copies == Copies::kept ? draw_refill_plan(base_.random, base_.forger, base_.wall())
+                                     : draw_plan(base_.random, base_.forger)),
         checker_(base_, plan_),
         link_checker_(base_, plan_),
         log_(base_, plan_.rules),
         cloud_(base_, plan_) {
     log_.on_committed = [this](const Landed& l) {
       checker_.committed(l.topic, l.partition, l.base, l.content, l.branch, l.published);
+      checker_.refills().committed(l);
       link_checker_.committed(l.topic, *l.content);
     };
-    log_.on_put_back = [this](const std::string& t, std::int32_t p, Offset from) { checker_.put_back(t, p, from); };
+    log_.on_put_back = [this](const std::string& t, std::int32_t p, Offset from, LeaderEpoch before) {
+      checker_.put_back(t, p, from);
+      checker_.refills().put_back(t, p, from, before, log_.epoch(t, p));
+    };
     log_.on_leader = [this](const std::string& t) { checker_.another_leader(t); };
     log_.on_retention = [this](const std::string& t, std::int32_t p, Offset start) { checker_.retention(t, p, start); };
     for (const char* topic : {"climate", "doors", "edgelog.gaps", "edgelog.dead-letters"})
@@ -130,7 +137,14 @@ class World {
       share_out();
     });
     every(plan_.leader_change, [this] { log_.change_leader(plan_.lose_tails && base_.random.chance(1, 2)); });
-    every(plan_.put_back, [this] { log_.put_back(); });
+    every(plan_.put_back, [this] {
+      if (base_.now - Instant{} >= plan_.first_restore) log_.put_back();
+    });
+    // A site hears of a deletion with its next list, which a new connection brings.
+    if (!plan_.deletions.empty())
+      base_.after(plan_.first_restore, [this] {
+        for (auto& agent : agents_) agent->cut_uplink(Duration{0});
+      });
     every(plan_.unavailable, [this] {
       base_.injected(Fault::log_unavailable);
       log_.set_available(false);
@@ -254,6 +268,7 @@ class World {
     for (auto& agent : agents_) agent->judge_accounts();
     for (std::size_t i = 0; i < agents_.size() && base_.failure.empty(); ++i)
       checker_.finish(static_cast<int>(i), agents_[i]->store());
+    checker_.refills().finish();
     if (plan_.idles && base_.failure.empty()) idle();
   }
 
@@ -314,7 +329,14 @@ class World {
 
 Kind kind() {
   return {"edge", fault_names(), check_names(), [](std::uint64_t seed, Trace& trace) {
-            World world(seed, trace);
+            World world(seed, trace, Copies::none);
+            return world.run();
+          }};
+}
+
+Kind refill_kind() {
+  return {"refill", fault_names(), check_names(), [](std::uint64_t seed, Trace& trace) {
+            World world(seed, trace, Copies::kept);
             return world.run();
           }};
 }

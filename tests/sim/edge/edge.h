@@ -6,5 +6,7 @@
 namespace edgelog::sim::edge {
 
 Kind kind();
+// The same world, in which sites keep copies and refill a log that is often restored.
+Kind refill_kind();
 
 }  // namespace edgelog::sim::edge

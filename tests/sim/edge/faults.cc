@@ -78,6 +78,15 @@ void make_thin(Plan& plan, Prng& random) {
   draw_link(plan, random);
 }
 
+// Leaves the faults under which every kept event must return.
+void keep_only_restores(Plan& plan) {
+  plan.only_restores = plan.rules.always_leaps = true;
+  plan.image = plan.restore = Duration{0};
+  plan.small_messages = false;
+  plan.rules.refused_every = 0;
+  plan.rules.retention = plan.rules.ahead_max = seconds(86'400);
+}
+
 }  // namespace
 
 Plan draw_plan(Prng& random, Prng& forger) {
@@ -173,6 +182,26 @@ Plan draw_plan(Prng& random, Prng& forger) {
   if (forger.chance(25, 100)) make_thin(plan, forger);
   plan.flash = forger.chance(35, 100);
   plan.senders_wait = forger.chance(25, 100);
+  return plan;
+}
+
+Plan draw_refill_plan(Prng& random, Prng& forger, WallMillis start) {
+  Plan plan = draw_plan(random, forger);
+  while (plan.ordinary) plan = draw_plan(random, forger);
+  plan.safety = std::min(plan.safety, seconds(500));
+  plan.idles = false;
+  plan.keep_delivered = random.chance(1, 4) ? seconds(random.between(30, 300)) : agent::usual_keep_delivered;
+  plan.copies_lost = random.chance(1, 2) ? 500 : 0;
+  plan.put_back = seconds(random.between(5, 60));
+  plan.rules.lost_batches_max = 200;
+  if (random.chance(1, 3)) plan.short_of_space = seconds(random.between(60, 400));
+  if (random.chance(2, 3)) keep_only_restores(plan);
+  if (random.chance(1, 4)) {
+    plan.released_agent = plan.released_gateway = plan.gateway_without_pieces = {};
+    plan.old_list = 0;
+    plan.first_restore = seconds(100);
+    plan.deletions["doors"] = start + seconds(60);
+  }
   return plan;
 }
 

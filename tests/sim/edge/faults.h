@@ -75,6 +75,11 @@ struct Plan {
   Duration pace = seconds(2);        // mean time between a device's messages
   std::size_t receive_maximum = 20;  // publishes that an agent's MQTT client takes before the server answers
   LinkPlan link;
+  Duration keep_delivered{0};
+  std::uint64_t copies_lost = 0;                // of a thousand crashes: a power cut takes the newest copies
+  bool only_restores = false;                   // The log refuses and expires nothing, and no site has a second life.
+  std::map<std::string, WallMillis> deletions;  // that gateways tell of, all before `first_restore`
+  Duration first_restore{0};
 
   bool takes_pieces(std::size_t gateway) const {
     return !released_gateway.at(gateway) && !gateway_without_pieces.at(gateway);
@@ -82,5 +87,7 @@ struct Plan {
   bool has_pieces() const { return !released_agent[0] && takes_pieces(0) && takes_pieces(1); }
 };
 Plan draw_plan(Prng& random, Prng& forger);
+// The sites keep copies, and the log is restored often and far back.
+Plan draw_refill_plan(Prng& random, Prng& forger, WallMillis start);
 
 }  // namespace edgelog::sim::edge

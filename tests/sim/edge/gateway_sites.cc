@@ -66,7 +66,7 @@ void GatewayNode::broadcast(const uplink::TopicList& list) {
 void GatewayNode::serve_sites() {
   if (!sites_) return;
   if (connected_)
-    sites_->send(base_.now, {wall(), Duration{0}, assemblies_ ? &*assemblies_ : nullptr},
+    sites_->send(base_.now, {wall(), Duration{0}, assemblies_ ? &*assemblies_ : nullptr, nullptr, &plan_.deletions},
                  [this](const std::string& agent, Bytes payload) {
                    if (uplink::is_call(payload)) base_.injected(Fault::site_called);
                    base_.say("gateway {}: {} {}", index_, uplink::is_call(payload) ? "calls" : "lists the topics of",

@@ -193,7 +193,7 @@ void LogModel::put_back() {
   std::int32_t index = 0;
   Partition* p = any(topic, index);
   if (p == nullptr || p->entries.size() < 2) return;
-  std::size_t back = 1 + base_.random.below(std::min<std::size_t>(p->entries.size() - 1, 12));
+  std::size_t back = 1 + base_.random.below(std::min<std::size_t>(p->entries.size() - 1, rules_.lost_batches_max));
   const bool twin = rules_.twins > 0 && base_.forger.chance(rules_.twins, 100);
   if (twin) back = 1 + base_.forger.below(std::min<std::size_t>(p->entries.size() - 1, 2));
   const ContentPtr first_lost = p->entries[p->entries.size() - back].content;
@@ -204,11 +204,13 @@ void LogModel::put_back() {
   const Entry last_lost = p->entries.back();
   truncate(*p, end);
   p->stale_until = Instant{};
-  const bool restored = base_.forger.chance(1, 2);  // otherwise a leader without all data was elected
+  const LeaderEpoch before = p->epoch;
+  const bool restored =
+      base_.forger.chance(1, 2) || rules_.always_leaps;  // otherwise a leader without all data was elected
   p->highest = p->epoch = LeaderEpoch{p->highest.value() + (restored ? 1'001 : 1)};
   base_.say("log {}/{}: put back to {}, epoch {}", topic, index, p->end.value(), p->epoch.value());
+  if (p->end < hw || rules_.always_leaps) on_put_back(topic, index, p->end, before);
   if (p->end < hw) {
-    on_put_back(topic, index, p->end);
     if (twin)
       append_twin(*p, *first_lost);
     else if (restored && last_lost.last() < hw)

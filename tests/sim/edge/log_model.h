@@ -20,6 +20,8 @@ struct LogRules {
   std::int16_t refused_with = 0;       // with this
   bool lose_tails = false;             // now and then a commit is slow, and the leader changes before it
   std::uint64_t twins = 0;             // of a hundred times that it is put back: something alike stands there at once
+  std::size_t lost_batches_max = 12;   // when it is put back
+  bool always_leaps = false;           // It is put back only by restores, and not by unclean elections.
 };
 
 // Where a committed batch stands, for those who check.
@@ -40,7 +42,7 @@ class LogModel {
 
   std::function<void(const Landed&)> on_committed;
   // Committed batches that a put-back removed: `from` on.
-  std::function<void(const std::string& topic, std::int32_t partition, Offset from)> on_put_back;
+  std::function<void(const std::string& topic, std::int32_t partition, Offset from, LeaderEpoch before)> on_put_back;
   std::function<void(const std::string& topic, std::int32_t partition, Offset start)> on_retention;
   std::function<void(const std::string& topic)> on_leader;  // one of its partitions has another
 

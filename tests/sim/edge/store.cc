@@ -195,6 +195,24 @@ struct Applying {
   }
   void operator()(const DeleteBatch& op) { remove_batch(op.stream, op.first, false); }
   void operator()(const SetAside& op) { remove_batch(op.stream, op.first, true); }
+
+  void on_copies(const std::string& name, const auto& op) { store.copies.perform(name, op); }
+  void on_copies(const std::string& name, const KeepCopy& op) {
+    const Store::StoredBatch* const batch = store.batch(op.row.stream, op.row.first);
+    if (batch == nullptr) return broken("no such batch to copy");
+    store.copies.keep(name, op, batch->content);
+  }
+  void on_copies(const std::string& name, const SealRefill& op) {
+    if (!store.knows_producer(op.wanted.stream, op.wanted.producer)) broken("a refill before its id's row");
+    auto [row, records] = store.copies.seal(name, op);
+    const ContentPtr content = encode(row, std::move(records));
+    row.bytes = content->bytes;
+    store.refills_[row.stream] = {row, content};
+    result.refills.push_back(row);
+  }
+  void operator()(const OnCopies& op) {
+    std::visit([&](const auto& one) { on_copies(op.topic, one); }, op.op);
+  }
 };
 
 ProducerId Store::origin_of(StreamId stream, EventIndex index) const {
@@ -215,6 +233,8 @@ Persisted Store::read() const {
   all.meta = meta_;
   all.times = times_;
   for (const auto& [id, row] : streams_) all.streams.push_back(row);
+  for (const auto& [id, row] : streams_)
+    if (!copies.records(row.topic).empty()) all.with_copies.push_back(id);
   for (const auto& [key, row] : origins_) all.origins.push_back(row);
   for (const auto& [key, stranger] : producers_) all.producers.push_back({key.first, key.second, stranger});
   for (const auto& [key, batch] : batches_) all.batches.push_back(batch.row);
@@ -231,6 +251,13 @@ Persisted Store::read() const {
 const Store::StoredBatch* Store::batch(StreamId stream, EventIndex first) const {
   const auto found = batches_.find({stream, first});
   return found == batches_.end() ? nullptr : &found->second;
+}
+
+const Store::StoredBatch* Store::batch_or_refill(StreamId stream, EventIndex first) const {
+  if (const StoredBatch* stored = batch(stream, first)) return stored;
+  const auto found = refills_.find(stream);
+  const bool is_there = found != refills_.end() && found->second.row.first == first && found->second.row.count() > 0;
+  return is_there ? &found->second : nullptr;
 }
 
 bool Store::damage_any(Prng& random) {

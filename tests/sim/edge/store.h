@@ -6,6 +6,7 @@
 #include "common/base/prng.h"
 #include "edge-agent/core/effects.h"
 #include "tests/sim/edge/content.h"
+#include "tests/sim/edge/kept_copies.h"
 
 namespace edgelog::sim::edge {
 
@@ -19,9 +20,11 @@ class Store {
   using Payloads = std::map<std::pair<agent::StreamId, EventIndex>, Payload>;
 
   agent::Persisted read() const;
+  KeptCopies copies;
 
   struct Applied {
     std::vector<std::int32_t> sealed_bytes;
+    std::vector<agent::BatchRow> refills;
     struct Gone {
       EventKey key;
       std::string topic;
@@ -50,6 +53,7 @@ class Store {
     ContentPtr content;
   };
   const StoredBatch* batch(agent::StreamId stream, EventIndex first) const;
+  const StoredBatch* batch_or_refill(agent::StreamId stream, EventIndex first) const;
   const agent::StreamRow* stream(const std::string& topic) const;
   std::int64_t last_of(const agent::SourceName& source, const std::string& incarnation) const;
   bool knows_producer(agent::StreamId stream, ProducerId id) const { return producers_.contains({stream, id}); }
@@ -95,6 +99,7 @@ class Store {
   std::map<std::pair<agent::StreamId, ProducerId>, agent::OriginRow> origins_;
   std::map<std::pair<agent::StreamId, ProducerId>, bool> producers_;
   std::map<Key, StoredBatch> batches_;
+  std::map<agent::StreamId, StoredBatch> refills_;
   std::map<Key, Event> events_;
   std::map<EventIndex, agent::GapRow> gaps_;
   std::map<std::pair<agent::SourceName, std::string>, agent::SourceRow> sources_;

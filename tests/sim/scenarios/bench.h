@@ -107,7 +107,7 @@ class Bench {
   // The last batch or fence of these events that was published.
   const agent::PublishBatch& last_batch() const { return batches.back(); }
   ContentPtr content(const agent::PublishBatch& batch) const {
-    return store.batch(batch.batch.stream, batch.batch.first)->content;
+    return store.batch_or_refill(batch.batch.stream, batch.batch.first)->content;
   }
 
   void release() {
@@ -136,7 +136,7 @@ class Bench {
       if (const auto* reseal = std::get_if<agent::Reseal>(&op)) last_dating = reseal->dating;
     gaps.insert(gaps.end(), applied.gaps.begin(), applied.gaps.end());
     gone.insert(gone.end(), applied.gone.begin(), applied.gone.end());
-    step(agent::Committed{transaction.id, applied.sealed_bytes});
+    step(agent::Committed{transaction.id, applied.sealed_bytes, applied.refills});
   }
   void hand_over(agent::PublishId publish) {
     if (!thin_link) step(agent::HandedOver{publish});

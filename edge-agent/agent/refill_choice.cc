@@ -1,0 +1,66 @@
+#include "edge-agent/agent/refill_choice.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/text/refill.h"
+
+namespace edgelog::agent {
+namespace {
+
+// Upper bounds of what a batch and a record of a refill add to the copied records, without the list of places.
+constexpr std::int64_t refill_batch_overhead = 100, refill_record_overhead = 64;
+
+void add_place(std::vector<text::FormerPlace>& places, const NotePlace& batch, EventIndex index) {
+  const LogPlace& place = batch.place;
+  if (index < batch.first || index > batch.last || place.kind == LogPlace::Kind::unknown) return;
+  const bool exact = place.kind == LogPlace::Kind::begins_at;
+  places.push_back({place.epoch.value(), place.offset.value() + (exact ? index - batch.first : -1), exact});
+}
+
+}  // namespace
+
+RefillChoice::RefillChoice(const SealRefill& op, std::vector<NotePlace> later_places)
+    : op_(op), later_places_(std::move(later_places)), row_(op.wanted), bytes_(refill_batch_overhead) {
+  row_.last = row_.first + -1;
+  row_.published = true;
+}
+
+RefillChoice::Verdict RefillChoice::offer(const CopiedEvent& event) {
+  if (event.index > op_.wanted.last) return Verdict::batch_is_complete;
+  if (event.index <= row_.last || event.timestamp < op_.deleted_at) return Verdict::left_out;
+  std::vector<text::FormerPlace> places;
+  add_place(places, event.batch, event.index);
+  for (const NotePlace& later : later_places_) add_place(places, later, event.index);
+  if (!places.empty() && places.back().offset < op_.log_start.value()) return Verdict::left_out;
+  header_ = text::refill_value(places);
+  bytes_ += event.bytes + refill_record_overhead + std::ssize(header_);
+  if (row_.count() > 0 && !continues_batch(event)) return Verdict::batch_is_complete;
+  take(event);
+  return Verdict::taken;
+}
+
+bool RefillChoice::needs_stamp(const CopiedEvent& event) const {
+  return event.timestamp < op_.oldest_allowed || event.timestamp > op_.newest_allowed;
+}
+
+bool RefillChoice::continues_batch(const CopiedEvent& event) const {
+  return event.index == row_.last + 1 && event.origin == row_.origin && bytes_ <= op_.bytes_max &&
+         needs_stamp(event) == is_stamped_;
+}
+
+void RefillChoice::take(const CopiedEvent& event) {
+  is_stamped_ = needs_stamp(event);
+  const WallMillis timestamp = is_stamped_ ? op_.stamp : event.timestamp;
+  if (row_.count() == 0) {
+    row_.first = event.index;
+    row_.origin = event.origin;
+    row_.taken = event.timestamp;
+    row_.oldest = row_.newest = timestamp;
+  }
+  row_.last = event.index;
+  row_.oldest = std::min(row_.oldest, timestamp);
+  row_.newest = std::max(row_.newest, timestamp);
+}
+
+}  // namespace edgelog::agent

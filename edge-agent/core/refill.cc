@@ -1,0 +1,212 @@
+#include "edge-agent/core/refill.h"
+
+#include <algorithm>
+#include <string>
+
+#include "common/base/assert.h"
+#include "common/uplink/names.h"
+#include "edge-agent/core/copies.h"
+#include "edge-agent/core/delivered.h"
+#include "edge-agent/core/flow.h"
+#include "edge-agent/core/recovery.h"
+#include "edge-agent/core/sealing.h"
+#include "edge-agent/core/settle.h"
+#include "edge-agent/core/transport.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::int32_t leap_min = 1'000;  // docs/internals/decisions/backup.md
+// Each refused batch holds up the stream for `lasting`. After so many, the waiting events go first.
+constexpr std::uint32_t refused_batches_max = 3;
+
+EpochChange change_between(LeaderEpoch before, LeaderEpoch now) {
+  if (now.value() - leap_min >= before.value()) return EpochChange::leap;
+  return now > before ? EpochChange::rise : EpochChange::none;
+}
+
+// A waiting event may have landed before the stream noticed the loss. Retention may hide even that.
+EventIndex highest_own_index(const Stream& stream, const uplink::LookAnswer& answer) {
+  if (answer.log_start > answer.from && !stream.window.empty()) return stream.row.next;
+  EventIndex highest{-1};
+  for (const uplink::Sighting& sighting : answer.sightings) {
+    const auto known = stream.producers.find(sighting.origin);
+    if (!sighting.is_fence && known != stream.producers.end() && !known->second)
+      highest = std::max(highest, sighting.last);
+  }
+  return highest;
+}
+
+std::int32_t refill_batch_bytes(const State& state, const Stream& stream) {
+  const std::int32_t bytes = std::min(batch_bytes(state), state.link_batch_bytes);
+  const auto topic = state.topics.find(stream.row.topic);
+  const std::int32_t topic_max = topic == state.topics.end() ? 0 : topic->second.message_bytes_max;
+  return topic_max > 0 ? std::min(bytes, topic_max) : bytes;
+}
+
+void seal_next(State& state, Moment moment, Stream& stream) {
+  auto& refilling = std::get<Refilling>(stream.state);
+  SealRefill& next = refilling.next;
+  next.wanted.first = stream.refill.next;
+  next.bytes_max = refill_batch_bytes(state, stream);
+  if (state.clock.known() && state.memory.value() > 0) {
+    next.stamp = state.clock.time(moment.now);
+    next.oldest_allowed = next.stamp + Duration{-state.memory.value() / 4};  // It must not grow old in flight.
+    next.newest_allowed = next.stamp + state.config.ahead_max;
+  }
+  refilling = Refilling{next};
+  state.journal.add(OnCopies{stream.row.topic, next});
+  state.urgent = true;
+}
+
+void recover_again(State& state, Moment moment, Stream& stream, const char* reason) {
+  ASSERT(stream.row.went_back && !stream.row.acknowledged.any());  // A13
+  stream.state = Flowing{};
+  begin_recovery(state, moment, stream, {reason});
+}
+
+bool is_withdrawn(const Stream& stream, const Refilling& refilling) {
+  return !stream.copies.may_exist || stream.copies.deleted_at > refilling.next.deleted_at;
+}
+
+void refill_acknowledged(State& state, Moment moment, Stream& stream, const BatchRow& row,
+                         const uplink::BatchAnswer& answer) {
+  if (answer.offset.value() < 0 || answer.leader_epoch.value() < 0) return;
+  const LogPlace place = telling_place(stream, {LogPlace::Kind::begins_at, answer.leader_epoch, answer.offset});
+  state.journal.add(OnCopies{stream.row.topic, NotePlace{row.first, row.last, place}});
+  state.counts.events_refilled += static_cast<std::uint64_t>(row.count());
+  stream.fruitless = 0;
+  if (answer.leader_epoch != stream.refill.epoch)
+    return recover_again(state, moment, stream, "the leader changed during a refill");
+  stream.refill.next = row.last + 1;
+  std::get<Refilling>(stream.state).next.wanted.sequence += row.count();
+  seal_next(state, moment, stream);
+}
+
+// A copy that the log refuses for its content becomes part of the gap, and no dead letter.
+void refill_refused(State& state, Moment moment, Stream& stream, const BatchRow& row, std::int16_t error) {
+  auto& refilling = std::get<Refilling>(stream.state);
+  ++state.counts.refused;
+  stream.refused_with = error;
+  refilling.refused_since = std::min(refilling.refused_since, moment.now);
+  if (moment.now - refilling.refused_since < state.config.lasting) return;
+  if (refused_for_itself(error)) {
+    stream.refill.next = row.last + 1;
+    ++stream.refill.refused_batches;
+  } else {
+    ++stream.fruitless;
+  }
+  recover_again(state, moment, stream, "the log refuses a refill");
+}
+
+// Without a survivor or a leap, a log that begins at 0 is an empty server, or has a topic that was created again.
+void note_replacement(State& state, Stream& stream, const Loss& loss, const uplink::LookAnswer& answer) {
+  if (loss.has_survivor || stream.row.epoch_change == EpochChange::leap || answer.log_start > Offset{0}) return;
+  if (loss.last_time < stream.copies.deleted_at) return;
+  stream.row.log_replaced = true;
+  put_stream(state, stream);
+}
+
+}  // namespace
+
+bool ends_replacement(const StreamRow& row, LeaderEpoch now) {
+  return row.log_replaced && change_between(row.leader_epoch, now) == EpochChange::leap;
+}
+
+void note_epoch_of_loss(State& state, Stream& stream, LeaderEpoch now) {
+  StreamRow& row = stream.row;
+  if (!row.went_back) return;
+  if (ends_replacement(row, now)) {
+    forget_offsets(row);
+    row.log_replaced = false;
+  }
+  row.epoch_change = std::max(row.epoch_change, change_between(row.leader_epoch, now));
+  put_stream(state, stream);
+}
+
+bool postpones_refill(const State& state, Stream& stream) {
+  constexpr std::uint32_t postponements_max = 8;
+  return is_refilling(stream) && !state.heard_of_deletions && ++stream.refill.postponements <= postponements_max;
+}
+
+bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
+  const std::optional<Loss> loss = is_refilling(stream) ? loss_at_end(stream.row, answer) : std::nullopt;
+  if (!loss) return false;
+  note_replacement(state, stream, *loss, answer);
+  if (!loss->has_survivor && stream.row.epoch_change == EpochChange::none) return false;
+  RefillProgress& progress = stream.refill;
+  progress.next = progress.epoch == answer.leader_epoch ? std::max(progress.next, loss->first) : loss->first;
+  progress.epoch = progress.listed_epoch = answer.leader_epoch;
+  if (progress.next > loss->last || progress.refused_batches >= refused_batches_max) return false;
+  expect_at_new_offsets(stream.row, loss->first);
+  put_stream(state, stream);
+  SealRefill next;
+  next.wanted.stream = stream.row.id;
+  next.wanted.last = loss->last;
+  next.wanted.producer = new_producer_id(state, stream);
+  next.late_before = highest_own_index(stream, answer);
+  next.log_start = loss->has_survivor ? Offset{0} : answer.log_start;
+  next.deleted_at = stream.copies.deleted_at;
+  learn_producer(state, stream, next.wanted.producer, false);  // A13
+  stream.state = Refilling{next};
+  seal_next(state, moment, stream);
+  return true;
+}
+
+void refill_sealed(State& state, Moment moment, const BatchRow& row) {
+  Stream& stream = state.stream(row.stream);
+  auto* refilling = std::get_if<Refilling>(&stream.state);
+  if (refilling == nullptr || refilling->next.wanted.producer != row.producer) return;
+  if (row.count() <= 0) {
+    stream.refill.next = refilling->next.wanted.last + 1;
+    return recover_again(state, moment, stream, "the refill has ended");
+  }
+  if (row.count() == 1 && row.bytes > state.payload_bytes_max) {
+    stream.refill.next = row.last + 1;
+    return seal_next(state, moment, stream);
+  }
+  refilling->batch = row;
+}
+
+void pump_refill(State& state, Moment moment, Stream& stream, Effects& out) {
+  auto& refilling = std::get<Refilling>(stream.state);
+  if (is_withdrawn(stream, refilling)) return recover_again(state, moment, stream, "the copies may no longer be sent");
+  if (!refilling.batch || recovery_due(stream) > moment.now) return;
+  const BatchRow row = *refilling.batch;
+  // A log that was restored again would take the first batch of an id, whatever it lacks before that.
+  if (stream.refill.listed_epoch != stream.refill.epoch)
+    return recover_again(state, moment, stream, "the leader changed during a refill");
+  if (may_be_forgotten(state, moment.now, row) || row.bytes > state.payload_bytes_max)
+    return recover_again(state, moment, stream, "a batch of the refill has become too old or too large");
+  if (row.sequence == 0 && refilling.sendings == 0)
+    out.push_back(Notice{"stream " + stream.row.topic + ": the log went back; sending up to " +
+                         std::to_string(refilling.next.wanted.last - row.first + 1) + " delivered events again"});
+  refilling.due = moment.now + window::wait_after(stream.window.backoff(), ++refilling.sendings, state.random);
+  out.push_back(PublishBatch{stream.row.topic, stream.row.partition, row, begin_publish(state, stream)});
+}
+
+void on_refill_answer(State& state, Moment moment, Stream& stream, const uplink::BatchAnswer& answer) {
+  const std::optional<BatchRow> row = std::get<Refilling>(stream.state).batch;
+  if (!row) return void(++state.counts.answers_ignored);
+  const uplink::BatchName name{stream.row.topic, row->producer, uplink::event_epoch, Sequence{0} + row->sequence,
+                               Sequence{0} + (row->sequence + row->count() - 1)};
+  if (answer.batch != name) return void(++state.counts.answers_ignored);
+  if (answer.error == 0) return refill_acknowledged(state, moment, stream, *row, answer);
+  if (!may_pass(answer.error)) refill_refused(state, moment, stream, *row, answer.error);
+}
+
+bool refill_awaits(const State& state, Instant now, const Stream& stream, const BatchRow& row) {
+  const std::optional<BatchRow>& sent = std::get<Refilling>(stream.state).batch;
+  return sent && sent->producer == row.producer && sent->sequence == row.sequence && !may_be_forgotten(state, now, row);
+}
+
+bool is_refilling(const Stream& stream) { return stream.row.went_back && stream.copies.may_exist; }
+
+void add_refill_to_backlog(const Stream& stream, uplink::StreamState& status) {
+  const auto* refilling = std::get_if<Refilling>(&stream.state);
+  if (refilling == nullptr || !refilling->batch) return;
+  status.oldest = status.acknowledged = std::min(status.oldest, refilling->batch->first);
+  status.oldest_ms = refilling->batch->taken.value();
+}
+
+}  // namespace edgelog::agent

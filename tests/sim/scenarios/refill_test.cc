@@ -1,0 +1,194 @@
+// What a site sends again to a log that went back, and what it does not.
+#include "tests/sim/scenarios/bench.h"
+
+namespace edgelog::sim::edge {
+namespace {
+
+using Indexes = std::vector<std::int64_t>;
+
+// One partition for each topic, which answers at once and takes every batch.
+class Refill : public testing::Test {
+ protected:
+  struct Partition {
+    std::int64_t start = 0;
+    std::vector<std::pair<ProducerId, Record>> records;  // A fence has no fact.
+    Offset end() const { return Offset{start + std::ssize(records)}; }
+  };
+  using Log = std::map<std::string, Partition>;
+
+  Refill() {
+    bench.config.defaults.keep_delivered = agent::usual_keep_delivered;
+    bench.open();
+    connect();
+  }
+
+  void connect() {
+    bench.step(agent::Connected{});
+    list();
+  }
+  void list() {
+    uplink::TopicList topics;
+    topics.gateway_time = bench.cloud_time();
+    for (const char* topic : {"doors", "edgelog.gaps"})
+      topics.topics.push_back({topic, 1 << 20, {{log[topic].end(), epoch}}});
+    bench.core->topics_deleted(deletions);
+    bench.step(topics);
+    serve();
+  }
+  void send(int count) {
+    for (int i = 0; i < count; ++i) {
+      bench.take("doors");
+      bench.tick();
+      serve();
+      bench.pass(seconds(10));
+    }
+  }
+  void become(Log other, std::int32_t new_epoch) {
+    log = std::move(other);
+    epoch = LeaderEpoch{new_epoch};
+    connect();
+  }
+  void stay_in_contact(int hours) {
+    for (int i = 0; i < 4 * hours; ++i) {
+      bench.pass(seconds(900));
+      list();
+    }
+  }
+  Indexes doors() {
+    Indexes all;
+    for (const auto& [producer, record] : log["doors"].records)
+      if (record.fact) all.push_back(record.index.value());
+    return all;
+  }
+  std::int64_t lost() {
+    std::int64_t count = 0;
+    for (const auto& [producer, record] : log["edgelog.gaps"].records)
+      if (record.fact) count += record.fact->gap->count;
+    return count;
+  }
+  std::string header_of(std::int64_t index) {
+    for (const auto& [producer, record] : log["doors"].records)
+      if (record.fact && record.index.value() == index) return record.refill;
+    return "missing";
+  }
+
+  Bench bench;
+  Log log;
+  std::map<std::string, WallMillis> deletions;
+  LeaderEpoch epoch{5};
+
+ private:
+  void serve() {
+    while (!bench.batches.empty() || !bench.fences.empty() || !bench.looks.empty()) {
+      for (const auto& batch : std::exchange(bench.batches, {})) append(batch);
+      for (const auto& fence : std::exchange(bench.fences, {})) {
+        log[fence.topic].records.emplace_back(fence.id, Record{});
+        bench.answer_fence(fence, log[fence.topic].end() + -1, epoch);
+      }
+      for (const auto& look : std::exchange(bench.looks, {})) answer(look);
+    }
+  }
+  void append(const agent::PublishBatch& batch) {
+    Partition& partition = log[batch.topic];
+    const Offset base = partition.end();
+    for (const Record& record : bench.content(batch)->records)
+      partition.records.emplace_back(batch.batch.producer, record);
+    bench.answer(batch, 0, base, epoch);
+  }
+  void answer(const agent::PublishLook& look) {
+    const Partition& partition = log[look.topic];
+    const uplink::BatchAnswer expected = look.request.expected.value_or(uplink::BatchAnswer{});
+    auto expectation =
+        expected.offset.value() < partition.start ? uplink::Expectation::gone : uplink::Expectation::replaced;
+    std::vector<uplink::Sighting> sightings;
+    std::int64_t at = partition.start;
+    for (const auto& [id, record] : partition.records) {
+      const bool is_same_kind = !record.fact == (expected.batch.producer_epoch == uplink::fence_epoch);
+      if (at == expected.offset.value() && id == expected.batch.producer_id && is_same_kind)
+        expectation = uplink::Expectation::found;
+      const std::int64_t index = record.index.value();
+      if (at >= look.request.from.value())
+        sightings.push_back(record.fact ? seen(id, record.origin, index, index, at) : fence_at(id, at));
+      ++at;
+    }
+    bench.answer_look(look, partition.end(), sightings, expectation, Offset{partition.start}, epoch);
+  }
+};
+
+TEST_F(Refill, TwoRestoresLoseNothingAndEachPlaceIsNamed) {
+  send(2);
+  const Log backup = log;
+  send(2);
+  become(backup, 2000);
+  send(1);
+  become(backup, 4000);
+  EXPECT_EQ(doors(), (Indexes{0, 1, 2, 3, 4}));
+  EXPECT_EQ(header_of(3), "5:3,2000:4");
+  EXPECT_EQ(lost(), 0);
+}
+
+TEST_F(Refill, CopiesLastThreeDaysOfContactAndAnyTimeWithout) {
+  send(1);
+  const Log backup = log;
+  send(1);
+  stay_in_contact(4);
+  send(1);
+  stay_in_contact(71);
+  bench.step(agent::Disconnected{});
+  bench.pass(seconds(30LL * 86'400));
+  become(backup, 6);
+  EXPECT_EQ(doors(), (Indexes{0, 2}));
+  EXPECT_EQ(lost(), 1);
+}
+
+TEST_F(Refill, ATimeOfZeroDeletesTheCopiesThatExist) {
+  send(2);
+  bench.core->set_streams({{"doors", {}}});
+  send(1);
+  EXPECT_TRUE(bench.store.copies.records("doors").empty());
+}
+
+TEST_F(Refill, AnEmptyServerGetsNothingAndTheRestoreAfterItGetsAll) {
+  become({{"doors", {1000, {}}}}, 5);  // The empty server's offsets will lie below this start.
+  send(2);
+  const Log backup = log;
+  send(2);
+  become({}, 1);
+  send(2);
+  EXPECT_EQ(doors(), (Indexes{4, 5}));
+  EXPECT_EQ(lost(), 4);
+  become(backup, 2000);
+  EXPECT_EQ(doors(), (Indexes{0, 1, 2, 3, 4, 5}));
+  EXPECT_EQ(header_of(3), "5:1003");
+  EXPECT_EQ(header_of(4), "unknown");
+  EXPECT_EQ(lost(), 0);
+}
+
+TEST_F(Refill, AnErasureOutlastsARestoreThatForgetsIt) {
+  send(1);
+  const Log backup = log;
+  send(2);
+  bench.core->topic_erased("doors", bench.cloud_time());
+  bench.step(uplink::TopicList{.gateway_time = bench.cloud_time(), .topics = {}});
+  bench.crash();
+  bench.open(8);
+  become(backup, 2000);
+  EXPECT_EQ(doors(), (Indexes{0}));
+}
+
+TEST_F(Refill, ADeletionThatCanBeUndoneWithholdsWhatCameBeforeIt) {
+  send(2);
+  deletions["doors"] = bench.cloud_time();
+  send(1);
+  become({}, 2000);
+  EXPECT_EQ(doors(), (Indexes{2}));
+}
+
+TEST_F(Refill, WhatRetentionHasRemovedStaysRemoved) {
+  send(4);
+  become({{"doors", {2, {}}}}, 2000);
+  EXPECT_EQ(doors(), (Indexes{2, 3}));
+}
+
+}  // namespace
+}  // namespace edgelog::sim::edge
