@@ -172,13 +172,20 @@ Status print_answer(const Question& question, const Query& outline, const Period
 // If the records that the WHERE names show that others matter too, it reads again.
 Status read_and_answer(const Question& question, const Query& outline, ops::Cluster& cluster,
                        const std::string& directory) {
+  // A list of events keeps their order and spelling for as long as the log has them.
+  ops::Prefer prefer = has_aggregate(question.sql) ? ops::Prefer::lake : ops::Prefer::log;
   for (std::optional narrowing = Narrowing::sites_devices_and_period;;) {
     const std::vector<Scope> scopes = scopes_of(question, outline, *narrowing, directory);
-    Period period(question, outline, scopes, directory);
+    Period period(question, outline, scopes, prefer, directory);
     // This comes first, so that what a site has proved is among the events that are read.
     const std::string undelivered = undelivered_sites(question, outline.topics(), scopes, cluster);
-    TRY(with_flags(read_period(question, outline, cluster, period, directory),
-                   "--scratch, a shorter period or fewer fields"));
+    const Status read = read_period(question, outline, cluster, period, directory);
+    if (!read && period.may_read_log_instead()) {
+      tell_user(question, read.error().what + "; reading from the log what that still has");
+      prefer = ops::Prefer::log;
+      continue;
+    }
+    TRY(with_flags(read, "--scratch, a shorter period or fewer fields"));
     narrowing = wider_reading(question, outline, period);
     if (narrowing) continue;
     Answer answer(question, period, directory);

@@ -20,11 +20,17 @@ std::optional<std::uint64_t> plain_limit_of(std::string_view sql, std::string_vi
   const std::string name = text::lower_case(topic);
   if (from.empty() || from.front().name != name || std::ranges::count(from, name, &FromItem::name) > 1)
     return std::nullopt;
-  bool aggregates = false;
-  for_each_expression(*tree, [&](const Expression& each) { aggregates |= is_aggregate(each); });
   const auto number = std::ranges::find_if(tokens, [](const Token& token) { return token.is("limit"); }) + 1;
-  if (aggregates || !number->is("0") || !number[1].is_any({";", "offset"})) return std::nullopt;
+  if (has_aggregate(sql) || !number->is("0") || !number[1].is_any({";", "offset"})) return std::nullopt;
   return text::to_number<std::uint64_t>(sql.substr(number->at, number->end - number->at));
+}
+
+bool has_aggregate(std::string_view sql) {
+  std::vector<Token> tokens = tokens_of(sql);
+  bool aggregates = false;
+  if (const auto tree = parse_select(sql, tokens))
+    for_each_expression(*tree, [&](const Expression& each) { aggregates |= is_aggregate(each); });
+  return aggregates;
 }
 
 }  // namespace edgelog::streams

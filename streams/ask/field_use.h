@@ -8,5 +8,7 @@ namespace edgelog::streams {
 
 // The LIMIT of a SELECT whose rows further records of `topic` could only add to. Nothing for any other SELECT.
 std::optional<std::uint64_t> plain_limit_of(std::string_view sql, std::string_view topic);
+// Whether it calls an aggregate, such as count() or avg().
+bool has_aggregate(std::string_view sql);
 
 }  // namespace edgelog::streams

@@ -23,5 +23,8 @@ Form form_of(const json::Field& field);
 
 // A set of forms has a bit for each.
 constexpr unsigned bits_of(auto... forms) { return ((1U << static_cast<unsigned>(forms)) | ...); }
+constexpr bool has_number(unsigned forms) {
+  return (forms & bits_of(Form::whole, Form::fraction, Form::wide, Form::numeral)) != 0;
+}
 
 }  // namespace edgelog::streams

@@ -8,6 +8,7 @@
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "streams/ask/in_order.h"
+#include "streams/ask/period_pass.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/topics.h"
 
@@ -43,18 +44,9 @@ std::int64_t records_that_fit(Bytes batch, const record::BatchHeader& header, re
 
 }  // namespace
 
-struct Period::Pass {
-  std::size_t source;
-  const Scope& scope;
-  const std::function<bool()>& suffices;
-  std::vector<ops::Range> unread;
-  std::uint64_t asked_at = 0;  // the number of records when `suffices` was last asked
-  bool has_enough = false;
-};
-
-Period::Period(const Question& question, const Query& outline, const std::vector<Scope>& scopes,
+Period::Period(const Question& question, const Query& outline, const std::vector<Scope>& scopes, ops::Prefer prefer,
                const std::string& directory)
-    : question_(question), outline_(outline), events_(outline, directory) {
+    : question_(question), outline_(outline), prefer_(prefer), events_(outline, directory) {
   for (const Scope& scope : scopes) {
     Input& input = inputs_.emplace_back(question.sql, scope);
     if (is_narrow(inputs_.size() - 1)) input.survey.expect_readings();
@@ -90,7 +82,7 @@ Status Period::plan(ops::Cluster& cluster, std::size_t source) {
   if (!inside) return inside.error();
   for (std::size_t i = 0; i < input.whole.size(); ++i)
     if (const ops::Range& all = input.whole[i]; all.from > 0 && all.from == (*inside)[i].from && all.size() > 0)
-      shortened_topic_ = topic;
+      input.is_shortened = true;
   return Ok{};
 }
 
@@ -128,7 +120,16 @@ Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope
                           const std::function<bool()>& suffices) {
   auto ranges = ranges_from(cluster, source, scope.read.from);
   if (!ranges) return ranges.error();
-  Pass pass{source, scope, suffices, std::move(*ranges)};
+  const auto archive = open_archive(cluster, source, scope);
+  if (!archive) return archive.error();
+  archive->leave_to_log(*ranges);
+  Pass pass{source, scope, suffices, *archive, std::move(*ranges)};
+  TRY(learn_from_archive(pass));
+  if (Status read = read_lake(pass); !read) {
+    may_read_log_instead_ = prefer_ == ops::Prefer::lake && read.error().code != Code::full;
+    return read;
+  }
+  TRY(turn_to(cluster, outline_.sources[source].topic));
   return read_log(cluster, pass);
 }
 
@@ -153,7 +154,7 @@ Result<std::unique_ptr<Portion>> Period::unpack_portion(const Pass& pass, Bytes 
                                                         const ops::Range& range) const {
   auto portion = std::make_unique<Portion>(question_, outline_, pass.source, pass.scope);
   const Status read = ops::Reader::unpack(batches, range, [&](const ops::EventView& view) {
-    portion->take(view);
+    if (!pass.archive.repeats(view)) portion->take(view);
     return true;
   });
   if (!read) return Error{read.error().code, outline_.sources[pass.source].topic + " " + read.error().what};
@@ -196,7 +197,10 @@ Status Period::read_log(ops::Cluster& cluster, Pass& pass) {
     }
     if (!batches.empty()) TRY(hand_over());
   }
-  if (reader.was_overtaken()) shortened_topic_ = topic;
+  if (reader.was_overtaken() && pass.archive.has_table())
+    return Error{Code::io, "retention has deleted events of topic " + topic +
+                               " while they were read; ask again, to get them from the lake"};
+  inputs_[pass.source].is_shortened |= reader.was_overtaken();
   return portions.finish();
 }
 
@@ -216,6 +220,12 @@ bool Period::has_void_scope() const {
     const auto is_field = [&](const std::string& name) { return input.survey.has_field(name); };
     return input.is_void || std::ranges::any_of(input.scope.columns, is_field);
   });
+}
+
+std::string Period::shortened_topic() const {
+  for (std::size_t source = 0; source < inputs_.size(); ++source)
+    if (inputs_[source].is_shortened) return outline_.sources[source].topic;
+  return {};
 }
 
 void Period::keep_words_of(const std::set<std::string>& names) {
@@ -246,6 +256,8 @@ std::vector<std::string> Period::notes() const {
     if (!counts_.has_results)
       add(inputs_[i].survey.hiding_fields());  // a query's author has chosen the names of its results
     if (inputs_[i].heard) add(inputs_[i].survey.stray_words());
+    if (!inputs_[i].missing_readings.empty())
+      add({"consumption() may lack the readings before the period: " + inputs_[i].missing_readings});
   }
   if (counts_.uncertain > 0)
     all.push_back(fmt::format(

@@ -1,12 +1,12 @@
 #pragma once
-// The records of a question's period. They are read from the log once, and wait in scratch files until the types of
-// their fields are known. One thread, which has others unpack them.
+// The records of a question's period. They are read from the lake and the log once, and wait in scratch files until the
+// types of their fields are known. One thread, which has others unpack them.
 #include <deque>
 #include <functional>
 #include <string>
 #include <vector>
 
-#include "ops/kafka/reader.h"
+#include "ops/lake/archive.h"
 #include "streams/ask/portion.h"
 #include "streams/core/ranges.h"
 
@@ -15,7 +15,7 @@ namespace edgelog::streams {
 class Period {
  public:
   // `outline` is the question's query without any fields. `scopes` has one for each source.
-  Period(const Question& question, const Query& outline, const std::vector<Scope>& scopes,
+  Period(const Question& question, const Query& outline, const std::vector<Scope>& scopes, ops::Prefer prefer,
          const std::string& directory);
 
   // Reads what is committed now; later records are not waited for. It stops as soon as `suffices` says so, which it
@@ -50,7 +50,9 @@ class Period {
   // Whether some records are results of a query, which later ones may correct.
   bool has_results() const { return counts_.has_results; }
   // Names a topic whose retention may have deleted the beginning of the period; empty if there is none.
-  const std::string& shortened_topic() const { return shortened_topic_; }
+  std::string shortened_topic() const;
+  // Whether read() has failed in the lake, at events that the log may have too.
+  bool may_read_log_instead() const { return may_read_log_instead_; }
 
  private:
   struct Input {
@@ -60,11 +62,12 @@ class Period {
     const Scope scope;
     std::vector<ops::Range> whole;
     std::vector<std::string> typed_fields;
+    Names lake_fields;
+    std::string missing_readings;  // why the lake has not given those before the period
     FirstReadings first_readings;
     bool heard = false;  // The period has records of it.
-    bool is_void = false;
+    bool is_void = false, is_shortened = false;
   };
-  // One read of a source.
   struct Pass;
 
   bool is_narrow(std::size_t source) const;
@@ -78,6 +81,10 @@ class Period {
   Status read_log(ops::Cluster& cluster, Pass& pass);
   Result<std::unique_ptr<Portion>> unpack_portion(const Pass& pass, Bytes batches, const ops::Range& range) const;
   Status merge(Pass& pass, Portion& portion);
+  // These are in period_lake.cc.
+  Result<ops::Archive> open_archive(ops::Cluster& cluster, std::size_t source, const Scope& scope) const;
+  Status learn_from_archive(Pass& pass);
+  Status read_lake(Pass& pass);
   // These are in unread_fields.cc.
   Status visit_ranges(ops::Cluster& cluster, std::size_t source, std::vector<ops::Range> ranges,
                       const ops::Reader::Visit& visit) const;
@@ -87,10 +94,11 @@ class Period {
 
   const Question& question_;
   const Query& outline_;
+  const ops::Prefer prefer_;
   std::deque<Input> inputs_;  // by source
   EventStore events_;
   PeriodCounts counts_;
-  std::string shortened_topic_;
+  bool may_read_log_instead_ = false;
 };
 
 }  // namespace edgelog::streams

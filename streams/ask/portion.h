@@ -56,10 +56,12 @@ class Portion {
   // Surveys and counts an event. Returns the JSON to store for it, which is valid until the next call, or nothing if
   // the question does not read it.
   std::optional<std::string_view> admit(const Event& event);
-  // Whether the question reads events of this time. It counts those that only arrived in the period.
-  bool admits_time(const Event& event);
   // For an event that is stored.
   void count(const Event& event);
+
+  const Query& outline() const { return outline_; }
+  std::size_t source() const { return source_; }
+  const Scope& scope() const { return scope_; }
 
   Survey survey;
   PeriodCounts counts;
@@ -71,6 +73,8 @@ class Portion {
 
  private:
   bool is_of_named_site(const Event& event);
+  // It counts the events that only arrived in the period.
+  bool admits_time(const Event& event);
   Status reduce(const Event& event);
 
   const Query& outline_;

@@ -17,8 +17,8 @@ class ProgressLine {
     if (shown_) fmt::print(stderr, "\r\x1b[K");
   }
 
-  void show(std::string_view verb, std::int64_t done, std::int64_t total) {
-    if (io::boottime_now() >= next_) say(fmt::format("{} {} of {} events", verb, done, total));
+  void show(std::string_view verb, std::int64_t done, std::int64_t total, std::string_view things = "events") {
+    if (io::boottime_now() >= next_) say(fmt::format("{} {} of {} {}", verb, done, total, things));
   }
   void say(std::string_view line) {
     next_ = io::boottime_now() + milliseconds(200);

@@ -53,7 +53,7 @@ void RowDecoder::unpack_values(std::string_view bytes, std::size_t count) {
   values_.resize(count + 1);
   values_[count].tag = ValueTag::null;
   for (TypedValue& value : std::span(values_).first(count)) {
-    value.tag = unpack<ValueTag>(bytes);
+    value.tag = bytes.empty() ? ValueTag::null : unpack<ValueTag>(bytes);  // The table may have grown since.
     if (value.tag == ValueTag::number) value.number = unpack<double>(bytes);
     if (value.tag >= ValueTag::text) value.text = unpack_text(bytes);
   }

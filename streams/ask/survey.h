@@ -36,9 +36,7 @@ class Survey {
   // Sets `reduced` to a JSON object of the wanted fields. Fails if the event's value is no JSON object.
   Status take(const Event& event, std::string& reduced);
   // Whether the event that it took last has a number in a wanted field.
-  bool took_number() const {
-    return (taken_forms_ & bits_of(Form::whole, Form::fraction, Form::wide, Form::numeral)) != 0;
-  }
+  bool took_number() const { return has_number(taken_forms_); }
   // Learns from a record that the SELECT does not get.
   void learn(const Event& event);
   // The same for one field, whose name is in lower case. False if the value lacks it.

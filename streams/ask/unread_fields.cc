@@ -1,6 +1,7 @@
 // What a period learns from the records that it has not read.
 #include <algorithm>
 
+#include "common/text/strings.h"
 #include "streams/ask/period.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/topics.h"
@@ -39,10 +40,13 @@ Status Period::survey_silent_topic(ops::Cluster& cluster, std::size_t source) {
   });
 }
 
-// The newest records usually have it, so only a misspelled name costs a scan.
+// The lake's columns or the newest records usually have it, so only a misspelled name costs a scan.
 Result<bool> Period::find_field_of(ops::Cluster& cluster, std::size_t source, const std::string& name) {
   Input& input = inputs_[source];
   if (input.survey.has_field(name)) return false;
+  for (const std::string& field : input.lake_fields)
+    if (text::lower_case(field) == name) input.survey.learn_column(field, {});
+  if (input.survey.has_field(name)) return true;
   bool found = false;
   const ops::Reader::Visit learn = [&](const ops::EventView& view) {
     found = input.survey.learn_field(view.value(), name);
@@ -59,7 +63,7 @@ Result<bool> Period::find_field_of(ops::Cluster& cluster, std::size_t source, co
 
 Result<bool> Period::find_field(ops::Cluster& cluster, const std::string& name) {
   for (std::size_t source = 0; source < inputs_.size(); ++source) {
-    if (!is_narrow(source) && inputs_[source].heard) continue;
+    if (!is_narrow(source) && inputs_[source].heard && inputs_[source].lake_fields.empty()) continue;
     if (auto found = find_field_of(cluster, source, name); !found || *found) return found;
   }
   return false;
