@@ -4,21 +4,23 @@ Each site has sent 20,000 events in a week, in small batches that are mixed with
 site and time. Times are medians with finished indexes and a warm page cache.
 They include a new connection, and for `edgelog query` and psql
 the start of the program. Every answer is compared with PostgreSQL's. Among 100 sites, it then measures the delays of a
-producer and of alarms, without and with a question over the fleet.
+producer and of alarms, without and with a question over the fleet. The fleet's questions are asked again with a lake.
+The second part reads a building's year from the lake, alone and among ten, beside DuckDB.
 
-  ./run bench reads                  100 and 1,000 sites
-  ./run bench reads --quick          10 and 100 sites
+  ./run bench reads                  100 and 1,000 sites, and 365 days
+  ./run bench reads --quick          10 and 100 sites, and 36 days
+  ./run bench reads --only years     one of the two parts
   ./run bench reads --before DIR     also the readers of other programs, on the first fleet
 """
 import argparse
 import json
 import os
 import socket
-import statistics
 import subprocess
 import time
 import urllib.parse
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +28,7 @@ from console import Console
 from procs import get, programs
 
 from tests.bench.reads_delays import measure_delays
+from tests.bench.reads_years import Answer, lake_total, measure_years, start_lake, timed, verdict
 from tests.cli.world import now_ms, report, site_report
 from tests.connect.databases import Postgres
 from tests.support import harness
@@ -37,16 +40,6 @@ STEP_MS = 1 << 22
 AVERAGE = 'SELECT count(*) AS n, CAST(round(avg(temperature_c) * 1000) AS INTEGER) AS c FROM events'
 FLEET = {'fleet, average': AVERAGE,
          'fleet, by site': 'SELECT count(*) AS n, CAST(round(max(temperature_c) * 10) AS INTEGER) AS c FROM events GROUP BY site'}
-Answer = list[list[int]]
-
-
-def timed(work: Callable[[], Answer], rounds: int) -> tuple[float, Answer]:
-    times = []
-    for _ in range(rounds):
-        began = time.monotonic()
-        answer = work()
-        times.append(1000 * (time.monotonic() - began))
-    return statistics.median(times), sorted(answer)
 
 
 class Fleet:
@@ -167,6 +160,16 @@ class Readers:
             self.console.stop()
         return times
 
+    def measure_with_lake(self) -> None:
+        log = self.fleet.log
+        start_lake(log, ['events'])
+        harness.until(lambda: lake_total(log, 'events', 'records') == self.fleet.sites * EVENTS, 'the lake has all rows', 600)
+        print('With a lake:')
+        for name, sql in FLEET.items():
+            (ms, answer), (peer_ms, expected) = timed(partial(self.ask, sql), 3), self.fleet.in_postgres(name, 3)
+            assert answer == expected, f'{name}: {answer[:3]}, but PostgreSQL has {expected[:3]}'
+            print(f'  {name:24}{ms:8,.0f} ms; PostgreSQL{peer_ms:7,.0f} ms; {verdict(ms, 2 * peer_ms, "ms")}', flush=True)
+
 
 def measure(args: argparse.Namespace, sites: int, before: Path | None, with_delays: bool) -> dict[str, float]:
     settings = {'maintenance_work_mem': '1GB', 'shared_buffers': '512MB'}
@@ -183,23 +186,34 @@ def measure(args: argparse.Namespace, sites: int, before: Path | None, with_dela
                 print(f'  {name}: now {earlier[name] / times[name]:.1f} times as fast; goal: 3')
         if with_delays:
             measure_delays(log, AVERAGE)
+            Readers(fleet, args.bin).measure_with_lake()
         return times
 
 
-def main() -> None:
-    parser = harness.parser(__doc__, './run bench reads', builds=True)
-    parser.add_argument('--quick', action='store_true', help='a tenth of the sites')
-    parser.add_argument('--before', type=Path, metavar='DIR', help='programs to compare with')
-    parser.add_argument('--batch', type=int, default=10, choices=(1, 2, 5, 10, 100), help='events in a batch; default: 10')
-    parser.add_argument('--rounds', type=int, default=7)
-    args = parser.parse_args()
-    args.bin = Path(programs(args.bin, 'edgelog-reads-fleet'))
+def measure_fleets(args: argparse.Namespace) -> None:
     sites = 10 if args.quick else 100
     few, many = measure(args, sites, args.before, not args.quick), measure(args, 10 * sites, None, args.quick)
     print('Among ten times the sites (goal: at most 2):')
     for name in few:
         if name not in FLEET:
             print(f'  {name:24}{many[name] / few[name]:8.1f} times as long')
+
+
+def main() -> None:
+    parser = harness.parser(__doc__, './run bench reads', builds=True)
+    parser.add_argument('--quick', action='store_true', help='a tenth of the sites and days')
+    parser.add_argument('--before', type=Path, metavar='DIR', help='programs to compare with')
+    parser.add_argument('--batch', type=int, default=10, choices=(1, 2, 5, 10, 100), help='events in a batch; default: 10')
+    parser.add_argument('--rounds', type=int, default=7)
+    parser.add_argument('--only', choices=('fleet', 'years'), help='one of the two parts')
+    parser.add_argument('--days', type=int, help='in the lake, at least 2; default: 365')
+    args = parser.parse_args()
+    args.bin = Path(programs(args.bin, 'edgelog-reads-fleet', 'edgelog-reads-years'))
+    args.days = args.days or (36 if args.quick else 365)
+    if args.only != 'years':
+        measure_fleets(args)
+    if args.only != 'fleet':
+        measure_years(args)
 
 
 if __name__ == '__main__':
