@@ -110,7 +110,9 @@ void Sealer::add(const BatchRow& row, EventIndex index, WallMillis time, std::op
 
 Buffer Sealer::finish(const BatchRow& row) {
   record::BatchBuilder::Finish how;
-  how.codec = codec_;
+  constexpr std::size_t lone_bytes_max = 512;
+  const bool is_lone = builder_.count() == 1 && builder_.plain_bytes() <= lone_bytes_max;
+  how.codec = is_lone && lone_ == LoneEvents::plain ? record::Codec::none : codec_;
   how.level = level_for(codec_, builder_.plain_bytes(), latest_.value() - earliest_.value());
   how.producer_id = row.producer;
   how.producer_epoch = uplink::event_epoch;

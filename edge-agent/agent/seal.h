@@ -26,9 +26,14 @@ struct Marking {
   Dating dating = {};
 };
 
+// Compressing a small event by itself saves a few percent on the link. But a bucket packs many batches together, and
+// such an event then takes nearly four times the room.
+enum class LoneEvents : unsigned char { plain, compressed };
+
 class Sealer {
  public:
-  explicit Sealer(record::Codec codec = record::Codec::gzip) : codec_(codec) {}
+  explicit Sealer(record::Codec codec = record::Codec::gzip, LoneEvents lone = LoneEvents::plain)
+      : codec_(codec), lone_(lone) {}
 
   // The batch of row.first to row.last; `parts` in order, without a hole in that range. Code::corrupt if they
   // do not have it.
@@ -49,6 +54,7 @@ class Sealer {
   Buffer finish(const BatchRow& row);
 
   record::Codec codec_;
+  LoneEvents lone_;
   record::BatchBuilder builder_;
   record::Compressor compressor_;
   record::Scratch scratch_;

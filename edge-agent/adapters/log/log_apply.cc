@@ -50,7 +50,7 @@ struct LogApply::Statements {
 LogApply::LogApply(LogStore& store)
     : store_(store),
       sql_(std::make_unique<Statements>()),
-      sealer_(store.options().codec),
+      sealer_(store.options().codec, store.options().metered ? LoneEvents::compressed : LoneEvents::plain),
       copies_(std::filesystem::path(store.options().path).replace_extension(".copies").string(),
               store.options().codec) {}
 LogApply::~LogApply() = default;

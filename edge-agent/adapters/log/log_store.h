@@ -28,6 +28,7 @@ struct LogOptions {
   std::int64_t reserve_bytes = 0;             // kept on the disk for when it is full: SQLite needs room to delete in
   bool made_before = false;                   // there was a log: an empty database is damage, and not a first start
   record::Codec codec = record::Codec::gzip;  // of batches that are sealed from now on
+  bool metered = false;                       // Even a small lone event is compressed.
   fleet::Version program = {};                // that opens the log
   bool on_trial = false;                      // That program may neither rewrite the log nor set it aside.
   bool takes_over = false;                    // It has passed its trial, so no older one may open the log again.

@@ -38,6 +38,21 @@ TEST(Seal, BatchesAreGzipUnlessZstdIsChosen) {
   EXPECT_EQ(codec(sealed(100, 1, Sealer(record::Codec::zstd))), record::Codec::zstd);
 }
 
+TEST(Seal, ASmallLoneEventIsCompressedOnlyForAMeteredLink) {
+  const auto codec = [](std::size_t bytes, LoneEvents lone) {
+    Buffer run;
+    append_event(run, 0, "house/room", std::string(bytes, '7'), {});
+    BatchRow row;
+    row.first = row.last = EventIndex{0};
+    const RunPart part{run, EventIndex{0}, WallMillis{1'700'000'000'000}};
+    const auto batch = Sealer(record::Codec::gzip, lone).seal(row, {&part, 1}, {});
+    return record::codec_of_attributes(record::parse_header(*batch)->attributes);
+  };
+  EXPECT_EQ(codec(300, LoneEvents::plain), record::Codec::none);
+  EXPECT_EQ(codec(300, LoneEvents::compressed), record::Codec::gzip);
+  EXPECT_EQ(codec(600, LoneEvents::plain), record::Codec::gzip);
+}
+
 TEST(Seal, ABatchThatZstdPackedIsResealedWithGzip) {
   BatchRow half;
   half.first = EventIndex{50};
