@@ -48,8 +48,8 @@ class Questions(LakeTest):
         for topic in ('short', 'whole'):
             self.world.run('topic', 'create', topic, '--partitions', 2, '--retention', 'unlimited')
         self.write(range(1_500))
-        self.catalog = f'union_read = true\n[lake.test.catalog]\nlisten = "127.0.0.1:{harness.free_port()}"\n'
-        self.writer = self.worker('short', more=self.catalog)
+        catalog = f'union_read = true\n[lake.test.catalog]\nlisten = "127.0.0.1:{harness.free_port()}"\n'
+        self.writer = self.worker('short', more=catalog)
         self.await_rows('short', 1_500)
 
     def write(self, numbers):
@@ -86,7 +86,8 @@ class Questions(LakeTest):
         self.writer.process.stop()
         self.compare(QUESTIONS[:1])
         self.shorten_log()
-        self.compare([['SELECT sum(n) FROM {}', '--from', '2026-02-20']])
+        self.write(range(1_500, 1_700))
+        self.compare([['SELECT sum(n) FROM {}', '--from', '2026-03-06']])
         refused = self.world.run('query', 'SELECT count(*) FROM short', code=1)
         self.assertEqual(refused.stdout, '')
-        self.assertIn('2026-02-11', refused.stderr)
+        self.assertRegex(refused.stderr, 'from before 2026-.* are missing')
