@@ -174,6 +174,13 @@ bool restore_took_topic(State& state, Stream& stream, bool listed) {
   return false;
 }
 
+// A new stream has lost nothing by which it could tell an empty server itself.
+bool knows_of_replacement(const State& state) {
+  return std::ranges::any_of(state.streams, [](const auto& entry) {
+    return entry.second->row.log_replaced && entry.second->copies.may_exist && delivering_since(entry.second->row);
+  });
+}
+
 bool can_place(const State& state, const Stream& stream) {
   const auto entry = state.topics.find(stream.row.topic);
   if (entry == state.topics.end() || entry->second.partitions.empty()) return false;
@@ -364,6 +371,7 @@ void on_listed(State& state, Stream& stream) {
     const auto partition = uplink::partition_of(state.config.agent, static_cast<std::int32_t>(partitions.size()));
     const uplink::TopicPartition& there = partitions[static_cast<std::size_t>(partition.value())];
     stream.row.partition = partition;
+    stream.row.log_replaced = knows_of_replacement(state);
     stream.row.leader_epoch = there.leader_epoch;
     // What an earlier opening took may have been sent by another life of this log: then it may stand anywhere.
     stream.row.look_from = stream.has_earlier_lanes(state.opening()) ? Offset{0} : there.end;

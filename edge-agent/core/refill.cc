@@ -130,9 +130,11 @@ bool postpones_refill(const State& state, Stream& stream) {
 }
 
 bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
-  const std::optional<Loss> loss = is_refilling(stream) ? loss_at_end(stream.row, answer) : std::nullopt;
+  if (!stream.row.went_back || stream.settings.keep_delivered <= Duration{0}) return false;
+  const std::optional<Loss> loss = loss_at_end(stream.row, answer);
   if (!loss) return false;
   note_replacement(state, stream, *loss, answer);
+  if (!stream.copies.may_exist) return false;
   if (!loss->has_survivor && stream.row.epoch_change == EpochChange::none) return false;
   RefillProgress& progress = stream.refill;
   progress.next = progress.epoch == answer.leader_epoch ? std::max(progress.next, loss->first) : loss->first;

@@ -171,7 +171,7 @@ class DeadDisk(harness.TestCase):
         for read in (self.in_table, self.in_lake):
             twice = {event for event, count in collections.Counter(read(topic)).items() if count > 1}
             print(f'{topic} {read.__name__}: {len(self.sent())} events, duplicated {len(twice)}')
-            self.assertEqual(twice - allowed, set(), f'{topic} {read.__name__}')
+            self.assertFalse(twice - allowed, f'{topic} {read.__name__}')
 
     def run_an_empty_server(self):
         self.stack.start()

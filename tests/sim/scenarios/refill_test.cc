@@ -164,6 +164,19 @@ TEST_F(Refill, AnEmptyServerGetsNothingAndTheRestoreAfterItGetsAll) {
   EXPECT_EQ(lost(), 0);
 }
 
+TEST_F(Refill, AStreamWithoutCopiesKnowsAnEmptyServerToo) {
+  become({{"doors", {1000, {}}}}, 5);
+  send(1);
+  stay_in_contact(80);
+  bench.crash();
+  bench.open(8);
+  const Log backup = log;
+  become({}, 1);
+  send(1);
+  become(backup, 2000);
+  EXPECT_EQ(doors(), (Indexes{0, 1}));
+}
+
 TEST_F(Refill, AnErasureOutlastsARestoreThatForgetsIt) {
   send(1);
   const Log backup = log;
