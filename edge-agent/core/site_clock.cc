@@ -49,11 +49,11 @@ void SiteClock::told(Moment moment, WallMillis gateway_time, Duration delay_max)
   const std::int64_t gateway = gateway_time.value() - monotonic_ms(moment), wall = wall_base_of(moment);
   compare(moment, gateway);
   if (moment.synchronised) return;
-  if (outweighs(moment, gateway)) return set(moment, row_.base, row_.confirmed);
   const std::int64_t delay_ms = std::min(to_millis(delay_max), message_delay_max_ms);
   const auto fits = [&](std::int64_t base) {
     return base >= gateway - tolerance_ms && base <= gateway + delay_ms + tolerance_ms;
   };
+  if (outweighs(moment, gateway)) return set(moment, row_.base, row_.confirmed || (!row_.known && fits(wall)));
   const bool holds = row_.known && fits(row_.base);
   if (bases_agree(wall, gateway) || (fits(wall) && !holds)) {
     leads_since_ = never;

@@ -43,6 +43,9 @@ class HubAlerts(harness.TestCase):
         config = agent_config(self.folder / 'agent.toml', self.stack, 'ams', 0, self.folder / 'log', self.stack.ports.mqtt)
         done = self.call('edgelog-agent', 'subscribe', '--config', config, '--server', f'127.0.0.1:{self.port}')
         self.assertEqual(done.returncode, 0, done.stderr)
+        own = write_text(self.folder / 'ams.toml', 'mapping = 1\nname = "ams"\nextends = "homeassistant-4"\n'
+                         '[entities]\ndetectors = ["esp/heat"]\n')
+        write_text(config, config.read_text().replace('"homeassistant-4"', f'"{own}"'))
         self.agent = self.start('agent', self.bin / 'edgelog-agent', '--config', write_text(config, config.read_text() + more))
         until(lambda: self.agent.must_run() or ready(self.admin), 'the agent is ready')
 

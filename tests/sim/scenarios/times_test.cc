@@ -143,6 +143,14 @@ TEST_F(Times, AServerThatIsFortySecondsOffMovesNoRightTime) {
   }
 }
 
+TEST_F(Times, AFirstMessageThatASlowLinkHasDelayedConfirmsTheClock) {
+  boot(1, 0);
+  step(agent::Connected{});
+  pass(seconds(4));
+  gateway_says(-3000);
+  EXPECT_TRUE(core->is_time_confirmed());
+}
+
 TEST_F(Times, BeyondAMinuteAnEventKeepsTheTimeOfNtpAndNotesTheDifference) {
   synchronised = true;
   for (const std::int64_t off_ms : {-three_hours_ms, std::int64_t{40'000}}) {
