@@ -30,10 +30,10 @@ BUILDING = {
     'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
     'agents?label=region=west': r'utrecht\s+Region west\s+Muted\s+Trouble\s+input site: <img',
     'agents/utrecht': r'Trouble\s+· History of alerts · Muted until .*\s+input site: <img',
-    'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*2 alarms\s+1 silent',
-    'sites': r'rotterdam-hq\s+Coolsingel 40[^]*2 alarms', 'sites/rotterdam-hq': r'2 open alarms[^]*Problems[^]*Rooms',
+    'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*Danger: Smoke\s+1 silent',
+    'sites': r'rotterdam-hq\s+Coolsingel 40[^]*Danger: Smoke', 'sites/rotterdam-hq': r'2 open alarms[^]*Problems[^]*Rooms',
     'alerts': r'Water leak\s+Over\s+rotterdam-hq[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
-    'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Alarm',
+    'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Danger',
     '': r'2 open alarms[^]*Smoke at rotterdam-hq/kitchen-smoke[^]*Trouble at 1 agent[^]*utrecht is muted[^]*1 silent'}
 
 
