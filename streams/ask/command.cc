@@ -173,16 +173,18 @@ Status print_answer(const Question& question, const Query& outline, const Period
 Status read_and_answer(const Question& question, const Query& outline, ops::Cluster& cluster,
                        const std::string& directory) {
   // A list of events keeps their order and spelling for as long as the log has them.
-  ops::Prefer prefer = has_aggregate(question.sql) ? ops::Prefer::lake : ops::Prefer::log;
+  const ops::Prefer first_choice = has_aggregate(question.sql) ? ops::Prefer::lake : ops::Prefer::log;
+  ops::Prefer prefer = first_choice;
   for (std::optional narrowing = Narrowing::sites_devices_and_period;;) {
     const std::vector<Scope> scopes = scopes_of(question, outline, *narrowing, directory);
     Period period(question, outline, scopes, prefer, directory);
     // This comes first, so that what a site has proved is among the events that are read.
     const std::string undelivered = undelivered_sites(question, outline.topics(), scopes, cluster);
     const Status read = read_period(question, outline, cluster, period, directory);
-    if (!read && period.may_read_log_instead()) {
-      tell_user(question, read.error().what + "; reading from the log what that still has");
-      prefer = ops::Prefer::log;
+    if (!read && period.may_read_other_side() && prefer == first_choice) {
+      prefer = prefer == ops::Prefer::lake ? ops::Prefer::log : ops::Prefer::lake;
+      tell_user(question,
+                read.error().what + "; reading again from the " + (prefer == ops::Prefer::log ? "log" : "lake"));
       continue;
     }
     TRY(with_flags(read, "--scratch, a shorter period or fewer fields"));

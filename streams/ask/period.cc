@@ -126,7 +126,7 @@ Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope
   Pass pass{source, scope, suffices, *archive, std::move(*ranges)};
   TRY(learn_from_archive(pass));
   if (Status read = read_lake(pass); !read) {
-    may_read_log_instead_ = prefer_ == ops::Prefer::lake && read.error().code != Code::full;
+    may_read_other_side_ = prefer_ == ops::Prefer::lake && read.error().code != Code::full;
     return read;
   }
   TRY(turn_to(cluster, outline_.sources[source].topic));
@@ -197,9 +197,10 @@ Status Period::read_log(ops::Cluster& cluster, Pass& pass) {
     }
     if (!batches.empty()) TRY(hand_over());
   }
-  if (reader.was_overtaken() && pass.archive.has_table())
-    return Error{Code::io, "retention has deleted events of topic " + topic +
-                               " while they were read; ask again, to get them from the lake"};
+  if (reader.was_overtaken() && pass.archive.has_table() && prefer_ == ops::Prefer::log) {
+    may_read_other_side_ = true;
+    return Error{Code::io, "retention has deleted events of topic " + topic + " from the log while they were read"};
+  }
   inputs_[pass.source].is_shortened |= reader.was_overtaken();
   return portions.finish();
 }

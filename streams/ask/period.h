@@ -51,8 +51,8 @@ class Period {
   bool has_results() const { return counts_.has_results; }
   // Names a topic whose retention may have deleted the beginning of the period; empty if there is none.
   std::string shortened_topic() const;
-  // Whether read() has failed in the lake, at events that the log may have too.
-  bool may_read_log_instead() const { return may_read_log_instead_; }
+  // Whether read() has failed on the preferred side, at events that the other one may have too.
+  bool may_read_other_side() const { return may_read_log_instead_; }
 
  private:
   struct Input {
@@ -98,7 +98,7 @@ class Period {
   std::deque<Input> inputs_;  // by source
   EventStore events_;
   PeriodCounts counts_;
-  bool may_read_log_instead_ = false;
+  bool may_read_other_side_ = false;
 };
 
 }  // namespace edgelog::streams
