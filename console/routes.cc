@@ -5,6 +5,7 @@
 #include "common/text/strings.h"
 #include "console/acts.h"
 #include "console/alerts.h"
+#include "console/meters.h"
 #include "ops/adapters/zones.h"
 #include "ops/kafka/topics.h"
 #include "ops/kafka/trail.h"
@@ -232,6 +233,10 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/devices/csv",       Need::events, own_sites, "download", answer_json<write_device_sheet>},
     {"/api/v1/logbook/*",         Need::events, own_sites, "search",   answer_json<write_named<write_logbook>>},
     {"/api/v1/logbook-csv/*",     Need::events, own_sites, "download", answer_json<write_named<write_logbook_csv>>},
+    {"/api/v1/meters/*",          Need::events, own_sites, "view",     answer_json<write_named<write_meters>>},
+    {"/api/v1/use",               Need::events, own_sites, "chart",    answer_json<write_use_of_sites>},
+    {"/api/v1/use/*",             Need::events, own_sites, "chart",    answer_json<write_named<write_use>>},
+    {"/api/v1/use-csv/*",         Need::events, own_sites, "download", answer_json<write_named<write_use_csv>>},
     {"/api/v1/commands",          Need::events, own_sites, "view",     answer_json<write_commands>},
     {"/api/v1/topics",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::topics>>},
     {"/api/v1/topics/*/messages", Need::events, own_sites, "search",   answer_json<write_events<write_messages>>},
@@ -250,6 +255,7 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/acts/mute",         Need::act,    own_sites, "mute",          answer_act<plan_mute>},
     {"/api/v1/acts/unmute",       Need::act,    own_sites, "unmute",        answer_act<plan_unmute>},
     {"/api/v1/acts/name",         Need::act,    own_sites, "change-device", answer_act<plan_name>},
+    {"/api/v1/acts/meter",        Need::act,    own_sites, "change-device", answer_act<plan_meter_mark>},
     {"/api/v1/acts/limit",        Need::act,    own_sites, "change-device", answer_act<plan_limit>},
     {"/api/v1/acts/unlimit",      Need::act,    own_sites, "change-device", answer_act<plan_unlimit>},
 };

@@ -13,6 +13,7 @@
 #include "ops/adapters/turns.h"
 #include "ops/adapters/watcher.h"
 #include "ops/model/describe.h"
+#include "ops/use/month_cache.h"
 
 namespace edgelog::ops::console {
 
@@ -34,6 +35,7 @@ struct ConsoleState {
   KeptClusters follower_clusters{};
   Arrivals arrivals{watcher.options().cluster};
   PausedLogbooks logbooks{};
+  use::MonthCache months{};
 };
 
 // One record that a caretaker has asked for.

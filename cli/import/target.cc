@@ -7,6 +7,7 @@
 #include "ops/kafka/declarations.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
+#include "ops/lake/offers.h"
 #include "ops/model/object.h"
 #include "ops/model/watched.h"
 
@@ -121,6 +122,11 @@ Result<Target> check_target(Cluster& cluster, const std::string& topic) {
   }
   TRY(check_watcher(cluster));
   TRY(check_lakes(cluster, topic, groups, target));
+  // Only these name a topic before it exists.
+  const auto offers = read_offers(cluster);
+  TRY(offers);
+  for (const Offer& offer : offers_of(*offers, topic))
+    if (std::ranges::count(target.lakes, offer.lake) == 0) target.lakes.push_back(offer.lake);
   return target;
 }
 

@@ -300,6 +300,72 @@ paths:
         '429': {$ref: '#/components/responses/Busy'}
         4XX: {$ref: '#/components/responses/Refused'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/meters/{site}:
+    get:
+      operationId: getMeters
+      summary: 'A site''s imported and marked meters.'
+      parameters:
+        - $ref: '#/components/parameters/site_name'
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Meters'}}}}
+        '429': {$ref: '#/components/responses/Busy'}
+        4XX: {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/use:
+    get:
+      operationId: getUseOfSites
+      summary: 'The sites with their totals of last month and this one. `sort` may be `-use`. Ask again while `remaining` is above 0.'
+      parameters:
+        - $ref: '#/components/parameters/site'
+        - $ref: '#/components/parameters/show'
+        - $ref: '#/components/parameters/text'
+        - $ref: '#/components/parameters/sort'
+        - $ref: '#/components/parameters/label'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/zone'
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/UseOfSites'}}}}
+        '429': {$ref: '#/components/responses/Busy'}
+        4XX: {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/use/{site}:
+    get:
+      operationId: getUse
+      summary: 'The use of a meter or of a site''s total, beside the year before.'
+      parameters:
+        - $ref: '#/components/parameters/site_name'
+        - $ref: '#/components/parameters/meter'
+        - $ref: '#/components/parameters/meter_topic'
+        - $ref: '#/components/parameters/quantity'
+        - $ref: '#/components/parameters/bars_by'
+        - $ref: '#/components/parameters/first_day'
+        - $ref: '#/components/parameters/last_day'
+        - $ref: '#/components/parameters/zone'
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Use'}}}}
+        '429': {$ref: '#/components/responses/Busy'}
+        4XX: {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/use-csv/{site}:
+    get:
+      operationId: getUseSheet
+      summary: 'The same as CSV.'
+      parameters:
+        - $ref: '#/components/parameters/site_name'
+        - $ref: '#/components/parameters/meter'
+        - $ref: '#/components/parameters/meter_topic'
+        - $ref: '#/components/parameters/quantity'
+        - $ref: '#/components/parameters/bars_by'
+        - $ref: '#/components/parameters/first_day'
+        - $ref: '#/components/parameters/last_day'
+        - $ref: '#/components/parameters/zone'
+        - $ref: '#/components/parameters/separator'
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Sheet'}}}}
+        '429': {$ref: '#/components/responses/Busy'}
+        4XX: {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/topics:
     get:
       operationId: getTopics
@@ -493,6 +559,16 @@ paths:
         '429': {$ref: '#/components/responses/Busy'}
         4XX: {$ref: '#/components/responses/Refused'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/acts/meter:
+    post:
+      operationId: markMeter
+      summary: 'Mark a meter as a part of the total, or its step at `replaced_ms` as a replacement.'
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/MeterMark'}}}}
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Done'}}}}
+        '429': {$ref: '#/components/responses/Busy'}
+        4XX: {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/acts/limit:
     post:
       operationId: limit
@@ -632,6 +708,36 @@ components:
     agent_name: {name: agent, in: path, required: true, example: ams, schema: {type: string, minLength: 1}}
     group_name: {name: group, in: path, required: true, example: billing, schema: {type: string, minLength: 1}}
     query_name: {name: query, in: path, required: true, example: overheating, schema: {type: string, minLength: 1}}
+    meter:
+      name: meter
+      in: query
+      description: 'The key of one meter, with `topic`. By default, the site''s total.'
+      schema: {type: string}
+    meter_topic:
+      name: topic
+      in: query
+      description: 'The topic of `meter`.'
+      schema: {type: string}
+    quantity:
+      name: quantity
+      in: query
+      description: 'The counter''s field; by default `energy_wh`.'
+      schema: {type: string, enum: [energy_wh, energy_returned_wh, volume_m3]}
+    bars_by:
+      name: by
+      in: query
+      description: 'The length of a bar; by default `month`.'
+      schema: {type: string, enum: [hour, day, month]}
+    first_day:
+      name: since
+      in: query
+      description: 'The first day, in the site''s zone. By default there are 24 hours, 30 days or 12 months.'
+      schema: {type: string, format: date}
+    last_day:
+      name: until
+      in: query
+      description: 'The last day; by default today.'
+      schema: {type: string, format: date}
     show:
       name: show
       in: query
@@ -1125,6 +1231,93 @@ components:
       required: [sites]
       properties:
         sites: {type: array, items: {$ref: '#/components/schemas/Site'}}
+    Meter:
+      type: object
+      required: [key, topic, field, makes_total, imported_until_ms]
+      properties:
+        key: {type: string}
+        topic: {type: string}
+        field: {type: string}
+        makes_total: {type: boolean}
+        imported_until_ms: {type: [integer, 'null'], format: int64}
+    Meters:
+      allOf: [{$ref: '#/components/schemas/Answer'}]
+      type: object
+      required: [meters]
+      properties:
+        meters: {type: array, items: {$ref: '#/components/schemas/Meter'}}
+    MeterMark:
+      type: object
+      required: [site, key, topic, field, set]
+      properties:
+        site: {type: string}
+        key: {type: string}
+        topic: {type: string}
+        field: {type: string, enum: [energy_wh, energy_returned_wh, volume_m3]}
+        set: {type: boolean}
+        replaced_ms: {type: integer, format: int64}
+    Amount:
+      type: object
+      required: [used, in_doubt, lacks_meter, skips_replaced]
+      properties:
+        used: {type: [number, 'null']}
+        in_doubt: {type: boolean}
+        lacks_meter: {type: boolean}
+        skips_replaced: {type: boolean}
+    UseBar:
+      type: object
+      required: [label, from_ms, to_ms, use, year_before]
+      properties:
+        label: {type: string}
+        from_ms: {type: integer, format: int64}
+        to_ms: {type: integer, format: int64}
+        use: {$ref: '#/components/schemas/Amount'}
+        year_before: {$ref: '#/components/schemas/Amount'}
+    UseStep:
+      type: object
+      required: [key, topic, kind, at_ms, size]
+      properties:
+        key: {type: string}
+        topic: {type: string}
+        kind: {type: string}
+        at_ms: {type: integer, format: int64}
+        size: {type: [number, 'null']}
+    Use:
+      allOf: [{$ref: '#/components/schemas/Answer'}]
+      type: object
+      required: [bars_zone, field, unit, missing, keys, bars, steps]
+      properties:
+        bars_zone: {type: string}
+        field: {type: string}
+        unit: {type: string}
+        missing: {type: string}
+        keys: {type: array, items: {type: string}}
+        bars: {type: array, items: {$ref: '#/components/schemas/UseBar'}}
+        steps: {type: array, items: {$ref: '#/components/schemas/UseStep'}}
+    MonthlyTotal:
+      type: object
+      required: [field, unit, last_month, this_month]
+      properties:
+        field: {type: string}
+        unit: {type: string}
+        last_month: {$ref: '#/components/schemas/Amount'}
+        this_month: {$ref: '#/components/schemas/Amount'}
+    SiteUse:
+      allOf: [{$ref: '#/components/schemas/Site'}]
+      type: object
+      required: [has_total, read_ms, missing, totals]
+      properties:
+        has_total: {type: boolean}
+        read_ms: {type: [integer, 'null'], format: int64}
+        missing: {type: string}
+        totals: {type: array, items: {$ref: '#/components/schemas/MonthlyTotal'}}
+    UseOfSites:
+      allOf: [{$ref: '#/components/schemas/Page'}]
+      type: object
+      required: [remaining, sites]
+      properties:
+        remaining: {type: integer, format: int64}
+        sites: {type: array, items: {$ref: '#/components/schemas/SiteUse'}}
     SiteDetails:
       allOf: [{$ref: '#/components/schemas/Answer'}, {$ref: '#/components/schemas/Site'}]
       type: object

@@ -14,6 +14,7 @@ import * as losses from './losses.js';
 import * as overview from './overview.js';
 import * as sites from './sites.js';
 import * as topics from './topics.js';
+import * as use from './use.js';
 import { connectors, queries } from './jobs.js';
 
 // Each view has load(route, api) and render(data, context). If the data has `again_ms`, the next load comes that soon.
@@ -22,6 +23,7 @@ const views = {
   alerts: ['Alerts', alerts],
   sites: ['Sites', sites],
   logbook: ['Logbook', doors],
+  use: ['Use', use],
   agents: ['Agents', agents],
   devices: ['Devices', devices],
   losses: ['Losses', losses],
@@ -55,6 +57,7 @@ function set(changes, { push = false } = {}) {
 }
 
 function draw() {
+  if (!current) return;
   const { route, data } = current, [name, view] = views[route.view];
   if (!data.refusal) showUser(data);
   useZone(data.zone);

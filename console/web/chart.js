@@ -5,7 +5,7 @@ const width = 1000, height = 150, timeLabelsMax = 6;
 const selections = new Map();  // by label, the time of the selected point: it outlives a refresh
 
 // Round numbers around the values, from the top.
-function ticks(min, max) {
+export function ticks(min, max) {
   const rough = (max - min > Math.abs(max) * 1e-9 ? max - min : Math.abs(max) || 3) / 3, power = 10 ** Math.floor(Math.log10(rough));
   const step = [1, 2, 5, 10].map((factor) => factor * power).find((value) => value >= rough * 0.999);
   const bottom = Math.floor(min / step), top = Math.max(bottom + 1, Math.ceil(max / step));
@@ -34,34 +34,44 @@ export function timeAxis(begin, span) {
   return h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(mark));
 }
 
-// Splits the points where many are missing, so that no line is drawn across an outage.
+const isHeld = (points) => points[0]?.until_ms !== undefined;  // see holding.js
+
+// Splits the points, so that no line is drawn across an outage. The console samples its own figures at a fixed pace.
 function runs(points) {
   const steps = points.slice(1).map((point, i) => point.at_ms - points[i].at_ms);
   const limit = Math.max(30_000, 6 * steps.toSorted((a, b) => a - b)[steps.length >> 1]), all = [[]];
-  points.forEach((point, i) => (steps[i - 1] > limit ? all.push([point]) : all.at(-1).push(point)));
+  points.forEach((point, i) => ((isHeld(points) ? points[i - 1]?.joins === false : steps[i - 1] > limit) ? all.push([point]) : all.at(-1).push(point)));
   return all;
 }
 
-const through = (run, x, y, which) => run.map((point) => `${x(point)} ${y(point[which])}`).join('L');
+// A held value stands level until the next. Points that are only a few pixels apart are simply joined.
+function corners(run, x, y, which) {
+  return run.flatMap((point) => {
+    const own = `${x(point)} ${y(point[which])}`, end = x({ at_ms: point.until_ms ?? point.at_ms });
+    return end - x(point) > 8 || which === 'last' ? [own, `${x(point)} ${y(point.last)}`, `${end} ${y(point.last)}`] : [own];
+  });
+}
+const through = (run, x, y, which) => corners(run, x, y, which).join('L');
+const standing = (points, ms) => points.findLast((point) => point.at_ms <= ms && point.until_ms >= ms);
 const path = (kind, parts) => h('path', { class: kind, d: parts.join('') });
 const nearest = (points, ms) => points.reduce((a, b) => (Math.abs(b.at_ms - ms) < Math.abs(a.at_ms - ms) ? b : a));
 
 // The line, with a dot for each lone point and for the one whose value is shown.
-function line(points, shown, x, y, kind = '') {
-  const all = runs(points).filter((run) => run.length), trace = (run) => `M${through(run, x, y, 'mean')}`;
+function line(points, shown, x, y, kind = '', which = 'mean') {
+  const all = runs(points).filter((run) => run.length), trace = (run) => `M${through(run, x, y, which)}`;
   return [path(`line ${kind}`, all.map(trace)),
-    path(`line dots ${kind}`, [...all.filter((run) => run.length === 1), shown ? [shown] : []].filter((run) => run.length).map((run) => `${trace(run)}h0`))];
+    path(`line dots ${kind}`, [...all.filter((run) => run.length === 1), shown ? [shown] : []].filter((run) => run.length).map((run) => `M${x(run[0])} ${y(run[0][which])}h0`))];
 }
 
 // The axes and the cursor for these points. `draw` returns the paths, and `caption` the values of the shown point.
 // The scale includes the values in `reach`. `words` name 0 and 1 instead.
 function figure({ label, points, unit, redraw, draw, caption, reach = [], words }) {
   if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
-  const begin = points[0].at_ms, span = points.at(-1).at_ms - begin, last = points.length - 1;
+  const begin = points[0].at_ms, span = (points.at(-1).until_ms ?? points.at(-1).at_ms) - begin, last = points.length - 1;
   const scale = words ? [1, 0]
     : ticks(Math.min(...reach, ...points.map((p) => p.min)), Math.max(...reach, ...points.map((p) => p.max)));
   const tick = (value) => words?.[value] ?? (scale[0] < 10_000 ? Number(value.toPrecision(6)) : short(value));
-  const x = (point) => (span ? ((point.at_ms - begin) / span) * width : width).toFixed(1);
+  const x = (point) => (span ? Math.max(0, Math.min(1, (point.at_ms - begin) / span)) * width : width).toFixed(1);
   const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
   const at = Date.now() - begin > 864e5 ? time.date : span > 18e5 ? time.minute : time.second;
   const selected = selections.get(label) && nearest(points, selections.get(label)), shown = selected ?? points[last];
@@ -94,15 +104,21 @@ function figure({ label, points, unit, redraw, draw, caption, reach = [], words 
 
 // points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
 // limits: [{test, value}], each drawn as a dashed line.
-export const chart = ({ label, points, unit = '', describe, redraw, limits = [] }) => figure({
-  label, points, unit, redraw, reach: limits.map(({ value }) => value),
+// setpoints: held points, drawn as steps beside the line. With `which` as 'last', the line itself is drawn so.
+// quietMs: a value that is held for longer is drawn faintly, since the device may have been silent.
+export const chart = ({ label, points, unit = '', describe, redraw, limits = [], setpoints = [], which, quietMs }) => figure({
+  label, points, unit, redraw, reach: [...limits.map(({ value }) => value), ...setpoints.map(({ last }) => last)],
   caption: (shown) => [
+    setpoints.length > 0 && h('span', { class: 'legend' }, h('i', { class: 'colour-1' }),
+      `Setpoint ${standing(setpoints, shown.at_ms)?.last ?? '–'} ${unit}`),
     limits.map(({ test, value }) =>
       h('span', { class: 'legend' }, h('i', { class: 'limit dashed' }), `Alarm ${test} ${value} ${unit}`)),
     h('b', {}, describe(shown))],
-  draw: (x, y, shown, grid) => [path('band', runs(points).map((run) => `M${through(run, x, y, 'max')}L${through(run.toReversed(), x, y, 'min')}Z`)),
+  draw: (x, y, shown, grid) => [path('band', runs(points).map((run) => `M${through(run, x, y, 'max')}L${corners(run, x, y, 'min').toReversed().join('L')}Z`)),
     grid, limits.map(({ value }) => path('line limit dashed', [`M0 ${y(value)}H${width}`])),
-    line(points, shown, x, y)] });
+    setpoints.length > 0 && line(setpoints, null, x, y, 'setpoint colour-1', 'last'), line(points, shown, x, y, '', which),
+    path('faint', points.filter((point) => point.until_ms - point.last_ms > quietMs)
+      .map((point) => `M${x({ at_ms: point.last_ms + quietMs })} ${y(point.last)}H${x({ at_ms: point.until_ms })}`))] });
 
 // A state holds until the next one comes, so it is drawn as steps. A point that had both states gets a full stroke.
 export function stateChart({ label, points, words, redraw }) {
@@ -111,14 +127,14 @@ export function stateChart({ label, points, words, redraw }) {
     h('b', {}, shown.min !== shown.max && `${words[1 - last(shown)]}, then `, words[last(shown)]);
   const draw = (x, y, shown, grid) => {
     const step = (point) => `H${x(point)}V${y(Number(point.min > 0))}V${y(Number(point.max > 0))}V${y(last(point))}`;
-    const steps = [`M${x(points[0])} ${y(last(points[0]))}`, ...points.map(step)];
-    return [path('band', [...steps, `V${y(0)}H${x(points[0])}Z`]), grid, path('line', steps),
+    const steps = (run) => `M${x(run[0])} ${y(last(run[0]))}${run.map(step).join('')}H${x({ at_ms: run.at(-1).until_ms })}`;
+    return [path('band', runs(points).map((run) => `${steps(run)}V${y(0)}H${x(run[0])}Z`)), grid, path('line', runs(points).map(steps)),
       path('line dots', [`M${x(shown)} ${y(last(shown))}h0`])];
   };
   return figure({ label, points, unit: '', redraw, words, caption, draw });
 }
 
-// lines: up to twelve of {name, points}. Six colours come solid and dashed. A line that has no point near the shown time has no value.
+// lines: up to twelve of {name, points}. Six colours come solid and dashed. A line that has no point at or near the shown time has no value.
 export function linesChart({ label, lines, unit, redraw }) {
   const moments = new Map();
   for (const { at_ms, mean } of lines.flatMap(({ points }) => points)) {
@@ -126,7 +142,7 @@ export function linesChart({ label, lines, unit, redraw }) {
     moments.set(at_ms, { at_ms, min: Math.min(old.min, mean), max: Math.max(old.max, mean) });
   }
   const all = [...moments.values()].sort((a, b) => a.at_ms - b.at_ms), reach = (all.at(-1)?.at_ms - all[0]?.at_ms) / 20;
-  const near = ({ points }, { at_ms }) => [points.length && nearest(points, at_ms)].find((point) => point && Math.abs(point.at_ms - at_ms) <= reach);
+  const near = ({ points }, { at_ms }) => standing(points, at_ms) ?? [points.length && nearest(points, at_ms)].find((point) => point && Math.abs(point.at_ms - at_ms) <= reach);
   const kind = (i) => `colour-${i % 6}${i < 6 ? '' : ' dashed'}`;
   const value = (point) => (point ? `${Number(point.mean.toFixed(Math.abs(point.mean) < 10 ? 2 : 1))} ${unit}` : '–');
   return figure({ label, points: all, unit, redraw,

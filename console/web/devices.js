@@ -6,9 +6,12 @@ import * as entries from './entries.js';
 import { doorRules, limitLines, limitList } from './limits.js';
 import { listBody } from './list.js';
 import * as logbook from './logbook.js';
+import { idOf, liveMeters } from './meters.js';
+import { beside } from './rooms.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
 import { ago, commands, duration, facts, h, link, status, time, timeNote, useZone, word } from './ui.js';
+import * as use from './use.js';
 import { chartable, deviceTitle, fieldOf, isDoor, isMinor, plainCondition, presentValues, shown } from './values.js';
 
 const valuesMax = 6, alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
@@ -86,18 +89,28 @@ export function deviceTable(data, context, site) {
     detectors.idleRules(data));
 }
 
-const tabs = new Map([['logbook', ['Logbook', logbook]], ['chart', ['Chart', series]], ['table', ['Events', entries]],
+const tabs = new Map([['logbook', ['Logbook', logbook]], ['use', ['Use', { render: use.renderTab }]], ['chart', ['Chart', series]], ['table', ['Events', entries]],
   ['commands', ['Commands', sent]]]);
+
+// A meter that was only imported is no device, but has a page.
+async function goToImported(key, api) {
+  const site = key.split('/')[0], { meters = [] } = await api(`meters/${encodeURIComponent(site)}`).catch(() => ({}));
+  const meter = meters.find((m) => m.key === key);
+  if (meter) location.replace(link('use', site, '', { meter: idOf(meter) }).href);
+}
 
 export async function load(route, api) {
   if (!route.name) return loadList(route.query, route.query.site, api);
   const data = await api('devices', { key: route.name, values: 1 }), [device] = data.devices;
+  if (!device) await goToImported(route.name, api);
   if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
   useZone(data.zone);
   const numbers = ordered(device, device.values).filter((v) => chartable(v.value));
   const lastEvent = device.values.findLast((v) => v.field === 'event');
-  const usual = isDoor(device) ? 'logbook' : lastEvent || numbers.every(isMinor) ? 'table' : 'chart';
+  const usual = isDoor(device) ? 'logbook' : liveMeters(device).length && !route.query.field ? 'use'
+    : lastEvent || numbers.every(isMinor) ? 'table' : 'chart';
   const tab = tabs.has(route.query.tab) ? route.query.tab : usual;
+  if (tab === 'use') return { ...data, device, tab, name: device.topic };
   if (tab === 'logbook') {
     const read = await logbook.load(route.query, api, device.site, device.key);
     return { ...data, ...read, device, tab, name: device.topic };
@@ -111,8 +124,9 @@ export async function load(route, api) {
   const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
   const query = tab === 'chart' ? { ...route.query, field: value && [undefined, value.name].includes(route.query.field) ? value.field : route.query.field } : route.query;
+  const latest = value?.field === query.field ? value : undefined, setpoint = latest && beside(device, latest, 'setpoint_c');
   const loading = tab === 'commands' ? sent.load(api, device.key)
-    : tabs.get(tab)[1].load({ name: topic, query }, part, key);
+    : tabs.get(tab)[1].load({ name: topic, query }, part, key, { latest, setpoint });
   const loaded = await loading.catch(failed);
   const chosen_field = route.query.field ?? value?.name;
   return { ...data, ...loaded, device, tab, name: topic, device_topics: topics, chosen_field,
@@ -141,7 +155,7 @@ function position(d) {
 
 function details(data, context) {
   const d = data.device, tab = ([id, [name]]) => Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
-  const offered = { commands: data.has_commands, logbook: isDoor(d) || data.tab === 'logbook' };
+  const offered = { commands: data.has_commands, use: liveMeters(d).length > 0, logbook: isDoor(d) || data.tab === 'logbook' };
   return h('div', {},
     h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', link('sites', d.site), d.room && ` / ${d.room}`),
     h('h1', {}, deviceTitle(d)),

@@ -19,7 +19,7 @@ export function showNav({ view, name }, role, titleOf) {
   const anchor = (to, text, current) => h('a', { href: `#/${to}`, 'data-view': to, 'aria-current': current }, text);
   const shown = groups.map(([title, views]) => [title, views.filter((one) => opens(role, one))])
     .filter(([, views]) => views.length > 0);
-  const [, siblings = []] = shown.find(([, views]) => views.includes(view === 'logbook' ? 'sites' : view)) ?? [];
+  const [, siblings = []] = shown.find(([, views]) => views.includes(['logbook', 'use'].includes(view) ? 'sites' : view)) ?? [];
   fill('nav', shown.map(([title, views]) => anchor(views[0], title, views === siblings && 'true')));
   fill('subnav', name || siblings.length < 2 ? []
     : siblings.map((one) => anchor(one, titleOf(one), one === view && 'page')));

@@ -22,8 +22,16 @@ export function periodOf({ period = '7', since, until }) {
 export const picker = (type, id, name, value, change) => h('label', {}, h('span', {}, name),
   h('input', { type, name: id, value: value ?? '', onchange: (event) => change(id)(event.target.value) }));
 
+const dayPickers = (query, change) =>
+  [picker('date', 'since', 'First day', query.since, change), picker('date', 'until', 'Last day', query.until, change)];
+
+// A chart's period is `from` in the address: one of `ages`, or `dates`.
+export const chartTools = (ages, from, query, change) => [
+  menu('from', 'Period', [...ages, ['dates', 'Choose days']], from, change('from')), from === 'dates' && dayPickers(query, change)];
+
+// Until the first day is chosen, it is one day.
+export const chosenDays = ({ since, until }) => periodOf({ period: since || until ? 'dates' : 'today', since: since ?? until, until });
+
 export const periodTools = (query, change) => [
   menu('period', 'Period', periods, query.period ?? '7', change('period')),
-  query.period === 'dates' && [
-    picker('date', 'since', 'First day', query.since, change),
-    picker('date', 'until', 'Last day', query.until, change)]];
+  query.period === 'dates' && dayPickers(query, change)];

@@ -1,11 +1,14 @@
-// The buildings, and the page of one for the person who looks after it: alarms, rooms, a chart, and last the agents.
+// The buildings, and the page of one for the person who looks after it: alarms, use, rooms, a chart, and last the agents.
 import * as acts from './acts.js';
 import { alarmList, labelText, loadAlarms } from './alerts.js';
+import { follow } from './background.js';
 import * as compare from './compare.js';
 import * as coverage from './coverage.js';
 import { alarming, deviceState } from './devices.js';
 import { list, loader } from './list.js';
-import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word } from './ui.js';
+import * as meters from './meters.js';
+import * as temperatures from './rooms.js';
+import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word, zoneName } from './ui.js';
 import { deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
 
 const devicesMax = 500, valuesMax = 3;
@@ -19,8 +22,14 @@ export const unseen = (site) => Object.assign(
 export const loadSite = (name, api) => api(`sites/${encodeURIComponent(name)}`)
   .catch((error) => Promise.reject(error.status === 404 ? unseen(name) : error));
 
+const isByUse = (sort) => ['use', '-use'].includes(sort);
+
 // A token that may not read events leaves the rest of the page standing.
 export async function load(route, api) {
+  if (!route.name && isByUse(route.query.sort)) {
+    const ranked = await api('use', { ...route.query, zone: zoneName() });
+    return { ...ranked, sort: route.query.sort, again_ms: ranked.remaining ? 0 : undefined };
+  }
   if (!route.name) return loader('-urgency')(route, api);
   const data = await loadSite(route.name, api).catch(async (error) => {
     // An alarm may name a site that is not recorded.
@@ -34,13 +43,14 @@ export async function load(route, api) {
 }
 
 const states = { online: ['ok', 'Online'], closed: ['ok', 'Closed'], invited: ['ok', 'Not connected yet'], blocked: ['critical', 'Blocked'], log_full: ['critical', 'Log full'] };
-const state = (s) => status(...states[s.state] ?? ['warning', label(s.state)]);
+const hasNoAgent = (s) => s.state === 'closed' && s.former_agents?.length === 0;
+const state = (s) => (hasNoAgent(s) ? status('ok', 'No agent') : status(...states[s.state] ?? ['warning', label(s.state)]));
 const deviceProblems = (s) => [s.silent_devices > 0 && `${count(s.silent_devices)} silent`, s.low_batteries > 0 && `${count(s.low_batteries)} low on battery`].filter(Boolean).join(', ');
 
 const columns = [
   { id: 'name', name: 'Site', sort: true, narrow: 'main', cell: (s) => link('sites', s.name) },
   { name: 'Labels', narrow: 'wide', cell: (s) => labelText(s.labels) },
-  { name: 'Alarms', cell: (s) => s.alarms > 0 && status('critical', plural(s.alarms, 'alarm')) },
+  { name: 'Alarms', cell: (s) => s.alarms > 0 && (s.dangers?.length ? h('b', {}, status('critical', `Danger: ${s.dangers.join(', ')}`)) : status('warning', plural(s.alarms, 'alarm'))) },
   { name: 'Devices', cell: (s) => (deviceProblems(s) ? status('warning', deviceProblems(s)) : s.devices !== null && h('span', { class: 'muted' }, count(s.devices))) },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
   { name: 'Agents', narrow: 'hide', cell: (s) => s.agents.map((name, i) => [i > 0 && ', ', link('agents', name)]) }];
@@ -71,7 +81,7 @@ function device(d, now, withRoom) {
 
 function rooms({ devices, matching, watched }, site, now) {
   const byRoom = new Map();
-  for (const d of devices.toSorted((a, b) => deviceTitle(a).localeCompare(deviceTitle(b), 'en', { numeric: true }))) byRoom.set(d.room, [...byRoom.get(d.room) ?? [], d]);
+  for (const d of devices.filter((one) => !temperatures.isOnlyClimate(one)).toSorted((a, b) => deviceTitle(a).localeCompare(deviceTitle(b), 'en', { numeric: true }))) byRoom.set(d.room, [...byRoom.get(d.room) ?? [], d]);
   const names = [...byRoom.keys()].sort((a, b) => !a - !b || a.localeCompare(b, 'en', { numeric: true }));
   return [h('div', { class: 'rooms' }, names.map((room) => h('div', { class: room ? 'room' : 'room unplaced', 'data-key': room },
     h('h3', {}, room || 'Not in a room yet'), h('ul', {}, byRoom.get(room).map((d) => device(d, now)))))),
@@ -125,12 +135,25 @@ function building(s, context) {
       h('p', { class: 'buttons' }, s.acts && acts.muteSite(s.name, context), h('a', { href: `#/alerts?${new URLSearchParams({ site: s.name })}` }, 'History'))),
     h('div', {}, (devices.some(isDoor) || s.listed.matching > devices.length) && doors(s.name)),
     h('div', {}, problems.length > 0 && section('Problems', h('div', { class: 'room' }, h('ul', {}, problems.map((d) => device(d, s.now_ms, true)))))),
-    section('Rooms', rooms(s.listed, s.name, s.now_ms)),
-    section('Compare', compare.render(devices, context)),
-    section('Is it all there?', coverage.render(s.name, context)),
+    h('div', {}, meters.render(s.name, devices, context)),
+    h('div', {}, (devices.length > 0 || !hasNoAgent(s)) && [
+      section('Rooms', h('div', {}, temperatures.render(devices, s.now_ms, context)), rooms(s.listed, s.name, s.now_ms)),
+      section('Compare', compare.render(devices, context)),
+      section('Is it all there?', coverage.render(s.name, context))]),
     section('Connection', agents(s)),
     commands(`edgelog site describe ${word(s.name)}`, `edgelog audit --site ${word(s.name)} --from 7d`));
 }
 
-export const render = (data, context) => (context.route.name ? building(data, context)
-  : list(data, context, { title: 'Sites', search: 'Name or address', filters: { all: 'All', attention: 'Problems', alarms: 'Alarms' }, columns, none: 'No agent has connected to a gateway yet.' }));
+// The use comes later than the alarms, unless the list is sorted by it.
+function siteList(data, context) {
+  const { route: { query }, set, redraw } = context, byUse = isByUse(data.sort);
+  const { answer, failure, status: code } = byUse ? { answer: data } : follow('use', 'use', { ...query, sort: data.sort, zone: zoneName() }, redraw);
+  const rows = new Map(answer?.sites.map((row) => [row.name, row])), hasUse = byUse || answer?.next || answer?.sites.some((row) => row.has_total);
+  const use = { id: 'use', name: 'Last month', num: true, sort: true, cell: (s) => meters.lastMonth(rows.get(s.name)) };
+  const rank = h('button', { type: 'button', class: 'follow', 'aria-pressed': String(byUse), onclick: () => set({ sort: byUse ? '' : '-use', cursor: '' }) }, 'Most energy last month');
+  const note = byUse && data.remaining ? `Still reading ${plural(data.remaining, 'site')}…` : failure && code !== 403 && `The use cannot be read: ${failure}`;
+  return list(data, context, { title: 'Sites', search: 'Name or address', filters: { all: 'All', attention: 'Problems', alarms: 'Alarms' },
+    columns: hasUse ? columns.toSpliced(4, 0, use) : columns, more: [hasUse && rank, note && status('warning', note)], none: 'No agent has connected to a gateway yet.' });
+}
+
+export const render = (data, context) => (context.route.name ? building : siteList)(data, context);

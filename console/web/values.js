@@ -1,8 +1,8 @@
 // Fields of events as people read them. The shipped mappings end a field's name with its unit.
 import { label } from './ui.js';
 
-const units = { c: '°C', percent: '%', ppm: 'ppm', hpa: 'hPa', lux: 'lx', w: 'W', wh: 'Wh', va: 'VA', var: 'var', v: 'V', mv: 'mV', a: 'A', hz: 'Hz', dbm: 'dBm', db: 'dB' };
-const measures = /^(.*(?:temperature|setpoint|point|humidity|moisture|valve|battery|pressure|co2|illuminance|power|energy\w*|voltage|current|frequency|rssi|snr))_([a-z]+)$/;
+const units = { c: '°C', percent: '%', ppm: 'ppm', hpa: 'hPa', lux: 'lx', w: 'W', wh: 'Wh', m3: 'm³', va: 'VA', var: 'var', v: 'V', mv: 'mV', a: 'A', hz: 'Hz', dbm: 'dBm', db: 'dB' };
+const measures = /^(.*(?:temperature|setpoint|point|humidity|moisture|valve|battery|pressure|co2|illuminance|power|energy\w*|used|returned|volume|voltage|current|frequency|rssi|snr))_([a-z]+)$/;
 
 // temperature_c: {title: 'Temperature', unit: '°C'}. Nested names keep the device's own spelling.
 export function fieldOf(name) {
@@ -15,6 +15,7 @@ export function fieldOf(name) {
 export function shown(name, value, text) {
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   const { unit } = fieldOf(name);  // a number without one may be a card's or a serial number
+  if (typeof value === 'number' && unit === 'Wh' && value >= 10_000) return `${(value / 1000).toLocaleString('en-GB', { maximumFractionDigits: 6 })} kWh`;
   return typeof value === 'number' && unit ? `${text.replace(/^-?\d{5,}/, (whole) => BigInt(whole).toLocaleString('en-GB'))} ${unit}` : text;
 }
 

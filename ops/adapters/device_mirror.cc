@@ -20,6 +20,7 @@ void DeviceMirror::run(const ClusterOptions& options) {
     const std::lock_guard lock(mutex_);
     if (Device* device = read_device_row(registry_, reader, record)) device->written_ms = record.time_ms;
     registry_.detectors().read(reader, record);
+    marks_.read(reader, record);
     return !stopping_;
   };
   while (!stopping_) {
@@ -27,7 +28,10 @@ void DeviceMirror::run(const ClusterOptions& options) {
     if (read) read = follower.read_on(take);
     {
       const std::lock_guard lock(mutex_);
-      if (!read && read.error().code == Code::corrupt) registry_ = {};
+      if (!read && read.error().code == Code::corrupt) {
+        registry_ = {};
+        marks_ = {};
+      }
       problem_ = read ? "" : "The list of devices cannot be read: " + read.error().what;
     }
     for (int i = 0; i < 5 && !stopping_; ++i) cluster.pause(milliseconds(200));

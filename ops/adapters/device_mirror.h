@@ -6,6 +6,7 @@
 
 #include "ops/devices/device_list.h"
 #include "ops/kafka/cluster.h"
+#include "ops/model/meters.h"
 
 namespace edgelog::ops {
 
@@ -29,12 +30,17 @@ class DeviceMirror {
     const std::lock_guard lock(mutex_);
     visit(registry_);
   }
+  MeterMarks::OfSite meter_marks(const std::string& site) const {
+    const std::lock_guard lock(mutex_);
+    return marks_.of_site(site);
+  }
 
  private:
   void run(const ClusterOptions& options);
 
   mutable std::mutex mutex_;
   Registry registry_;
+  MeterMarks marks_;
   std::string problem_ = "The console is still reading the list of devices.";
   std::atomic<bool> stopping_{false};
   std::thread thread_;

@@ -38,12 +38,18 @@ void add_buildings(View& view, const Snapshot& all, const Scope& scope) {
 void add_imports(View& view, const Snapshot& all, const Scope& scope) {
   if (!all.site_register) return;
   const Sight sight(scope);
+  std::set<std::string_view> in_own_topics;
+  for (const auto& [id, import] : all.site_register->imports())
+    if (scope.has_topic(import->topic)) in_own_topics.insert(import->site);
   for (const std::string& site : all.site_register->imported_sites()) {
     const Building unserved{site, {}};
     const Building* const building = find_named(all.buildings, site);
-    if (sight.sees(building ? *building : unserved, {.agent = "", .site = site, .ended = true}))
-      view.senders[sender_of(uplink::import_producer_id(site, 0))][site] = true;
+    if (!sight.sees(building ? *building : unserved, {.agent = "", .site = site, .ended = true})) continue;
+    view.senders[sender_of(uplink::import_producer_id(site, 0))][site] = true;
+    if (building && building->agents.empty() && in_own_topics.contains(site))
+      view.snapshot.buildings.push_back(*building);
   }
+  std::ranges::sort(view.snapshot.buildings, {}, &Building::name);
 }
 
 // A producer id has only 30 bits of its agent's name. Where an agent outside the view shares them and the site, the

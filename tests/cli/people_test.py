@@ -30,6 +30,10 @@ RULES = {
     '/api/v1/devices/csv': (OWN, [], '21.5'),
     '/api/v1/logbook/*': (OWN, ['north', 'south'], 'lacks_rights'),
     '/api/v1/logbook-csv/*': (OWN, ['north', 'south'], 'event_time'),
+    '/api/v1/meters/*': (OWN, ['north', 'south'], 'meters'),
+    '/api/v1/use': (OWN, [], 'north'),
+    '/api/v1/use/*': (OWN, ['north', 'south'], 'bars'),
+    '/api/v1/use-csv/*': (OWN, ['north', 'south'], 'kWh'),
     '/api/v1/commands': (OWN, [], 'commands'),
     '/api/v1/topics': (OWN, [], 'climate'),
     **{f'/api/v1/topics/*{part}': (OWN, ['climate', 'doors', 'edgelog.dead-letters', 'edgelog.fleet', 'edgelog.audit'], text)
@@ -40,7 +44,7 @@ RULES = {
     **{f'/api/v1/{name}': (REFUSED, [], '') for name in ('groups', 'connectors', 'queries', 'lake', 'audit')},
 }
 # Caretaker walks these.
-ACTS = [f'/api/v1/acts/{name}' for name in ('acknowledge', 'mute', 'unmute', 'name', 'limit', 'unlimit')]
+ACTS = [f'/api/v1/acts/{name}' for name in ('acknowledge', 'mute', 'unmute', 'name', 'meter', 'limit', 'unlimit')]
 QUERIES = [{}, {'values': 1, 'show': 'all'}, {'text': 'sou'}, {'text': 'Mall'}, {'site': 'south', 'values': 1},
            {'key': 'south/vault', 'field': 'temperature_c', 'values': 1}, {'label': 'region=south'}]
 
@@ -334,6 +338,7 @@ class Caretaker(unittest.TestCase):
         door, why = self.alarm('south', 'Door forced'), {'for_ms': 60_000, 'why': 'x'}
         forms = [('acknowledge', {'id': door}), ('mute', {'site': 'south', **why}), ('mute', {'id': door, **why}),
                  ('mute', {'key': 'south/vault-smoke', 'alarm': 'Smoke', **why}), ('unmute', {'id': mute}),
+                 ('meter', {'site': 'south', 'key': 'south/vault', 'topic': 'climate', 'field': 'energy_wh', 'set': False}),
                  ('name', {'key': 'south/vault', 'name': 'x'}), ('limit', limit), ('unlimit', {'key': 'south/vault', 'id': rule})]
         self.assertCountEqual({f'/api/v1/acts/{act}' for act, _ in forms}, ACTS)
         estate.add_user('no-trail', 'watch', '--topics', '*')  # It may write the acts, but not the trail.

@@ -1,0 +1,164 @@
+// The use of one meter or of a building's total, as bars beside those of the year before.
+#include <fmt/core.h>
+
+#include "common/csv/writer.h"
+#include "common/meter/fields.h"
+#include "console/meters.h"
+#include "ops/use/calendar.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+struct UseChart {
+  std::string zone;
+  const meter::Quantity* quantity = nullptr;
+  use::Calendar calendar = {};
+  std::vector<use::MeterUse> meters = {}, year_before = {};
+  std::string missing = {};
+};
+
+Result<use::Calendar> asked_calendar(const http::Request& request, const std::string& zone) {
+  const std::map<std::string_view, use::Unit> units{
+      {"", use::Unit::month}, {"month", use::Unit::month}, {"day", use::Unit::day}, {"hour", use::Unit::hour}};
+  const auto unit = units.find(request.parameter("by"));
+  if (unit == units.end()) return Error{Code::invalid, "by: expected hour, day or month."};
+  const std::string_view since = request.parameter("since"), until = request.parameter("until");
+  const auto last = until.empty() ? use::date_in_zone(io::wall_now().value(), zone) : use::parse_date(until);
+  if (!last) return Error{Code::invalid, "until: expected a day such as 2026-01-31."};
+  const text::Date usual[] = {*last, text::date_of(days_of(*last) - 29), use::month_after(*last, -11)};
+  const auto first = since.empty() ? usual[static_cast<std::size_t>(unit->second)] : use::parse_date(since);
+  if (!first) return Error{Code::invalid, "since: expected a day such as 2026-01-01."};
+  return use::calendar_of(unit->second, *first, *last, moments_in_zone(zone));
+}
+
+Result<std::vector<use::MeterUse>> asked_meters(const Visit& visit, SiteMeters& known, std::string_view field) {
+  const Meter one{std::string(visit.request.parameter("meter")), std::string(visit.request.parameter("topic")),
+                  std::string(field)};
+  if (one.key.empty()) return known.total(field);
+  TRY(check_meter(visit, known.site, one));
+  return std::vector<use::MeterUse>{{known.site, one, known.meters[one].replaced}};
+}
+
+Status read_bars(Visit& visit, UseChart& chart) {
+  chart.year_before = chart.meters;
+  for (use::MeterUse& one : chart.year_before) one.spans = chart.calendar.year_before;
+  for (use::MeterUse& one : chart.meters) {
+    one.spans = chart.calendar.spans;
+    visit.topics_read.insert(one.meter.topic);
+  }
+  visit.entry.fields = chart.quantity->counter;
+  visit.entry.from_ms = chart.calendar.year_before.front().from_ms;
+  visit.entry.to_ms = chart.calendar.spans.back().to_ms;
+  return visit.with_cluster("", [&chart](Cluster& cluster) -> Status {
+    TRY(read_use(cluster, chart.meters, chart.missing));
+    return read_use(cluster, chart.year_before, chart.missing);
+  });
+}
+
+Result<UseChart> read_use_chart(Visit& visit) {
+  const auto site = metered_site(visit, visit.name);
+  TRY(site);
+  const MeterDirectory directory(visit);
+  SiteMeters known = directory.of_site(**site);
+  const std::string_view field = visit.request.parameter("quantity");
+  UseChart chart{known.zone, meter::quantity_of(field.empty() ? "energy_wh" : field)};
+  if (!chart.quantity) return Error{Code::invalid, "quantity: expected energy_wh, energy_returned_wh or volume_m3."};
+  auto calendar = asked_calendar(visit.request, chart.zone);
+  TRY(calendar);
+  chart.calendar = std::move(*calendar);
+  auto meters = asked_meters(visit, known, chart.quantity->counter);
+  TRY(meters);
+  chart.meters = std::move(*meters);
+  TRY(read_bars(visit, chart));
+  return chart;
+}
+
+// The steps in doubt of both years, and each meter's largest ordinary one, which may be a replacement too.
+void put_steps(Document& out, const UseChart& chart) {
+  constexpr std::size_t steps_max = 50;
+  std::vector<std::pair<const Meter*, meter::Remark>> steps;
+  const auto add = [&steps](const use::MeterUse& one) {
+    for (const meter::Bar& bar : one.bars)
+      for (const meter::Remark& remark : bar.remarks) steps.emplace_back(&one.meter, remark);
+  };
+  std::ranges::for_each(chart.meters, add);
+  std::ranges::for_each(chart.year_before, add);
+  for (const use::MeterUse& one : chart.meters) {
+    const meter::Reading largest =
+        std::ranges::max(one.bars, {}, [](const meter::Bar& bar) { return bar.largest_step.value; }).largest_step;
+    if (largest.value > 0) steps.emplace_back(&one.meter, meter::Remark{"largest", largest.time_ms, largest.value});
+  }
+  const auto rank = [](const auto& step) {
+    return std::tuple(-std::abs(step.second.size), step.second.at_ms, std::string_view(step.first->key));
+  };
+  std::ranges::stable_sort(steps, {}, rank);
+  steps.erase(
+      std::unique(steps.begin(), steps.end(), [&rank](const auto& a, const auto& b) { return rank(a) == rank(b); }),
+      steps.end());
+  steps.resize(std::min(steps.size(), steps_max));
+  out.put_rows("steps", steps, [&](const auto& step) {
+    out.put("key", step.first->key);
+    out.put("topic", step.first->topic);
+    out.put("kind", step.second.kind);
+    out.put("at_ms", step.second.at_ms);
+    put_amount(out, "size", step.second.size / chart.quantity->per_unit);
+  });
+}
+
+void write_total_cells(csv::Writer& sheet, const use::Total& total) {
+  if (total.used)
+    sheet.number(fmt::format("{:.12g}", *total.used));
+  else
+    sheet.text("");
+  if (total.skips_replaced)
+    sheet.text("without the step of a replaced meter");
+  else
+    sheet.text(total.in_doubt ? "in doubt" : "");
+}
+
+}  // namespace
+
+Status write_use(Document& out, Visit& visit) {
+  const auto chart = read_use_chart(visit);
+  TRY(chart);
+  out.put("bars_zone", chart->zone);
+  out.put("field", chart->quantity->counter);
+  out.put("unit", chart->quantity->unit);
+  out.put("missing", chart->missing);
+  std::vector<std::string> keys;
+  keys.reserve(chart->meters.size());
+  for (const use::MeterUse& one : chart->meters) keys.push_back(one.meter.key);
+  out.put_texts("keys", keys);
+  std::size_t index = 0;
+  out.put_rows("bars", chart->calendar.spans, [&](const meter::Span& span) {
+    out.put("label", chart->calendar.labels[index]);
+    out.put("from_ms", span.from_ms);
+    out.put("to_ms", span.to_ms);
+    put_total(out, "use", total_of(chart->meters, index));
+    put_total(out, "year_before", total_of(chart->year_before, index++));
+  });
+  put_steps(out, *chart);
+  return Ok{};
+}
+
+Status write_use_csv(Document& out, Visit& visit) {
+  const auto chart = read_use_chart(visit);
+  TRY(chart);
+  if (!chart->missing.empty()) return Error{Code::io, chart->missing};
+  csv::Writer sheet(separator_of(visit.request));
+  const std::string unit(chart->quantity->unit);
+  for (const std::string& title : std::vector<std::string>{"start in " + chart->zone, unit, "remark",
+                                                           unit + " a year before", "remark a year before"})
+    sheet.text(title);
+  sheet.end_row();
+  for (std::size_t i = 0; i < chart->calendar.labels.size(); ++i) {
+    sheet.text(chart->calendar.labels[i]);
+    write_total_cells(sheet, total_of(chart->meters, i));
+    write_total_cells(sheet, total_of(chart->year_before, i));
+    sheet.end_row();
+  }
+  out.put("csv", csv::byte_order_mark + sheet.take());
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::console

@@ -1,0 +1,62 @@
+// A building's temperatures as a table. Rooms that are well below their setpoint stand first, and raise no alarm.
+import { alarming, deviceState } from './devices.js';
+import { ago, h, link, plural, status, table } from './ui.js';
+import { deviceTitle, isMinor, presentValues, shown } from './values.js';
+
+const coldDegrees = 2;
+const climate = ['temperature_c', 'setpoint_c', 'humidity_percent', 'co2_ppm', 'valve_percent', 'mode', 'heating', 'running', 'pressure_hpa', 'dew_point_c'];
+const numbers = (d, field) => d.values.filter((v) => v.field === field && typeof v.value === 'number');
+
+// The table says all that the building's page has to say of such a device.
+export const isOnlyClimate = (d) => numbers(d, 'temperature_c').length > 0 && presentValues(d).every((v) => isMinor(v) || climate.includes(v.field));
+
+// Of the same key. A device with one thermometer may also send each field under a key of its own.
+export const beside = (d, temperature, field) => d.values.find((v) => v.field === field && v.key === temperature.key)
+  ?? (numbers(d, 'temperature_c').length === 1 ? d.values.find((v) => v.field === field) : undefined);
+
+function rowOf(d, temperature) {
+  const part = numbers(d, 'temperature_c').length > 1 ? temperature.key.slice(d.key.length) : '';
+  const setpoint = beside(d, temperature, 'setpoint_c')?.value, heats = !/^(off|cool|dry|fan)/i.test(beside(d, temperature, 'mode')?.text ?? '');
+  const difference = typeof setpoint === 'number' ? Number((temperature.value - setpoint).toFixed(1)) : undefined;
+  return { d, temperature, difference, title: deviceTitle(d) + part, cold: heats && difference <= -coldDegrees };
+}
+
+function measured(id, name, narrow) {
+  const reading = (row) => beside(row.d, row.temperature, id);
+  const cell = (row, v = reading(row)) => v && (alarming(row.d, v) ? status('critical', shown(id, v.value, v.text)) : shown(id, v.value, v.text).slice(0, 40));
+  return { id, name, narrow, num: true, sort: true, ascending: id === 'temperature_c', of: (row) => reading(row)?.value, cell };
+}
+
+const nameOf = (row) => `${row.d.room} ${row.title}`.trim();
+const byName = (a, b) => nameOf(a).localeCompare(nameOf(b), 'en', { numeric: true });
+const nameCell = ({ d, title, temperature }) => [link('devices', d.key, d.room || title, { tab: 'chart', field: temperature.name }),
+  d.room && h('span', { class: 'muted' }, ` ${title}`), !['ok', 'learning'].includes(d.state) && [' ', deviceState(d)]];
+const differenceCell = ({ cold, difference }) => difference !== undefined
+  && (cold ? status('warning', `${difference.toFixed(1)}\u00a0°C`) : h('span', { class: 'muted' }, `${difference > 0 ? '+' : ''}${difference.toFixed(1)}\u00a0°C`));
+
+const columns = (now) => [
+  { id: 'name', name: 'Room', sort: true, of: nameOf, cell: nameCell },
+  measured('temperature_c', 'Now'), measured('setpoint_c', 'Setpoint'),
+  { id: 'difference', name: 'Difference', num: true, sort: true, ascending: true, of: (row) => row.difference, cell: differenceCell },
+  measured('valve_percent', 'Valve', 'hide'), measured('humidity_percent', 'Humidity', 'hide'), measured('co2_ppm', 'CO₂', 'hide'),
+  { id: 'seen', name: 'Measured', num: true, sort: true, narrow: 'hide', of: (row) => row.temperature.event_ms, cell: (row) => ago(row.temperature.event_ms, now) }];
+
+// A room without the value comes last in both directions.
+function order(column, sign) {
+  if (!column) return (a, b) => (a.cold ? a.difference : 0) - (b.cold ? b.difference : 0);
+  if (column.id === 'name') return (a, b) => sign * byName(a, b);
+  const lacks = (row) => typeof column.of(row) !== 'number';
+  return (a, b) => lacks(a) - lacks(b) || sign * (column.of(a) - column.of(b)) || 0;
+}
+
+export function render(devices, now, { route: { query }, set }) {
+  const rows = devices.flatMap((d) => numbers(d, 'temperature_c').map((v) => rowOf(d, v))).sort(byName);
+  if (!rows.length) return false;
+  const used = columns(now).filter((column) => rows.some((row) => column.of(row) !== undefined)), sort = query.rooms ?? '';
+  rows.sort(order(used.find((column) => column.id === sort.replace('-', '')), sort.startsWith('-') ? -1 : 1));
+  const cold = rows.filter((row) => row.cold).length;
+  return h('div', { class: 'dense temperatures' },
+    h('p', {}, cold > 0 && status('warning', `${plural(cold, 'cold room')}: ${coldDegrees} °C or more below the setpoint`)),
+    table({ caption: 'Temperatures', columns: used.map((column, i) => (i < 4 ? { ...column, narrow: undefined } : column)), rows, sort,
+      key: (row) => row.temperature.key, onsort: (rooms) => set({ rooms }) }));
+}

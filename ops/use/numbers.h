@@ -1,0 +1,21 @@
+#pragma once
+// The numbers that meters have sent, from the lake and the log. The cluster's rights apply.
+#include "common/meter/bars.h"
+#include "ops/kafka/cluster.h"
+
+namespace edgelog::ops::use {
+
+struct NumberSearch {
+  std::string topic;
+  std::vector<std::string> sites;
+  std::vector<std::string> keys;  // of those sites, sorted; empty: all
+  std::vector<std::string> fields;
+  meter::Span period;
+};
+
+using TakeNumber = std::function<void(std::string_view key, std::string_view field, meter::Reading reading)>;
+
+// In no order. If a part of the period cannot be read, `missing` gets a sentence that names it.
+Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, std::string& missing);
+
+}  // namespace edgelog::ops::use

@@ -1,0 +1,152 @@
+#include "ops/use/use.h"
+
+#include "common/meter/fields.h"
+#include "ops/model/building.h"
+
+namespace edgelog::ops::use {
+namespace {
+
+// Most meters have enough readings this close to a period. Only the others cost a pass over all time.
+constexpr std::int64_t margin_ms = 2 * 86'400'000;
+constexpr std::size_t held_readings_max = 4'000'000;  // a month at one a second
+
+// Some of the bars of one meter.
+struct Part {
+  MeterUse* use;
+  std::span<const meter::Span> spans;
+
+  meter::Span period() const { return {spans.front().from_ms, spans.back().to_ms}; }
+};
+
+// Reads for parts of one topic.
+class Collector {
+ public:
+  Collector(Cluster& cluster, std::span<const Part> parts, std::string& missing)
+      : cluster_(cluster), missing_(missing) {
+    for (const Part& part : parts) {
+      slots_.push_back({part, meter::quantity_of(part.use->meter.field), meter::Readings(part.period())});
+      ASSERT(slots_.back().quantity);
+      near_ = {std::min(near_.from_ms, part.period().from_ms - margin_ms),
+               std::max(near_.to_ms, part.period().to_ms + margin_ms)};
+    }
+  }
+
+  // Appends the bars. Returns false instead if the readings are too many.
+  Result<bool> run() {
+    TRY(pass(near_, [](const meter::Readings&) { return true; }));
+    if (held_ > held_readings_max) return false;
+    TRY(pass({0, near_.from_ms}, &meter::Readings::wants_earlier));
+    TRY(pass({near_.to_ms, io::wall_now().value()}, &meter::Readings::wants_later));
+    for (Slot& slot : slots_) {
+      MeterUse& use = *slot.part.use;
+      std::ranges::move(std::move(slot.readings).bars(slot.part.spans, use.meter.field, use.replaced),
+                        std::back_inserter(use.bars));
+    }
+    return true;
+  }
+
+ private:
+  struct Slot {
+    Part part;
+    const meter::Quantity* quantity;
+    meter::Readings readings;
+  };
+
+  Status pass(meter::Span period, const std::function<bool(const meter::Readings&)>& wants) {
+    std::multimap<std::string_view, Slot*> by_key;
+    std::set<std::string> sites, keys, fields;
+    for (Slot& slot : slots_) {
+      if (!wants(slot.readings)) continue;
+      by_key.emplace(slot.part.use->meter.key, &slot);
+      sites.insert(slot.part.use->site);
+      keys.insert(slot.part.use->meter.key);
+      fields.emplace(slot.quantity->counter);
+      if (is_near(period.from_ms)) fields.emplace(slot.quantity->interval);
+    }
+    if (by_key.empty() || period.from_ms >= period.to_ms) return Ok{};
+    const TakeNumber take = [&](std::string_view key, std::string_view field, meter::Reading reading) {
+      for (auto [at, end] = by_key.equal_range(key); at != end; ++at) add(*at->second, field, reading);
+    };
+    const NumberSearch search{slots_[0].part.use->meter.topic,
+                              {sites.begin(), sites.end()},
+                              {keys.begin(), keys.end()},
+                              {fields.begin(), fields.end()},
+                              period};
+    return read_numbers(cluster_, search, take, missing_);
+  }
+
+  void add(Slot& slot, std::string_view field, meter::Reading reading) {
+    if (is_near(reading.time_ms) && ++held_ > held_readings_max) return;
+    if (field == slot.quantity->counter)
+      slot.readings.add_counter(reading);
+    else if (field == slot.quantity->interval)
+      slot.readings.add_interval(reading);
+  }
+
+  bool is_near(std::int64_t ms) const { return ms >= near_.from_ms && ms < near_.to_ms; }
+
+  Cluster& cluster_;
+  std::string& missing_;
+  std::vector<Slot> slots_;
+  meter::Span near_{INT64_MAX, INT64_MIN};
+  std::size_t held_ = 0;
+};
+
+// What does not fit is halved: first the meters, then a meter's bars.
+Status read_parts(Cluster& cluster, std::span<const Part> parts, std::string& missing) {
+  const auto fits = Collector(cluster, parts, missing).run();
+  TRY(fits);
+  if (*fits) return Ok{};
+  std::vector<Part> all(parts.begin(), parts.end());
+  if (parts.size() == 1) {
+    const auto [use, spans] = parts[0];
+    if (spans.size() == 1)
+      return Error{Code::invalid, "One bar would have more than four million readings. Choose shorter bars."};
+    all = {{use, spans.first(spans.size() / 2)}, {use, spans.subspan(spans.size() / 2)}};
+  }
+  TRY(read_parts(cluster, std::span(all).first(all.size() / 2), missing));
+  return read_parts(cluster, std::span(all).subspan(all.size() / 2), missing);
+}
+
+}  // namespace
+
+Status read_use(Cluster& cluster, std::span<MeterUse> meters, std::string& missing) {
+  std::map<std::string, std::vector<Part>> by_topic;
+  for (MeterUse& use : meters) {
+    ASSERT(!use.spans.empty() && use.bars.empty());
+    by_topic[use.meter.topic].push_back({&use, use.spans});
+  }
+  for (const auto& [topic, parts] : by_topic) TRY(read_parts(cluster, parts, missing));
+  return Ok{};
+}
+
+Total total_of(std::span<const MeterUse> meters, std::size_t bar) {
+  Total total;
+  for (const MeterUse& use : meters) {
+    const meter::Bar& own = use.bars.at(bar);
+    if (own.used) total.used = total.used.value_or(0) + *own.used / meter::quantity_of(use.meter.field)->per_unit;
+    total.lacks_meter |= !own.used;
+    total.in_doubt |= !own.remarks.empty();
+    total.skips_replaced |= std::ranges::count(own.remarks, "replaced", &meter::Remark::kind) > 0;
+  }
+  if (!total.used) return {};
+  total.in_doubt |= total.lacks_meter;
+  return total;
+}
+
+Result<std::vector<Meter>> find_meters(Cluster& cluster, const ImportSummary& import) {
+  constexpr std::size_t found_max = 1'000;
+  NumberSearch search{import.topic, {import.site}, {}, {}, {import.last_ms - 20 * margin_ms, import.last_ms + 1}};
+  for (const meter::Quantity& quantity : meter::quantities) search.fields.emplace_back(quantity.counter);
+  std::set<Meter> found;
+  const TakeNumber take = [&](std::string_view key, std::string_view field, meter::Reading) {
+    if (found.size() < found_max && is_key_of(import.site, key))
+      found.insert({std::string(key), import.topic, std::string(field)});
+  };
+  std::string missing;
+  TRY(read_numbers(cluster, search, take, missing));
+  if (!missing.empty()) return Error{Code::io, missing};
+  return std::vector<Meter>(found.begin(), found.end());
+}
+
+}  // namespace edgelog::ops::use
