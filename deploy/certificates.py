@@ -112,14 +112,23 @@ def _issue(folder: Path, file: str, common_name: str, *, usage: str, names: list
         extensions.unlink(missing_ok=True)
 
 
+def _names_in(certificate: Path) -> list[str]:
+    text = _openssl('x509', '-in', certificate, '-noout', '-ext', 'subjectAltName')
+    return [alternative_name(name) for name in re.findall(r'(?:DNS|IP Address):([^,\s]+)', text)]
+
+
+def replace_server(folder: Path) -> None:
+    """Gives the server a new key, and a certificate of the folder's present CA for the names that it had."""
+    names = _names_in(folder / 'server.pem')
+    _new_key(folder / 'server.key')
+    _issue(folder, 'server', names[0].partition(':')[2], usage='serverAuth', names=names, days=DAYS)
+
+
 def make_server(folder: Path, hosts: list[str], days: int = DAYS) -> Path:
     """The server's certificate for these hosts and those it had; the names under which clients reach it."""
     certificate = folder / 'server.pem'
     names = [alternative_name(host) for host in hosts]
-    had = []
-    if certificate.exists():
-        text = _openssl('x509', '-in', certificate, '-noout', '-ext', 'subjectAltName')
-        had = [alternative_name(name) for name in re.findall(r'(?:DNS|IP Address):([^,\s]+)', text)]
+    had = _names_in(certificate) if certificate.exists() else []
     if set(names) <= set(had) and _is_good(certificate):
         return certificate
     _issue(folder, 'server', hosts[0], usage='serverAuth', names=list(dict.fromkeys([*names, *had])), days=days)

@@ -124,9 +124,10 @@ class AgentProcess {
     uplink.proxy = config_.proxy;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
     if (!uplink.tls.certificate_file.empty())
-      renewal_ = std::make_unique<Renewal>(
-          RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers, config_.proxy},
-          io::random_seed());
+      renewal_ =
+          std::make_unique<Renewal>(RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol,
+                                                   config_.uplink_servers, config_.proxy, config_.manage.ca_file},
+                                    io::random_seed());
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const InputRows input_rows = std::move(opened->persisted.of_inputs);
     Plan plan = liaison_.first_plan();

@@ -248,7 +248,11 @@ Status Restoration::stage() {
   if (options_.joins()) return leave_cluster(*staging);
   TRY(build_log(*staging));
   if (restores_settings()) {
-    report_.push_back(revocation_line(files_.merge_register(options_.root)));
+    const ServerFiles::Sites sites = files_.merge_register(options_.root);
+    report_.push_back(revocation_line(sites));
+    if (sites.has_newer_ca)
+      report_.emplace_back("The sites' CA: this server's is newer than the backup's, and was kept.");
+    report_.emplace_back("Passwords and tokens: as at the backup. Repeat a later `edgelog setup --renew-secrets`.");
     if (!options_.choices.take_over) files_.pause_workers();
   } else {
     report_.emplace_back("Revocations: unchanged, since no settings were restored.");

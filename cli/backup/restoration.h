@@ -50,6 +50,7 @@ class Restoration {
   // The time until which another cluster may be using the history that the plan takes over, or 0.
   Result<WallMillis> in_use_until() const;
   const std::vector<LakeRestore>& lakes() const { return lakes_; }
+  const Heading& file_heading() const { return outline_.heading; }
   bool restores_settings() const { return !files_.folders().empty(); }
 
   // No broker may run on the data directory. Returns what went back, in sentences.

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "common/enrol/form.h"
+#include "common/enrol/succession.h"
 #include "common/io/files.h"
 #include "common/text/strings.h"
 #include "common/worker/pause.h"
@@ -21,6 +22,7 @@ using Type = ServerFile::Type;
 constexpr const char* units_folder = "etc/systemd/system";
 constexpr const char* register_path = "var/lib/edgelog-enrol/register";
 constexpr const char* site_ca_key = "var/lib/edgelog-enrol/ca.key";
+constexpr const char* next_site_ca = "var/lib/edgelog-enrol/ca.next";
 constexpr std::size_t server_bytes_max = 1 << 30;
 constexpr mode_t kept_modes = 02777;  // without setuid
 
@@ -84,6 +86,12 @@ std::string whole_lines(std::string lines) {
   return lines;
 }
 
+// Both are texts of ca.key.
+bool is_successor(const std::string& newer, const std::string& older) {
+  const auto key = enrol::Key::from_private_pem(older);
+  return key && newer != older && enrol::descends_from(enrol::certificates_in(newer), key->fingerprint());
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> add_server_files(const Path& root, ArchiveWriter& archive) {
@@ -123,15 +131,31 @@ std::string ServerFiles::text(const std::string& path) const {
   return found != entries_.end() && found->second.file.type == Type::file ? found->second.content : "";
 }
 
+// A backup that has ca.next was made just before the switch, so sites may have moved to it. edgelog-enrol makes its
+// other files fit ca.key.
+ServerFiles::Sites ServerFiles::keep_newest_ca(const std::string& present) {
+  const std::string saved = text(site_ca_key), next = text(next_site_ca);
+  if (saved.empty()) return {};
+  const bool is_newer = is_successor(present, saved);
+  entries_.erase(next_site_ca);
+  entries_.erase("var/lib/edgelog-enrol/ca.replacing");
+  if (is_newer || is_successor(next, saved)) {
+    entries_.at(site_ca_key).content = is_newer ? present : next;
+    std::erase_if(entries_, [](const auto& each) { return each.first.starts_with("var/lib/edgelog-enrol/joins/"); });
+  }
+  return {{}, is_newer || present == saved || is_successor(saved, present), is_newer};
+}
+
 // The register is a set of lines, each with a checksum of its own (enrol/README.md).
 ServerFiles::Sites ServerFiles::merge_register(const Path& root) {
   const auto present = io::read_file(root / register_path), key = io::read_file(root / site_ca_key);
-  if (!present || !key || *key != text(site_ca_key) || text(register_path).empty()) return {};
+  Sites sites = keep_newest_ca(key ? *key : "");
+  sites.merged = sites.merged && present && !text(register_path).empty();
+  if (!sites.merged) return sites;
   std::string& restored = entries_.at(register_path).content;
   restored = whole_lines(restored);
   const std::vector<std::string> known_lines = text::split(restored, '\n');
   const std::set<std::string> known(known_lines.begin(), known_lines.end());
-  Sites sites{{}, true};
   for (const std::string& line : text::split(whole_lines(*present), '\n')) {
     const std::vector<std::string> words = text::split(line, ' ');
     if (known.contains(line)) continue;

@@ -26,9 +26,10 @@ class ServerFiles {
   struct Sites {
     std::vector<std::string> revoked_since;  // after the backup, as far as this machine knows
     bool merged = false;                     // this machine's register was taken over
+    bool has_newer_ca = false;               // and so was its CA
   };
-  // Adds what the register under `root` has learned since, if it is of the same CA. A restore must not let a revoked
-  // site back in.
+  // Adds what the register under `root` has learned since, if it is of the same CA or a related one, and keeps the
+  // newest CA. A restore must not let a revoked site or a replaced key back in.
   Sites merge_register(const Path& root);
   // Adds the file that keeps workers from starting their work (common/worker/pause.h).
   void pause_workers();
@@ -37,6 +38,8 @@ class ServerFiles {
   Result<std::vector<std::string>> stage(const Path& root) const;
 
  private:
+  Sites keep_newest_ca(const std::string& present);
+
   struct Entry {
     ServerFile file;  // without its content
     std::string content;

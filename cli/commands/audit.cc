@@ -74,7 +74,7 @@ Status check_trail_action(const std::string& action) {
   const std::vector<std::string> known = text::split(
       "login logout failed-login view search chart download read create-topic change-topic delete-topic delete-records "
       "change-user change-rights change-quota change-cluster restore invite revoke order erase backup ask-site forget "
-      "change-site change-device mute unmute acknowledge dry-run lost unreadable",
+      "replace-ca change-site change-device mute unmute acknowledge dry-run lost unreadable",
       ' ');
   if (action.empty() || std::ranges::count(known, action) > 0) return Ok{};
   return Error{Code::invalid, fmt::format("--action: expected one of {}, got \"{}\"", joined(known), action)};

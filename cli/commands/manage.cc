@@ -3,6 +3,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/recovery.h"
 #include "cli/commands/site_change.h"
 #include "cli/commands/site_flags.h"
 #include "cli/commands/upgrade.h"
@@ -110,6 +111,13 @@ std::vector<Command> manage_commands() {
   constexpr Flag authority_flag{"dir", "DIR", "the folder of edgelog-enrol, whose CA signs"};
   constexpr Flag answer_flag{"wait", "DURATION", "how long to wait for the site; default: 30s"};
   return {
+    {"agent replace-ca", "", "Replace the sites' CA; exit code 3 if other servers are left to follow", replace_ca_command,
+     {{"leave-behind", "", "cut off the sites that cannot follow"},
+      {"backup", "FILE|FOLDER", "where the backup with the new key goes; default: as every night"},
+      {"without-backup", "", "with Apache Kafka: you copy /var/lib/edgelog-enrol yourself"},
+      {"root", "DIR", "holds etc/edgelog and var/lib; default: /"},
+      {"dry-run", "", "only list the sites that need your attention"}, {"yes", "", "do not ask"}},
+     {"--dry-run", "--backup /backup/new-ca.backup"}},
     {"agent logs", "AGENT", "Print a managed site's recent log", agent_logs, {answer_flag, authority_flag}, {"ams-0042"}},
     {"agent settings", "AGENT", "Print a managed site's settings as a bundle, without secrets", agent_settings,
      {answer_flag, authority_flag}, {"ams-0042 > fleet/offices/bundle.toml"}},

@@ -28,6 +28,8 @@ Status print_lines(const Call& call, const std::vector<std::string>& lines);
 Status await_lapse_of_claims(const std::function<Result<WallMillis>()>& in_use_until);
 // edgelog restore --take-over, without a source.
 Status take_over_command(Call& call, const backup::Path& root);
+// edgelog agent replace-ca, which makes a backup.
+Status replace_ca_command(Call& call);
 // edgelog restore FILE --topic TOPIC --as NAME.
 Status restore_topic_command(Call& call);
 

@@ -3,6 +3,7 @@
 
 #include "cli/backup/report.h"
 #include "cli/backup/restoration.h"
+#include "cli/backup/series.h"
 #include "cli/backup/services.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
@@ -127,6 +128,16 @@ std::vector<std::string> table_lines(const backup::Restoration& restoration) {
   return lines;
 }
 
+void add_newer_backup(Consequences& all, const backup::Path& file, const backup::Heading& heading) {
+  const backup::Path folder = backup::real_path(file).parent_path();
+  const backup::Path newest = backup::Series(folder, heading.cluster_id, io::wall_now()).last_good();
+  if (newest > backup::Series(folder, heading.cluster_id, heading.at).next_name(true))
+    all.tell(
+        fmt::format("A NEWER backup lies beside this one: {}. If the sites' CA was replaced in between, restore that "
+                    "one first, or the old key returns and sites are cut off.",
+                    newest.filename().string()));
+}
+
 // Returns whether there are any.
 bool add_lake_failures(Consequences& all, const backup::Restoration& restoration) {
   std::vector<std::string> failures;
@@ -173,6 +184,7 @@ Consequences consequences_of(const backup::RestoreOptions& options, const backup
   for (const backup::LakeRestore& each : restoration.lakes())
     each.replaces() ? all.warn(each.plan()) : all.tell(each.plan());
   add_lake_failures(all, restoration);
+  if (!options.file.empty()) add_newer_backup(all, options.file, restoration.file_heading());
   return all;
 }
 

@@ -19,8 +19,7 @@ namespace edgelog::ops::cli {
 namespace {
 
 // Files in memory stand in for pipes, so neither process waits for the other.
-bool run_signer(const std::string& folder, int input, int output) {
-  std::vector<std::string> arguments{"sign"};
+bool run_signer(const std::string& folder, std::vector<std::string> arguments, int input, int output) {
   if (!folder.empty()) arguments.insert(arguments.end(), {"--dir", folder});
   const int code = io::in_child_process([&] {
     if (::dup2(input, STDIN_FILENO) >= 0 && ::dup2(output, STDOUT_FILENO) >= 0)
@@ -40,15 +39,22 @@ std::string content_of(int file) {
 
 }  // namespace
 
-Result<std::vector<std::string>> Signer::sign(const std::vector<std::string>& documents) const {
+Result<std::vector<std::string>> Signer::run(std::vector<std::string> words,
+                                             const std::vector<std::string>& lines) const {
   const io::OwnedDescriptor input(::memfd_create("documents", MFD_CLOEXEC)),
       output(::memfd_create("signed", MFD_CLOEXEC));
   if (input.get() < 0 || output.get() < 0) return io::system_error("create", "a file in memory");
-  for (const std::string& document : documents) TRY(io::write_all(input.get(), document + '\n', "a file in memory"));
+  for (const std::string& line : lines) TRY(io::write_all(input.get(), line + '\n', "a file in memory"));
   TRY(flush_output());  // or the child would print it again
-  if (::lseek(input.get(), 0, SEEK_SET) != 0 || !run_signer(folder_, input.get(), output.get()))
+  if (::lseek(input.get(), 0, SEEK_SET) != 0 || !run_signer(folder_, std::move(words), input.get(), output.get()))
     return Error{Code::io, "cannot sign: run this with sudo, on a server that `edgelog setup` has prepared"};
-  const std::vector<std::string> lines = text::split(content_of(output.get()), '\n');
+  return text::split(content_of(output.get()), '\n');
+}
+
+Result<std::vector<std::string>> Signer::sign(const std::vector<std::string>& documents) const {
+  const auto printed = run({"sign"}, documents);
+  TRY(printed);
+  const std::vector<std::string>& lines = *printed;
   if (lines.size() != 2 * documents.size()) return Error{Code::io, "edgelog-enrol has not signed every document"};
   std::vector<std::string> signed_texts;
   signed_texts.reserve(documents.size());

@@ -13,6 +13,8 @@ class Signer {
   explicit Signer(std::string folder) : folder_(std::move(folder)) {}
   // Each document is one line. The results are in the same order.
   Result<std::vector<std::string>> sign(const std::vector<std::string>& documents) const;
+  // Runs another command of that program on these lines, and returns those that it prints. It tells its own errors.
+  Result<std::vector<std::string>> run(std::vector<std::string> words, const std::vector<std::string>& lines) const;
 
  private:
   const std::string folder_;

@@ -4,7 +4,7 @@
 #include <openssl/x509.h>
 
 #include "common/config/quantity.h"
-#include "common/enrol/pki.h"
+#include "common/enrol/succession.h"
 #include "common/net/exchange.h"
 #include "common/net/segment_size.h"
 #include "common/text/numbers.h"
@@ -29,17 +29,13 @@ Certificate share(X509* certificate) {
   return Certificate(certificate);
 }
 
-// The server sends the CA's certificate behind its own.
+// The server sends the CA's certificate behind its own, and then the links to all former CAs.
 bool is_service_of(const std::string& ca_fingerprint, X509_STORE_CTX* store) {
-  const Certificate shown = share(X509_STORE_CTX_get0_cert(store));
-  const auto* const chain = X509_STORE_CTX_get0_untrusted(store);
-  for (int i = 0; i < sk_X509_num(chain) && shown.name() == service_name; ++i) {
-    X509* const issuer = sk_X509_value(chain, i);
-    if (X509_get0_pubkey(issuer) == nullptr) continue;
-    const Key key = share(issuer).key();
-    if (shown.is_signed_by(key) && key.fingerprint() == ca_fingerprint) return true;
-  }
-  return false;
+  std::vector<Certificate> chain{share(X509_STORE_CTX_get0_cert(store))};
+  const auto* const sent = X509_STORE_CTX_get0_untrusted(store);
+  for (int i = 1; i < sk_X509_num(sent) && X509_get0_pubkey(sk_X509_value(sent, i)) != nullptr; ++i)
+    chain.push_back(share(sk_X509_value(sent, i)));
+  return chain.front().name() == service_name && descends_from(chain, ca_fingerprint);
 }
 
 // Only our own service gets this far, and it always sends Content-Length.

@@ -138,7 +138,11 @@ bool Certificate::is_for_clients() const {
          X509_get_extended_key_usage(get()) == XKU_SSL_CLIENT;
 }
 
-bool Certificate::is_signed_by(const Key& key) const { return X509_verify(get(), key.get()) == 1; }
+bool Certificate::is_signed_by(const Key& key) const {
+  const bool valid = X509_verify(get(), key.get()) == 1;
+  ERR_clear_error();  // or this thread's next TLS call would report it
+  return valid;
+}
 
 std::optional<std::string> canonical_host(std::string host) {
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);

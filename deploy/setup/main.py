@@ -14,6 +14,7 @@ examples:
   sudo edgelog setup log1.example.org --bucket s3://acme/log --bucket-region eu-central-1 --bucket-credentials keys.txt
   sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
   sudo edgelog setup log2.example.org --join CODE
+  sudo edgelog setup log1.example.org --renew-secrets all
 """
 import argparse
 import difflib
@@ -30,6 +31,7 @@ import certificates
 import default_lake
 import lake
 import machine
+import renewal
 import runit
 import server
 import texts
@@ -76,6 +78,7 @@ def arguments() -> argparse.Namespace:
     growth.add_argument('--join', metavar='CODE', help='join the server that printed this code')
     backups.add_arguments(parser)
     bucket.add_arguments(parser)
+    renewal.add_arguments(parser)
     refuse_unknown_flags(parser)
     return parser.parse_args()
 
@@ -146,6 +149,7 @@ def make_server(place: Place, names: list[str], remote: bucket.Remote, *, with_l
         server.make_broker(place, names, remote)
     if server.has_our_logins():
         server.make_client(place)
+        renewal.tell_broker(place)
     say('Starting the gateway and the console')
     server.make_gateway(place, tiered=bool(remote))
     server.make_console(place)
@@ -204,6 +208,7 @@ def setup(args: argparse.Namespace) -> None:
                          "that has the sites' ca.key, and the command that it prints on each other server.")
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
+    renewal.begin(place, args.renew_secrets, args.join)
     is_new_server = server.has_own_broker() and not server.BROKER.exists() and not args.join
     default_lake.plan(args, is_new=server.has_own_broker() and not server.BROKER.exists())
     has_new_backups = backups.configure(args.backup, is_new_server=is_new_server)
@@ -222,6 +227,7 @@ def setup(args: argparse.Namespace) -> None:
         say('Restarting the broker as the first of a cluster')
         server.grow(place, wanted)
     report(wanted)
+    renewal.finish(wanted)
     for host in args.add:
         print(f'\nOn {host}, within an hour:\n  {server.invite(wanted, host)}')
 

@@ -8,6 +8,7 @@ import socket
 import tempfile
 import urllib.parse
 from pathlib import Path
+from typing import Any
 
 import bucket
 import certificates
@@ -122,11 +123,15 @@ def make_site_ca(host: str, names: list[str]) -> None:
         raise SetupError(f'{refusal}\n{taken}'.rstrip()) from None
 
 
-def join(code: str, host: str, names: list[str]) -> Place:
-    """Fetches the secrets that the servers share."""
+def fetch_bundle(code: str, host: str, names: list[str]) -> dict[str, Any]:
     with tempfile.TemporaryDirectory(dir=CA) as folder:
         run('edgelog-enrol', 'join', code, '--host', host, *names_flag(names), '--bundle', f'{folder}/bundle')
-        bundle = json.loads(Path(folder, 'bundle').read_text())
+        return dict(json.loads(Path(folder, 'bundle').read_text()))
+
+
+def join(code: str, host: str, names: list[str]) -> Place:
+    """Fetches the secrets that the servers share."""
+    bundle = fetch_bundle(code, host, names)
     place = Place(host, cluster=bundle['cluster'])
     if host not in place.nodes():
         raise SetupError(f'This code is for one of {", ".join(place.nodes())}, not for {host}.')

@@ -64,7 +64,19 @@ void Liaison::start(const Ports& ports) {
   orders_->start({ports.inputs, ports.driver, *reporter_});
 }
 
+// Renewal may have replaced the CA, whose former key must sign nothing more.
+void Liaison::follow_authority() {
+  if (!orders_ && program_.launch.key.empty()) return;
+  const auto present = read_authority(own_);
+  if (!present || (authority_ && authority_->fingerprint() == present->fingerprint())) return;
+  authority_ = *present;
+  upgrades_->trust(*present);
+  if (orders_) orders_->trust(*present);
+  if (questions_) questions_->trust(*present);
+}
+
 void Liaison::document_came(uplink::Carried document) {
+  follow_authority();
   upgrades_->document_came(document);
   reporter_->show(upgrades_->status());
   reporter_->show_hearing(ports_->inputs.hearing_page(true));
@@ -79,6 +91,7 @@ void Liaison::document_came(uplink::Carried document) {
 }
 
 void Liaison::tend(bool connected) {
+  if (!std::exchange(was_connected_, connected) && connected) follow_authority();
   ports_->board.show_orders(orders_ ? orders_->problem() : problem_, orders_ ? orders_->ignored() : "");
   Remarks remarks = remarks_of(ports_->board.readiness(), own_);
   if (!program_.launch.note.empty()) remarks.notes.push_back({"program", program_.launch.note});

@@ -31,12 +31,14 @@ class Liaison {
   void tend(bool connected);
 
  private:
+  void follow_authority();
   void document_came(uplink::Carried document);
 
   AgentConfig& own_;
   const Program& program_;
   std::string problem_;  // why a managed site can check no signature
   std::optional<enrol::Key> authority_;
+  bool was_connected_ = false;
   std::optional<Ports> ports_;
   std::optional<Reporter> reporter_;
   std::optional<Orders> orders_;

@@ -65,6 +65,13 @@ void Orders::start(Ports ports) {
   report();
 }
 
+void Orders::trust(enrol::Key authority) {
+  authority_ = std::move(authority);
+  if (std::exchange(ignored_, {}).empty()) return;
+  received_.clear();
+  report();
+}
+
 Result<fleet::Order> Orders::open_order(std::string_view signed_text) const {
   const auto document = enrol::verified_document(authority_, signed_text);
   if (!document) return Error{Code::invalid, "the key of this site's CA has not signed it"};

@@ -22,6 +22,8 @@ class Orders {
  public:
   // Reads what earlier runs left. `own` is the site's file, and outlives this object.
   Orders(const AgentConfig& own, enrol::Key authority);
+  // After start(). An order that was ignored gets another chance.
+  void trust(enrol::Key authority);
   // At first: that of the last good order, or of the site's file.
   const Plan& running() const { return running_; }
 
@@ -70,7 +72,7 @@ class Orders {
   void report();
 
   const AgentConfig& own_;
-  const enrol::Key authority_;
+  enrol::Key authority_;
   OrderBook book_;
   Plan running_;
   StoredTopics stored_;

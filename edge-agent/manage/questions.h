@@ -17,6 +17,7 @@ class Questions {
     const SiteInputs& inputs;
   };
   Questions(Sources sources, enrol::Key authority, std::string run);
+  void trust(enrol::Key authority) { authority_ = std::move(authority); }
 
   // As JSON. Nothing unless the question is signed, for this run of this agent, and has not been answered before.
   std::optional<std::string> answer(std::string_view signed_text);
@@ -27,7 +28,7 @@ class Questions {
   fleet::Answer try_mapping(const fleet::Question& question) const;
 
   const Sources sources_;
-  const enrol::Key authority_;
+  enrol::Key authority_;
   const std::string run_;
   std::set<std::int64_t> answered_;  // the greatest numbers; two operators' questions may pass each other
 };

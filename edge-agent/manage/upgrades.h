@@ -34,6 +34,8 @@ class Upgrades {
   };
   Upgrades(const AgentConfig& own, const Program& program, std::optional<enrol::Key> authority, Ports ports);
 
+  // A rehearsal keeps the former key: it repeats the order that this key signed, and installs nothing.
+  void trust(enrol::Key authority) { fetcher_.trust(std::move(authority)); }
   // Any document; each shows that a gateway answers.
   void document_came(uplink::Carried document);
   // About once a second, with the reasons of /readyz.

@@ -5,6 +5,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "common/enrol/succession.h"
 #include "common/text/base64.h"
 #include "common/text/strings.h"
 
@@ -75,23 +76,62 @@ std::string alternative_names(const std::vector<std::string>& hosts) {
   return names;
 }
 
+Certificate unsigned_ca_certificate(const Subject& subject) {
+  Certificate made = unsigned_certificate(subject);
+  add_extension(made.get(), made.get(), NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
+  add_extension(made.get(), made.get(), NID_key_usage, "critical,keyCertSign,cRLSign");
+  return made;
+}
+
+Certificate root_certificate(const Subject& subject) {
+  Certificate made = unsigned_ca_certificate(subject);
+  sign(made.get(), made.get(), subject.key);
+  return made;
+}
+
 }  // namespace
 
 Authority Authority::create() {
   const Key key = Key::generate();
-  const Certificate made = unsigned_certificate({"edgelog CA", key});
-  add_extension(made.get(), made.get(), NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
-  add_extension(made.get(), made.get(), NID_key_usage, "critical,keyCertSign,cRLSign");
-  sign(made.get(), made.get(), key);
-  return {key, made};
+  return {key, root_certificate({"edgelog CA", key})};
 }
+
+Authority Authority::successor() const {
+  const Subject subject{fmt::format("edgelog CA {}", former_keys().size() + 2), Key::generate()};
+  const Certificate link = unsigned_ca_certificate(subject);
+  sign(link.get(), certificate_.get(), key_);
+  Authority next(subject.key, root_certificate(subject));
+  next.links_ = links_.empty() ? std::vector{certificate_} : links_;
+  next.links_.insert(next.links_.begin(), link);
+  ASSERT(next.succeeds(*this));
+  return next;
+}
+
+bool Authority::succeeds(const Authority& former) const { return descends_from(links_, former.key_.fingerprint()); }
+
+std::vector<Key> Authority::former_keys() const {
+  std::vector<Key> keys;
+  for (std::size_t i = 1; i < links_.size(); ++i) keys.push_back(links_[i].key());
+  return keys;
+}
+
+std::string Authority::chain_pem() const {
+  std::string pem = certificate_.pem();
+  for (const Certificate& link : links_) pem += link.pem();
+  return pem;
+}
+
+std::string Authority::id() const { return text::hex(key_.fingerprint()); }
 
 Result<Authority> Authority::from_pem(const std::string& key, const std::string& certificate) {
   auto read_key = Key::from_private_pem(key);
-  auto read_certificate = Certificate::from_pem(certificate);
+  const std::vector<Certificate> chain = certificates_in(key);
+  auto read_certificate = Certificate::from_pem(chain.empty() ? certificate : key);
   if (!read_key || !read_certificate || !read_certificate->is_signed_by(*read_key))
     return Error{Code::invalid, "expected ca.key and ca.pem of one CA, in PEM format and without a passphrase"};
-  return Authority(std::move(*read_key), std::move(*read_certificate));
+  Authority authority(std::move(*read_key), std::move(*read_certificate));
+  if (!chain.empty()) authority.links_.assign(chain.begin() + 1, chain.end());
+  return authority;
 }
 
 Authority Authority::with_unlimited_dates() const {

@@ -22,10 +22,22 @@ struct Subject {
 class Authority {
  public:
   static Authority create();
-  // Code::invalid unless both are PEM and belong together.
+  // Code::invalid unless both are PEM and belong together. The key file of a successor has its own certificate, which
+  // counts.
   static Result<Authority> from_pem(const std::string& key, const std::string& certificate);
   // The same key and subject, valid from 1970 and without an end. What the old certificate verified, this one does.
   Authority with_unlimited_dates() const;
+
+  // A new CA, whose key this one certifies.
+  Authority successor() const;
+  bool succeeds(const Authority& former) const;
+  // The newest first.
+  std::vector<Key> former_keys() const;
+  // Its certificate and the links to the former CAs, as in common/enrol/succession.h.
+  std::string chain_pem() const;
+  std::string key_file_text() const { return key_.private_pem() + chain_pem(); }
+  // The key's fingerprint, in hexadecimal.
+  std::string id() const;
 
   const Key& key() const { return key_; }
   const Certificate& certificate() const { return certificate_; }
@@ -40,6 +52,7 @@ class Authority {
 
   Key key_;
   Certificate certificate_;
+  std::vector<Certificate> links_;  // Empty, or its key as certified by the former CA, and so on to the first CA.
 };
 
 // A line of Mosquitto's password file, for a random password. The same arguments give the same line.

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "common/enrol/succession.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/text/strings.h"
@@ -18,6 +19,14 @@ constexpr std::size_t facts_per_answer = 4000;
 
 std::string bundle_path(const ServerFolder& home, std::string_view secret) {
   return home.path("joins/" + serial_of(secret));
+}
+
+// The CA that the site has said, over its own signature, that it trusts. It is empty unless that is one of ours.
+std::string stated_trust(const Form& request, const Key& site, const Authority& authority) {
+  const std::string ca = request.text("trusts");
+  const auto is_named = [&](const Key& key) { return text::hex(key.fingerprint()) == ca; };
+  if (!is_named(authority.key()) && std::ranges::none_of(authority.former_keys(), is_named)) return "";
+  return site.has_signed(trust_statement(ca), text::from_hex(request.text("proof")).value_or("")) ? ca : "";
 }
 
 }  // namespace
@@ -68,21 +77,27 @@ Result<Form> RequestHandler::enrol(const Form& request) {
 Result<Form> RequestHandler::renew(const Form& request) {
   const Authority& authority = home_.authority();
   const auto old = Certificate::from_pem(request.text("certificate"));
-  if (!old || !old->is_signed_by(authority.key()) || !old->is_for_clients())
+  const auto has_signed = [&](const Key& key) { return old && old->is_for_clients() && old->is_signed_by(key); };
+  const bool is_current = has_signed(authority.key());
+  if (!is_current && std::ranges::none_of(authority.former_keys(), has_signed))
     return Error{Code::invalid, "expected a site's certificate that this installation's CA signed; enrol again"};
   const auto now = trusted_now();
   TRY(now);
+  const Claim shown{old->serial(), text::hex(old->key().fingerprint())};
+  const std::string trusts = stated_trust(request, old->key(), authority);
   std::vector<Server> servers;
   const Status done = home_.locked([&](const Register& known) -> Status {
     servers = known.servers();
     TRY(known.may_renew(old->name(), old->serial()));
-    const auto missing =
-        known.missing_enrolment(old->name(), {old->serial(), text::hex(old->key().fingerprint())}, *now);
-    return missing ? home_.append({*missing}) : Ok{};
+    if (!is_current && known.registered(old->name(), shown) == nullptr)  // R7
+      return Error{Code::not_found, "the CA was replaced, and this server does not know the site's key; enrol again"};
+    if (const auto missing = known.missing_enrolment(old->name(), shown, *now)) TRY(home_.append({*missing}));
+    const auto changed = known.changed_trust(old->name(), shown, trusts, *now);
+    return changed ? home_.append({*changed}) : Ok{};
   });
   TRY(done);
   const std::int64_t left_ms = old->expires().value() - now->value(), third_ms = to_millis(lifetime_) / 3;
-  if (left_ms > 2 * third_ms && left_ms < 4 * third_ms) return welcome(*old, servers);
+  if (is_current && left_ms > 2 * third_ms && left_ms < 4 * third_ms) return welcome(*old, servers);
   return welcome(authority.issue({old->name(), old->key(), *now + lifetime_, old->serial()}), servers);
 }
 

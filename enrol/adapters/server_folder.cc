@@ -39,9 +39,10 @@ Status make_service_certificate(const std::string& folder) {
   const Key key = Key::generate();
   const Certificate certificate =
       authority->issue({.name = std::string(service_name), .key = key, .hosts = {"localhost"}});
-  return io::replace_file(folder + "/service.pem",
-                          certificate.pem() + authority->certificate().pem() + key.private_pem());
+  return io::replace_file(folder + "/service.pem", certificate.pem() + authority->chain_pem() + key.private_pem());
 }
+
+std::string token_of(const std::string& key_text) { return text::hex(sha256("edgelog server token\n" + key_text)); }
 
 Form read_settings(const std::string& folder) {
   const std::string text = text_or_nothing(folder + "/server");
@@ -78,7 +79,7 @@ ServerFolder::ServerFolder(std::string folder, const Form& own, Authority author
       ports_(service_ports(own)),
       authority_(std::move(authority)),
       ca_fingerprint_(authority_.key().fingerprint()),
-      server_token_(text::hex(sha256("edgelog server token\n" + key_text))),
+      server_token_(token_of(key_text)),
       register_(path("register")) {}
 
 Result<std::unique_ptr<ServerFolder>> ServerFolder::open(const std::string& folder) {
@@ -108,7 +109,32 @@ Status ServerFolder::settle(const std::string& folder, const std::string& addres
   return io::replace_file(folder + "/server", settings.encode() + "\n");
 }
 
-bool ServerFolder::is_outdated() const { return read_settings(folder_).encode() != settings_; }
+bool ServerFolder::is_outdated() const { return read_settings(folder_).encode() != settings_ || has_former_ca(); }
+
+bool ServerFolder::has_former_ca() const {
+  const auto key_text = io::read_file(path("ca.key"));
+  return key_text && token_of(*key_text) != server_token_;
+}
+
+Status ServerFolder::locked(const std::function<Status(const Register&)>& work) {
+  return register_.locked([&](const Register& known) -> Status {
+    if (has_former_ca()) return Error{Code::io, "the CA has just been replaced; try again"};
+    return work(known);
+  });
+}
+
+// A replacement changes only ca.key. Whoever had the old one has the other keys too, so they are not kept.
+Status ServerFolder::follow_own_ca() const {
+  if (authority_.former_keys().empty()) return Ok{};
+  const auto is_current = [this](const std::string& file) {
+    const auto certificate = Certificate::from_pem(text_or_nothing(file));
+    return certificate && certificate->is_signed_by(authority_.key());
+  };
+  TRY(replace_if_changed(path("ca.pem"), authority_.certificate().pem()));
+  if (!is_current(path("service.pem"))) TRY(make_service_certificate(folder_));
+  if (is_current(mosquitto_folder_ + "/server.pem")) return Ok{};
+  return io::replace_file(mosquitto_folder_ + "/server.key", Key::generate().private_pem(), for_mosquitto);
+}
 
 // The hash is made from the password each time, so that the two cannot differ after one folder is restored.
 Result<std::string> ServerFolder::supervisor_login() const {
@@ -178,6 +204,7 @@ Result<std::string> ServerFolder::server_certificate(const Register& known) cons
 }
 
 Status ServerFolder::publish(const Register& known) const {
+  TRY(follow_own_ca());
   const auto rules = shared_file("acl"), passwords = shared_file("passwd");
   const auto supervisor = supervisor_login(), certificate = server_certificate(known);
   for (const auto* each : {&rules, &passwords, &supervisor, &certificate}) TRY(*each);

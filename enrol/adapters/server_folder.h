@@ -21,7 +21,7 @@ class ServerFolder {
   static Result<std::unique_ptr<ServerFolder>> open(const std::string& folder);
   // Completes a folder that has the shared files and a register.
   static Status settle(const std::string& folder, const std::string& address, const std::string& mosquitto_folder);
-  // Whether settle() has changed anything since this object was opened.
+  // Whether settle() has changed anything, or the CA was replaced, since this object was opened.
   bool is_outdated() const;
 
   std::string path(std::string_view file) const { return folder_ + "/" + std::string(file); }
@@ -34,7 +34,8 @@ class ServerFolder {
   // Shows other servers that the caller has the CA's key.
   const std::string& server_token() const { return server_token_; }
 
-  Status locked(const std::function<Status(const Register&)>& work) { return register_.locked(work); }
+  // Fails once the CA has been replaced, so that nothing is issued or published with the old one.
+  Status locked(const std::function<Status(const Register&)>& work);
   // These four only within locked().
   Status append(const std::vector<Fact>& facts) { return register_.append(facts); }
   // Brings Mosquitto's files up to date, and renews its certificate when that is due.
@@ -48,6 +49,8 @@ class ServerFolder {
 
  private:
   ServerFolder(std::string folder, const Form& own, Authority authority, const std::string& key_text);
+  bool has_former_ca() const;
+  Status follow_own_ca() const;
   Result<std::string> server_certificate(const Register& known) const;
   Result<std::string> supervisor_login() const;
   Status review_entries(const std::string& name) const;

@@ -13,6 +13,7 @@
 
 #include "common/base/backoff.h"
 #include "common/base/log.h"
+#include "common/enrol/pki.h"
 #include "common/io/child.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
@@ -52,6 +53,13 @@ Result<pid_t> start_mosquitto(const std::string& conf, const io::Signals& signal
   ::_exit(127);
 }
 
+// Empty if it cannot be read.
+std::string published_ca(const std::string& folder) {
+  const auto pem = io::read_file(folder + "/ca.pem");
+  const auto certificate = pem ? Certificate::from_pem(*pem) : std::nullopt;
+  return certificate ? certificate->key().fingerprint() : "";
+}
+
 // Brings Mosquitto to the published version of its files, and does not stop trying before Mosquitto has confirmed it.
 class Reloader {
  public:
@@ -88,6 +96,8 @@ class Reloader {
     return !lost_rules_;
   }
 
+  bool needs_restart() const { return restarts_; }
+
   void reload_soon() {
     needs_reload_ = true;
     due_ = io::boottime_now();
@@ -100,6 +110,9 @@ class Reloader {
   Status apply(pid_t mosquitto) {
     if (needs_reload_) {
       TRY(files_.copy());
+      // Only a restart ends the connections of forged certificates, whose names nobody knows.
+      restarts_ = published_ca(folder_) != ca_;
+      if (restarts_) return Error{Code::not_found, "Mosquitto must restart"};
       ::kill(mosquitto, SIGHUP);
     }
     const auto loaded = running_.loaded();
@@ -129,30 +142,24 @@ class Reloader {
   }
 
   const std::string folder_;
+  const std::string ca_ = published_ca(folder_);
   RuntimeFiles& files_;
   const RunningMosquitto running_;
   std::string wanted_, applied_;                     // texts of the file `version`
   std::optional<Instant> due_ = io::boottime_now();  // of the next attempt; nothing once Mosquitto has confirmed
   Duration pause_ = watch_period;
   std::string problem_;
-  bool unreadable_ = false;
+  bool unreadable_ = false, restarts_ = false;
   bool needs_reload_ = false, had_rules_ = false, lost_rules_ = false;
 };
 
-}  // namespace
+enum class MosquittoEnd : std::uint8_t { stopped, new_ca };
 
-Status supervise_mosquitto(const std::string& given_folder, const std::string& user) {
-  std::error_code ignored;
-  const std::string folder = std::filesystem::absolute(given_folder, ignored);
-  TRY(leave_root(folder, user));
+Result<MosquittoEnd> run_mosquitto(const std::string& folder, RuntimeFiles& files, const io::Signals& signals) {
   const auto version = io::read_file(folder + "/version");
   TRY(version);
-  const char* const runtime = std::getenv("RUNTIME_DIRECTORY");
-  RuntimeFiles files(folder, runtime != nullptr ? runtime : "");
-  TRY(files.open());
   TRY(files.copy());
   Reloader reloader(folder, files, *version);
-  const io::Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
   const auto child = start_mosquitto(files.conf_path(), signals);
   TRY(child);
   bool stopping = false;
@@ -162,14 +169,33 @@ Status supervise_mosquitto(const std::string& given_folder, const std::string& u
     stopping = stopping || signal == SIGINT || signal == SIGTERM;
     if (signal == SIGINT || signal == SIGTERM) ::kill(*child, signal);
     if (signal == SIGHUP) reloader.reload_soon();
-    if (stopping || reloader.tend(*child)) continue;
+    if (stopping || (reloader.tend(*child) && !reloader.needs_restart())) continue;
     ::kill(*child, SIGKILL);
     ::waitpid(*child, &status, 0);
+    if (reloader.needs_restart()) return MosquittoEnd::new_ca;
     return Error{Code::io, "stopped Mosquitto, because a reload left it without access rules; its messages say why"};
   }
-  if (stopping) return Ok{};
+  if (stopping) return MosquittoEnd::stopped;
   return Error{Code::io, WIFEXITED(status) ? fmt::format("Mosquitto ended with exit code {}", WEXITSTATUS(status))
                                            : fmt::format("Mosquitto was ended by signal {}", WTERMSIG(status))};
+}
+
+}  // namespace
+
+Status supervise_mosquitto(const std::string& given_folder, const std::string& user) {
+  std::error_code ignored;
+  const std::string folder = std::filesystem::absolute(given_folder, ignored);
+  TRY(leave_root(folder, user));
+  const char* const runtime = std::getenv("RUNTIME_DIRECTORY");
+  RuntimeFiles files(folder, runtime != nullptr ? runtime : "");
+  TRY(files.open());
+  const io::Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
+  for (;;) {
+    const auto end = run_mosquitto(folder, files, signals);
+    TRY(end);
+    if (*end == MosquittoEnd::stopped) return Ok{};
+    LOG(info, "the CA was replaced; restarting Mosquitto");
+  }
 }
 
 }  // namespace edgelog::enrol

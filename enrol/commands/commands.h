@@ -33,6 +33,12 @@ Status invite_command(const Arguments& arguments);
 Status revoke_command(const Arguments& arguments);
 Status list_command(const Arguments& arguments);
 Status sign_command(const Arguments& arguments);
+Status ca_step_command(const Arguments& arguments);
+Status follow_ca_command(const Arguments& arguments);
+Status renew_passwords_command(const Arguments& arguments);
+
+// Fetches the shared files. Only the machine with this folder can use the invitation again.
+Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder);
 
 // Tells the other servers now, and prints which were reached. Fails unless all were; `meanwhile` says what the rest
 // do until they have copied the facts.

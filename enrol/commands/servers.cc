@@ -75,15 +75,6 @@ Error other_authority(const std::string& folder) {
                                     folder)};
 }
 
-// The claim is on disk before it is sent, so that this machine can ask again.
-Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder) {
-  const std::string path = folder + "/claim";
-  if (!io::file_exists(path)) TRY(io::replace_file(path, text::hex(random_bytes(16))));
-  const auto claim = io::read_file(path);
-  TRY(claim);
-  return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", *claim}});
-}
-
 Result<io::OwnedDescriptor> open_bundle_output(const std::string& path) {
   constexpr int flags = O_WRONLY | O_CREAT | O_CLOEXEC;
   io::OwnedDescriptor file(path == "-" ? ::dup(STDOUT_FILENO)
@@ -93,6 +84,15 @@ Result<io::OwnedDescriptor> open_bundle_output(const std::string& path) {
 }
 
 }  // namespace
+
+// The claim is on disk before it is sent, so that this machine can ask again.
+Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder) {
+  const std::string path = folder + "/claim";
+  if (!io::file_exists(path)) TRY(io::replace_file(path, text::hex(random_bytes(16))));
+  const auto claim = io::read_file(path);
+  TRY(claim);
+  return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", *claim}});
+}
 
 Status init_command(const Arguments& arguments) {
   TRY(trusted_now());
@@ -179,7 +179,7 @@ Status forget_server_command(const Arguments& arguments) {
     fact = known.forget(address, io::wall_now());
     return home.append({fact});
   }));
-  fmt::print("Forgot {}. It still has the CA's key: erase its disk.\n", address);
+  fmt::print("Forgot {}. It still has the CA's key: erase its disk, or run `edgelog agent replace-ca`.\n", address);
   return tell_servers(home, {fact}, "names " + address + " to sites");
 }
 

@@ -27,6 +27,7 @@ void print_codes(const Arguments& arguments, const std::vector<std::string>& cod
 struct SiteState {
   std::string_view name;
   std::optional<WallMillis> since;
+  std::string_view ca = {};  // Empty until the CA has been replaced.
 };
 
 SiteState state_of(const Site& site, WallMillis now) {
@@ -38,13 +39,23 @@ SiteState state_of(const Site& site, WallMillis now) {
   return {"revoked", site.revoked.value_or(now)};
 }
 
+std::string_view progress_to(const std::string& ca, const Site& site) {
+  const Credential* const current = site.current();
+  if (current == nullptr || ca.empty()) return "";
+  if (current->trusts.empty()) return "unknown";
+  return current->trusts == ca ? "moved" : "waiting";
+}
+
 std::string state_text(const SiteState& state) {
+  if (!state.ca.empty())
+    return fmt::format("{:<9} {:<20}  {}", state.name, state.since ? minute_text(*state.since) : "", state.ca);
   return state.since ? fmt::format("{:<9} {}", state.name, minute_text(*state.since)) : std::string(state.name);
 }
 
 std::string state_json(const std::string& agent, const SiteState& state) {
-  return fmt::format(R"({{"agent":{},"state":"{}","since_ms":{}}})", json::quoted(agent), state.name,
-                     state.since ? std::to_string(state.since->value()) : "null");
+  return fmt::format(R"({{"agent":{},"state":"{}","since_ms":{}{}}})", json::quoted(agent), state.name,
+                     state.since ? std::to_string(state.since->value()) : "null",
+                     state.ca.empty() ? "" : fmt::format(R"(,"ca":"{}")", state.ca));
 }
 
 }  // namespace
@@ -109,14 +120,18 @@ Status revoke_command(const Arguments& arguments) {
 Status list_command(const Arguments& arguments) {
   const auto home = arguments.open_home();
   if (!home) return home.error();
+  const std::string new_ca = (*home)->authority().former_keys().empty() ? "" : (*home)->authority().id();
   std::string table;  // printed without the lock: a pager may wait
   TRY((*home)->locked([&](const Register& known) {
     std::size_t width = 4;
     for (const auto& [name, site] : known.sites()) width = std::max(width, name.size());
     const bool as_json = arguments.has("json");
-    if (!as_json) table = fmt::format("{:<{}}  {:<9} SINCE\n", "SITE", width, "STATE");
+    if (!as_json)
+      table = fmt::format("{:<{}}  {:<9} {}\n", "SITE", width, "STATE",
+                          new_ca.empty() ? "SINCE" : "SINCE                 CA");
     for (const auto& [name, site] : known.sites()) {
-      const SiteState state = state_of(site, io::wall_now());
+      SiteState state = state_of(site, io::wall_now());
+      state.ca = progress_to(new_ca, site);
       table += (as_json ? state_json(name, state) : fmt::format("{:<{}}  {}", name, width, state_text(state))) + "\n";
     }
     return Ok{};

@@ -96,6 +96,11 @@ bool Register::add(const Fact& fact) {
     used.since = std::max(used.since, WallMillis{fields.number("invited")});
     used.used = std::max(used.used, at);
     used.key = std::max(used.key, fields.text("key"));
+    used.claimed = used.claimed || fields.number("shown") == 0;
+  } else if (kind == "trust") {
+    Credential& told = credential();
+    std::tie(told.trusts_since, told.trusts) =
+        std::max(std::pair(told.trusts_since, told.trusts), std::pair(at, fields.text("ca")));
   } else if (kind == "import") {
     credential().imported = true;
   } else if (kind == "revoke") {
@@ -181,7 +186,22 @@ std::optional<Fact> Register::missing_enrolment(const std::string& name, const C
   const bool known = site != sites_.end() && site->second.credentials.contains(shown.serial);
   const Credential credential = known ? site->second.credentials.at(shown.serial) : Credential{};
   if (credential.in_use()) return std::nullopt;
-  return enrolment_fact(name, shown, credential, now);
+  return enrolment_fact(name, shown, credential, now) + "&shown=1";
+}
+
+const Credential* Register::registered(const std::string& name, const Claim& shown) const {
+  const auto site = sites_.find(name);
+  if (site == sites_.end()) return nullptr;
+  const auto found = site->second.credentials.find(shown.serial);
+  return found != site->second.credentials.end() && found->second.key == shown.key ? &found->second : nullptr;
+}
+
+std::optional<Fact> Register::changed_trust(const std::string& name, const Claim& shown, const std::string& ca,
+                                            WallMillis now) const {
+  const Credential* const credential = registered(name, shown);
+  if (credential == nullptr || credential->trusts == ca) return std::nullopt;
+  const WallMillis at = std::max(now, credential->trusts_since + milliseconds(1));
+  return make_fact("trust", {{"name", name}, {"serial", shown.serial}, {"at", millis_text(at)}, {"ca", ca}});
 }
 
 Fact Register::revoke(const std::string& name, WallMillis now) const {

@@ -26,7 +26,11 @@ struct Credential {
   std::string site;       // the agent's setting of that name
   std::string key;        // its fingerprint
   bool imported = false;
+  bool claimed = false;     // the key came with the invitation's secret, not only with a renewal
+  std::string trusts = {};  // the fingerprint of the site's CA; empty: it would not follow a successor
+  WallMillis trusts_since{0};
 
+  bool lacks_invitation() const { return !imported && (issuer.empty() || !claimed); }
   bool in_use() const { return imported || !key.empty(); }
 };
 
@@ -80,6 +84,9 @@ class Register {
   // For a certificate that may be renewed. A register from a backup lacks later enrolments, and can revoke only the
   // serial numbers that it knows.
   std::optional<Fact> missing_enrolment(const std::string& name, const Claim& shown, WallMillis now) const;
+  // Nothing if that is known already, or the register has another key.
+  std::optional<Fact> changed_trust(const std::string& name, const Claim& shown, const std::string& ca,
+                                    WallMillis now) const;
   Fact revoke(const std::string& name, WallMillis now) const;
   Fact announce(const Server& server, WallMillis now) const;
   Fact forget(const std::string& address, WallMillis now) const;
@@ -88,6 +95,8 @@ class Register {
 
   // For a certificate that the CA signed. Code::not_found: another server may know better.
   Status may_renew(const std::string& name, const std::string& serial) const;
+  // The credential with this name, serial number and key, or null. Only such a certificate outlives its CA (R7).
+  const Credential* registered(const std::string& name, const Claim& shown) const;
   std::set<std::string> ended_serials() const;
   const std::map<std::string, Site>& sites() const { return sites_; }
   const std::string& name_of(const std::string& serial) const { return names_.at(serial); }

@@ -102,7 +102,7 @@ class Series(Nights):
         from confluent_kafka import Producer
         producer = Producer({'bootstrap.servers': self.world.brokers, 'batch.num.messages': 1})
         for n in range(1000):
-            producer.produce('doors', key=f'site{n % 13}/room{n % 31}', value=json.dumps({'temperature_c': 18 + n * 37 % 71 / 10}))
+            producer.produce('doors', key=f'site{n % 13}/r{n % 31}', value=json.dumps({'temperature_c': 18 + n * 37 % 71 / 10}))
         self.assertEqual(producer.flush(120), 0)
         self.back_up()
         in_log = json.loads(self.edgelog('topic', 'list', '--text', 'doors', '--json').stdout)['bytes']

@@ -1,15 +1,18 @@
 #include "edge-agent/adapters/enrolment/renewal.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <filesystem>
 #include <thread>
 
 #include "common/base/log.h"
 #include "common/enrol/client.h"
-#include "common/enrol/pki.h"
+#include "common/enrol/succession.h"
 #include "common/io/files.h"
+#include "common/text/strings.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/expiry.h"
 
@@ -26,14 +29,28 @@ Result<enrol::Certificate> read_certificate(const std::string& path) {
   return std::move(*certificate);
 }
 
+// The server replaces its CA only once each site has said that it would follow, or the operator gives that site up.
+enrol::Form renewal_request(const RenewalOptions& options, const enrol::Certificate& own,
+                            const enrol::Certificate& ca) {
+  enrol::Form request{{"certificate", own.pem()}};
+  const auto key_text = io::read_file(options.tls.key_file);
+  const auto key = key_text ? enrol::Key::from_private_pem(*key_text) : std::nullopt;
+  const std::filesystem::path folder = std::filesystem::path(options.tls.ca_file).parent_path() / ".";
+  const bool has_one_ca = options.orders_ca_file.empty() || options.orders_ca_file == options.tls.ca_file;
+  if (!key || !key->is_p256() || !has_one_ca || ::access(folder.c_str(), W_OK) != 0) return request;
+  request.add("trusts", text::hex(ca.key().fingerprint()));
+  request.add("proof", text::hex(key->sign(enrol::trust_statement(request.text("trusts")))));
+  return request;
+}
+
 // A refusal is final. Other errors lead to the next service.
-Result<enrol::Form> ask_any(std::vector<std::string> services, const enrol::Certificate& own,
-                            const enrol::Certificate& ca, const io::Proxy& proxy) {
+Result<enrol::Form> ask_any(std::vector<std::string> services, const enrol::Form& request, const enrol::Certificate& ca,
+                            const io::Proxy& proxy) {
   const auto first = static_cast<unsigned char>(enrol::random_bytes(1)[0]) % services.size();
   std::rotate(services.begin(), services.begin() + static_cast<std::ptrdiff_t>(first), services.end());
   std::vector<std::string> errors;
   for (const std::string& address : services) {
-    auto answer = enrol::call({address, ca.key().fingerprint()}, "/v1/renew", {{"certificate", own.pem()}}, {}, proxy);
+    auto answer = enrol::call({address, ca.key().fingerprint()}, "/v1/renew", request, {}, proxy);
     if (answer || answer.error().code == Code::invalid) return answer;
     errors.push_back(answer.error().what);
   }
@@ -44,9 +61,6 @@ Result<enrol::Form> ask_any(std::vector<std::string> services, const enrol::Cert
 // Only what is already there is replaced: `edgelog-agent enrol` may have brought another key meanwhile, and a file
 // with several CAs keeps the others.
 Result<bool> replace_certificate(const std::string& path, const enrol::Certificate& old, const std::string& pem) {
-  const auto renewed = enrol::Certificate::from_pem(pem);
-  if (!renewed || renewed->key().fingerprint() != old.key().fingerprint())
-    return Error{Code::corrupt, fmt::format("the service sent no certificate for the key of {}", path)};
   auto text = io::read_file(path);
   TRY(text);
   const std::string old_pem = old.pem();
@@ -76,13 +90,22 @@ Result<Renewed> renew(RenewalOptions options) {
   const auto own = read_certificate(options.tls.certificate_file), ca = read_certificate(options.tls.ca_file);
   TRY(own);
   TRY(ca);
-  const auto answer = ask_any(options.services, *own, *ca, options.proxy);
+  const auto answer = ask_any(options.services, renewal_request(options, *own, *ca), *ca, options.proxy);
   TRY(answer);
-  const auto replaced = replace_certificate(options.tls.certificate_file, *own, answer->text("certificate"));
+  const auto renewed = enrol::Certificate::from_pem(answer->text("certificate"));
+  const auto issuer = enrol::Certificate::from_pem(answer->text("ca"));
+  if (!renewed || !issuer || renewed->key().fingerprint() != own->key().fingerprint() ||
+      !renewed->is_signed_by(issuer->key()))
+    return Error{Code::corrupt, "the service sent no certificate for the key of " + options.tls.certificate_file};
+  // The CA comes first: after a power cut, only servers that know both CAs then answer.
+  const auto has_moved = replace_certificate(options.tls.ca_file, *ca, issuer->pem());
+  TRY(has_moved);
+  if (*has_moved) LOG(info, "this site now trusts \"{}\", in place of its former CA", issuer->name());
+  const auto replaced = replace_certificate(options.tls.certificate_file, *own, renewed->pem());
   TRY(replaced);
-  TRY(replace_certificate(options.tls.ca_file, *ca, answer->text("ca")));
   TRY(adopt_servers(options, *answer));
-  const std::int64_t again_ms = std::clamp<std::int64_t>(answer->number("again_ms"), 0, 86'400'000);
+  // The next request tells the server of the move.
+  const std::int64_t again_ms = *has_moved ? 0 : std::clamp<std::int64_t>(answer->number("again_ms"), 0, 86'400'000);
   return Renewed{std::move(options), milliseconds(again_ms), *replaced};
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// Keeps the site's certificate and its list of servers up to date. Loop thread; each request has a thread of its own.
+// Keeps the site's certificate, its CA and its list of servers up to date. Loop thread; each request has a thread of
+// its own.
 #include <future>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@ struct RenewalOptions {
   io::TlsOptions tls;
   std::vector<std::string> services, servers;  // HOST:PORT of enrolment and of MQTT; without services, it only warns
   io::Proxy proxy = {};
+  std::string orders_ca_file = {};  // manage.ca_file, which renewal does not replace
 };
 
 struct Renewed {

@@ -91,6 +91,12 @@ Result<fleet::UpgradeOrder> Fetcher::open_order(std::string_view signed_text) co
   return std::move(*order);
 }
 
+void Fetcher::trust(enrol::Key authority) {
+  site_.authority = std::move(authority);
+  if (!ignored_.empty()) received_.clear();
+  ignored_.clear();
+}
+
 // U2. Nothing is downloaded before this.
 Status Fetcher::check_order() {
   if (!key_) return Error{Code::invalid, "upgrades were switched off at the site"};

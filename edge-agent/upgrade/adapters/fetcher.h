@@ -60,6 +60,8 @@ class Fetcher {
   bool probes() const;
   // Stored data must stay as two versions can read it, so no order of any kind is taken.
   bool is_between_versions() const { return site_.launch.role == Role::trial || is_switching(state_.phase); }
+  // An order that was ignored gets another chance.
+  void trust(enrol::Key authority);
 
  private:
   enum class Step : std::uint8_t { idle, download, unpack, offered };
@@ -78,7 +80,7 @@ class Fetcher {
   void take_offer_back();
   void show_launcher(fleet::UpgradeStatus& status) const;
 
-  const Site site_;
+  Site site_;
   const Ports ports_;
   const Folder folder_;
   const std::optional<enrol::Key> key_;
