@@ -102,6 +102,7 @@ OTHER_COMMANDS = {
         'user *', 'quota *', 'completion', 'version', 'help'],
     'ask a site, and fail without its answer': ['agent logs', 'agent settings', 'agent try', 'fleet *', 'send'],
     "read a lake's files": ['lake copy', 'lake repair'],
+    'read orders as `fleet` does': ['agent replace-ca'],
     'are other programs': ['setup', 'agent invite', 'agent revoke', 'agent enrolled', 'alert test'],
     'have tests of their own below': ['console', 'watch', 'topic undelete'],
 }
