@@ -123,11 +123,7 @@ class AgentProcess {
     uplink.tls = config_.uplink_tls;
     uplink.proxy = config_.proxy;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
-    if (!uplink.tls.certificate_file.empty())
-      renewal_ =
-          std::make_unique<Renewal>(RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol,
-                                                   config_.uplink_servers, config_.proxy, config_.manage.ca_file},
-                                    io::random_seed());
+    if (!uplink.tls.certificate_file.empty()) open_renewal();
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const InputRows input_rows = std::move(opened->persisted.of_inputs);
     Plan plan = liaison_.first_plan();
@@ -154,6 +150,12 @@ class AgentProcess {
     if (auto status = board_->start(admin.host, admin.port); !status) return status;
     LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
     return Ok{};
+  }
+
+  void open_renewal() {
+    RenewalOptions options{config_.data,           config_.uplink_tls, config_.uplink_enrol,
+                           config_.uplink_servers, config_.proxy,      config_.manage.ca_file};
+    renewal_ = std::make_unique<Renewal>(std::move(options), io::random_seed());
   }
 
   void open_inputs(std::vector<InputConfig> inputs, const InputRows& rows) {
