@@ -94,6 +94,7 @@ class AgentProcess {
     options.agent = config_.id;
     options.bytes_max = config_.core.log_bytes_max;
     if (config_.compression == "zstd") options.codec = record::Codec::zstd;
+    options.metered = config_.link == "metered";
     options.writes_sectors = true;
     options.reserve_bytes = reserve_bytes_within(usable_bytes(config_.data).value_or(INT64_MAX));
     options.wal_bytes_max = wal_bytes_beside(options.reserve_bytes);
