@@ -296,6 +296,20 @@ class Unpacked(Pipeline):
             self.send_and_settle(100)
             self.check_losses(copied_ms)
 
+    def test_a_site_that_heard_of_a_deletion_does_not_refill_the_topic(self):
+        site, copies = self.sites[0], self.folder / 'a1/agent.copies/lifts'
+        self.copy_directory(self.data[0], self.folder / 'copy')
+        site.send(7, 'lifts')
+        site.drain()
+        self.assertTrue(copies.exists())
+        self.edgelog('topic', 'delete', 'lifts', '--yes')
+        site.send(0)
+        wait_until(lambda: not copies.exists(), 'the site deletes its copies', PATIENCE)
+        self.copy_directory(self.folder / 'copy', self.data[0])
+        site.send(1, 'lifts')
+        site.drain()
+        self.assertEqual(list(self.events('lifts')), [('a1', 7)])
+
     def test_an_idle_site_refills_a_topic_that_vanished(self):
         self.copy_directory(self.data[0], self.folder / 'copy')
         self.sites[0].send(7, 'lifts')

@@ -46,7 +46,7 @@ TEST(CommandRecord, OfAQueryIsItsFirstFinalResultWithoutTheWindow) {
   constexpr std::string_view result = R"({"window_start_ms":5,"window_end_ms":9,"t":18.0})";
   EXPECT_EQ(command_with(result, {"edgelog.query"}), R"({"t":18.0})");
   EXPECT_EQ(command_with(result, {}), result);
-  for (const char* header : {"edgelog.again", "edgelog.correction", "edgelog.replaces"})
+  for (const char* header : {"edgelog.again", "edgelog.refill", "edgelog.correction", "edgelog.replaces"})
     EXPECT_FALSE(command_with(result, {"edgelog.query", header})) << header;
   EXPECT_FALSE(command_with(R"({"t":18})", {"edgelog.again"}));
   EXPECT_FALSE(command_with(R"({"window_start_ms":5,"retracted":true})", {"edgelog.query"}));
