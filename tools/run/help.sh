@@ -76,7 +76,7 @@ T
     ;;
     sim) cat <<'T'
 ./run sim [KIND ARGS... | --mutants [NAME...]]   builds the simulators and runs their seeds, or one simulator with ARGS
-  KIND: edge, broker, cluster, transactions, tiered, groups, restore, operator, commands
+  KIND: edge, broker, cluster, transactions, tiered, groups, restore, operator, refill, commands
   ./run sim
   ./run sim edge --seed 42 --trace
   ./run sim broker --seeds 1..1000 --jobs 2
