@@ -52,7 +52,7 @@ class Period {
   // Names a topic whose retention may have deleted the beginning of the period; empty if there is none.
   std::string shortened_topic() const;
   // Whether read() has failed on the preferred side, at events that the other one may have too.
-  bool may_read_other_side() const { return may_read_log_instead_; }
+  bool may_read_other_side() const { return may_read_other_side_; }
 
  private:
   struct Input {
