@@ -31,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def plan_file() -> Path:
     """It exists while a new server still lacks its lake, so that an interrupted setup continues."""
-    return ETC / 'lake.planned'
+    return Path(ETC, 'lake.planned')
 
 
 def plan(args: argparse.Namespace, *, is_new: bool) -> None:
@@ -57,7 +57,8 @@ def with_union_read(place: Place, text: str) -> str:
     own = lake.own_settings(place)
     if not own:
         retentions = ''.join(f'tables.{topic}.retention = "{RETENTION}"\n' for topic in TOPICS)
-        return text + lake.tables(place, TOPICS, lake.loopback_lines(), switch + retentions + keep_free_line())
+        added: str = lake.tables(place, TOPICS, lake.loopback_lines(), switch + retentions + keep_free_line())
+        return text + added
     head = f'[lake.{lake.name_of(place)}]\n'
     if 'union_read' in own or 'catalog' not in own or head not in text:
         raise SetupError(f'You have changed {head.strip()} in {ETC}/connect.toml, so set union_read = true there, give it a '

@@ -60,7 +60,8 @@ tokens_file = "{ETC}/connect/catalog.tokens"
 
 
 def existing_topics() -> list[str]:
-    return machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m').split()
+    names: str = machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m')
+    return names.split()
 
 
 def check(topics: list[str], flag: str = '--lake') -> None:

@@ -23,6 +23,8 @@ class Lake:
         log, store = self.world.log, store or f'url = "{self.folder}"'
         # Apache Kafka knows only admin by PLAIN, and Debian 12's librdkafka fails its SCRAM.
         login = log.login('lake') if self.world.ours else log.login('admin', 'PLAIN')
+        del login['sasl.password']
+        login['sasl.password_file'] = log.password_file(login['sasl.username'])
         self.process.stop()
         write_text(self.file, f'brokers = {json.dumps(log.brokers.split(","))}\nadmin = "127.0.0.1:{self.admin}"\n'
                    f'[lake.{self.name}]\ntopics = {json.dumps(self.topics)}\ncommit_every = "100ms"\n{store}\n{more}\n'
@@ -57,8 +59,8 @@ class Lake:
     def await_offer(self, topic: str) -> None:
         def has_rows() -> bool:
             listed = self.world.run('consume', 'edgelog.connect.lakes', '--key', self.name, '--json').stdout.splitlines()
-            offer = json.loads(listed[-1])['value'] if listed else '{"topics":[]}'
-            return any(one['name'] == topic and 'oldest_ms' in one for one in json.loads(offer)['topics'])
+            offer = json.loads(listed[-1])['value'] if listed else {'topics': []}
+            return any(one['name'] == topic and 'oldest_ms' in one for one in offer['topics'])
         until(has_rows, lambda: f'{self.name} offers {topic}: {self.states()}\n{self.process.tail()}')
 
 

@@ -30,8 +30,8 @@ def comparable(message):
     value = message.get('value')
     if value and value.startswith('{'):
         fields = json.loads(value, parse_float=decimal.Decimal)
-        value = {name: field for name, field in fields.items() if field is not None}
-    # An agent takes the two events at different moments, and each import has an id of its own.
+        value = {name: field for name, field in fields.items() if field is not None and name != 'stream'}
+    # An agent takes the two events at different moments and for different streams, and each import has its own id.
     headers = {name: text for name, text in message['headers'].items() if not name.startswith(('edgelog.origin', 'edgelog.imp'))}
     is_live = isinstance(value, dict) and 'live' in value
     return message['key'], value, None if is_live else (message['event_ms'], headers)
@@ -192,6 +192,8 @@ class Story:
 
 
 class Seeded(harness.TestCase):
+    maxDiff = None
+
     def test_the_readers_answer_as_from_a_log_that_keeps_everything(self):
         for seed in range(1, self.args.seeds + 1):
             with self.subTest(seed=seed), World().opened(self.bin) as world:
