@@ -1446,6 +1446,9 @@ components:
       type: object
       required: [site, complete_until_ms, periods, bar]
       properties:
+        from_ms: {type: [integer, 'null'], format: int64}
+        to_ms: {type: [integer, 'null'], format: int64}
+        state: {type: string}
         site: {type: string}
         complete_until_ms: {type: [integer, 'null'], format: int64}
         periods: {type: array, items: {$ref: '#/components/schemas/Period'}}
@@ -1781,6 +1784,7 @@ components:
       properties:
         devices: {type: [integer, 'null'], format: int64}
         silent: {type: [integer, 'null'], format: int64}
+        destinations: {type: [integer, 'null'], format: int64}
         low_batteries: {type: [integer, 'null'], format: int64}
     LossTotals:
       type: object
@@ -1807,7 +1811,6 @@ components:
         alarm_count: {type: integer, format: int64}
         mute_count: {type: integer, format: int64}
         backup_ms: {type: [integer, 'null'], format: int64}
-        destinations: {type: [integer, 'null'], format: int64}
         uncovered: {$ref: '#/components/schemas/Uncovered'}
         sites: {$ref: '#/components/schemas/SiteTotals'}
         log: {$ref: '#/components/schemas/LogTotals'}
