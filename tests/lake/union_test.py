@@ -2,10 +2,12 @@
 import json
 import re
 import ssl
+import sys
 import time
 import urllib.error
 import urllib.request
 
+import base_port
 import pytest
 import union_read
 from procs import write_text
@@ -217,3 +219,22 @@ class ThreeServers(UnionTest):
         first.process.stop()
         self.assertEqual(self.numbers(), [3])
         self.assertIn('are missing', self.world.api('topics/climate/messages', 'admin')['missing']['text'])
+
+
+@pytest.mark.full
+class Checkout(harness.TestCase):
+    def test_run_up_starts_a_lake_that_the_readers_find(self):
+        port, data = base_port.choose(None, [0, 100, 200, 300, 800, 801, 802, 803]), self.folder / 'data'
+        up = self.start('up', sys.executable, harness.ROOT / 'deploy/up.py', '--bin', self.bin, '--lake', '--secure',
+                        '--base-port', port, '--data', data)
+        harness.wait_until(lambda: '"console"' in up.log.read_text(), 'the server is up', 120, [up])
+
+        def edgelog(*words):
+            return self.call('edgelog', *words, '--brokers', f'127.0.0.1:{port}', '--kafka-config', data / 'security/admin.toml')
+        file = write_text(self.folder / 'hall.csv', 'time,device,n\n2024-03-15T12:00:00Z,hall,7\n')
+        edgelog('import', file, '--site', 'home', '--topic', 'climate', '--yes')
+        until(lambda: '2024-03-1' in edgelog('topic', 'list').stdout, 'the lake has the row')
+        edgelog('topic', 'set', 'climate', '--retention', '1s', '--yes')
+        until(lambda: not edgelog('consume', 'climate').stdout, 'retention has emptied the log')
+        self.assertEqual(json.loads(edgelog('query', 'SELECT n FROM climate', '--json').stdout), {'n': 7})
+        self.assertNotIn('does not exist', edgelog('status', '--workers', f'127.0.0.1:{port + 802}').stdout)
