@@ -21,7 +21,7 @@ void accept_replacement(State& state, Moment moment, Stream& stream) {
 }
 
 void add_contact(State& state, Moment moment, Stream& stream, Duration contact) {
-  Copies& copies = stream.copies;
+  CopyState& copies = stream.copies;
   const Duration keep = stream.settings.keep_delivered;
   const Duration step = std::min(copies.has_aged ? ageing_step : first_ageing_step, Duration{keep.value() / 8});
   copies.contact = Duration{copies.contact.value() + contact.value()};
@@ -62,7 +62,7 @@ void age_copies(State& state, Moment moment, const uplink::Answers& answers) {
 }
 
 void drop_forbidden_copies(State& state, Stream& stream) {
-  Copies& copies = stream.copies;
+  CopyState& copies = stream.copies;
   const bool erased = stream.erasure_told > std::max(stream.erasure_heeded, copies.erased_at);
   if (erased) copies.erased_at = stream.erasure_told;
   if (!copies.may_exist || (!erased && stream.settings.keep_delivered > Duration{0})) return;

@@ -108,7 +108,7 @@ struct Settling {
 };
 
 // See copies.h.
-struct Copies {
+struct CopyState {
   bool may_exist = false, has_aged = false;
   Duration contact{0};        // with the log, by which they have not aged yet
   WallMillis erased_at{-1};   // the latest erasure for which this run has dropped them
@@ -148,7 +148,7 @@ struct Stream {
   std::set<EventIndex> provisional_gaps;
 
   std::variant<Flowing, Checking, Fencing, Looking, Refilling, Settling> state;
-  Copies copies;
+  CopyState copies;
   RefillProgress refill;
   std::vector<Fence> fences;    // of the recovery that goes on
   LeaderEpoch fence_epoch{-1};  // under which the last of them was answered
