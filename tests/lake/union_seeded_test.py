@@ -23,6 +23,8 @@ KEYS = ['north/hall', 'north/hall/2', 'north-east/hall', 'south/hall', 'south/ca
 READINGS = ['21.5', '21.50', '20', '3.25e1', '"unavailable"', 'null', 'true', '0.25000000000000000001']
 EXTRAS = ['"card":9007199254740993', '"card":12345678901234567890123', '"card":"007"', '"card":1234567890123456',
           '"phase":{"a":1.5,"b":{"c":2}}', '"list":[1,{"x":2}]', '"C":7', '"a.b":3', r'"note":"\u00e9\n\""', '"":1']
+SUMS = 'SELECT site, device, count(*) AS events, sum(n) AS n FROM {} GROUP BY 1, 2 ORDER BY 1, 2'
+LIST = "SELECT n, card, date(event_time) AS day FROM {} WHERE site = 'north' AND live IS NULL ORDER BY 1, 3"
 
 
 def comparable(message):
@@ -124,8 +126,8 @@ class Story:
         self.await_console()
 
     def restore(self):
-        """The table keeps what the log loses, so `kept` gets that again. Searches find those rows once the log's start has
-        passed their offsets."""
+        """The table keeps what the log loses, so `kept` gets that again. Searches and lists find those rows only once
+        the log's start has passed their offsets."""
         world, backup, lost = self.world, self.world.folder / 'backup', [self.record() for _ in range(12)]
         world.edgelog('backup', backup, '--root', world.folder)
         world.produce('years', lost)
@@ -147,7 +149,7 @@ class Story:
         self.lake.catch_up('years')
         self.await_console()
         self.compare_charts('admin', {})
-        self.compare_questions()
+        self.compare_questions(SUMS)
         self.expire_all()
 
     def compare_searches(self, user, query):
@@ -160,9 +162,8 @@ class Story:
             kept, years = (self.world.chart(topic, user, **query, **period) for topic in TOPICS)
             self.test.assertEqual(years, kept, (user, query, period))
 
-    def compare_questions(self):
-        for sql in ('SELECT site, device, count(*) AS events, sum(n) AS n FROM {} GROUP BY 1, 2 ORDER BY 1, 2',
-                    "SELECT n, card, date(event_time) AS day FROM {} WHERE site = 'north' AND live IS NULL ORDER BY 1, 3"):
+    def compare_questions(self, *questions):
+        for sql in questions:
             kept, years = (self.world.run('query', sql.format(topic), '--json') for topic in TOPICS)
             self.test.assertTrue(kept.stdout, kept.stderr)
             self.test.assertEqual((years.returncode, years.stdout), (kept.returncode, kept.stdout), years.stderr)
@@ -176,7 +177,7 @@ class Story:
         for query in (period, {'key': self.random.choice([*KEYS, 'nor'])}, {'text': '1234567890123456'}):
             self.compare_searches('admin', query)
         self.compare_charts('admin', period)
-        self.compare_questions()
+        self.compare_questions(SUMS, LIST)
 
     def run(self):
         steps = [self.send_late, self.send_live, self.import_history, self.import_history, self.move_agent, self.erase,
