@@ -90,7 +90,7 @@ class Story:
     def move_agent(self):
         self.site = 'south' if self.site == 'north' else 'north'
         self.world.agents['box'].stop()
-        self.world.edgelog('agent', 'move', 'box', '--site', self.site, '--yes')
+        self.world.edgelog('agent', 'move', 'box', '--site', self.site)
         self.world.start_agent('box', self.site)
         self.send_live()
 
