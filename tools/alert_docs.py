@@ -9,7 +9,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 HEAD = """# Alarms and alerts by severity, and what to do
 
-Each kind has one of [four classes](alerts.md#severity-the-four-classes). JSON, metrics and Alertmanager know it by its `kind` and `level`.
+Each kind has one of [four classes](alerts.md#severity-the-four-classes).
+JSON, metrics and Alertmanager know it by its `kind` and `level`.
 `tools/alert_docs.py` makes this page from the program's own table.
 """
 HEADINGS = {'danger': 'Danger', 'today': 'Act today', 'later': 'Fix later', 'record': 'On record'}
