@@ -84,7 +84,8 @@ class Years:
             print(f'  {topic}: {rows:,} readings of {size:.1f} bytes; {verdict(size, 15, "bytes")}')
         start_lake(self.log, list(TABLES))
         for topic in TABLES:
-            harness.until(partial(self.ask, f'SELECT time_ms FROM {topic} LIMIT 1'), f'the lake serves {topic}', 90)
+            harness.until(partial(self.ask, f'SELECT count(*) FROM {topic} WHERE {DEVICE} GROUP BY key'),
+                          f'the lake serves {topic}', 30)
         self.log.start_console()
 
     def table(self, topic: str) -> str:

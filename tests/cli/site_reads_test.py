@@ -325,7 +325,7 @@ def test_a_period_in_a_where_reads_little_and_misses_nothing(fleet):
 
 def test_consumption_looks_back_over_any_pause(fleet):
     fleet.run('topic', 'create', 'events', '--partitions', 1, 'retention.ms=-1')
-    fleet.append('events', [('ams/gas', now_ms() - days * 24 * HOUR, [{'m3': 5_000 - 10 * days}]) for days in (280, 190, 100, 10)])
+    fleet.append('events', [('ams/g', now_ms() - days * 24 * HOUR, [{'m3': 5_000 - 10 * days}]) for days in (280, 190, 100, 10)])
     ask = 'SELECT key, sum(consumption(m3)) AS used FROM events {} GROUP BY key'
     for words in ([ask.format(''), '--from', '120d'], [ask.format(''), '--from', '120d', '--window', '1d'],
                   [ask.format("WHERE event_time > date('now', '-120 days')")]):
