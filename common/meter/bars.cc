@@ -63,6 +63,22 @@ Bar bar_of(Span span, std::span<const Reading> readings, std::span<const Step> s
   return bar;
 }
 
+// The time of the last reading in the span, and until when the next one was due.
+std::optional<Span> last_heard_in(Span span, std::span<const Reading> readings) {
+  constexpr std::int64_t silence_ms_min = 2 * 86'400'000;
+  const std::size_t end = first_from(readings, span.to_ms);
+  if (end < 2 || readings[end - 1].time_ms < span.from_ms) return std::nullopt;
+  const std::int64_t last_ms = readings[end - 1].time_ms;
+  return Span{last_ms, last_ms + std::max(silence_ms_min, 3 * (last_ms - readings[end - 2].time_ms))};
+}
+
+// A month in which a meter has died must not look like a thrifty one.
+void note_silence(Bar& bar, Span passed, std::span<const Reading> counter, std::span<const Reading> intervals) {
+  const Span heard = std::ranges::max(last_heard_in(passed, counter).value_or(Span{}),
+                                      last_heard_in(passed, intervals).value_or(Span{}), {}, &Span::to_ms);
+  if (heard.to_ms > 0 && heard.to_ms < passed.to_ms) add_remark(bar, {"silence", heard.from_ms});
+}
+
 }  // namespace
 
 void Readings::add_counter(Reading reading) {
@@ -95,7 +111,7 @@ void Readings::trim_outside() {
 }
 
 std::vector<Bar> Readings::bars(std::span<const Span> spans, std::string_view field,
-                                const std::set<std::int64_t>& replaced) && {
+                                const std::set<std::int64_t>& replaced, std::int64_t now_ms) && {
   trim_outside();
   std::vector<Reading> counter = std::move(own_);
   sort_by_time(counter);
@@ -113,6 +129,7 @@ std::vector<Bar> Readings::bars(std::span<const Span> spans, std::string_view fi
     Bar& bar = all.emplace_back(bar_of(span, counter, steps, replaced));
     for (std::size_t i = first_from(intervals_, span.from_ms), end = first_from(intervals_, span.to_ms); i < end; ++i)
       bar.used = bar.used.value_or(0) + intervals_[i].value;
+    note_silence(bar, {span.from_ms, std::min(span.to_ms, now_ms)}, counter, intervals_);
   }
   return all;
 }

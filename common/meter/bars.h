@@ -13,7 +13,7 @@ struct Span {
 
 // Why a bar may not be what was used in its time.
 struct Remark {
-  std::string_view kind;  // the name of a Doubt, "pause" or "replaced"
+  std::string_view kind;  // the name of a Doubt, "pause", "silence" or "replaced"
   std::int64_t at_ms = 0;
   double size = 0;  // how much the counter has changed there
 };
@@ -39,7 +39,8 @@ class Readings {
 
   // `spans` ascend within the period. A step belongs to the bar of its second reading, and those at the times in
   // `replaced` count nothing. An interval belongs to the bar of its start, unless the counter covers that moment.
-  std::vector<Bar> bars(std::span<const Span> spans, std::string_view field, const std::set<std::int64_t>& replaced) &&;
+  std::vector<Bar> bars(std::span<const Span> spans, std::string_view field, const std::set<std::int64_t>& replaced,
+                        std::int64_t now_ms) &&;
 
  private:
   void trim_outside();

@@ -1,6 +1,6 @@
 // Use as bars, each beside that of the year before. The pointer or the arrow keys show the figures of one.
 import { ticks } from './chart.js';
-import { h, short } from './ui.js';
+import { h } from './ui.js';
 
 const width = 1000, height = 150, labelsMax = 12;
 let selection = null;  // the label of the selected bar: it outlives a refresh
@@ -22,7 +22,7 @@ function axis(bars) {
     && h('text', { x: `${((100 * (i + 0.5)) / bars.length).toFixed(2)}%`, y: 14, 'text-anchor': 'middle' }, text(label))));
 }
 
-export function barChart({ bars, unit, redraw }) {
+export function barChart({ bars, unit, now_ms }, redraw) {
   const kinds = bars.some((bar) => bar.year_before.used !== null) ? ['year_before', 'use'] : ['use'];
   const values = bars.flatMap((bar) => kinds.map((kind) => bar[kind].used ?? 0));
   const scale = ticks(Math.min(0, ...values), Math.max(0, ...values)), slot = width / bars.length, wide = (0.8 * slot) / kinds.length;
@@ -52,11 +52,11 @@ export function barChart({ bars, unit, redraw }) {
   };
   return h('figure', { class: 'chart' },
     h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' },
-      legend('use', `${titleOf(shown.label)} `, h('b', {}, amount(shown.use.used, unit))),
+      legend('use', `${titleOf(shown.label)}${shown.to_ms > now_ms ? ' so far' : ''} `, h('b', {}, amount(shown.use.used, unit))),
       kinds.length > 1 && legend('year_before', 'A year before ', h('b', {}, amount(shown.year_before.used, unit))),
       bars.some((bar) => kinds.some((kind) => bar[kind].in_doubt)) && legend('doubtful', 'In doubt')),
     h('div', { class: 'frame' },
-      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, `${short(value)} ${unit}`))),
+      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, value ? value.toLocaleString('en-GB', { maximumSignificantDigits: 6 }) : `0 ${unit}`))),
       h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': 'Use as bars. The table below has the same figures.',
         onpointermove: point, onclick: point, onkeydown, onpointerleave: () => select(null) },
       h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },

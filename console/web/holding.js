@@ -21,5 +21,5 @@ export function heldUntil(d, now) {
 export const held = (points, outages, end_ms) => points.map((point, i) => {
   const from = point.last_ms ?? point.at_ms, next = points[i + 1]?.at_ms ?? end_ms;
   const stop = outages.find((outage) => outage.to_ms > from && outage.from_ms < next);
-  return { ...point, until_ms: Math.max(point.at_ms, stop ? Math.max(from, stop.from_ms) : next), joins: !stop };
+  return { ...point, until_ms: Math.max(point.at_ms, from, stop?.from_ms ?? next), joins: !stop };
 });

@@ -27,6 +27,7 @@ const explanations = {
   unconfirmed: (size) => `The meter changed by ${size}. That is not counted until later readings confirm it.`,
   fall: () => 'The meter fell or started again, so some use may be missing.',
   pause: (size) => `This reading came after a pause, and brings its ${size}.`,
+  silence: () => 'The readings stop here for days, so this bar lacks the rest of its time.',
   replaced: (size) => `Marked as a replaced meter, so the step of ${size} is left out. Queries and their results ignore this mark.`,
 };
 
@@ -71,8 +72,8 @@ function result(answer, site, by, mayAct, context) {
   if (!keys.length) return h('p', { class: 'pages' }, 'No meter is marked for this total.');
   if (!used.length && bars.every((bar) => bar.year_before.used === null)) return h('p', { class: 'pages' }, 'There are no readings in this period.');
   const sum = used.length ? used.reduce((all, bar) => all + bar.use.used, 0) : null;
-  return [barChart({ bars, unit, redraw: context.redraw }),
-    h('p', { class: 'pages' }, `${amount(sum, unit)} in all, by ${keys.map((key) => nameOf({ key }, site)).join(' + ')}. Days are those of ${answer.bars_zone}.`),
+  return [barChart(answer, context.redraw),
+    h('p', { class: 'pages' }, `${amount(sum, unit)} in all, measured by ${keys.map((key) => nameOf({ key }, site)).join(' + ')}. Days are those of ${answer.bars_zone}.`),
     figures(answer, by, context.set), steps(answer, site, mayAct, context)];
 }
 

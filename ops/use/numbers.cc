@@ -51,7 +51,8 @@ Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumb
       .within = search.sites, .keys = search.keys, .from_ms = search.period.from_ms, .to_ms = search.period.to_ms};
   const auto archive = Archive::open(cluster, search.topic, selection, Prefer::lake);
   TRY(archive);
-  if (archive->missing() && missing.empty()) missing = archive->missing()->sentence;
+  if (archive->missing() && missing.empty())
+    missing = cluster.options().shows ? archive->missing()->sentence : archive->missing()->error().what;
   TRY(read_log_beyond(*archive, cluster, search, take));
   return visit_numbers(*archive, search.fields, [&take](const ArchivedNumber& number) {
     if (!number.is_state && std::isfinite(number.value)) take(number.key, number.field, {number.at_ms, number.value});

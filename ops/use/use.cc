@@ -39,8 +39,9 @@ class Collector {
     TRY(pass({near_.to_ms, io::wall_now().value()}, &meter::Readings::wants_later));
     for (Slot& slot : slots_) {
       MeterUse& use = *slot.part.use;
-      std::ranges::move(std::move(slot.readings).bars(slot.part.spans, use.meter.field, use.replaced),
-                        std::back_inserter(use.bars));
+      std::ranges::move(
+          std::move(slot.readings).bars(slot.part.spans, use.meter.field, use.replaced, io::wall_now().value()),
+          std::back_inserter(use.bars));
     }
     return true;
   }

@@ -49,6 +49,7 @@ def start_lake():
     log = estate.log
     settings = (f'admin = "127.0.0.1:{BASE + 820}"\n[lake.years]\ntopics = ["energy"]\nurl = "{estate.folder}/lake"\n'
                 f'commit_every = "1s"\nunion_read = true\n[lake.years.catalog]\nlisten = "127.0.0.1:{BASE + 821}"\n'
+                f'url = "https://localhost:{BASE + 821}"\ncertificate_file = "{log.certificate}"\nkey_file = "{log.key}"\n'
                 f'tokens_file = "{estate.secret("token-of-the-lake")}"\n')
     return estate.start('lake', estate.bin / 'edgelog-connect', '--brokers', log.brokers, '--kafka-config', log.config('admin'),
                         '--config', write_text(estate.folder / 'lake.toml', settings))

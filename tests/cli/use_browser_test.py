@@ -82,8 +82,8 @@ def test_three_questions(page, width):
 
 def test_a_live_meter_opens_on_its_use_and_can_be_marked(page):
     rows = [(now_ms() - (20 - n) * DAY, 500 + 3 * n + 900 * (n > 9)) for n in range(20)]
-    campus.import_rows('north', rows, name='kitchen')
-    estate.send('north', {'stream': 'energy', 'device': 'kitchen', 'energy_wh': 1_460_000})
+    campus.import_rows('north', rows, name='kitchen', topic='climate')
+    estate.send('north', {'stream': 'climate', 'device': 'kitchen', 'energy_wh': 1_460_000})
     until(lambda: estate.api('devices', 'admin', key='north/kitchen')['devices'], 'the meter is listed')
     page.start(1400, 'admin')
     page.tap('Sites', 'north', 'kitchen', 'Days')

@@ -12,6 +12,7 @@ from tests.support import harness
 def opened():
     with estate.opened(harness.options.bin, harness.options.log):
         estate.edgelog('topic', 'create', 'energy', '--partitions', '1')
+        estate.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1', '--compact')  # as `edgelog watch` does
         estate.add_user('keeper', 'caretaker', '--sites', 'own-*', '--topics', 'energy')
         yield
 
@@ -40,7 +41,8 @@ def test_hours_days_and_months_agree_with_a_question_across_a_change_of_the_cloc
         assert shown == {row['at']: row['kwh'] for row in map(json.loads, rows.splitlines())}
         assert sum(shown.values()) == 273
     assert list(bars('own-a', 'year_before', until='2025-12-31').values()) == list(shown.values())
-    assert chart('own-a', 'use-csv', since='2024-11-01', until='2024-11-01')['csv'].endswith(f'2024-11,{shown["2024-11"]},,,\r\n')
+    assert chart('own-a', 'use-csv', since='2024-11-01', until='2024-11-01')['csv'].endswith(
+        f'2024-11,{shown["2024-11"]},in doubt,,\r\n')  # The readings stop on the third.
     assert chart('own-a', by='day', until='2024-11-10')['steps'][0]['kind'] == 'pause'
     for query in ({'by': 'hour', 'since': '2020-01-01'}, {'until': 'May'}, {'quantity': 'n'}, {'meter': 'other/main'}):
         estate.api('use/own-a', 'keeper', 400, **query)
@@ -115,7 +117,7 @@ def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     leave_to_lake(lake)
     import_rows('own-lake', rows[10:])
     await_import('own-lake', 'keeper')
-    assert bars('own-lake', until='2024-01-31') == {'2024-01': 20}
+    assert bars('own-lake', until='2024-01-31') == {'2024-01': 20}, chart('own-lake', until='2024-01-31')['missing']
     lake.stop()
     assert 'missing' in chart('own-lake', until='2024-01-31')['missing']
     estate.api('use-csv/own-lake', 'keeper', 503, until='2024-01-31')
