@@ -14,7 +14,7 @@ addEventListener('hashchange', () => (series = null));
 // Steps are powers of two, so finer buckets fit into coarser ones.
 export function merged(points, stepMs) {
   const buckets = new Map();
-  for (const point of points) {
+  for (const point of points.map((one) => ({ last: one.mean, last_ms: one.at_ms, ...one }))) {
     const at_ms = point.at_ms - (point.at_ms % stepMs), old = buckets.get(at_ms) ?? { ...point, count: 0 }, count = old.count + point.count;
     const { last, last_ms } = point.last_ms >= old.last_ms ? point : old;
     buckets.set(at_ms, { at_ms, count, mean: old.mean + (point.mean - old.mean) * (point.count / count),
@@ -41,7 +41,9 @@ async function readOn(s, api, period) {
 async function readTrack(s, api, period, latest) {
   await readOn(s, api, period);
   const { from_ms } = period, to_ms = period.to_ms || Date.now(), beginsLate = !(s.points[0]?.at_ms < from_ms + (to_ms - from_ms) / 50);
-  if (latest?.event_ms < from_ms) s.before = { last: Number(latest.value), last_ms: latest.event_ms };
+  const newest = s.points.at(-1), present = { last: Number(latest?.value), last_ms: latest?.event_ms };
+  if (present.last_ms < from_ms) s.before = present;
+  if (present.last_ms - (present.last_ms % s.step_ms) === newest?.at_ms) Object.assign(newest, present);
   if (s.remaining || !from_ms || !s.field || !beginsLate || s.before || s.earlier?.remaining === 0) return s.remaining > 0;
   await readOn((s.earlier ??= track(s.key, s.field)), api, { from_ms: Math.max(0, from_ms - lookBackMs), to_ms: from_ms });
   if (!s.earlier.remaining) s.before = s.earlier.points.at(-1);

@@ -282,7 +282,11 @@ void describe(Document& out, const Series& series) {
     out.put_json("mean", fmt::format("{}", point.second.mean));
     out.put_json("min", fmt::format("{}", point.second.min));
     out.put_json("max", fmt::format("{}", point.second.max));
-    if (!series.is_state()) return;
+    // A chart holds the last value of a state, of a setpoint, and before a pause.
+    const auto next = series.buckets().upper_bound(point.first);
+    const bool pauses = next != series.buckets().end() && next->first > point.first + series.step_ms();
+    const bool is_held = pauses || series.field().find("setpoint") != std::string::npos;
+    if (!series.is_state() && !(is_held && point.second.count > 1)) return;
     out.put_json("last", fmt::format("{}", point.second.last));
     out.put("last_ms", point.second.last_ms);
   });

@@ -18,6 +18,7 @@
   ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench import               speed and memory of `edgelog import` with 10 million rows
   ./run bench reads                one building among 1,000, and a question over all of them, beside PostgreSQL
+  ./run bench use                  the pages of energy and rooms among 100 buildings
   ./run bench logbook              a week's logbook of a building with 50,000 door events
   ./run bench viewer               a viewer's lists of 10,000 sites
   ./run bench orders               how long the last wave of a rollout takes to reach 10,000 sites
@@ -297,7 +298,7 @@ SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'bu
            'connect': 'connect.bench', 'streams': 'streams.bench', 'transactions': 'bench.transactions',
            'orders': 'bench.orders', 'commands': 'bench.commands',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
-           'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing',
+           'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing', 'use': 'bench.use_load',
            'reads': 'bench.reads', 'followers': 'bench.followers',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}
 
