@@ -1,7 +1,7 @@
 #pragma once
 // `edgelog import`, whose work is in cli/import.
 #include "cli/commands/commands.h"
-#include "cli/import/file/options.h"
+#include "cli/import/import.h"
 
 namespace edgelog::ops::cli {
 

@@ -32,7 +32,7 @@ class MonthCache {
   }
 
  private:
-  mutable std::mutex mutex_;
+  mutable std::mutex mutex_;  // allow: mutex, because the threads of all requests share the figures
   std::map<std::string, Months> entries_;
 };
 

@@ -57,7 +57,8 @@ def test_an_undone_import_is_skipped_and_its_file_imports_again():
         take('undone', file, *COUNTER)
         world.commit('connect-archive', 'undone', [1])
         (listed,) = [row for row in world.rows('import', '--list', '--topic', 'undone') if row['state'] == 'finished']
-        assert re.search('(?s)5 events of ams.*The sink archive keeps', world.run('import', '--undo', listed['id'], code=2).stderr)
+        preview = world.run('import', '--undo', listed['id'], code=2).stderr
+        assert re.search('(?s)5 events of ams.*The sink archive keeps', preview)
         assert len(stored('undone')) == 6
         take('undone', file, *COUNTER, '--undo')
         assert stored('undone') == [{'n': 1}]
@@ -128,7 +129,7 @@ def test_repeating_an_import_of_0_7_doubles_nothing():
     """The record is the one that version 0.7 wrote for this file, with the code and the empty row."""
     file = write_text(world.folder / 'old.csv', 'time,door,n,master_code\n1704067200,front,1,4711\n1704067300,front,,\n')
     take('old', export('other', range(2)))
-    (other,) = {json.loads(value)['topic_id'] for _, value, _ in world.read('edgelog.watch') if json.loads(value)['topic'] == 'old'}
+    other = json.loads(world.read('edgelog.watch')[-1][1])['topic_id']
     world.produce('edgelog.watch', [('import/9efb94b3f759cfa4', {
         'v': 1, 'site': 'ams', 'topic': 'old', 'topic_id': other, 'partition': 0, 'offset': 0, 'round': 0, 'events': 2,
         'periods': [2071931881, 1704067200000, 1704067300000]})])

@@ -1,4 +1,5 @@
 """A viewer's questions about energy and cold rooms take three taps. With SCREENSHOTS=DIR it saves each answer."""
+import itertools
 import json
 import os
 
@@ -76,7 +77,7 @@ def test_three_questions(page, width):
     page.start(width)
     page.tap('Sites', 'town-hall', 'Energy this month')
     (year,) = (int(label[:4]) for label in labels if label.endswith('-01'))
-    page.shows(rf'January {year}\s+{used.get(f"{year}-01", "–")}\s+{used[f"{year - 1}-01"]}')
+    page.shows(rf'January {year}\s+{used.get(f"{year}-01", ".")}\s+{used[f"{year - 1}-01"]}')
     page.examine('energy')
 
 
@@ -109,9 +110,10 @@ def test_a_setpoint_stands_as_steps_beside_its_temperature(page):
     drawn = page.run('return document.querySelector(".setpoint").getAttribute("d")')
     corners = [corner.split() for corner in drawn[1:].split('L')]
     assert (corners[0][0], len({y for _, y in corners})) == ('0.0', 2)
-    assert all(one[0] == other[0] or one[1] == other[1] for one, other in zip(corners, corners[1:], strict=False))
+    assert all(one[0] == other[0] or one[1] == other[1] for one, other in itertools.pairwise(corners))
     page.examine('setpoint')
     page.run('location.hash += "&from=dates&since=2020-01-01&until=2020-01-02"')
     page.shows('First day[^]*no such numbers')
-    held = page.run('return import("./holding.js").then(({held}) => held([{at_ms: 0}, {at_ms: 9}], [{from_ms: 4, to_ms: 6}], 20))')
+    held = page.run('return import("./holding.js")'
+                    '.then(({held}) => held([{at_ms: 0}, {at_ms: 9}], [{from_ms: 4, to_ms: 6}], 20))')
     assert [(point['until_ms'], point['joins']) for point in held] == [(4, False), (20, True)]

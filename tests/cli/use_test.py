@@ -35,7 +35,8 @@ def test_hours_days_and_months_agree_with_a_question_across_a_change_of_the_cloc
                           for n in range(240) if not 70 < n < 140], '--total')
     await_import('own-a', 'keeper')
     for by, form in (('hour', '%Y-%m-%d %H:00'), ('day', '%Y-%m-%d'), ('month', '%Y-%m')):
-        rows = estate.edgelog('query', f"SELECT strftime('{form}', event_time) AS at, total(consumption(energy_wh)) / 1000 AS kwh "
+        rows = estate.edgelog('query',
+                              f"SELECT strftime('{form}', event_time) AS at, total(consumption(energy_wh)) / 1000 AS kwh "
                               "FROM energy WHERE site = 'own-a' GROUP BY 1", '--zone', ZONE.key, '--json')
         shown = bars('own-a', by=by, since='2024-10-20', until='2024-11-10')
         assert shown == {row['at']: row['kwh'] for row in map(json.loads, rows.splitlines())}
@@ -101,7 +102,7 @@ def test_the_list_ranks_only_a_viewers_own_whole_totals_and_forgets_an_undone_im
 
 def test_an_import_of_0_7_has_pages_too():
     import_rows('own-old', [(ms('2024-01-01'), 1)])
-    stored = [json.loads(line) for line in estate.edgelog('consume', 'edgelog.watch', '--from', 'start', '--json').splitlines()][-1]
+    stored = json.loads(estate.edgelog('consume', 'edgelog.watch', '--from', 'start', '--json').splitlines()[-1])
     record = {name: value for name, value in stored['value'].items() if name not in ('meters', 'zone', 'imported_ms')}
     await_import('own-old', 'keeper')
     estate.edgelog('produce', 'edgelog.watch', '--key', stored['key'], lines=json.dumps(record) + '\n')
