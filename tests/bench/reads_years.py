@@ -149,7 +149,7 @@ def measure_years(args: argparse.Namespace) -> None:
     lake_readers.require()
     import duckdb
     with Installation(args.bin, base=free_base_port()) as log, duckdb.connect() as session:
-        session.execute(lake_readers.duckdb_preamble() + "SET TimeZone = 'UTC'")
+        session.execute(lake_readers.duckdb_preamble() + "SET TimeZone = 'UTC'; SET enable_progress_bar = false")
         years = Years(log, session, args.days)
         years.fill()
         years.measure_device(f"a device's {args.days} days", years.start, years.start + args.days * DAY_MS, 1 << 27, 1000)
