@@ -29,13 +29,27 @@ def _is_good(certificate: Path) -> bool:
     return subprocess.run(check, capture_output=True, check=False).returncode == 0
 
 
-def _private(path: str, flags: int) -> int:
-    return os.open(path, flags, 0o600)
+def _store(path: Path, text: str, mode: int = 0o666) -> None:
+    """A power cut leaves the old file or the new one. A file that exists keeps its mode, and for root also its owner."""
+    path = path.resolve()
+    new = path.with_name(f'.{path.name}.new')
+    new.unlink(missing_ok=True)
+    with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), 'w') as file:
+        if path.exists():
+            os.fchmod(file.fileno(), path.stat().st_mode & 0o777)
+        if path.exists() and os.geteuid() == 0:
+            os.fchown(file.fileno(), path.stat().st_uid, path.stat().st_gid)
+        file.write(text)
+        file.flush()
+        os.fsync(file.fileno())
+    new.rename(path)
+    folder = os.open(path.parent, os.O_RDONLY)
+    os.fsync(folder)
+    os.close(folder)
 
 
 def _new_key(path: Path) -> None:
-    with open(path, 'w', opener=_private) as file:
-        file.write(_openssl('genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'))
+    _store(path, _openssl('genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'), 0o600)
 
 
 def require_ca_key(folder: Path) -> None:
@@ -50,8 +64,8 @@ def make_ca(folder: Path) -> Path:
     certificate, key = folder / 'ca.pem', folder / 'ca.key'
     if not certificate.exists() or not key.exists():
         _new_key(key)
-        _openssl('req', '-x509', '-new', '-key', key, '-days', str(CA_DAYS), '-subj', '/CN=edgelog CA',
-                 '-addext', 'keyUsage=critical,keyCertSign,cRLSign', '-out', certificate)
+        _store(certificate, _openssl('req', '-x509', '-new', '-key', key, '-days', str(CA_DAYS), '-subj', '/CN=edgelog CA',
+                                     '-addext', 'keyUsage=critical,keyCertSign,cRLSign'))
     return certificate
 
 
@@ -105,8 +119,8 @@ def _issue(folder: Path, file: str, common_name: str, *, usage: str, names: list
         serial = ['-set_serial', '0x' + _openssl('x509', '-in', certificate, '-noout', '-serial').strip().removeprefix('serial=')]
     try:
         _openssl('req', '-new', '-key', key, '-subj', f'/CN={common_name}', '-out', request)
-        _openssl('x509', '-req', '-in', request, '-CA', folder / 'ca.pem', '-CAkey', folder / 'ca.key', *serial,
-                 '-days', str(days), '-extfile', extensions, '-out', certificate)
+        _store(certificate, _openssl('x509', '-req', '-in', request, '-CA', folder / 'ca.pem', '-CAkey', folder / 'ca.key',
+                                     *serial, '-days', str(days), '-extfile', extensions))
     finally:
         request.unlink(missing_ok=True)
         extensions.unlink(missing_ok=True)

@@ -5,6 +5,7 @@ The file MARK exists from the first change to the last, so that any later setup 
 import argparse
 import json
 import re
+import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -17,6 +18,8 @@ from machine import Service, SetupError, run, say
 from texts import ADMIN_PASSWORD, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
 MARK = ETC / 'renewing'
+CLIENT_PASSWORD = ETC / 'client/admin.password'
+JOINING_SECONDS = 3600  # for which the other servers' codes are valid
 CATALOG_TOKENS, LAKE_TOKEN = ETC / 'connect/catalog.tokens', ETC / 'console/lake.token'
 SERVICES = ('console', 'watch', 'gateway', 'enrol', 'mqtt', 'broker')  # in the order in which they stop
 SECRET_SETTING = re.compile(r'password|token|secret|credentials|key_file|authorization', re.I)
@@ -27,7 +30,12 @@ class Renewal:
     scope: str  # the value of the flag
     workers: list[str]  # that ran before
     shared: dict[str, str]  # from the server that began, by the names of the files; empty on that one
+    began: float
     is_written: bool = False
+
+    def may_stand_for(self, scope: str, place: Place) -> bool:
+        """Only while other servers may be fetching its secrets. Later on, backups and other people have them too."""
+        return bool(place.cluster) and self.scope in (scope, 'all') and 0 <= time.time() - self.began < JOINING_SECONDS
 
     def save(self) -> None:
         machine.replace(MARK, json.dumps(asdict(self)), mode=0o600)
@@ -54,7 +62,8 @@ def write_shared(renewal: Renewal) -> None:
     for path in (ADMIN_PASSWORD, CLUSTER_SECRET):
         if path.exists():
             machine.edit(path, renewal.shared.get(path.name) or logins.new_secret())
-    (ETC / 'client/admin.password').unlink(missing_ok=True)
+    if CLIENT_PASSWORD.exists() and server.has_our_logins():
+        machine.edit(CLIENT_PASSWORD, ADMIN_PASSWORD.read_text())
     if not server.has_our_logins() or not (renewal.shared or renewal.scope == 'all'):
         return
     for name in ('ca.pem', 'ca.key'):
@@ -105,14 +114,16 @@ def invite_others(place: Place) -> None:
 
 
 def begin(place: Place, scope: str | None, code: str | None) -> None:
-    """Leaves the services stopped, for the usual steps to start them. Running it again makes no further secrets once they
-    are written, because other servers may have fetched them."""
+    """Leaves the services stopped, for the usual steps to start them."""
     renewal = pending()
     if scope and not (server.ENROL / 'server').exists():
         raise SetupError('--renew-secrets is for a server that is set up; run this command without it.')
-    if scope and (not renewal or code or (scope, renewal.scope) == ('all', 'passwords')):
+    if scope and (not renewal or code or not renewal.may_stand_for(scope, place)):
         running = [name for name in workers.installed() if Service(name).show('ActiveState') in ('active', 'activating')]
-        renewal = Renewal(scope, renewal.workers if renewal else running, fetch_shared(place, code))
+        if renewal:  # It may have stopped workers, and replaced half of the broker's CA.
+            running = sorted({*running, *renewal.workers})
+            scope = 'all' if renewal.scope == 'all' else scope
+        renewal = Renewal(scope, running, fetch_shared(place, code), time.time())
         renewal.save()
     if not renewal:
         return

@@ -71,15 +71,28 @@ class Secrets(harness.TestCase):
 
         with server.begin(f'echo $$; exec {self.renew.removeprefix("sudo ")}') as interrupted:
             process = interrupted.stdout.readline().strip()
-            wait_until(server.path(f'{ETC}/renewing').exists, 'the renewal has begun', 120)
+            mark = server.path(f'{ETC}/renewing')
+            wait_until(lambda: mark.exists() and '"is_written": true' in mark.read_text(), 'the secrets are written', 120)
             server.run(f'kill -9 {process}')
+        meanwhile = server.run(f'cat {ETC}/client/admin.password')  # The next nights' backups would have it.
         self.assertRegex(server.run(self.renew), r'(?s)Only you can change.*remove`: billing\n')
+        self.assertNotEqual(server.run(f'cat {ETC}/client/admin.password'), meanwhile)
         server.run(f'{self.replace} --yes')
         for path, use in USES.items():
             wait_until(lambda command=f'SECRET={path}; {use}': server.attempt(command)[1] == 0, f'the new {path} works', 60)
             self.assertNotEqual(server.attempt(f'SECRET={OLD}{path}; {use}')[1], 0, path)
             self.assertNotEqual(server.run(f'cat {OLD}{path}'), server.run(f'cat {path}'))
         self.assertIn('kept', server.run('edgelog consume doors'))
+
+    def test_the_backup_of_the_switch_brings_the_new_ca_to_an_empty_disk(self):
+        run, setup = self.server.run, f'edgelog setup {self.server.host}'
+        run(f'{setup}; edgelog backup; sleep 1; edgelog agent replace-ca --yes; cp {MQTT}/ca.pem /var/new-ca.pem')
+        *_, earlier, newest = run('ls /var/backups/nightly/*.backup').split()
+        run(f'systemctl stop edgelog-enrol; systemctl stop edgelog-mqtt; rm -r {ENROL}/* {MQTT}/*')
+        self.assertIn('NEWER backup', run(f'edgelog restore {earlier} --dry-run'))
+        for file in newest, earlier:
+            run(f'edgelog restore {file} --take-over --yes; {setup}; cmp /var/new-ca.pem {MQTT}/ca.pem')
+            self.assertIn('Connected', run('edgelog-agent enrol $(edgelog agent invite s$$ --code-only) --data /var/site$$'))
 
     def test_three_servers_share_new_secrets_and_refuse_the_old_cluster_secret(self):
         first, others = self.server, [InstalledServer(self), InstalledServer(self)]
