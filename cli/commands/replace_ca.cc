@@ -75,21 +75,22 @@ Status prepare_new_ca(const Call& call, const Signer& signer) {
   return Error{Code::io, "the CA stays as it was, because the backup of the new key has failed: " + saved.error().what};
 }
 
-bool awaits_its_site(const KnownSite& site, fleet::Kind kind) {
+// A site's next machine needs the bundle too. A running download names its order by hash, so that one must stay.
+bool needs_new_signature(const KnownSite& site, fleet::Kind kind) {
   const fleet::Report report = site.record ? site.record->report : fleet::Report();
-  if (kind == fleet::Kind::order) return site.order && site.order->serial > report.last.serial;
+  if (kind == fleet::Kind::order) return site.order.has_value();
   return kind == fleet::Kind::upgrade && site.upgrade && site.upgrade->serial > report.upgrade.serial;
 }
 
 // By their keys. Whoever may write to the topic must not get a signature this way, so the former one is checked.
-Result<std::map<std::string, std::string>> waiting_orders(Cluster& cluster, const enrol::Key& former) {
+Result<std::map<std::string, std::string>> orders_to_sign(Cluster& cluster, const enrol::Key& former) {
   std::map<std::string, std::string> documents;
   if (!cluster.topic(fleet::sites_topic)) return documents;
   SiteLog sites(cluster);
   TRY(sites.read_on());
   const auto visit = [&](const EventView& record) {
     const auto key = fleet::parse_key(record.key());
-    if (!key || !awaits_its_site(sites.site(key->agent), key->kind)) return true;
+    if (!key || !needs_new_signature(sites.site(key->agent), key->kind)) return true;
     documents.erase(std::string(record.key()));
     if (const auto document = enrol::verified_document(former, record.value()))
       documents.emplace(record.key(), *document);
@@ -102,16 +103,16 @@ Result<std::map<std::string, std::string>> waiting_orders(Cluster& cluster, cons
 Result<std::int64_t> sign_orders_again(Cluster& cluster, const Signer& signer, const std::string& former_pem) {
   const auto former = enrol::Key::from_public_pem(former_pem);
   if (!former) return Error{Code::io, "edgelog-enrol has not named the former key"};
-  const auto waiting = waiting_orders(cluster, *former);
-  TRY(waiting);
-  if (waiting->empty()) return std::int64_t{0};
+  const auto orders = orders_to_sign(cluster, *former);
+  TRY(orders);
+  if (orders->empty()) return std::int64_t{0};
   std::vector<std::string> documents;
-  for (const auto& [key, document] : *waiting) documents.push_back(document);
+  for (const auto& [key, document] : *orders) documents.push_back(document);
   const auto signed_texts = signer.sign(documents);
   TRY(signed_texts);
   TableWriter table(cluster, std::string(fleet::sites_topic));
   auto next = signed_texts->begin();
-  for (const auto& [key, document] : *waiting) table.put(key, *next++);
+  for (const auto& [key, document] : *orders) table.put(key, *next++);
   TRY(table.flush());
   return std::ssize(documents);
 }
@@ -121,10 +122,10 @@ Status switch_to_new_ca(Call& call, const Signer& signer) {
   TRY(switched);
   const auto orders = sign_orders_again(call.cluster(), signer, switched->text("former"));
   if (!orders)
-    return Error{Code::io, "the CA is replaced, but waiting orders are not signed again; repeat this command: " +
+    return Error{Code::io, "the CA is replaced, but the orders are not signed again; repeat this command: " +
                                orders.error().what};
   std::vector<std::string> lines{
-      fmt::format("This server has a new CA, and has signed {} again.", plural(*orders, "waiting order")),
+      fmt::format("This server has a new CA, and has signed {} again.", plural(*orders, "order")),
       "Earlier backups would bring the old one back. To see who has moved: sudo edgelog agent enrolled"};
   if (call.has("without-backup")) lines.emplace_back("Copy /var/lib/edgelog-enrol NOW: no backup has the new key.");
   if (!switched->texts("server").empty()) {

@@ -51,6 +51,20 @@ Status OrderBook::write(const std::string& name, const Entry& entry) const {
   return files_.replace(name, head + '\n' + entry.signed_text);
 }
 
+bool OrderBook::is_last(std::string_view signed_text) const {
+  return last_ && enrol::unverified_document(last_->signed_text) == enrol::unverified_document(signed_text);
+}
+
+void OrderBook::replace_signature(std::string_view signed_text) {
+  ASSERT(last_ && is_last(signed_text));
+  if (last_->signed_text == signed_text) return;
+  last_->signed_text = signed_text;
+  const bool is_good = good_ && good_->order.serial == last_->order.serial;
+  if (is_good) good_->signed_text = signed_text;
+  if (const Status written = write(is_good ? "good" : "last", *last_); !written)
+    LOG(warning, "{}", written.error().what);
+}
+
 Status OrderBook::attempt() {
   ASSERT(last_);
   if (last_->attempts >= attempts_max)

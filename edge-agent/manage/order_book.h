@@ -44,6 +44,10 @@ class OrderBook {
   bool is_new(const fleet::Order& order) const { return !last_ || order.serial > last_->order.serial; }
   // It becomes the last order, in memory. attempt() or fail() must follow.
   void receive(std::string signed_text, fleet::Order order) { last_ = Entry{std::move(signed_text), std::move(order)}; }
+  // Whether this is the last order, whatever its signature: a new CA signs all orders again.
+  bool is_last(std::string_view signed_text) const;
+  // Stores another signature of the last order, so that no gateway sends it again after each start.
+  void replace_signature(std::string_view signed_text);
   // The last order's trial has not ended: after a start, it was interrupted.
   bool is_open() const { return last_ && last_->state == fleet::OrderState::trial; }
 

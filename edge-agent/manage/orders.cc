@@ -91,9 +91,11 @@ void Orders::receive(std::string_view signed_text) {
     LOG(info, "order {} from {}: bundle {}", order->serial, order->author, order->bundle.name);
     book_.receive(std::string(signed_text), std::move(*order));
     begin();
-  } else if (!book_.last() || book_.last()->signed_text != signed_text) {
+  } else if (!book_.is_last(signed_text)) {
     ignored_ = fmt::format("ignored order {}: {}", hash, order.error().what);
     LOG(warning, "{}", ignored_);
+  } else if (enrol::verified_document(authority_, signed_text)) {
+    book_.replace_signature(signed_text);
   }
   report();
 }

@@ -14,9 +14,9 @@ import urllib.parse
 import urllib.request
 
 import pytest
-from procs import get, wait_until, write_text
+from procs import get, port_answers, wait_until, write_text
 
-from tests.enrol.enrolment_test import BROKERS, PATIENCE, Case, Session, Site, openssl
+from tests.enrol.enrolment_test import BROKERS, PATIENCE, Case, Session, Site, expiry, openssl
 from tests.support import harness
 from tests.support.harness import options
 
@@ -217,6 +217,40 @@ class Long(Replacement):
         wait_until(lambda: 'priority = 7' in self.edgelog('agent', 'settings', name, '--dir', self.first.home, code=None),
                    f'{name} runs its bundle', PATIENCE)
 
+    def test_a_new_machine_gets_the_settings_from_before_the_replacement(self):
+        managed = '--config', str(write_text(self.dir / 'agent.toml', '[manage]\nenabled = true\n'))
+        site = self.running_site('ams', *managed)
+        self.apply_bundle('ams', 0)
+        self.replace()
+        self.restart_and_await_move(site)
+        self.await_bundle('ams')
+        site.stop()
+        self.assertNotIn('ignored order', site.agent.log.read_text())
+        spare = self.site(self.first, 'ams', '--replace', folder='spare')
+        spare.agent.command += managed
+        spare.send()
+        wait_until(lambda: re.search('ignored order|bundle offices', spare.agent.log.read_text()), 'the order came', PATIENCE)
+        self.assertNotIn('ignored order', spare.agent.log.read_text())
+        self.await_bundle('ams')
+
+    def restart_service(self, command):
+        self.first.service.stop()
+        self.first.service.command = command
+        self.first.service.start()
+        wait_until(lambda: port_answers(self.first.port), 'the service runs', PATIENCE)
+
+    def test_a_site_returns_after_two_replacements_with_an_expired_certificate_and_its_clock_at_1970(self):
+        site, usual = self.site(self.first, 'ams'), self.first.service.command
+        self.restart_service([*usual, '--lifetime', '5s'])
+        site.agent.start()
+        wait_until(lambda: expiry(site.files[1]) < time.time() + 10, 'it has a short certificate', PATIENCE)
+        site.stop()
+        self.restart_service(usual)
+        self.replace()
+        self.replace()
+        wait_until(lambda: time.time() > expiry(site.files[1]) + 1, 'the certificate expires', PATIENCE)
+        self.restart_and_await_move(Site(self, 'ams', self.shifted(60 - time.time())))
+
     def test_ten_sites_under_traffic_through_two_replacements(self):
         managed = write_text(self.dir / 'agent.toml', '[manage]\nenabled = true\n')
         away, revoked, *online = (self.running_site(f's{n}', '--config', str(managed)) for n in range(10))
@@ -229,7 +263,7 @@ class Long(Replacement):
         feeding = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.feed, online, stop)
         self.addCleanup(stop.set)
         for device in 'first', 'second':
-            self.assertIn('signed 1 waiting order', self.replace())
+            self.assertIn('signed 2 orders', self.replace())
             began = time.monotonic()
             for site in online:
                 site.agent.write({'stream': 'alarms', 'device': device, 'smoke': True})

@@ -18,6 +18,7 @@ class RenewalSchedule {
   bool is_due(Instant now, bool connected) {
     if (connected) {
       while_offline_ = never;
+      answers_offline_ = 0;
     } else if (while_offline_ == never) {
       while_offline_ = now + spread(seconds(60));
     }
@@ -27,7 +28,9 @@ class RenewalSchedule {
   void answered(Instant now, Duration again) {
     failures_ = 0;
     regular_ = now + spread(std::clamp(again, seconds(1), seconds(86'400)));
-    if (while_offline_ != never) while_offline_ = now + spread(seconds(3600));
+    if (while_offline_ == never) return;
+    // The CA may be replaced just after this answer, before the uplink is back.
+    while_offline_ = now + spread(backoff_pause(seconds(60), answers_offline_++, seconds(3600)));
   }
   void failed(Instant now) {
     const Duration pause = backoff_pause(seconds(2), failures_++, seconds(4096));
@@ -41,7 +44,7 @@ class RenewalSchedule {
 
   Prng chance_;
   Instant regular_{0}, while_offline_ = never;
-  int failures_ = 0;
+  int failures_ = 0, answers_offline_ = 0;
 };
 
 }  // namespace edgelog::agent

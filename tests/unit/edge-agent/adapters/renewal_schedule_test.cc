@@ -29,12 +29,15 @@ TEST(RenewalSchedule, AsksAtTheStartAndThenOnceOrTwiceADay) {
   EXPECT_EQ(count_requests(schedule, {day_seconds / 2, day_seconds}, true, true), 1);
 }
 
-TEST(RenewalSchedule, AsksWithinAMinuteOfAnOutageAndThenHourly) {
+TEST(RenewalSchedule, AsksWithinAMinuteOfAnOutageAndSlowsDownToHourly) {
   RenewalSchedule schedule(1);
   count_requests(schedule, {0, 10}, true, true);
   EXPECT_EQ(count_requests(schedule, {10, 39}, false, true), 0);
-  EXPECT_EQ(count_requests(schedule, {39, 1800}, false, true), 1);
-  EXPECT_GE(count_requests(schedule, {1800, 3700}, false, true), 1);
+  EXPECT_GE(count_requests(schedule, {39, 132}, false, true), 2);
+  EXPECT_LE(count_requests(schedule, {132, day_seconds}, false, true), 54);
+  EXPECT_GE(count_requests(schedule, {day_seconds, day_seconds + 3601}, false, true), 1);
+  count_requests(schedule, {2 * day_seconds - 1, 2 * day_seconds}, true, true);
+  EXPECT_GE(count_requests(schedule, {2 * day_seconds, 2 * day_seconds + 122}, false, true), 2);
 }
 
 TEST(RenewalSchedule, TriesEveryFiveMinutesAfterDaysWithoutANetwork) {
