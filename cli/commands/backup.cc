@@ -184,11 +184,42 @@ class BackupRun {
   std::vector<std::string> failures_;  // of a run that has written its file
 };
 
+// It writes nothing, so it works on a disk without a free byte. Until a restore has been taken over, the operator may
+// still want an older file.
+Result<std::vector<std::string>> make_room_for_log(const backup::Path& root, const backup::Destination& to,
+                                                   const Cluster& cluster) {
+  const backup::Path data = backup::data_directory(root);
+  backup::Series series(to.folder(), cluster.id(), io::wall_now());
+  if (to.is_series() && backup::are_on_one_disk(to.folder(), data) && !backup::is_paused(root) &&
+      !backup::has_staging(data))
+    TRY(series.give_way(backup::margin_of_disk(to.folder())));
+  return series.deleted();
+}
+
+std::string room_text(const std::vector<std::string>& deleted) {
+  return deleted.empty() ? "No backup had to go."
+                         : "Deleted " + shortened_list(deleted) + ", to make room for the log.";
+}
+
+Status only_make_room(Call& call, const backup::Path& root, const Result<backup::Destination>& to) {
+  TRY(to);
+  TRY(call.await_cluster());
+  const auto deleted = make_room_for_log(root, *to, call.cluster());
+  TRY(deleted);
+  if (call.words.empty()) call.words.push_back(to->target);
+  return call.done(room_text(*deleted), {{"deleted", std::ssize(*deleted)}});
+}
+
 // A mistake on this machine is named even while the log is down.
 Status attempt_backup(Call& call, const backup::Path& root, const backup::Destination& to, const Status& connected,
                       BackupOutcome& outcome) {
   if (call.words.empty()) call.words.push_back(to.target);
   TRY(backup::check_mounted(root, to.folder()));
+  if (connected) {
+    const auto deleted = make_room_for_log(root, to, call.cluster());
+    TRY(deleted);
+    if (!deleted->empty()) tell(room_text(*deleted));
+  }
   backup::ArchiveWriter archive(to.is_series() ? to.target / "edgelog-backup" : to.target);
   TRY(archive.begin(to.recipients));
   TRY(connected);
@@ -215,6 +246,7 @@ Status backup_command(Call& call) {
   if (!io::file_exists(*root)) return Error{Code::invalid, "--root: there is no folder " + root->string()};
   const auto to = backup_destination(call, *root);
   if (call.words.empty() || (to && to->kind == backup::Destination::Kind::nightly_series)) TRY(check_nightly(*root));
+  if (call.has("make-room")) return only_make_room(call, *root, to);
   const auto period = config::parse_duration(call.text("every", "1d"));
   if (!period) return Error{Code::invalid, "--every: " + period.error().what};
   BackupOutcome outcome{{.period_ms = to_millis(*period)}};

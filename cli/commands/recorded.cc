@@ -138,7 +138,7 @@ bool record_entries(const ClusterOptions& options, std::vector<audit::Entry> ent
 
 Status run_recorded(const Command& command, Call& call) {
   const RecordedCommand* const kind = find_recorded(command);
-  if (!kind || call.has("list")) return command.run(call);
+  if (!kind || call.has("list") || call.has("make-room")) return command.run(call);
   Call recording;
   recording.words = call.words;
   recording.flags = call.flags;

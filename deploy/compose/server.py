@@ -92,11 +92,19 @@ def back_up_if_due(now: datetime) -> None:
         subprocess.run(['nice', 'edgelog', 'backup', '--timeout', '5m'], check=False, timeout=20 * 3600)
 
 
+def make_room_for_log() -> None:
+    if (ETC / 'backup.toml').exists() and not (ETC / 'paused').exists():
+        done = subprocess.run(['edgelog', 'backup', '--make-room'], check=False, timeout=600, stdout=subprocess.PIPE, text=True)
+        if done.stdout.startswith('Deleted'):
+            print(done.stdout, end='', flush=True)
+
+
 def back_up_nightly() -> None:
     while True:
         time.sleep(60)
         try:
             back_up_if_due(datetime.now().astimezone())
+            make_room_for_log()
         except (OSError, subprocess.TimeoutExpired) as error:
             print(f'The nightly backup has failed: {error}', file=sys.stderr, flush=True)
 

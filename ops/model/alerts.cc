@@ -47,7 +47,9 @@ void examine_disk(const Node& node, const std::string& name, const Backups& back
   if (node.disk_free_bytes < 0) return;
   const std::string free = size_text(node.disk_free_bytes) + " free";
   const std::string backup =
-      backups.beside_log.empty() ? "" : "; move the backup " + backups.beside_log + " to another disk";
+      backups.beside_log.empty()
+          ? ""
+          : "; run `sudo edgelog backup --make-room`, then move the backup " + backups.beside_log + " to another disk";
   if (node.disk_full_in_ms == 0) return findings.push_back({"disk_full", name, free + backup});
   const bool fills = node.disk_full_in_ms > 0;
   const bool scarce = node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30);
