@@ -127,7 +127,11 @@ void Sites::poll_began(Instant now) {
 std::optional<uplink::TopicList> Sites::polled(Instant now, WallMillis wall, const uplink::TopicList& list) {
   for (const auto& [agent, number] : std::exchange(in_poll_, {})) to_answer_[agent] = number;
   LogChanges changes = log_.polled(list);
-  if (clock_jumped(now, wall)) changes.all = true;
+  if (clock_jumped(now, wall)) {
+    changes.all = true;
+    // Also a site that has just asked, since only a later heartbeat shows that the two clocks differ.
+    for (auto& [agent, site] : sites_) call(now, agent, site);
+  }
   if (changes.any()) call_concerned(now, changes);
   return broadcast_.polled(now, list, changes);
 }

@@ -143,6 +143,13 @@ TEST_F(SitesTest, ANewLimitOrACorrectedClockCallsAll) {
   EXPECT_EQ(calls.size(), 2U);
 }
 
+TEST_F(SitesTest, ASiteThatAskedJustBeforeTheClockJumpedIsCalledToo) {
+  ask("north", "doors", 0);
+  clock_error = seconds(3600);
+  pass(seconds(2));
+  EXPECT_TRUE(calls.contains("north"));
+}
+
 TEST_F(SitesTest, OnlyTheOwnerSpeaksAndANewOwnerCallsAThousandSitesASecond) {
   sites.own(now, Shards());
   for (int i = 0; i < 3000; ++i) sites.online(now, "site-" + std::to_string(i), true);
