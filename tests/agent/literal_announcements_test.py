@@ -34,6 +34,16 @@ class Announcements(harness.TestCase):
                     '/Kitchen/a', '/Kitchen/b', '/Kitchen/other.a', '/Kitchen/binary_sensor.c', r'/Kitchen-\w{4}/d', '/A-C/e',
                     '/Hall/f', r'/Hall-\w{4}/g')
 
+    def test_no_detector_takes_the_key_of_another(self):
+        self.expect([smoke('one/a', ids='1', name='Hall'), smoke('two/a', ids='1', name='Lobby'), 'binary_sensor/one/a OFF\n',
+                     smoke('three/a', ids='2', name='cellar'), smoke('cellar/a')],
+                    'one/a.*SITE/Lobby/a"', 'SITE/Lobby/two.a"', 'three/a.*SITE/cellar/a"', 'SITE/cellar/cellar.a"')
+
+    def test_a_detector_that_is_named_by_its_ids_outlasts_a_rename(self):
+        own = write_text(self.folder / 'own.toml',
+                         'mapping = 1\nname = "own"\nextends = "homeassistant-4"\n[entities]\ndetectors = ["esp/flame"]\n')
+        self.expect([FLAME, FLAME.replace('Boiler', 'Attic')], 'Attic/flame.*"heat_alarm":true', mapping=own)
+
     def test_a_removed_device_leaves_its_name_to_its_replacement(self):
         self.expect([smoke('home/a', ids='1', name='Kitchen'), 'homeassistant/binary_sensor/home/a/config {}\n',
                      smoke('home/b', ids='2', name='Kitchen')], '/Kitchen/b')

@@ -95,3 +95,11 @@ class Queue(Case):
         site.agent.start()
         until(lambda: 'delivers nothing' in site.agent.tail(), 'the agent knows')
         self.await_period('unheard', 'withheld', self.publish(1))
+
+    @pytest.mark.full
+    def test_a_mapping_that_fits_no_device_is_a_period(self):
+        site = self.begin('subscriber')
+        until(lambda: self.send(Message('elsewhere/front', '{}', 1)) or 'no message fits' in site.agent.tail(),
+              'the agent knows', 180, 2)
+        period = self.await_period('unheard', 'unmapped', now_ms() - 30_000)
+        self.assertIn('No message fitted', period['explanation'])

@@ -65,7 +65,9 @@ void AnnouncedDevices::announce(const Announced& device, EntityStep& step) const
   const std::string name = as_key_level(device.name);
   const bool renames =
       known != nullptr && !name.empty() && name != known->name && (device.is_news || known->name.empty());
-  const Device now = known == nullptr || renames ? Device{key_for(device, known), name, device.node} : *known;
+  // With another node, the entities of a renamed device would take each other's keys.
+  const std::string& node = known == nullptr ? device.node : known->node;
+  const Device now = known == nullptr || renames ? Device{key_for(device, known), name, node} : *known;
   for (const std::string& identifier : device.identifiers)
     if (!devices_.contains(identifier)) step.notes += device_entry(identifier, now);
   if (!renames) return;

@@ -45,8 +45,12 @@ EntityEvent AnnouncedEntities::named(const Known& entity) const {
 EntityEvent AnnouncedEntities::named_literally(const Known& entity) const {
   EntityEvent event = named_by_path(entity.attributes);
   const AnnouncedDevices::Device* const device = devices_.find(entity.identifiers);
-  if (device == nullptr) return event;
   const std::string_view node = node_id_of(entity.attributes);
+  if (device == nullptr) {
+    // A device that is named like this node must not share a key with it.
+    if (!node.empty() && devices_.has_key(node)) event.sensor = fmt::format("{}.{}", node, event.sensor);
+    return event;
+  }
   if (node.empty())
     event.sensor = event.key();
   else if (node != device->node)
