@@ -6,8 +6,10 @@
 #include "cli/commands/recovery.h"
 #include "cli/commands/site_change.h"
 #include "cli/commands/site_flags.h"
+#include "cli/commands/stopped_rules.h"
 #include "cli/commands/upgrade.h"
 #include "cli/fleet/rollout.h"
+#include "common/fleet/entity_change.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
@@ -26,6 +28,21 @@ Result<fleet::Labels> chosen_labels(const Call& call) {
   return labels;
 }
 
+// An agent up to 0.7 does not know this question, and adds nothing.
+Status add_effects_on_alarms(Call& call, const Asker& asker, fleet::Question question, fleet::Answer& tried) {
+  question.what = fleet::ask::entity_changes;
+  const auto changes = asker.ask(std::move(question));
+  TRY(changes);
+  if (!changes->ok) return Ok{};
+  if (!changes->text.empty()) {
+    const MappingEffects effects = effects_on_alarms(call, changes->text);
+    tried.text += effects.lines;
+    tried.verdict += '\n' + effects.summary;
+  }
+  if (!changes->verdict.empty()) tried.verdict += '\n' + changes->verdict;
+  return Ok{};
+}
+
 Status ask_site(Call& call, fleet::Question question) {
   const auto timeout = duration_flag(call, "wait", "30s");
   TRY(timeout);
@@ -33,8 +50,10 @@ Status ask_site(Call& call, fleet::Question question) {
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
   question.agent = call.words[0];
-  const auto answer = Asker{call.cluster(), log, signer, *timeout}.ask(std::move(question));
+  const Asker asker{call.cluster(), log, signer, *timeout};
+  auto answer = asker.ask(question);
   TRY(answer);
+  if (question.what == fleet::ask::try_mapping) TRY(add_effects_on_alarms(call, asker, std::move(question), *answer));
   call.exit_code = answer->ok ? 0 : 1;
   if (call.has("json"))
     return print_json([&](Document& out) {

@@ -8,6 +8,7 @@
 #include "common/base/recent_log.h"
 #include "common/enrol/signed.h"
 #include "common/json/writer.h"
+#include "edge-agent/manage/entity_changes.h"
 #include "edge-agent/manage/replay.h"
 #include "edge-agent/manage/shown_settings.h"
 
@@ -27,6 +28,26 @@ std::string newest_of(std::span<const std::string> parts) {
   std::string text = count == parts.size() ? "" : fmt::format("({} earlier ones did not fit)\n", parts.size() - count);
   for (const std::string& part : parts.last(count)) text.append(part).append(1, '\n');
   return text;
+}
+
+fleet::Answer answer_on_entities(const Intake& intake, const Mapping& tried, const AgentConfig& own) {
+  constexpr std::size_t changes_bytes_max = uplink::answer_bytes_max / 8 * 7;
+  const std::string unchecked = "Detectors and alarm rules were not checked";
+  const auto changes = changes_of_entities(intake, tried.entities);
+  if (!changes) return {0, true, "", unchecked + ": that mapping is no successor of the present one"};
+  if (!changes->empty() && !own.manage.payloads)
+    return {0, true, "", unchecked + ": manage.payloads at the site forbids showing its entities"};
+  fleet::Answer answer{0, true};
+  std::size_t bytes = 0, left = changes->size();
+  for (const fleet::EntityChange& change : *changes) {
+    const std::string line = fleet::encode(change);
+    bytes += json::quoted(line).size();
+    if (bytes > changes_bytes_max) break;
+    answer.text.append(line).append(1, '\n');
+    --left;
+  }
+  if (left > 0) answer.verdict = fmt::format("{} for {} more entities; see the agent's status page", unchecked, left);
+  return answer;
 }
 
 }  // namespace
@@ -61,7 +82,8 @@ fleet::Answer Questions::answer_to(const fleet::Question& question) const {
   if (question.what == fleet::ask::logs) return {0, true, newest_of(log::recent_lines())};
   if (question.what == fleet::ask::settings)
     return {0, true, shown_settings(sources_.own, orders.running(), orders.good(), sources_.own.printed)};
-  if (question.what == fleet::ask::try_mapping) return try_mapping(question);
+  if (question.what == fleet::ask::try_mapping || question.what == fleet::ask::entity_changes)
+    return try_mapping(question);
   if (question.what != fleet::ask::check) return {0, false, "", "this version of the agent cannot answer that"};
   const auto checked = orders.check(question.bundle, question.allow_loss);
   if (!checked) return {0, false, "", checked.error().what};
@@ -82,6 +104,7 @@ fleet::Answer Questions::try_mapping(const fleet::Question& question) const {
   }
   const auto mapping = mapping_for(*input, question.bundle, question.mapping);
   if (!mapping) return {0, false, "", mapping.error().what};
+  if (question.what == fleet::ask::entity_changes) return answer_on_entities(*intake, *mapping, sources_.own);
   const bool values = sources_.own.manage.payloads;
   const Comparison compared = compare_mappings(*intake, *mapping, io::wall_now());
   if (compared.messages.empty())

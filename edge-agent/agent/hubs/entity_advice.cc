@@ -14,7 +14,9 @@ struct AdviceLists {
   EntityAdvice undecided{
       "these are undecided, and raise no alarm until the mapping names them in `detectors` (docs/hubs.md)"};
   EntityAdvice silenced{"with homeassistant-4, these stop raising alarms unless it names them in `detectors`"};
-  EntityAdvice renamed{"with homeassistant-4, these keys change, so alarm rules and queries that name them stop"};
+  EntityAdvice renamed{
+      "with homeassistant-4, these keys change, so alarm rules and queries that name them stop (`edgelog agent try` "
+      "lists the rules)"};
   EntityAdvice uncounted{"with homeassistant-4, these are no counters, so rules on their energy or volume stop"};
 
   void add(const ListedEntity& one) {

@@ -1,0 +1,40 @@
+#include "edge-agent/manage/entity_changes.h"
+
+#include <utility>
+
+namespace edgelog::agent {
+namespace {
+
+std::string_view example_state(std::string_view domain) {
+  if (domain == "binary_sensor") return "on";
+  return domain == "cover" ? "open" : "1";
+}
+
+fleet::EntityShape shape_of_entity(const ListedEntity& entity, const EntitiesRule& rule, const std::string& site) {
+  Attributes example = entity.attributes;
+  example.set("state", example_state(entity.domain));
+  if (entity.domain == "event") example.set("event_type", "press");
+  EntityEvent event = rule.literal ? entity.named_literally : entity.named;
+  describe_entity(rule, entity.domain, example, event);
+  fleet::EntityShape shape{site + '/' + event.key(), event.stream, {}};
+  if (const auto value = json::Object::parse(event.value))
+    for (const json::Field& field : *value) shape.fields.append(shape.fields.empty() ? "" : ",").append(field.name);
+  return shape;
+}
+
+}  // namespace
+
+std::optional<std::vector<fleet::EntityChange>> changes_of_entities(const Intake& intake, const EntitiesRule& tried) {
+  const EntitiesRule& present = intake.mapping().entities;
+  std::vector<fleet::EntityChange> changes;
+  if (!present.used()) return changes;
+  if (!tried.used() || (present.literal && !tried.literal)) return std::nullopt;
+  const std::string& site = intake.options().site;
+  intake.entities().visit([&](const ListedEntity& entity) {
+    fleet::EntityChange change{shape_of_entity(entity, present, site), shape_of_entity(entity, tried, site)};
+    if (change.before != change.after) changes.push_back(std::move(change));
+  });
+  return changes;
+}
+
+}  // namespace edgelog::agent
