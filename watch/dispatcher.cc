@@ -104,6 +104,9 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   Line& line = line_of(destination, channel);
   const Audience& audience = destination.audience;
   if (!is_free(line, destination)) return;
+  // A service near its limit takes one message and refuses the next, so nothing may race a danger. During an outage
+  // nothing collects that danger's answer.
+  if (audience.people && channel != Channel::outage && line_of(destination, Channel::dangers).sending.valid()) return;
   const Part part = part_on(channel);
   News news = journal.news_for(audience, part);
   const bool keeps_state = destination.format == Format::alertmanager;

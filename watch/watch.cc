@@ -98,7 +98,7 @@ std::optional<int> read_watch_settings(config::Program program, int argc, const 
   s.add("kafka_config", w.cluster.kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
         "programs can share one");
   s.add("admin", w.admin, "host:port of /healthz, /readyz and /metrics", "loopback: safe by default");
-  s.add("name", w.config.name, "begins the subject of each message, such as \"production\"", "empty: the host's name");
+  s.add("name", w.config.name, "is in the subject of each message, such as \"production\"", "empty: the host's name");
   s.add("workers", w.workers, "admin host:port of each edgelog-connect and edgelog-streams",
         "the log does not know them");
   s.add("alert_after", w.config.alert_after, "how long a fault must last, or be gone, before a message tells of it",

@@ -74,8 +74,7 @@ std::string_view plain_field(const DeviceRule& rule) {
 
 // With --alarm none, these stand for the values of `event` too, so the latest values need not have them.
 bool quiets_events(const DeviceRule& rule) {
-  return rule.alarm == DeviceRule::no_alarm &&
-         (plain_field(rule) == "event" || std::ranges::count(alarm_events, plain_field(rule)) > 0);
+  return rule.alarm == DeviceRule::no_alarm && std::ranges::count(alarm_events, plain_field(rule)) > 0;
 }
 
 struct RuleReach {
@@ -193,9 +192,16 @@ bool is_read_by_name(const DeviceRule& rule) {
          std::ranges::count(by_value, last) > 0;
 }
 
+bool has_detector_for(const DeviceRule& rule, const DetectorTable& table) {
+  return std::ranges::any_of(table.by_key, [&](const auto& entry) {
+    return rule.covers(entry.first) && std::ranges::count(entry.second, plain_field(rule), &Detector::field) > 0;
+  });
+}
+
 // --alarm none overrides the operators' rules for more devices, and replaces an --alarm for the same ones.
-Status check_none_takes_effect(const DeviceRule& none, const Rules& known) {
-  bool has_effect = is_read_by_name(none);
+Status check_none_takes_effect(const DeviceRule& none, const DetectorTable& table) {
+  const Rules& known = table.rules;
+  bool has_effect = plain_field(none) == "event" ? has_detector_for(none, table) : is_read_by_name(none);
   for (const auto& [key, entry] : known.all()) {
     const DeviceRule& other = entry.rule;
     if (plain_field(other) != plain_field(none) || other.alarm == DeviceRule::no_alarm) continue;
@@ -206,6 +212,11 @@ Status check_none_takes_effect(const DeviceRule& none, const Rules& known) {
       tell(printable(
           fmt::format("The rule \"{}: {}\" still raises alarms; --remove ends it.", other.devices, other.condition())));
   }
+  if (plain_field(none) == "duress") tell("An `event` of duress still raises its alarm.");
+  if (plain_field(none) == "event")
+    tell(
+        "An `event` of forced, held_open, tamper or duress still raises its alarm; --field forced turns the first "
+        "off.");
   if (has_effect || known.all().contains(rule_key(none))) return Ok{};
   return Error{
       Code::invalid,
@@ -251,9 +262,7 @@ Status set_device_rule(Call& call) {
   TRY(snapshot);
   Registry registry;
   TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));
-  if (first.alarm == DeviceRule::no_alarm) TRY(check_none_takes_effect(first, registry.detectors().rules));
-  if (quiets_events(first) && (plain_field(first) == "event" || plain_field(first) == "duress"))
-    tell("An `event` of duress still raises its alarm.");
+  if (first.alarm == DeviceRule::no_alarm) TRY(check_none_takes_effect(first, registry.detectors()));
   const auto reach = reach_of(call, registry, *rules);
   for (const DeviceRule& rule : *rules) note_in_trail(call, "set", rule, registry);
   TRY(write_rules(call, registry.detectors().rules, *rules));

@@ -102,6 +102,12 @@ Cells loss_cells(const Loss& loss) {
       loss.subject, local_time_text(loss.last_ms).substr(0, 16), loss.explanation()};
 }
 
+bool may_hide_any_danger(const Alert& alert) {
+  constexpr std::string_view kinds[] = {"watch",    "paused", "unreadable", "no_gateway", "partition_offline",
+                                        "disk_full"};
+  return std::ranges::count(kinds, std::string_view(alert.kind)) > 0;
+}
+
 // It finds nothing unless it runs on a broker's machine, with the right to read its directory.
 std::vector<std::string> find_former_logs(const std::vector<Node>& nodes) {
   std::set<std::string> found;
@@ -173,8 +179,8 @@ Status status(Call& call) {
   ask_workers(workers_in_use(*workers), *snapshot);
   snapshot->former_logs = find_former_logs(snapshot->nodes);
   snapshot->alerts = alerts_of(*snapshot);
-  // Without a watcher, nobody knows whether there is a danger.
-  if (highest_class(*snapshot) >= *fails_from || snapshot->watch.misses_alarms(snapshot->at_ms)) call.exit_code = 1;
+  if (highest_class(*snapshot) >= *fails_from || std::ranges::any_of(snapshot->alerts, may_hide_any_danger))
+    call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
   print_attention(*snapshot);
   print_totals(*snapshot);

@@ -293,11 +293,11 @@ std::vector<const Rules::Entry*> Rules::matching(std::string_view key, std::stri
   return applying;
 }
 
+// A rule for the field `event` quiets none of them: operators set it against a warning about some other value.
 bool Rules::quiet(std::string_view key, std::string_view topic, std::string_view title) const {
   const std::string_view own_field = alarm_row(title).quiet_field;
   return !own_field.empty() && std::ranges::any_of(matching(key, topic), [&](const Entry* entry) {
-    const std::string_view field = entry->rule.field_in(key);
-    return entry->rule.alarm == DeviceRule::no_alarm && (field == own_field || field == "event");
+    return entry->rule.alarm == DeviceRule::no_alarm && entry->rule.field_in(key) == own_field;
   });
 }
 

@@ -187,7 +187,7 @@ class Destinations(Case):
             return [post for post in small.posts if post['type'] == 'alarms']
 
         until(lambda: sum(post['opened_count'] for post in alarms()) == 20, 'the short message arrives')
-        self.assertRegex(alarms()[-1]['text'], r'more alarms?: Smoke at storm\n```\nhttp')
+        self.assertRegex(alarms()[-1]['text'], r'more alarms?: Smoke at storm \[test\]\n```\nhttp')
         for words in ('storm', 'No alarm reaches 1 destination'):
             until(lambda words=words: any(words in subject for subject, _ in mail.messages), f'a mail says "{words}"')
         world.produce('storm', [event('storm/door', now_ms(), event='forced')])
@@ -195,6 +195,16 @@ class Destinations(Case):
         self.assertEqual(alarms()[-1]['opened'][0]['key'], 'storm/door')
         until(lambda: re.search('status 429.*a pause of (10|9) min', self.status()), 'the pause is shown')
         self.assertEqual(len(busy.refused), 1)
+
+    def test_tampering_does_not_race_a_fire_for_the_last_message_that_a_chat_takes(self):
+        chat = self.enterContext(Webhook())
+        chat.status, chat.headers, chat.delay = 429, {'Retry-After': '600'}, 0.5
+        self.enterContext(Sites('race'))
+        world.topic('race', [event('race/hall', now_ms(), smoke=True, tamper=True)])
+        self.addCleanup(world.run, 'topic', 'delete', 'race', '--yes')
+        self.watch(chat.notify_table() + 'format = "slack"\nlevel = "alarm"\nlabels = { site = "race" }\n', wait=False)
+        until(lambda: chat.refused and 'status 429' in self.status(), 'the pause is shown')
+        self.assertEqual([post['text'].splitlines()[1] for post in chat.refused], ['Smoke at race/hall [test]'])
 
     def test_discord_asks_for_its_pause_in_milliseconds(self):
         discord = self.enterContext(Webhook())

@@ -1,4 +1,5 @@
 """Everyday incidents at real sites, in real time and with default settings, leave `edgelog status` at 0."""
+import contextlib
 import json
 import re
 import time
@@ -18,7 +19,7 @@ class Everyday(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.cloud = self.enterContext(Installation(self.bin, base=free_base_port()))
-        self.cloud.add_gateways(['office', 'house', 'shop'], ['doors:1', 'zigbee:1', '*']).start(300)
+        self.cloud.add_gateways(['office', 'house'], ['doors:1', 'zigbee:1', '*']).start(300)
         self.mail = self.enterContext(MailServer())
         self.watch = start_watch(self.bin, self.folder, self.cloud.brokers, self.mail.notify_table(), alert_after='5m')
         self.addCleanup(self.watch.stop)
@@ -46,6 +47,9 @@ class Everyday(harness.TestCase):
         until(lambda: device in self.cloud.run('device', 'list', '--names').stdout, 'it is listed')
         self.assertIn('ended 1 open alarm', self.cloud.run('device', 'forget', device, '--yes').stdout)
 
+    def quiet(self, field, code=0):
+        return self.cloud.run('device', 'set', 'office/exit', '--field', field, '--alarm', 'none', code=code).stderr
+
     def leave_by_the_handle(self):
         """The one mail names the first alarm, whose id must still serve."""
         self.say(self.office, 'events/doors/exit', {'event': 'forced'})
@@ -59,9 +63,12 @@ class Everyday(harness.TestCase):
 
     def test_doors_losses_and_a_removed_detector_each_end_with_one_command(self):
         self.leave_by_the_handle()
-        self.cloud.run('device', 'set', 'office/exit', '--field', 'event', '--alarm', 'none')
-        self.assertIn('would change nothing',
-                      self.cloud.run('device', 'set', 'office/exit', '--field', 'open', '--alarm', 'none', code=2).stderr)
+        self.quiet('forced')
+        for field in ('open', 'event'):
+            self.assertIn('would change nothing', self.quiet(field, code=2))
+        self.say(self.office, 'events/doors/exit', {'event': 'smoke'})
+        until(lambda: 'Unusable' in self.cloud.run('device', 'list', '--show', 'detectors').stdout, 'the field is suspected')
+        self.assertIn('still raises its alarm', self.quiet('event'))
         for event in ('forced', 'duress'):
             self.say(self.office, 'events/doors/exit', {'event': event})
         self.await_alarms('Duress')
@@ -83,39 +90,67 @@ class Everyday(harness.TestCase):
         for process in reversed(processes):
             process.start()
 
-    def live_with_a_hub(self, house):
-        self.say(house, 'zigbee2mqtt/window', {'battery': 9, 'tamper': True})
-        self.await_alarms('Tampering')
-        self.say(house, 'zigbee2mqtt/window', {'battery': 100, 'tamper': False})
-        self.await_alarms()
-        self.say(house, 'zigbee2mqtt/removed', {'tamper': True})
-        self.await_alarms('Tampering')
-        self.forget('house/removed')
-        for minutes in (2, 8):
-            self.say(house, 'zigbee2mqtt/bridge/state', 'offline', retain=True)
-            until(lambda: 'A hub is offline' in self.status().stdout, 'the hub is missed')
-            time.sleep(60 * minutes)
-            self.say(house, 'zigbee2mqtt/bridge/state', 'online', retain=True)
-            until(lambda: 'A hub is offline' not in self.status().stdout, 'the hub is back')
+    @contextlib.contextmanager
+    def incident(self, name):
+        """No other incident overlaps it, so status must pass after each."""
+        self.await_health()
+        yield
+        over = time.monotonic()
+        self.await_health()
+        print(f'{name}: status passed after {time.monotonic() - over:.0f} s; {len(self.mail.messages)} mails so far', flush=True)
+
+    def await_status(self, words):
+        until(lambda: words in self.status().stdout, f'status says "{words}"', pause=1)
+
+    def await_recorded(self, reason):
+        until(lambda: reason in self.cloud.run('losses', '--site', 'office', '--json').stdout, f'{reason} is on record', pause=1)
 
     @pytest.mark.full
-    def test_status_passes_after_ten_incidents(self):
+    def test_status_passes_after_each_short_incident(self):
+        with self.incident('five exits by the handle'):
+            self.leave_by_the_handle()
+        with self.incident('a malformed message'):
+            self.say(self.office, 'events/doors/hall', '{"temperature_c":20.6,"hum')
+            self.await_status('Dead letters')
+        with self.incident('the router is away'):
+            self.office.link.cut()
+            time.sleep(60)
+            self.office.link.restore()
+        with self.incident('the site reboots'):
+            self.pause(90, self.office.agent, self.office.mosquitto)
+        with self.incident('the server reboots'):
+            self.pause(60, self.watch, self.cloud.stack, self.cloud.log)
+
+    @pytest.mark.full
+    def test_status_passes_after_each_incident_at_a_hub(self):
         house = self.cloud.start_site(1, 'house', 'zigbee2mqtt-2', 'house', subscribe=True)
-        shop = self.cloud.start_site(2, 'shop', 'json', 'shop')
+        with self.incident('a battery is changed'):
+            self.say(house, 'zigbee2mqtt/window', {'battery': 9, 'tamper': True})
+            self.await_alarms('Tampering')
+            self.say(house, 'zigbee2mqtt/window', {'battery': 100, 'tamper': False})
+        with self.incident('a sensor is removed'):
+            self.say(house, 'zigbee2mqtt/removed', {'tamper': True})
+            self.await_alarms('Tampering')
+            self.forget('house/removed')
+        for minutes in (2, 8):
+            with self.incident(f'the hub is updated for {minutes} min'):
+                self.say(house, 'zigbee2mqtt/bridge/state', 'offline', retain=True)
+                self.await_status('A hub is offline')
+                time.sleep(60 * minutes)
+                self.say(house, 'zigbee2mqtt/bridge/state', 'online', retain=True)
+
+    @pytest.mark.full
+    @pytest.mark.apart
+    def test_status_passes_after_a_power_cut(self):
+        with self.incident('the power is off'):
+            self.office.agent.kill()
+            time.sleep(QUARTER + 10)
+            self.office.agent.start()
+            self.await_recorded('power_cut')
+
+    @pytest.mark.full
+    def test_status_rules_out_no_danger_while_no_alarm_can_arrive(self):
         self.await_health()
-        shop.agent.kill()
-        power_returns = time.monotonic() + QUARTER + 10
-        self.leave_by_the_handle()
-        self.say(self.office, 'events/doors/hall', '{"temperature_c":20.6,"hum')
-        until(lambda: 'Dead letters' in self.status().stdout, 'the malformed message shows')
-        self.office.link.cut()
-        time.sleep(60)
-        self.office.link.restore()
-        self.pause(90, self.office.agent, self.office.mosquitto)
-        self.live_with_a_hub(house)
-        self.pause(60, self.watch, self.cloud.stack, self.cloud.log)
-        time.sleep(max(0, power_returns - time.monotonic()))
-        shop.agent.start()
-        until(lambda: 'power_cut' in self.cloud.run('losses', '--site', 'shop', '--json').stdout, 'the power cut is on record')
-        self.await_health()
-        print(*(subject for subject, _ in self.mail.messages), sep='\n')
+        self.cloud.stack.stop()
+        until(lambda: 'No gateway' in self.status().stdout, lambda: self.status().stdout, QUARTER, pause=5)
+        self.assertEqual(self.status('--fail-on', 'danger').returncode, 1)

@@ -19,9 +19,7 @@ std::string cut_for_chat(std::string text, std::size_t bytes_max) {
   return text.append(mark);
 }
 
-std::string full_title(const Message& message) {
-  return without_links(printable(fmt::format("[{}] {}", message.sender.name, message.title)));
-}
+std::string full_title(const Message& message) { return without_links(subject_of(message)); }
 
 // Chat services read their text as markup, except in a code block. Slack and Google Chat find mentions and links in
 // angle brackets even there. The link to the console follows the block, within the same limit.
@@ -145,6 +143,12 @@ bool is_mattermost_path(std::string_view path) {
 }
 
 }  // namespace
+
+std::string subject_of(const Message& message) {
+  const std::string name = fmt::format("[{}]", message.sender.name);
+  return printable(message.alert_class() == AlertClass::danger ? message.title + ' ' + name
+                                                               : name + ' ' + message.title);
+}
 
 std::string body_with_link(const Message& message) {
   return message.link.empty() ? message.body

@@ -5,7 +5,6 @@
 #include "common/text/base64.h"
 #include "common/text/iso8601.h"
 #include "common/text/utf8.h"
-#include "ops/model/format.h"
 #include "watch/alerts/formats.h"
 
 namespace edgelog::ops::watch {
@@ -58,8 +57,7 @@ std::string mail_text(const Message& message, const std::string& from, const std
       "Date: {}\r\nFrom: edgelog <{}>\r\nTo: {}\r\nSubject: {}\r\nMessage-ID: <{}.{:x}{}>\r\n"
       "{}Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
       "Content-Transfer-Encoding: quoted-printable\r\n\r\n{}",
-      mail_date(message.sender.now_ms), from, recipients,
-      header_text(printable(fmt::format("[{}] {}", message.sender.name, message.title))), message.id,
+      mail_date(message.sender.now_ms), from, recipients, header_text(subject_of(message)), message.id,
       fnv1a(recipients, fnv1a(message.sender.name)), from.substr(from.find('@')),
       message.alert_class() == AlertClass::danger ? "Importance: high\r\nX-Priority: 1\r\n" : "",
       quoted_printable(body_with_link(message)));

@@ -167,6 +167,8 @@ std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const
                         alarm.alarm.taken_note.empty() ? "." : ": " + inert_text(alarm.alarm.taken_note));
   if (heading != "Resolved")
     for (const std::string& doubt : doubts_of(alarm)) text += fmt::format("  {}\n", doubt);
+  if (!alarm.open && alarm.ended_by.empty() && has_counted_repeats(alarm))
+    text += "  If it returns within a day, mail and chat may get only a count, and not at once.\n";
   if (!alarm.open && alarm.alarm.ended_in_mute)
     text += "  It is muted. If it comes back, you will not hear of that before the mute ends.\n";
   if (alarm.open && alarm.alarm.ends_itself && alarm.is_urgent() && alarm.alarm.taken_by.empty())

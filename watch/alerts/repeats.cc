@@ -94,10 +94,12 @@ void Repeats::add(const Notice& alarm, Series onsets) {
   store(key, series);
 }
 
-// What happened days ago, as in a long backlog, must not delay the news of today's break-in.
+// What happened days ago, or may have been taken before a restore, must not delay the news of today's break-in.
 void Repeats::note_alarm(const Notice& alarm, std::int64_t wall_ms) {
   if (!has_counted_repeats(alarm)) return;
-  if (wall_ms - alarm.since_ms >= Series::day_ms && !continues(alarm, wall_ms)) return;
+  const bool is_past =
+      wall_ms - alarm.since_ms >= Series::day_ms || alarm.alarm.arrival == AlarmFacts::Arrival::refilled;
+  if (is_past && !continues(alarm, wall_ms)) return;
   const std::int64_t count = alarm.alarm.count;
   add(alarm, {.newest = {},
               .began_ms = wall_ms,

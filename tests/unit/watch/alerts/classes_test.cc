@@ -46,6 +46,8 @@ TEST_F(ClassesTest, DangerTravelsAloneAndLeadsItsTitle) {
   EXPECT_THAT(post_of(fire, Format::ntfy).headers, testing::Contains("Priority: 5"));
   EXPECT_THAT(post_of(last(), Format::ntfy).headers, testing::Contains("Priority: 4"));
   EXPECT_THAT(mail_text(fire, "a@example.org", {"b@example.org"}), testing::HasSubstr("\r\nImportance: high\r\n"));
+  EXPECT_EQ(subject_of(fire), danger + " [test]");
+  EXPECT_EQ(subject_of(last()), "[test] Door forced at ams/side");
 }
 
 TEST_F(ClassesTest, ThePartThatWasNotSentSurvivesARestartAndAnOlderWatcher) {
@@ -106,13 +108,14 @@ TEST_F(ClassesTest, ACoverThatStaysOffTheSecondTimeIsTold) {
   for (const char* value : {"true", "false", "true"}) say("ams/hall", fmt::format(R"({{"tamper":{}}})", value));
   pass(11 * minute_ms);
   EXPECT_EQ(titles().size(), 3U);
+  EXPECT_THAT(listeners[0].messages.at(1).body, testing::HasSubstr("only a count"));
   EXPECT_THAT(last().body, testing::HasSubstr("and is open now"));
 }
 
 TEST_F(ClassesTest, QuietingADoorEndsItsAlarmAndLeavesDuress) {
   say("ams/side/alarm", forced);
   set({.devices = "ams/side", .field = "forced", .alarm = "none"});
-  set({.devices = "ams/back", .field = "event", .alarm = "none"});
+  set({.devices = "ams/back", .field = "forced", .alarm = "none"});
   say("ams/side/alarm", forced);
   say("ams/back", forced);
   EXPECT_TRUE(alarm_journal->open_for({"any"}).empty());
@@ -120,6 +123,21 @@ TEST_F(ClassesTest, QuietingADoorEndsItsAlarmAndLeavesDuress) {
   EXPECT_EQ(last().title, "Door held open at ams/side");
   say("ams/back", R"({"event":"duress"})");
   EXPECT_EQ(last().title, "Duress at ams/back");
+}
+
+TEST_F(ClassesTest, ARuleAgainstAWarningAboutEventsHidesNoBreakIn) {
+  set({.devices = "ams/*", .field = "event", .alarm = "none"});
+  say("ams/side", forced);
+  EXPECT_EQ(titles(), Titles{"Door forced at ams/side"});
+}
+
+TEST_F(ClassesTest, ABreakInIsNoRepeatOfARefilledOne) {
+  more_headers["edgelog.refill"] = "1";
+  publish("ams/side", forced, 9 * hour_ms);
+  pass(minute_ms);
+  more_headers.clear();
+  say("ams/side", forced);
+  EXPECT_EQ(titles(), Titles(2, "Door forced at ams/side"));
 }
 
 TEST_F(ClassesTest, AdviceReachesPeopleOnceInTheDigest) {
