@@ -125,7 +125,17 @@ class DeadDisk(harness.TestCase):
         shutil.rmtree(self.root)
         shutil.rmtree(self.folder / 'broker')
 
-    def lose_and_restore(self, lake, meanwhile=lambda: None):
+    def back_up(self):
+        self.edgelog('backup', self.backups, '--root', self.root)
+
+    def back_up_while_the_query_is_behind(self):
+        _, streams = self.workers
+        streams.stop()
+        self.await_events(self.next_events(), [self.in_log], ['doors'])
+        self.back_up()
+        streams.start()
+
+    def lose_and_restore(self, lake, back_up, meanwhile=lambda: None):
         everywhere = self.in_log, self.in_table, self.in_lake
         self.install(lake)
         for site in self.sites:
@@ -133,9 +143,8 @@ class DeadDisk(harness.TestCase):
         self.traffic.start()
         self.addCleanup(self.stop_traffic)
         self.await_events(self.next_events(), everywhere)
-        queried = set(self.in_log('passed'))
-        self.edgelog('backup', self.backups, '--root', self.root)
-        at_backup, after_backup = self.sent() - queried, self.next_events()
+        back_up()
+        after_backup = self.next_events()
         self.await_events(after_backup, everywhere)
         times = {record.event: record.timestamp for record in self.log('doors')}
         self.lose_the_disk()
@@ -153,12 +162,11 @@ class DeadDisk(harness.TestCase):
         self.check_log(log, times)
         refilled = {record.event for record in log if record.refill not in ('', 'unknown')}
         self.assertLessEqual(after_backup, refilled)
-        # The two documented repeats: a batch whose acknowledgement died with the server, and the result of an event
-        # that the query had not yet committed when the backup was cut.
+        # The documented repeat: a batch whose acknowledgement died with the server.
         last_acknowledged = dict(sorted(refilled))
         unacknowledged = {(site, n) for site, n in before_loss if n > last_acknowledged[site]}
         self.check_repeats('doors', unacknowledged)
-        self.check_repeats('passed', unacknowledged | (at_backup - refilled))
+        self.check_repeats('passed', unacknowledged)
 
     def check_log(self, log, times):
         for site in self.sites:
@@ -180,7 +188,7 @@ class DeadDisk(harness.TestCase):
         self.stack.stop()
 
     def test_sites_refill_the_log_the_table_and_the_lake(self):
-        self.lose_and_restore(self.root / 'var/lib/edgelog-connect/lake')
+        self.lose_and_restore(self.root / 'var/lib/edgelog-connect/lake', self.back_up)
 
     def test_an_empty_server_took_events_and_the_lake_survived(self):
-        self.lose_and_restore(self.folder / 'lake', self.run_an_empty_server)
+        self.lose_and_restore(self.folder / 'lake', self.back_up_while_the_query_is_behind, self.run_an_empty_server)
