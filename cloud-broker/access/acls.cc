@@ -51,6 +51,13 @@ bool covers_operation(const Acl& acl, Operation wanted) {
   return wanted == describe_configs && given == alter_configs;
 }
 
+// Readers take a topic's history from the catalog that edgelog.connect.lakes names, and send it their login.
+bool is_beyond_wildcards(std::string_view topic, Operation operation) {
+  const bool only_looks =
+      operation == Operation::read || operation == Operation::describe || operation == Operation::describe_configs;
+  return audit::is_trail(topic) || (topic == "edgelog.connect.lakes" && !only_looks);
+}
+
 }  // namespace
 
 std::vector<const Acl*> Acls::matching(const wire::AclFilter& filter) const {
@@ -86,7 +93,7 @@ void Acls::visit_covering(std::string_view principal, Resource resource, std::st
 
 // A1, A9
 bool Acls::allows(const Who& who, Operation operation, Resource resource, std::string_view name) const {
-  const bool by_name_only = resource == Resource::topic && audit::is_trail(name) &&
+  const bool by_name_only = resource == Resource::topic && is_beyond_wildcards(name, operation) &&
                             !allows(who, Operation::alter, Resource::cluster, cluster_name);
   bool allowed = false, denied = false;
   for (const std::string_view principal : {who.principal, any_user}) {

@@ -84,7 +84,8 @@ Status check_announced(const Cluster& cluster, const std::string& url) {
   const io::KafkaSecurity& security = cluster.options().security;
   const std::string host = curl::url_part(url, CURLUPART_HOST);
   const bool is_near = text::is_loopback(host) || is_host_of_broker(cluster, host);
-  if (!security.login || (is_encrypted && is_near)) return Ok{};
+  const bool is_anonymous = !security.login && security.tls.certificate_file.empty();
+  if (is_anonymous || (is_encrypted && is_near)) return Ok{};
   return Error{Code::denied,
                printable(fmt::format("the lake's catalog {0} gets no password, since it lacks TLS or is not on a "
                                      "broker's host; if you trust it, set EDGELOG_CATALOG={0}",
