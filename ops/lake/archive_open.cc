@@ -7,6 +7,8 @@
 #include "common/lake/requests/request.h"
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "ops/kafka/epochs.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/lake/archive_state.h"
@@ -26,6 +28,22 @@ bool may_have_arrived(const lake::Selection& selection, const lake::DataFile& fi
   return std::max(committed_ms, file.times.second / 1000) + wrong_clock_ms >= selection.from_ms;
 }
 
+std::string minute_in_utc(std::int64_t ms) { return text::format_iso8601(WallMillis{ms}).substr(0, 16) + 'Z'; }
+
+// The offsets, from the log's start on, whose records the table had read when a restore took them. Such an item of
+// LostReads::text() is EPOCH:EPOCH:FROM:TO:0.
+std::vector<Range> offsets_lost_in(const Range& in_log, const lake::Position& position) {
+  std::vector<Range> lost;
+  for (const std::string& item : text::split(position.lost_reads, ',')) {
+    const std::vector<std::string> numbers = text::split(item, ':');
+    if (numbers.size() != 5 || numbers[4] != "0") continue;
+    const std::int64_t from = std::max(in_log.from, text::number_in<std::int64_t>(numbers[2]));
+    const auto to = text::number_in<std::int64_t>(numbers[3]);
+    if (from < to) lost.push_back({in_log.partition, from, to});
+  }
+  return lost;
+}
+
 // Once there is a table, the log's ends are asked for after its version, so its positions cannot be ahead of them.
 class Opening {
  public:
@@ -35,6 +53,7 @@ class Opening {
  private:
   Status read_log_ranges();
   bool log_is_whole() const;
+  bool log_may_be_restored();
   Status open_table(const Offer& offer);
   void open_best_table(const std::vector<Offer>& offers);
   std::optional<lake::Position> position_in(PartitionIndex partition) const;
@@ -42,6 +61,8 @@ class Opening {
   Cut cut_of(const Range& in_log, const lake::Position& position);
   bool log_continues(const Range& in_log, const lake::Position& position);
   bool hides_rows_in(const Range& in_log) const;
+  bool may_have_rows_in(const lake::DataFile& file, const Range& range) const;
+  void note_unlisted_rows();
   std::optional<std::int64_t> only_retention_ms();
   std::int64_t deleted_until_ms();
   void note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_ms, const std::string& cause);
@@ -63,12 +84,13 @@ Status Opening::run() {
   if (all && offers.empty()) return Ok{};
 
   TRY(read_log_ranges());
-  if (prefer_ == Prefer::log && log_is_whole()) return Ok{};
+  if (prefer_ == Prefer::log && log_is_whole() && !log_may_be_restored()) return Ok{};
   if (!all) note_missing({}, deleted_until_ms(), all.error().what);
   open_best_table(offers);
   if (!state_.table) return Ok{};
   TRY(read_log_ranges());
   cut_partitions();
+  if (prefer_ == Prefer::log && !state_.missing) note_unlisted_rows();
   return Ok{};
 }
 
@@ -81,6 +103,15 @@ Status Opening::read_log_ranges() {
 
 bool Opening::log_is_whole() const {
   return std::ranges::all_of(in_log_, [](const Range& range) { return range.from == 0; });
+}
+
+bool Opening::log_may_be_restored() {
+  const auto has_leapt = [](const EpochOffset& end) {
+    constexpr std::int32_t epoch_after_restore_min = 1'000;
+    return end.epoch.value() >= epoch_after_restore_min;
+  };
+  const auto ends = ends_with_epochs(cluster_, state_.topic);
+  return !ends || std::ranges::any_of(*ends, has_leapt);
 }
 
 Status Opening::open_table(const Offer& offer) {
@@ -171,6 +202,36 @@ bool Opening::hides_rows_in(const Range& in_log) const {
   return state_.shows && std::ranges::any_of(state_.files, has_hidden);
 }
 
+bool Opening::may_have_rows_in(const lake::DataFile& file, const Range& range) const {
+  const auto overlaps = [&](const OffsetBounds& rows) { return rows.within(range).size() > 0; };
+  const auto bounds = state_.bounds_of(file);
+  return !bounds || std::ranges::any_of(*bounds, overlaps);
+}
+
+// A restored log gives its offsets out again, so whoever reads them there passes the rows that had them before. Only
+// reading all of it would tell whether the sites have sent those again. The period has no `cause`, since nothing is
+// out of order and trying again does not help.
+void Opening::note_unlisted_rows() {
+  std::vector<Range> lost;
+  for (const Range& in_log : in_log_)
+    for (const Range& range : offsets_lost_in(in_log, position_in(in_log.partition).value_or(lake::Position{})))
+      lost.push_back(range);
+  std::set<std::int64_t> times_ms;
+  for (const lake::DataFile& file : state_.files)
+    if (std::ranges::any_of(lost, [&](const Range& range) { return may_have_rows_in(file, range); }))
+      times_ms.insert({file.times.first / 1000, file.times.second / 1000});
+  if (times_ms.empty()) return;
+  constexpr std::int64_t one_minute_ms = 60'000;
+  const std::int64_t now_ms = io::wall_now().value();
+  const std::int64_t from_ms = std::clamp<std::int64_t>(*times_ms.begin(), 0, now_ms);
+  const std::int64_t to_ms = std::clamp<std::int64_t>(*times_ms.rbegin(), 0, now_ms) + one_minute_ms;
+  const std::string sentence = fmt::format(
+      "some events of {} between {} and {} may be missing here, because the server was restored from a backup; charts "
+      "and `edgelog query` have them",
+      state_.topic, minute_in_utc(from_ms), minute_in_utc(to_ms));
+  state_.missing = MissingPeriod{from_ms, to_ms, sentence, ""};
+}
+
 // Nothing if the settings are unknown, or if the topic also deletes by size.
 std::optional<std::int64_t> Opening::only_retention_ms() {
   const auto settings = topic_settings(cluster_, state_.topic);
@@ -206,9 +267,8 @@ void Opening::note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_
     from_ms.reset();
     to_ms = std::max(to_ms, state_.missing->to_ms);
   }
-  const auto minute = [](std::int64_t ms) { return text::format_iso8601(WallMillis{ms}).substr(0, 16) + 'Z'; };
-  const std::string period =
-      from_ms ? fmt::format("between {} and {}", minute(*from_ms), minute(to_ms)) : "from before " + minute(to_ms);
+  const std::string period = from_ms ? fmt::format("between {} and {}", minute_in_utc(*from_ms), minute_in_utc(to_ms))
+                                     : "from before " + minute_in_utc(to_ms);
   state_.missing = MissingPeriod{from_ms.value_or(INT64_MIN), to_ms,
                                  fmt::format("events of {} {} are missing", state_.topic, period), cause};
 }

@@ -16,6 +16,13 @@ DoorEvent door_event_in(const Reading& reading) {
   return read_door_event({&field, 1});
 }
 
+// A period without a cause only may lack events.
+void keep_graver(std::optional<MissingPeriod>& kept, const std::optional<MissingPeriod>& found,
+                 const LogbookReading::Subject& subject) {
+  if (!found || found->to_ms <= subject.from_ms) return;
+  if (!found->cause.empty() || (!kept && found->from_ms < subject.to_ms)) kept = found;
+}
+
 }  // namespace
 
 // A contact may also send its battery or a temperature to a large topic, which is not worth reading.
@@ -107,7 +114,7 @@ Result<bool> LogbookReading::read_part(Cluster& cluster, Part& part, Instant dea
   if (look_back) {
     search.happened.from_ms = subject_.from_ms - look_back_ms;
     TRY(look_back->open(cluster, search, part.ranges));
-    if (const auto lacks = look_back->missing(); lacks && lacks->to_ms > subject_.from_ms) missing_ = lacks;
+    keep_graver(missing_, look_back->missing(), subject_);
   }
   Scan scan(cluster, std::move(search), part.ranges);
   while (!scan.finished() && !(part.before_period && book_.knows_start())) {

@@ -132,6 +132,12 @@ Range step_through(const std::vector<FileOffsets>& files, const Search& search, 
   return range;
 }
 
+// A period without a cause only warns of the rows that a restore has taken from the log.
+bool lake_has_failed(const Archive& archive) {
+  const std::optional<MissingPeriod>& missing = archive.missing();
+  return missing && !missing->cause.empty();
+}
+
 }  // namespace
 
 lake::Selection selection_of(const Search& search) {
@@ -165,7 +171,10 @@ Status LookBack::open(Cluster& cluster, Search& search, std::vector<Range>& rang
   const auto reaches_back = [this](const Range& range) {
     return range.size() > 0 && range.from < end(range.partition);
   };
-  if (std::ranges::any_of(ranges, reaches_back)) TRY(open_archive(cluster));
+  // A log that has deleted nothing may still have lost events to a restore.
+  const auto begins_at_zero = [this](const Range& range) { return range.from == 0 && end(range.partition) == 0; };
+  if (std::ranges::any_of(ranges, reaches_back) || std::ranges::all_of(ranges, begins_at_zero))
+    TRY(open_archive(cluster));
   if (archive_ && !archive_->files().empty())
     search.earlier = this;
   else
@@ -182,11 +191,11 @@ Status LookBack::open_archive(Cluster& cluster) {
 
 Status LookBack::renew(Cluster& cluster) {
   TRY(open_archive(cluster));
-  return missing() ? missing()->error() : Status(Ok{});
+  return lake_has_failed(*archive_) ? missing()->error() : Status(Ok{});
 }
 
 bool LookBack::makes_up_for_retention() const {
-  return archive_ && archive_->has_table() && !archive_->missing() && archive_->complete_since_ms() == 0;
+  return archive_ && archive_->has_table() && !lake_has_failed(*archive_) && archive_->complete_since_ms() == 0;
 }
 
 std::int64_t LookBack::end(PartitionIndex partition) const {

@@ -126,8 +126,8 @@ class Story:
         self.await_console()
 
     def restore(self):
-        """The table keeps what the log loses, so `kept` gets that again. Searches and lists find those rows only once
-        the log's start has passed their offsets."""
+        """The table keeps what the log loses, so `kept` gets that again. Searches find those rows only once the log's
+        start has passed their offsets, and must say so until then."""
         world, backup, lost = self.world, self.world.folder / 'backup', [self.record() for _ in range(12)]
         world.edgelog('backup', backup, '--root', world.folder)
         world.produce('years', lost)
@@ -149,8 +149,11 @@ class Story:
         self.lake.catch_up('years')
         self.await_console()
         self.compare_charts('admin', {})
-        self.compare_questions(SUMS)
+        self.compare_questions(SUMS, LIST)
+        for query in ({}, {'from_ms': 0}):
+            self.test.assertIn('restored', world.api('topics/years/messages', 'admin', **query)['missing']['text'])
         self.expire_all()
+        self.test.assertNotIn('missing', world.api('topics/years/messages', 'admin'))
 
     def compare_searches(self, user, query):
         kept, years = ([comparable(one) for one in self.world.messages(topic, user, limit=37, **query)] for topic in TOPICS)

@@ -1,6 +1,7 @@
 """Charts, searches, the logbook and questions reach back into the lake, with the rights of the log."""
 import json
 import re
+import shutil
 import ssl
 import sys
 import time
@@ -175,6 +176,44 @@ class Edges(UnionTest):
         offer = {'urls': [f'http://127.0.0.1:{lake.port}'], 'topics': [{'name': 'climate'}]}
         self.world.produce('edgelog.connect.lakes', [{'key': 'years', 'value': json.dumps(offer)}])
         self.assertIn('gets no password', self.world.api('topics/climate/messages', 'admin')['missing']['text'])
+
+    def test_a_writer_of_all_topics_cannot_announce_a_lake(self):
+        from confluent_kafka import KafkaError, Producer
+        if not self.world.ours:
+            self.skipTest('Apache Kafka needs a Deny rule')
+        self.archive(readings(range(3))).process.stop()
+        self.world.add_user('app', 'writer', '--topics', '*')
+        producer, codes = Producer({'bootstrap.servers': self.world.log.brokers, **self.world.log.login('app')}), {}
+        for topic in ('climate', 'edgelog.connect.lakes'):
+            producer.produce(topic, '{}', 'years',
+                             on_delivery=lambda error, sent: codes.update({sent.topic(): error and error.code()}))
+        producer.flush(60)
+        self.assertEqual(codes, {'climate': None, 'edgelog.connect.lakes': KafkaError.TOPIC_AUTHORIZATION_FAILED})
+
+    @pytest.mark.full
+    def test_after_a_restore_a_question_lists_the_lost_events_and_a_search_warns(self):
+        world, backup = self.world, self.world.folder / 'backup'
+        if not world.ours:
+            self.skipTest('it restores our broker')
+        world.produce('climate', readings(range(3)))
+        world.edgelog('backup', backup, '--root', world.folder)
+        world.produce('climate', readings([3, 4, 5]))
+        lake = Lake(world, 'years', ['climate']).start()
+        lake.catch_up('climate')
+        lake.process.stop()
+        world.log.stop()
+        shutil.rmtree(world.log.cluster.directory(0))
+        done = self.call('edgelog', 'restore', backup, '--root', world.folder, '--data', world.log.cluster.directory(0))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        world.log.start()
+        world.log.await_login()
+        world.produce('climate', readings([6]))
+        lake.start().catch_up('climate')
+        lake.await_offer('climate')
+        self.assertEqual(world.ask('SELECT n FROM climate ORDER BY n'), [{'n': n} for n in range(7)])
+        until(lambda: 'was restored' in world.request('/api/v1/topics/climate/messages', basic('admin'))[1], 'a search warns')
+        self.assertEqual(self.numbers(from_ms=0), [0, 1, 2, 6])
+        self.assertEqual(self.charted(), 7)
 
     def test_the_logbook_pairs_an_opening_in_the_lake_with_its_closing_in_the_log(self):
         world, began = self.world, int(time.time() * 1000) - 3 * DAY_MS
