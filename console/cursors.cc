@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "common/sasl/scram.h"
 #include "common/text/strings.h"
 #include "ops/kafka/topics.h"
 
@@ -14,10 +15,11 @@ namespace {
 constexpr int cursor_base = 36;
 constexpr std::size_t cursor_epochs_max = 256;
 
-// As text: OFFSET.OFFSET._TOPIC.EPOCH.EPOCH. Version 0.7 wrote only the offsets, and ignores what follows them.
+// As text: OFFSET.OFFSET._TOPIC.EPOCH.EPOCH_SCOPE. Version 0.7 wrote only the offsets, and ignores what follows them.
 struct CursorParts {
   std::vector<std::int64_t> offsets;
   std::vector<std::int64_t> marks;  // that of the topic, and then each partition's epoch plus one
+  std::string scope = {};           // only a viewer's
 
   bool is_of_other_topic(std::int64_t mark) const { return !marks.empty() && marks[0] != mark; }
   EpochOffset place(std::size_t partition) const {
@@ -48,9 +50,20 @@ bool read_cursor_digits(std::string_view all, std::vector<std::int64_t>& numbers
 
 Result<CursorParts> parse_cursor(std::string_view cursor) {
   CursorParts parts;
-  if (read_cursor_digits(text::take_until(cursor, '_'), parts.offsets) && read_cursor_digits(cursor, parts.marks))
-    return parts;
-  return Error{Code::invalid, "expected a cursor from an earlier answer"};
+  for (std::vector<std::int64_t>* numbers : {&parts.offsets, &parts.marks})
+    if (!read_cursor_digits(text::take_until(cursor, '_'), *numbers))
+      return Error{Code::invalid, "expected a cursor from an earlier answer"};
+  parts.scope = cursor;
+  return parts;
+}
+
+// A viewer without a site gets no mark, because its cursor passes nothing.
+std::string scope_mark_of(const View& view) {
+  std::string all;
+  for (const auto& [sender, its_sites] : view.senders)
+    for (const auto& [site, shown] : its_sites)
+      if (shown) all += fmt::format("{} {}\n", sender, site);
+  return all.empty() ? all : text::hex(sasl::digest(sasl::Scram::sha256, all).substr(0, 4));
 }
 
 }  // namespace
@@ -65,11 +78,13 @@ Status Cursors::begin(std::vector<Range>& ranges) {
   topic_mark_ = load_big<std::uint32_t>(topic->id.data());
   for (std::size_t i = 0; i < ranges.size(); ++i) ranges[i].to = std::min(ranges[i].to, ends_[i].offset);
   selected_ = ranges;
-  return visit_.is_viewer() ? visit_.console.keys.await_read() : Ok{};
+  if (!visit_.is_viewer()) return Ok{};
+  scope_mark_ = scope_mark_of(*visit_.view());
+  return visit_.console.keys.await_read();
 }
 
 std::string Cursors::of(const std::vector<Range>& ranges, RangeSide side) const {
-  constexpr std::size_t offset_bytes = 9, mark_bytes = 6, other_bytes = 3;
+  constexpr std::size_t offset_bytes = 9, mark_bytes = 6, other_bytes = 12;
   CursorParts parts{{}, {topic_mark_}};
   for (std::size_t i = 0; i < ranges.size(); ++i) {
     parts.offsets.push_back(std::min(ranges[i].*side, ends_[i].offset));
@@ -77,6 +92,7 @@ std::string Cursors::of(const std::vector<Range>& ranges, RangeSide side) const 
   }
   std::string cursor = fmt::format("{}._{}", cursor_digits(parts.offsets), cursor_digits(parts.marks));
   if (!visit_.is_viewer()) return cursor;
+  cursor += '_' + scope_mark_;
   // The padding hides how many digits the offsets have.
   const std::size_t padded = parts.offsets.size() * offset_bytes + parts.marks.size() * mark_bytes + other_bytes;
   cursor.resize(std::max(cursor.size(), padded), ' ');
@@ -115,6 +131,7 @@ Status Cursors::apply(std::string_view parameter, std::vector<Range>& ranges, Ra
   if (!parts) return parts.error();
   const bool replaced = parts->is_of_other_topic(topic_mark_);
   went_back_ = went_back_ || replaced;
+  scope_changed_ = scope_changed_ || (!parts->scope.empty() && parts->scope != scope_mark_);
   for (std::size_t i = 0; i < std::min(ranges.size(), parts->offsets.size()); ++i) {
     const auto offset = surviving_offset(i, replaced ? EpochOffset{.offset = 0} : parts->place(i));
     if (!offset) return offset.error();

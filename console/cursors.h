@@ -22,6 +22,8 @@ class Cursors {
   // Returns "restore" or "retention" if that has overtaken a cursor, and else nothing. Call it after reading, because
   // retention may delete meanwhile.
   Result<std::string_view> overtaken_by() const;
+  // Whether a viewer's cursor was made while it saw other agents or sites. It has passed the events of any new ones.
+  bool scope_changed() const { return scope_changed_; }
 
  private:
   Result<std::string> opened(std::string_view parameter) const;
@@ -30,10 +32,11 @@ class Cursors {
   const Visit& visit_;
   Cluster& cluster_;
   std::int64_t topic_mark_ = 0;  // a part of the topic's id
+  std::string scope_mark_;       // a hash of whose events a viewer sees; empty if there are none
   std::vector<EpochOffset> ends_;
   std::vector<Range> selected_;
   std::map<std::size_t, std::int64_t> resumed_at_;  // by partition, where the cursors wanted reading to begin
-  bool went_back_ = false;
+  bool went_back_ = false, scope_changed_ = false;
 };
 
 }  // namespace edgelog::ops::console

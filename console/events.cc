@@ -36,6 +36,10 @@ Status put_progress(Document& out, Visit& visit, const Cursors& cursors, const L
   out.put("scanned", visit.is_viewer() ? 0 : before - left);
   out.put("remaining", visit.is_viewer() ? std::min<std::int64_t>(left, 1) : left);
   out.put("next", left > 0 ? cursors.of(remaining, side) : "");
+  if (cursors.scope_changed()) {
+    out.put("scope_changed", true);
+    visit.caught_up.reset();
+  }
   const auto overtaken = cursors.overtaken_by();
   TRY(overtaken);
   if (overtaken->empty() || (*overtaken == "retention" && look_back.makes_up_for_retention())) return Ok{};
@@ -224,7 +228,8 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   const RangeSide moving = newest_first ? &Range::to : &Range::from;
   std::int64_t limit = 50;
   TRY(read_parameter(request, "limit", limit, 200));
-  Search search{visit.name, {}, newest_first, 16 << 10};
+  // A page shows only the beginning of a large event, but an application needs all of it.
+  Search search{visit.name, {}, newest_first, is_follower(request) ? SIZE_MAX : std::size_t{16} << 10};
   Cursors cursors(visit, cluster);
   LookBack look_back;
   auto ranges = select_events(visit, cluster, cursors, look_back, search);

@@ -47,13 +47,19 @@ std::int64_t first_offset_of(const Event& event) {
   return event.offset;
 }
 
+// Less than a search keeps of a large event, so that a follower, which gets all of it, sees the same id.
+std::string_view hashed_part(const std::optional<std::string>& bytes) {
+  constexpr std::size_t hashed_bytes_max = 16'000;
+  return bytes ? std::string_view(*bytes).substr(0, hashed_bytes_max) : std::string_view();
+}
+
 std::string event_hash(const Seal& seal, const Event& event) {
-  const std::string key = event.key.value_or("");
+  const std::string_view key = hashed_part(event.key);
   const Happened time = when_happened(event);
   return keyed_hash(
       seal, "id",
       fmt::format("{} {} {} {} {} {} {}{}", event.partition.value(), first_offset_of(event), time.arrival_ms,
-                  time.at_ms, event.value_bytes, key.size(), key, event.value.value_or("")));
+                  time.at_ms, event.value_bytes, key.size(), key, hashed_part(event.value)));
 }
 
 }  // namespace

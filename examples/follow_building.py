@@ -30,8 +30,12 @@ while True:
         continue
     if 'overtaken' in answer:
         print(f'overtaken by {answer["overtaken"]}: events may be missing', file=sys.stderr)
+    if 'scope_changed' in answer:
+        print('this login sees other sites or agents now: their earlier events are missing', file=sys.stderr)
     with db:  # The events and the cursor are one transaction. After a restore, the id tells a repeat.
         for event in answer['messages']:
+            if 'value_base64' in event:
+                event['value'] = base64.b64decode(event['value_base64'])
             row = [event.get(name) for name in ('id', 'event_ms', 'site', 'device', 'value')]
             db.execute('INSERT OR IGNORE INTO events VALUES (?, ?, ?, ?, ?)', row)
             print(*row[1:], flush=True)

@@ -976,6 +976,7 @@ components:
         scanned: {type: integer, format: int64, description: '0 for a viewer.'}
         remaining: {type: integer, format: int64, description: '1 or 0 for a viewer.'}
         overtaken: {type: string, enum: [retention, restore], description: 'Events behind the cursor were deleted unread, or the log went back.'}
+        scope_changed: {type: boolean, description: 'The viewer sees other sites or agents than when it got the cursor, which has passed the earlier events of new ones.'}
         missing: {$ref: '#/components/schemas/MissingPeriod'}
     MissingPeriod:
       type: object
@@ -997,7 +998,7 @@ components:
         key_base64: {type: string}
         value_base64: {type: string, description: 'In place of a value that is not UTF-8.'}
         bytes: {type: integer, format: int64}
-        truncated: {type: boolean, description: 'Only the first 16 KiB are here.'}
+        truncated: {type: boolean, description: 'Only the first 16 KiB are here. With `wait_ms`, events are whole.'}
         headers: {type: object, additionalProperties: {type: [string, 'null']}}
     Message:
       allOf: [{$ref: '#/components/schemas/Record'}]

@@ -102,6 +102,27 @@ def test_waiting_followers_hold_no_reader_and_hear_only_of_their_own_site():
         estate.api('topics/climate/messages', 'tenant', 400, **query)
 
 
+def test_a_follower_gets_a_large_event_whole_and_by_the_id_of_a_search():
+    end, large = read_on('doors')['end'], 'large' * 5_000
+    deliver('north', large, topic='doors')
+    followed, [searched] = read_on('doors', after=end), ask('doors', wait_ms='', after=end)['messages']
+    assert states(followed) == [large]
+    assert searched['truncated'] and searched['id'] == followed['messages'][0]['id']
+
+
+def test_a_cursor_that_has_passed_the_events_of_a_new_site_says_so():
+    def label_south(region):
+        estate.edgelog('produce', 'edgelog.sites', '--key', 'labels/south',
+                       lines=json.dumps({'v': 1, 'labels': {'region': region}}) + '\n')
+    grown, same = read_on(user='caretaker')['end'], read_on()['end']
+    label_south('north')
+    until(lambda: read_on(user='caretaker', key='south/')['messages'], 'the caretaker has the site')
+    told = ask(user='caretaker', after=grown, wait_ms=100)
+    assert told.get('scope_changed') and 'scope_changed' not in ask(user='caretaker', after=told['end'])
+    assert 'scope_changed' not in ask(after=same)
+    label_south('south')
+
+
 def latest_values(_):
     with contextlib.closing(http.client.HTTPConnection('127.0.0.1', estate.console.port, timeout=SECONDS)) as connection:
         connection.request('GET', '/api/v1/devices?values=1&key=north/lobby', headers=basic('tenant'))
