@@ -262,6 +262,7 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   TRY(cursors.apply("cursor", *ranges, &Range::from));
   TRY(look_back.open(cluster, search, *ranges));
   TRY(refuse_if_missing(visit, look_back.missing()));
+  put_missing_period(out, visit, look_back.missing());
   Scan scan(cluster, std::move(search), *ranges);
   const auto found = search_step(scan, INT32_MAX);
   if (!found) return found.error();
