@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
 from procs import Stack, write_text
+from security import Security
 
 from tests.broker.restore_test import QUERY, Site
 from tests.connect.databases import Postgres
@@ -192,3 +193,40 @@ class DeadDisk(harness.TestCase):
 
     def test_an_empty_server_took_events_and_the_lake_survived(self):
         self.lose_and_restore(self.folder / 'lake', self.back_up_while_the_query_is_behind, self.run_an_empty_server)
+
+
+@pytest.mark.full
+class Progress(harness.TestCase):
+    def test_status_counts_the_sites_that_have_refilled(self):
+        security = Security(self.bin, self.folder / 'security')
+        self.stack = self.enterContext(Stack(self.bin, self.folder, BASE, SITES[:2], ['*'], security=security))
+        self.stack.start()
+        sites = [Site(self, name) for name in SITES[:2]]
+        root, file = self.folder / 'root', self.folder / 'server.backup'
+        root.mkdir()
+
+        def edgelog(*words):
+            return self.call('edgelog', *words, '--brokers', self.stack.brokers, *security.client_flags('admin'))
+
+        def await_status(text):
+            deadline = time.monotonic() + TIMEOUT
+            while text not in (status := edgelog('status').stdout) and time.monotonic() < deadline:
+                time.sleep(1)
+            self.assertIn(text, status)
+
+        for site in sites:
+            site.send(5)
+        await_status('2 of 2 online')
+        self.assertNotIn('Refill', edgelog('status').stdout)
+        edgelog('backup', file, '--root', root).check_returncode()
+        for site in sites:
+            site.send(5)
+            site.drain()
+        self.stack.broker.stop()
+        edgelog('restore', file, '--root', root, '--data', self.folder / 'broker', '--take-over', '--yes').check_returncode()
+        self.stack.broker.start()
+        await_status('0 of 2 sites done')
+        sites[0].send(0)
+        await_status('1 of 2 sites done; waiting for site1')
+        sites[1].send(0)
+        await_status('2 of 2 sites done')
