@@ -92,7 +92,9 @@ class Table(harness.TestCase):
 
     def test_the_table_has_no_field_that_nothing_makes(self):
         made = {name for mapping in newest() for name, _ in value_rules(mapping)}
-        self.assertEqual(set(model()) - made, {'extra', 'heat_alarm', 'hub', 'via', 'age_unknown'})  # no rule is needed for these
+        imported = {'used_wh', 'returned_wh', 'used_m3'}
+        without_rule = {'extra', 'heat_alarm', 'hub', 'via', 'age_unknown'}
+        self.assertEqual(set(model()) - made, imported | without_rule)
 
     def test_the_events_of_real_hubs_keep_to_the_table(self):
         rows = map(json.loads, (harness.ROOT / 'tests/golden/edge-agent/hubs.jsonl').read_text().splitlines())
