@@ -250,7 +250,7 @@ class LostDisks(restore.Pipeline):
         self.send_batches(2)
         rounds = metrics(self.stack.admins()[0])['edgelog_gateway_look_rounds_total'] - rounds
         stored = self.check_losses(dead_ms)
-        self.assertEqual((self.all_sent() - stored).total(), 3 * 4 * 5)
+        self.assertEqual((self.all_sent() - stored).total(), 4 * 5)  # of the site without copies
         self.assertEqual(before + self.consume(stored.total() - before.total()), stored)
         say(f'  the looks of the sites took {rounds:.0f} rounds\n{report}')
 
