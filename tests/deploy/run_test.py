@@ -199,6 +199,7 @@ class Faked(unittest.TestCase):
         self.fake('cmake', 'echo "$*" >> "$0.calls"; touch "build/$2/build.ninja"\n'
                            'echo "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" > "build/$2/CMakeCache.txt"')
         self.build(CI='')
+        (self.folder / 'build/release/configured').unlink()
         self.build(CI='true')
         copy = self.folder / 'a copy'
         shutil.copytree(self.folder / 'build', copy / 'build')
