@@ -83,6 +83,17 @@ class Everyday(harness.TestCase):
         self.assertEqual([subject for subject, _ in self.mail.messages if '] Door forced' in subject or 'Replaced' in subject],
                          ['[test] Door forced at office/exit'])
 
+    def test_a_building_in_danger_stands_first_and_a_move_says_what_stays_behind(self):
+        house = self.cloud.start_site(1, 'house', 'json', 'house')
+        for door in ('back', 'front'):
+            self.say(house, f'events/doors/{door}', {'event': 'forced'})
+        self.say(self.office, 'events/doors/kitchen', {'smoke': True})
+        self.await_alarms('Smoke', 'Door forced', 'Door forced')
+        until(lambda: len(self.cloud.rows('site', 'list')) == 2, 'both sites are listed')
+        self.assertRegex(self.cloud.run('site', 'list').stdout, r'office\t.*\tSmoke\nhouse\t')
+        advice = self.cloud.run('agent', 'move', 'house', '--site', 'villa').stderr
+        self.assertRegex(advice, 'If it is enrolled, invite it again.*Rules and labels stay with the old name')
+
     def pause(self, seconds, *processes):
         for process in processes:
             process.stop()

@@ -36,6 +36,42 @@ int rename(const char *from, const char *to) {
   return renameat(AT_FDCWD, from, AT_FDCWD, to);
 }
 '''
+# A power cut just after that rename, with the worst outcome: the rename has reached the disk, but files that were not synced
+# are empty, and earlier renames whose folder was not synced are undone.
+POWER_CUT = '''#include <fcntl.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+static __thread ino_t last_synced;
+static struct { char *path, former[4096]; ino_t folder; int has_data, has_name; } steps[16];
+static int count;
+static ino_t inode(const char *path) { struct stat s; return stat(path, &s) ? 0 : s.st_ino; }
+int fsync(int file) {
+  struct stat s;
+  last_synced = fstat(file, &s) ? 0 : s.st_ino;
+  for (int i = 0; i < count; ++i) steps[i].has_name |= steps[i].folder == last_synced;
+  return syscall(SYS_fsync, file);
+}
+int rename(const char *from, const char *to) {
+  if (!strstr(to, getenv("KILL_IN"))) return renameat(AT_FDCWD, from, AT_FDCWD, to);
+  steps[count].path = strdup(to);
+  steps[count].folder = inode(dirname(strdup(to)));
+  steps[count].has_data = inode(from) == last_synced;
+  sprintf(steps[count].former, "%s.%d.%d", getenv("KILL_STEPS"), getpid(), count);
+  if (link(to, steps[count].former) || renameat(AT_FDCWD, from, AT_FDCWD, to)) abort();
+  if (++count < atoi(getenv("KILL_AT"))) return 0;
+  for (int i = count - 1; i >= 0; --i) {
+    if (!steps[i].has_data && truncate(steps[i].path, 0)) abort();
+    if (!steps[i].has_name && i < count - 1) renameat(AT_FDCWD, steps[i].former, AT_FDCWD, steps[i].path);
+  }
+  return raise(SIGKILL);
+}
+'''
 
 
 def renewal_status(server, certificate):
@@ -92,11 +128,11 @@ class Replacement(Case):
                 '-addext', 'extendedKeyUsage=clientAuth', '-keyout', key, '-out', certificate)
         return [self.first.home / 'ca.pem', certificate, key]
 
-    def killing(self, step, within):
+    def killing(self, step, within, source=KILLER):
         library, steps = self.dir / 'killer.so', write_text(self.dir / 'steps', '')
         steps.chmod(0o666)
         if not library.exists():
-            subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=KILLER, text=True, check=True)
+            subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=source, text=True, check=True)
         return {'LD_PRELOAD': str(library), 'KILL_AT': str(step), 'KILL_IN': within, 'KILL_STEPS': str(steps),
                 'ASAN_OPTIONS': harness.ASAN_WITH_PRELOAD}
 
@@ -170,10 +206,16 @@ class Long(Replacement):
             self.assertIn(f'edgelog CA {step + 1}', openssl('x509', '-in', self.first.home / 'ca.pem', '-noout', '-subject'))
             self.restart_and_await_move(site)
         self.assertGreater(step, 4)
+        self.interrupt_each_step(site, KILLER)
+
+    def test_a_power_cut_after_each_step_of_a_site_strands_nobody(self):
+        self.interrupt_each_step(self.running_site('ams'), POWER_CUT)
+
+    def interrupt_each_step(self, site, source):
         for step in 1, 2:
             site.stop()
             self.replace()
-            killed = subprocess.Popen(site.agent.command, env={**os.environ, **self.killing(step, '/enrolment/')},
+            killed = subprocess.Popen(site.agent.command, env={**os.environ, **self.killing(step, '/enrolment/', source)},
                                       stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
             self.addCleanup(killed.stdin.close)
             self.addCleanup(killed.kill)
