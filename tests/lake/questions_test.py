@@ -5,6 +5,8 @@ import json
 import os
 import random
 
+import pytest
+
 from tests.compat.raw import Connection
 from tests.lake.lakes import LakeTest
 from tests.support import harness
@@ -41,6 +43,7 @@ def events(chance, numbers):
                'headers': headers + ([('edgelog.uncertain', 'clock')] if n % 37 == 0 else [])}
 
 
+@pytest.mark.needs('lake_readers')
 class Questions(LakeTest):
     def setUp(self):
         super().setUp()
