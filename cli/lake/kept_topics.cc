@@ -50,8 +50,8 @@ std::string KeptTopics::on_change(const std::string& topic) const {
 std::string KeptTopics::on_deletion(const std::string& topic) const {
   return with_keepers(
       topic,
-      "Only analysts with a token can still read them. A new topic of this name shows none of them, and "
-      "its table waits until you decide; `edgelog status` then says how.");
+      "They leave charts, searches and queries, also if a new topic gets this name. Analysts with a token can "
+      "still read them, until you use `edgelog lake erase`.");
 }
 
 }  // namespace edgelog::ops::cli

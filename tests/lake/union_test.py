@@ -1,6 +1,5 @@
 """Charts, searches, the logbook and questions reach back into the lake, with the rights of the log."""
 import json
-import re
 import shutil
 import ssl
 import sys
@@ -119,9 +118,6 @@ class Edges(UnionTest):
         world.edgelog('topic', 'create', 'climate', '--partitions', '1')
         world.produce('climate', readings(range(10, 18)))
         self.assertEqual((self.numbers(), self.charted()), ([*range(10, 18)], 8))
-        remedy = re.search(r'start_over = \[.*?\]', lake.await_reason('start_over'))[0]
-        self.assertEqual(self.charted(), 8)
-        lake.start(f'union_read = true\n{remedy}')
         for n in range(18, 30):  # enough files for a merge
             world.produce('climate', readings([n]))
             lake.catch_up('climate')

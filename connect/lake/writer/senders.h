@@ -18,6 +18,8 @@ class Senders {
   explicit Senders(ops::ClusterOptions options) : cluster_(std::move(options)) {}
 
   Result<Uuid> topic_id(const std::string& topic);
+  // As of the last topic_id().
+  const std::string& cluster_id() const { return cluster_.id(); }
 
   struct Run {
     std::int64_t end = 0;                       // It has the offsets below this one.

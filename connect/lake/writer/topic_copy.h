@@ -73,10 +73,13 @@ class TopicCopy {
   Status open();
   Status open_without_topic();
   Status follow_log();
+  Status follow_succession();
+  Status compare_positions();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
   Result<std::vector<Senders::Run>> senders_of(std::int32_t partition, std::span<const rdkafka::Record> records);
   Status note_era(const std::map<std::int32_t, LogFacts>& facts, const std::vector<std::int32_t>& replaced);
+  std::int64_t newest_file_ms() const;
   Status check_topic_is_same();
   Status note_requests();
   bool may_reach_waiting_rows(const Request& request, std::int64_t first_arrival_ms) const;

@@ -13,6 +13,10 @@ namespace edgelog::lake {
 
 Status TopicCopy::follow_log() {
   table_->discard_pending();
+  return around_.senders ? follow_succession() : compare_positions();
+}
+
+Status TopicCopy::compare_positions() {
   TablePositions& positions = table_->pending().positions;
   const auto facts = around_.log.facts(topic_, positions);
   if (!facts) return facts.error();
@@ -31,6 +35,11 @@ Status TopicCopy::follow_log() {
     end_offsets_at_start_[partition] = log.end;
   }
   decide_on_replaced(replaced, *facts);
+  if (around_.senders && !stopped_.empty()) {
+    // A partition that was empty fits any log. Its new rows would belong to a topic that a restore is about to replace.
+    table_->discard_pending();
+    end_offsets_at_start_.clear();
+  }
   TRY(note_era(*facts, replaced));
   return table_->has_pending() ? table_->commit(io::wall_now()) : Ok{};
 }

@@ -1,6 +1,8 @@
 // Records what a union read needs: who sent each row, and which topic it is of.
 #include <algorithm>
 
+#include "common/base/log.h"
+#include "connect/lake/writer/succession.h"
 #include "connect/lake/writer/topic_copy.h"
 
 namespace edgelog::lake {
@@ -10,6 +12,30 @@ Result<std::vector<Senders::Run>> TopicCopy::senders_of(std::int32_t partition,
   const auto [first, last] = std::ranges::minmax_element(records, {}, &rdkafka::Record::offset);
   if (!around_.senders) return std::vector<Senders::Run>{{last->offset + 1}};
   return around_.senders->runs(topic_, PartitionIndex{partition}, first->offset, last->offset + 1);
+}
+
+std::int64_t TopicCopy::newest_file_ms() const {
+  std::int64_t newest_ms = 0;
+  for (const DataFile* file : table_->table().files()) newest_ms = std::max(newest_ms, stored_ms_of(*file));
+  return newest_ms;
+}
+
+Status TopicCopy::follow_succession() {
+  const auto id = around_.senders->topic_id(topic_);
+  if (!id) return id.error();
+  const TopicIdentity present{around_.senders->cluster_id(), *id};
+  Succession succession(around_.bucket, around_.limits, topic_, table_->table().metadata().uuid);
+  TRY(succession.load());
+  const auto has_turned = succession.turn_to(present, around_.log, table_->pending(), newest_file_ms());
+  if (!has_turned) return has_turned.error();
+  if (*has_turned) {
+    LOG(info, "{}: {} was created again or has come back; its table keeps all rows, and goes on", around_.settings.name,
+        topic_);
+    table_->pending().missing_at = io::wall_now();  // The former topic may have had records that were not read.
+    ++table_->pending().restores;
+  }
+  TRY(compare_positions());
+  return stopped_.empty() ? succession.confirm(present) : Ok{};
 }
 
 // Without union_read nobody asks for the id, so a table that meets other records begins an era of no topic.
@@ -23,13 +49,11 @@ Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const 
     evidence = Eras::Evidence::same_records;
   else if (!replaced.empty())
     evidence = Eras::Evidence::other_records;
-  std::int64_t newest_file_ms = 0;
-  for (const DataFile* file : table_->table().files()) newest_file_ms = std::max(newest_file_ms, stored_ms_of(*file));
   if (progress.eras.empty() && !table_->table().files().empty()) {
     progress.senders_since = io::wall_now();
     progress.has_results = holds_current_results(table_->schema().columns());
   }
-  progress.eras.follow(*id, evidence, newest_file_ms);
+  progress.eras.follow(*id, evidence, newest_file_ms());
   progress.is_stopped = !stopped_.empty();
   return Ok{};
 }

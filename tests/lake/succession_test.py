@@ -1,0 +1,96 @@
+"""A table with union read follows its topic through deletions, restores and undeletes, and asks only in another log."""
+import json
+import shutil
+
+import pytest
+
+from tests.lake.union import Lake
+from tests.lake.union_test import UnionTest, readings
+from tests.support.harness import until
+
+pytestmark = pytest.mark.full
+
+
+class Succession(UnionTest):
+    def setUp(self):
+        super().setUp()
+        self.lake, self.backup = Lake(self.world, 'years', ['climate']), self.world.folder / 'backup'
+
+    def store(self, records):
+        self.world.produce('climate', records)
+        self.lake.catch_up('climate')
+
+    def create_again(self):
+        self.world.edgelog('topic', 'delete', 'climate', '--yes')
+        self.world.edgelog('topic', 'create', 'climate', '--partitions', '1')
+
+    def replace_log(self, backup=None):
+        log = self.world.log
+        self.lake.process.stop()
+        log.stop()
+        shutil.rmtree(log.cluster.directory(0))
+        if backup:
+            done = self.call('edgelog', 'restore', backup, '--root', self.world.folder, '--data', log.cluster.directory(0))
+            self.assertEqual(done.returncode, 0, done.stderr)
+        log.start()
+        log.await_login()
+        self.world.add_user('lake', 'lake', '--topics', '*')
+
+    def is_uploaded(self):
+        topic = json.loads(self.world.edgelog('topic', 'describe', 'climate', '--json'))
+        return topic['tiered_bytes'] and not topic['not_uploaded_bytes']
+
+    def check(self, numbers, rows):
+        """Readers get these from the lake alone, and analysts find so many rows."""
+        self.lake.await_offer('climate')
+        self.world.trim('climate')
+        self.assertEqual([row['n'] for row in self.world.ask('SELECT n FROM climate ORDER BY n')], numbers)
+        folder = self.lake.folder / 'topics/climate/metadata'
+        table = json.loads((folder / f'v{(folder / "version-hint.text").read_text()}.metadata.json').read_text())
+        self.assertEqual(int(table['snapshots'][-1]['summary']['total-records']), rows)
+
+    def test_a_corrected_import_with_the_same_last_row_is_a_new_topic_and_a_restore_undoes_that(self):
+        self.lake.start()
+        self.store(readings([0, 1, 2], timestamp=1_700_000_000_000))
+        self.world.edgelog('backup', self.backup, '--root', self.world.folder)
+        self.lake.process.stop()
+        self.create_again()
+        self.world.produce('climate', readings([10, 11, 2], timestamp=1_700_000_000_000))
+        self.lake.start()
+        self.store(readings([12, 13]))
+        self.check([2, 10, 11, 12, 13], rows=8)
+        self.replace_log(self.backup)
+        self.lake.start()
+        self.store(readings([3]))
+        self.check([0, 1, 2, 3], rows=9)
+
+    def test_an_undeleted_topic_has_its_years_also_after_a_namesake(self):
+        world, bucket = self.world, self.folder / 'tier'
+        world.log.stop()
+        world.log.cluster.processes[0].command += [f'--remote-url={bucket}', '--remote-upload-interval=1s']
+        world.log.start()
+        world.log.await_login()
+        world.edgelog('topic', 'set', 'climate', 'remote.storage.enable=true', '--yes')
+        self.lake.start()
+        self.store(readings(range(3)))
+        until(self.is_uploaded, 'the upload', pause=1)
+        self.create_again()
+        self.store(readings([10]))
+        world.edgelog('topic', 'delete', 'climate', '--yes')
+        world.edgelog('topic', 'undelete', 'climate')
+        self.store(readings([3]))
+        self.check([0, 1, 2, 3], rows=5)
+
+    def test_no_partition_stores_the_events_of_a_server_that_started_empty(self):
+        self.world.edgelog('topic', 'set', 'climate', '--partitions', '2', '--yes')
+        self.lake.start()
+        self.store(readings(range(3), partition=0))
+        self.world.edgelog('backup', self.backup, '--root', self.world.folder)
+        self.replace_log()
+        self.world.edgelog('topic', 'create', 'climate', '--partitions', '2')
+        self.world.produce('climate', readings([3], partition=1))
+        self.lake.start().await_reason('start_over')
+        self.replace_log(self.backup)
+        self.lake.start()
+        self.store(readings([3], partition=1))
+        self.check([0, 1, 2, 3], rows=4)
