@@ -24,6 +24,10 @@ constexpr const char* lake_staging = ".restoring";
 // In the order in which they come back. Until the tables have, a repeated restore begins again.
 constexpr std::array lake_parts{"erasures", "copies", "edgelog", "topics"};
 
+constexpr const char* lost_lake_text =
+    "Any history that it had is MISSING. If you have its disk or its copy, put that in place first. Otherwise "
+    "`edgelog setup` begins the server's lake again, from the log.";
+
 enum class Survival : std::uint8_t { none, damaged, whole };
 
 Survival survival_of(const ShelfIndex& copy, const Path& lake_folder) {
@@ -125,7 +129,7 @@ std::string LakeRestore::plan() const {
   if (wanted_.empty())
     return fmt::format("The lake {} is not restored, since {} has no copy that can be read. {}", local_.name,
                        copy_.string(),
-                       io::file_exists(local_.folder / "topics") ? "It stays as it is." : "Its history is MISSING.");
+                       io::file_exists(local_.folder / "topics") ? "It stays as it is." : lost_lake_text);
   std::vector<std::string> tables;
   for (const ShelfIndex& index : wanted_)
     if (is_table(index)) tables.push_back(index.table);

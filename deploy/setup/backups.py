@@ -8,6 +8,7 @@ from pathlib import Path
 import machine
 import runit
 from machine import SetupError, run, say
+from server import BROKER_DATA
 from texts import ETC
 
 CONFIG = ETC / 'backup.toml'
@@ -79,14 +80,22 @@ def report_restore(data: Path) -> None:
         print(f'  Former log    {folder} keeps its events beyond any retention, until you delete it.')
 
 
-def report(host: str) -> None:
+def is_on_another_disk(folder: Path, data: Path) -> bool:
+    try:
+        return folder.stat().st_dev != data.stat().st_dev
+    except OSError:
+        return False
+
+
+def report(host: str, data: Path = BROKER_DATA) -> None:
     if not CONFIG.exists():
         print(f'  Backups       are not arranged on this server; for nightly ones: sudo edgelog setup {host} --backup FOLDER')
         return
     settings = machine.read_toml(CONFIG)
     print(f'  Backups       every night into {settings.get("folder")}, which keeps {settings.get("keep", 7)} days. '
-          'They outlast retention and deletions.\n'
-          '                A copy on the same disk survives only mistakes, and leaves out the lake.\n'
-          '                Mount another disk, and name it with --backup FOLDER.')
+          'They outlast retention and deletions.')
+    if not is_on_another_disk(Path(settings.get('folder', USUAL_FOLDER)), data):
+        print('                A copy on the same disk survives only mistakes, and leaves out the lake.\n'
+              '                Mount another disk, and name it with --backup FOLDER.')
     if not settings.get('encrypt_to'):
         print(f'                They hold keys and passwords; to encrypt them, set encrypt_to in {CONFIG}')

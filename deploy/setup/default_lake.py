@@ -93,8 +93,9 @@ def turn_on_as_asked(place: Place) -> None:
 
 
 def make_planned(place: Place) -> None:
-    """A server that joins does as its cluster does, so that it shows nobody more."""
-    if not lake.own_settings(place) and (not place.cluster or place.node == 1 or has_offers()):
+    """A server that joins, or whose lake has outlived a purge, does as its log says, so that it shows nobody more."""
+    has_past = (place.cluster and place.node != 1) or (lake.FOLDER / 'topics').exists()
+    if not lake.own_settings(place) and (not has_past or has_offers()):
         turn_on(place)
     elif lake.own_settings(place):
         lake.start(place, (ETC / 'connect.toml').read_text())
@@ -104,18 +105,19 @@ def make_planned(place: Place) -> None:
 def end(place: Place) -> None:
     """Other servers' lakes announce themselves again within seconds."""
     config, url = ETC / 'connect.toml', lake.own_settings(place).get('url')
+    if url and 'connect' in workers.installed():
+        Service('connect').stop()
+    if (url or lake.FOLDER.exists()) and has_offers():  # A purge of the package leaves the folder and the offer.
+        machine.run('edgelog', 'topic', 'delete', union_read.OFFERS_TOPIC, '--yes', '--timeout', '2m')
     if not url:
         return
-    Service('connect').stop()
-    if has_offers():
-        machine.run('edgelog', 'topic', 'delete', union_read.OFFERS_TOPIC, '--yes', '--timeout', '2m')
     own_table = rf'^\[lake\.{lake.name_of(place)}[\].].*\n(?:(?![ \t]*\[).*\n?)*'
     machine.edit(config, re.sub(own_table, '', config.read_text(), flags=re.M))
     if workers.has_connectors():
         Service('connect').start(workers.admin_address('connect'))
     else:
         machine.edit(config, workers.UNUSED + config.read_text())
-        if not runit.FOLDER.exists():
+        if not runit.FOLDER.exists() and 'connect' in workers.installed():
             machine.run('systemctl', 'disable', 'edgelog-connect')
     say(f'The lake has ended. Its files stay in {url}, where nothing expires or is erased any more.')
 

@@ -1,7 +1,9 @@
 """`edgelog setup --lake TOPIC,...`: a lake in a folder of this server, with its catalog."""
 import argparse
+import os
 import re
 import secrets
+import shutil
 import time
 from pathlib import Path
 from typing import Any
@@ -16,6 +18,7 @@ from texts import ETC, Place
 
 PORT = 8181
 FOLDER = Path('/var/lib/edgelog-connect/lake')
+FSTAB = Path('/etc/fstab')
 MARK = '  # `edgelog setup --lake` adds to this line'
 OWN_TOPICS = re.compile(rf'^topics = .*{re.escape(MARK)}$', re.M)
 
@@ -126,6 +129,34 @@ def await_tables(place: Place, admin: str) -> None:
         time.sleep(0.3)
 
 
+def check_mounted() -> None:
+    for point in re.findall(r'^[ \t]*[^#\s]+[ \t]+(/\S*)', FSTAB.read_text() if FSTAB.exists() else '', re.M):
+        if FOLDER.resolve().is_relative_to(point) and not os.path.ismount(point):
+            raise SetupError(f"The lake's disk is not mounted: mount {point}, or take it out of {FSTAB}. Then run this "
+                             'command again.')
+
+
+def make_folder() -> bool:
+    """A worker that has written before takes a missing folder for a lost mount, and waits. But a lost mount leaves its
+    mount point or a link behind, or is in /etc/fstab. Returns whether the folder is new."""
+    if os.path.lexists(FOLDER):
+        return False
+    check_mounted()
+    service, new = Service('connect'), FOLDER.with_name('.lake.empty')
+    for folder in (FOLDER.parent, new):
+        machine.directory(folder, service.show('User'), service.group(), 0o750)
+    (new / '.edgelog-bucket').touch()
+    shutil.chown(new / '.edgelog-bucket', service.show('User'), service.group())
+    new.rename(FOLDER)
+    return True
+
+
+def replace_if_lost(place: Place) -> None:
+    if 'connect' in workers.installed() and own_settings(place).get('url') == str(FOLDER) and make_folder():
+        say(f"Warning: the lake in {FOLDER} was gone, and begins again with what the log has. If you have its copy, "
+            'put that beside its backup file, and restore that.')
+
+
 def start(place: Place, wanted: str) -> None:
     """Runs the worker with this text as its connect.toml."""
     say('Starting the lake')
@@ -135,6 +166,9 @@ def start(place: Place, wanted: str) -> None:
     if wanted != config.read_text():
         Service('connect').stop()  # first, so that a worker that runs always has the file's settings
         machine.edit(config, wanted)
+    own = own_settings(place)
+    if own.get('union_read') and own['url'] == str(FOLDER):
+        make_folder()  # The log may know this lake, as on a server that replaces a lost one.
     admin = workers.admin_address('connect')
     Service('connect').start(admin)
     await_tables(place, admin)

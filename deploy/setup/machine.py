@@ -178,11 +178,17 @@ class Service:
         run('systemctl', 'disable', '--no-reload', self.unit)
         run('systemctl', 'mask', '--now', self.unit)
 
+    def is_enabled(self) -> bool:
+        return self.show('UnitFileState') == 'enabled'
+
+    def enable(self) -> None:
+        if not self.is_enabled():
+            run('systemctl', 'enable', self.unit)
+
     def start(self, admin: str = '', hint: str = '') -> None:
         """Enables it, and waits until /readyz at `admin` succeeds. A service that runs is not restarted. `hint`
         follows each reason that it gives."""
-        if self.show('UnitFileState') != 'enabled':
-            run('systemctl', 'enable', self.unit)
+        self.enable()
         try:
             self.control('start')
         except SetupError as refusal:

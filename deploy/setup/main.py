@@ -172,8 +172,9 @@ def report(place: Place) -> None:
         default_lake.report(place)
     lake.report(place)
     if server.has_own_broker():
-        backups.report(place.host)
-        backups.report_restore(ETC / machine.read_toml(ETC / 'broker.toml').get('data', server.BROKER_DATA))
+        data = ETC / machine.read_toml(ETC / 'broker.toml').get('data', server.BROKER_DATA)
+        backups.report(place.host, data)
+        backups.report_restore(data)
     if place.cluster:
         for_lakes = f', and {lake.PORT} for their lakes' if lake.own_settings(place).get('union_read') else ''
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them'
@@ -217,9 +218,12 @@ def setup(args: argparse.Namespace) -> None:
     if server.has_lost_kafka_ca():
         say(f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
+    workers.enable_restored()
     make_server(place, args.names, remote, with_lake=bool(args.lake or args.union_read or default_lake.plan_file().exists()))
     default_lake.settle(place, args)
+    lake.replace_if_lost(place)
     lake.make_lake(wanted, args.lake)
+    workers.start_enabled()
     if args.lake or args.no_lake or args.union_read:
         workers.register_all()
     backups.start(has_changed=has_new_backups)

@@ -38,6 +38,36 @@ def has_connectors() -> bool:
     return bool({'sink', 'source', 'lake'} & machine.read_toml(ETC / 'connect.toml').keys())
 
 
+def has_work(name: str) -> bool:
+    if name == 'connect':
+        return has_connectors()
+    return 'queries' in machine.read_toml(ETC / 'streams.toml') or any((ETC / 'queries').glob('*.toml'))
+
+
+def with_work() -> list[str]:
+    return [name for name in DEFAULT_ADMINS if (ETC / f'{name}.toml').exists() and has_work(name)]
+
+
+def enable_restored() -> None:
+    """A backup has the workers' settings, but not the links that enable them. Call it before the console is enabled."""
+    is_new_machine = (ETC / 'console.toml').exists() and not Service('console').is_enabled()
+    if not is_new_machine and not (ETC / 'paused').exists():
+        return
+    for name in with_work():
+        if name in installed():
+            Service(name).enable()
+        else:
+            say(f'Warning: {ETC} has work for edgelog-{name}. Install that package, then: '
+                f'sudo systemctl enable --now edgelog-{name}')
+
+
+def start_enabled() -> None:
+    for name in with_work():
+        if name in installed() and Service(name).is_enabled() and Service(name).show('ActiveState') == 'inactive':
+            say(f'Starting edgelog-{name}')
+            Service(name).start()
+
+
 def admin_address(name: str) -> str:
     """Where this machine reaches the worker's status. Empty if it has no configuration or no admin port."""
     config = ETC / f'{name}.toml'

@@ -4,6 +4,8 @@ import argparse
 import contextlib
 import io
 import json
+import os
+import shutil
 import ssl
 import tomllib
 import urllib.request
@@ -41,7 +43,8 @@ class SetupLake(harness.TestCase):
             'connect', [self.bin / 'edgelog-connect', '--config', self.folder / 'connect.toml'], self.folder / 'log'
         )
         self.addCleanup(self.worker.stop)
-        units = {'connect': mock.Mock(start=self.start_worker, stop=self.worker.stop), 'console': mock.Mock()}
+        units = {'connect': mock.Mock(start=self.start_worker, stop=self.worker.stop, show=lambda _: os.getuid(),
+                                      group=os.getgid), 'console': mock.Mock()}
         for patch in (
             mock.patch.multiple(lake, ETC=self.folder, FOLDER=self.folder / 'lake', PORT=free_port(), Service=units.get),
             mock.patch.multiple(
@@ -131,3 +134,30 @@ class SetupLake(harness.TestCase):
         self.assertIn('--union-read', self.set_up_lake(lake=['doors']))
         self.assertIn('keeps doors without limit', self.set_up_lake(union_read=True))
         self.await_kept('in the lake without limit')
+
+    def test_a_lost_lake_begins_again_unless_its_disk_may_only_be_absent(self):
+        self.world.create('water')
+        self.set_up_lake(is_new=True)
+        self.worker.stop()
+        shutil.rmtree(lake.FOLDER)
+        with mock.patch.object(lake, 'FSTAB', self.folder / 'fstab'):
+            lake.FSTAB.write_text(f'LABEL=lake {self.folder}/ ext4 nofail 0 2\n')
+            self.assertRaisesRegex(machine.SetupError, 'not mounted', lake.replace_if_lost, self.place)
+        lake.FOLDER.mkdir()
+        lake.replace_if_lost(self.place)
+        lake.FOLDER.rmdir()  # A mount point has stayed empty.
+        lake.replace_if_lost(self.place)
+        self.assertTrue((lake.FOLDER / '.edgelog-bucket').exists())
+
+    def test_a_purge_neither_opens_an_older_lake_nor_keeps_one_announced(self):
+        config = self.folder / 'connect.toml'
+        bare = config.read_text()
+        self.world.create('water')
+        (lake.FOLDER / 'topics').mkdir(parents=True)
+        self.assertIn('--union-read', self.set_up_lake(is_new=True))
+        self.set_up_lake(union_read=True)
+        self.await_kept('in the lake')
+        self.worker.stop()
+        config.write_text(bare)
+        self.set_up_lake(no_lake=True)
+        self.assertNotIn('in the lake', self.run_program('edgelog', 'topic', 'list'))
