@@ -2,7 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <numeric>
+
+#include "common/lake/requests/request.h"
 #include "ops/adapters/terminal.h"
+#include "ops/kafka/groups.h"
+#include "ops/kafka/topics.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
@@ -10,6 +15,25 @@ namespace {
 
 std::string kept_for_text(const KeptTopic& kept) {
   return kept.retention_ms > 0 ? "for " + duration_text(kept.retention_ms) : "without limit";
+}
+
+// A lake shows its table's positions as its group's offsets. Nothing if the log does not say.
+std::optional<std::int64_t> unstored_events(Cluster& cluster, const std::string& lake_name, const std::string& topic) {
+  const auto group = read_group(cluster, fmt::format("{}{}{}", lake::group_prefix, lake_name, lake::group_suffix));
+  auto stored = offsets_at(cluster, topic, at_start);
+  const auto ends = offsets_at(cluster, topic, at_end);
+  if ((!group && group.error().code != Code::not_found) || !stored || !ends) return std::nullopt;
+  for (const Position& position : group ? group->positions : std::vector<Position>()) {
+    const auto index = static_cast<std::size_t>(position.partition.value());
+    if (position.topic == topic && index < stored->size())
+      (*stored)[index] = std::max((*stored)[index], position.committed);
+  }
+  return std::reduce(ends->begin(), ends->end()) - std::reduce(stored->begin(), stored->end());
+}
+
+std::string unstored_text(std::optional<std::int64_t> events) {
+  if (!events) return ", as far as it has stored them";
+  return *events > 0 ? fmt::format(", but has NOT yet stored the last {}", plural(*events, "event")) : "";
 }
 
 }  // namespace
@@ -36,21 +60,22 @@ std::string KeptTopics::with_keepers(const std::string& topic, std::string_view 
   if (!offers_) return "It is not known whether a lake keeps these events: " + offers_.error().what;
   std::string text;
   for (const Offer& offer : offers_of(*offers_, topic))
-    text += fmt::format("The lake {} keeps its events {}. ", offer.lake, kept_for_text(offer.topics.at(topic)));
+    text += fmt::format("The lake {} keeps its events {}{}. ", offer.lake, kept_for_text(offer.topics.at(topic)),
+                        unstored_text(unstored_events(cluster_, offer.lake, topic)));
   return text.empty() ? text : text.append(consequence);
 }
 
 std::string KeptTopics::on_change(const std::string& topic) const {
   return with_keepers(
       topic,
-      "Unless the topic is compacted, charts, searches and queries still show them; to change that, set "
+      "Unless the topic is compacted, charts, searches and queries still show its rows; to change that, set "
       "the lake's `retention`, or use `edgelog lake erase`.");
 }
 
 std::string KeptTopics::on_deletion(const std::string& topic) const {
   return with_keepers(
       topic,
-      "They leave charts, searches and queries, also if a new topic gets this name. Analysts with a token can "
+      "Its rows leave charts, searches and queries, also if a new topic gets this name. Analysts with a token can "
       "still read them, until you use `edgelog lake erase`.");
 }
 

@@ -7,7 +7,7 @@ namespace edgelog::ops::cli {
 class KeptTopics {
  public:
   // The commands work without it, so a failure only shows in what it says.
-  explicit KeptTopics(Cluster& cluster) : offers_(read_offers(cluster)) {}
+  explicit KeptTopics(Cluster& cluster) : cluster_(cluster), offers_(read_offers(cluster)) {}
 
   // As the most complete lake keeps it.
   std::optional<KeptTopic> find(const std::string& topic) const;
@@ -23,6 +23,7 @@ class KeptTopics {
  private:
   std::string with_keepers(const std::string& topic, std::string_view consequence) const;
 
+  Cluster& cluster_;
   Result<std::vector<Offer>> offers_;
 };
 

@@ -178,7 +178,9 @@ def make_lake(place: Place, topics: list[str]) -> None:
     """Without topics it only renews the certificate of a lake that exists, and opens it to the cluster's servers."""
     config = ETC / 'connect.toml'
     if topics:
-        check(topics)
+        own = own_settings(place)
+        spelt_right = [*own['topics'], 'doors'] if own.get('union_read') else []  # Such a lake waits for its topics.
+        check([topic for topic in topics if topic not in spelt_right])
     if topics or (place.cluster and own_settings(place) and loopback_lines() in config.read_text()):
         start(place, with_topics(place, config, topics).replace(loopback_lines(), open_lines(place)))
     elif (ETC / 'connect/catalog.pem').exists() and (server.CA / 'server.pem').exists():

@@ -119,9 +119,10 @@ class SetupLake(harness.TestCase):
         self.world.create('water')
         self.await_kept('in the lake for 3')
         self.assertEqual((self.set_up_lake(), self.worker.starts), (said, 1))
+        self.assertRaisesRegex(machine.SetupError, 'no topic door ', self.set_up_lake, lake=['door'])
+        self.assertIn('doors without limit', self.set_up_lake(lake=['climate', 'doors']))
         self.world.create('doors')
-        self.assertIn('doors without limit', self.set_up_lake(lake=['doors']))
-        self.assertEqual(self.tables(), ['doors', 'water'])
+        harness.until(lambda: self.tables() == ['doors', 'water'], self.worker.tail)
 
         self.set_up_lake(no_lake=True)
         self.assertIn('--union-read', self.set_up_lake())

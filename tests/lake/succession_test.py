@@ -45,9 +45,12 @@ class Succession(UnionTest):
         self.lake.await_offer('climate')
         self.world.trim('climate')
         self.assertEqual([row['n'] for row in self.world.ask('SELECT n FROM climate ORDER BY n')], numbers)
+        self.assertEqual(self.rows(), rows)
+
+    def rows(self):
         folder = self.lake.folder / 'topics/climate/metadata'
         table = json.loads((folder / f'v{(folder / "version-hint.text").read_text()}.metadata.json').read_text())
-        self.assertEqual(int(table['snapshots'][-1]['summary']['total-records']), rows)
+        return int(table['snapshots'][-1]['summary']['total-records'])
 
     def test_a_corrected_import_with_the_same_last_row_is_a_new_topic_and_a_restore_undoes_that(self):
         self.lake.start()
@@ -63,6 +66,19 @@ class Succession(UnionTest):
         self.lake.start()
         self.store(readings([3]))
         self.check([0, 1, 2, 3], rows=9)
+
+    def test_a_namesake_of_the_same_length_is_noticed_and_unstored_events_are_named(self):
+        self.lake.start()
+        self.store(readings([0]))
+        self.create_again()
+        self.world.produce('climate', readings([1]))
+        until(lambda: self.rows() == 2, self.lake.process.tail)
+        self.check([1], rows=2)
+        self.lake.process.stop()
+        self.assertNotIn('NOT yet', self.world.edgelog('topic', 'delete', 'climate', '--dry-run'))
+        self.world.produce('climate', readings([2, 3]))
+        for words in (['delete', 'climate'], ['set', 'climate', '--retention', '1s']):
+            self.assertIn('NOT yet stored the last 2 events', self.world.edgelog('topic', *words, '--dry-run'))
 
     def test_an_undeleted_topic_has_its_years_also_after_a_namesake(self):
         world, bucket = self.world, self.folder / 'tier'

@@ -298,6 +298,7 @@ Status Lake::do_chores() {
   chores_at_ = io::boottime_now() + chores_every;
   if (around_.room.has_changed()) generation_ = 0;  // Each table has to begin again.
   TRY(hear_requests());
+  for (auto& [topic, copy] : copies_) copy.look_at_topic();
   if (io::boottime_now() >= discover_at_) TRY(discover_tables());
   describe();
   versions_.check_if_due(around_.bucket, around_.limits);

@@ -57,6 +57,8 @@ class TopicCopy {
   void commit_early();
   // Commits, erases and merges as far as that is due. `lag` counts the records that wait in the log.
   void work(std::int64_t lag);
+  // Asks for a new begin() if the topic's name has passed to another one. Call it often.
+  void look_at_topic();
   // The inbox has news.
   void look_at_requests() { requests_unseen_ = true; }
 
@@ -104,7 +106,7 @@ class TopicCopy {
   Instant answer_at_ = never;  // When to try again to delete the old versions that `kept_versions_` names.
   bool catching_up_ = false;   // It commits as soon as it has caught up.
   int untidy_commits_ = 0;
-  Instant commit_at_{}, tidy_at_{};
+  Instant commit_at_{}, tidy_at_{}, topic_at_{};
   Instant retry_ = never, paused_until_{};
   worker::Backoff backoff_;
   std::string problem_, stopped_, kept_versions_;

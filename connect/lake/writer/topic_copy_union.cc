@@ -58,6 +58,14 @@ Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const 
   return Ok{};
 }
 
+// A topic that is created again, and filled up to the same offsets, gives the reader neither a record nor an error.
+void TopicCopy::look_at_topic() {
+  if (!around_.senders || end_offsets_at_start_.empty() || io::boottime_now() < topic_at_) return;
+  const auto id = around_.senders->topic_id(topic_);
+  topic_at_ = io::boottime_now() + (id ? look_again : seconds(60));  // The reader reports a log that is down.
+  if (id && !table_->pending().eras.follows(*id)) retry_ = {};
+}
+
 Status TopicCopy::check_topic_is_same() {
   if (!around_.senders) return Ok{};
   const auto id = around_.senders->topic_id(topic_);
