@@ -1,7 +1,7 @@
 """Installs the packages on bare Debians with systemd, by the commands of the manual. Exit code 77 without root.
 
   quick-start  docs/install.md, from packages to a site's first event; a cut link, a power cut, setup again, workers, purge,
-               and a backup that is restored
+               the default lake, backups that give way, and the recovery from a dead disk by docs/backup.md
   hub          docs/install.md: a site that has begun with --listen gets Mosquitto, and the messages of Zigbee2MQTT
   backups      docs/backup.md: the timer, a mail about a full disk, and an encrypted file on a new machine
   cluster      docs/cluster.md: a server with data grows to three; the first is lost and replaced
@@ -25,6 +25,7 @@ from pathlib import Path
 from tests.debian import systems, thermostat
 from tests.debian.released import RELEASE, built_release
 from tests.debian.systems import ROOT, booted, machines, until
+from tests.deploy.history import History
 from tests.support import harness
 from tests.support.alerting import MailServer
 
@@ -64,7 +65,7 @@ def tar_commands():
 
 def check_pages():
     """A release asks this before it compiles, so that a rewritten page does not end it hours later."""
-    assert quick_start_steps() and archive_commands() and tar_commands()
+    assert quick_start_steps() and archive_commands() and tar_commands() and blocks('backup.md', 'Recover from a dead disk')
 
 
 def await_ready(system, port, status=200):
@@ -126,7 +127,7 @@ def check_secured(server, site):
               if not re.match(r'127\.|\[::1\]', line.split()[3])}
     assert public == {'8443', '8883', '9093'}, public
     assert f'{server.address}:8883' in site.type('ss -Htn')
-    for name in ('mqtt', 'enrol', 'broker', 'gateway', 'console'):
+    for name in ('mqtt', 'enrol', 'broker', 'gateway', 'console', 'connect'):
         user = 'mosquitto' if name == 'mqtt' else name
         assert server.type(f'stat -c %U /proc/$(systemctl show --value -p MainPID edgelog-{name})') == f'edgelog-{user}\n'
         others = server.attempt(f'sudo -u edgelog-{user} find /etc/edgelog /var/lib/edgelog-* -readable -type f '
@@ -207,6 +208,41 @@ def check_workers(server, events):
     server.type('sudo systemctl reload edgelog-streams edgelog-mqtt')
 
 
+def check_backups_give_way(server):
+    """An old backup that is as large as the disk goes without a command. It takes no blocks."""
+    last, = server.as_root('ls /var/backups/edgelog-server/* | tail -1').split()
+    older = re.sub(r'-\d{4}-', '-2020-', last)
+    journal = 'sudo journalctl --quiet --unit edgelog-backup-room.service --output cat'
+    assert server.type(f'sudo systemctl start edgelog-backup-room; {journal}') == ''
+    server.as_root(f'truncate --size {shutil.disk_usage(server.root).total} {older}')
+    until('the old backup has given way', lambda: not (server.root / older[1:]).exists(), server.journal)
+    assert (server.root / last[1:]).exists()
+
+
+def check_dead_disk(base, packages, server, site, events):
+    """Only the backups' disk survives. The site gives back what it has sent since the night."""
+    history, mount = History(server.as_root), 'sudo mkdir /backup; sudo mount -t tmpfs -o mode=700 backups /backup'
+    assert 'has no copy' in server.attempt('sudo edgelog status').stdout
+    server.type(f'{mount}; echo \'folder = "/backup"\' | sudo tee /etc/edgelog/backup.toml')
+    server.type('sudo systemctl start edgelog-backup')  # The first copy is the unit's, with its few capabilities.
+    assert 'has no copy' not in server.attempt('sudo edgelog status').stdout
+    events.send(site)
+    events.check(server)
+
+    disk = server.type('sudo tar -C /backup -c . | base64')
+    server.replace_disk(base)
+    events.send(site)
+    server.receive(packages)
+    server.type(f'{mount}; base64 -d | sudo tar -C /backup -x', disk)
+    (_, commands), *_ = blocks('backup.md', 'Recover from a dead disk')
+    file, = server.as_root('cd /backup; ls *.backup').split()
+    told = server.type('\n'.join(commands).replace('FILE', file))
+    assert 'gets energy from its copy' in told, told
+    history.check()
+    events.check(server)
+    server.type('systemctl is-active edgelog-backup.timer; sudo systemctl start edgelog-backup')
+
+
 def quick_start(base, packages):
     with booted(base, SERVER, 'site-1') as (server, site):
         for system in (server, site):
@@ -218,6 +254,11 @@ def quick_start(base, packages):
         check_secured(server, site)
         check_copyright(server)
         check_manual(server)
+        check_backups_give_way(server)
+        history = History(server.as_root)
+        history.add_viewers()
+        history.store()
+        history.check()
 
         events = Events(login=f'-u devices -P {password}')
         site.link('down')
@@ -249,6 +290,7 @@ def quick_start(base, packages):
         events.send(site)
         events.check(server)
         check_workers(server, events)
+        history.check_sum()
         check_consent(server, site, 'sudo apt install --reinstall ./edgelog-agent_*.deb')
 
         before = server.type('systemctl show -p MainPID edgelog-broker')
@@ -261,12 +303,15 @@ def quick_start(base, packages):
         server.type(f'{INSTALL_SERVER}; sudo edgelog setup {SERVER}')
         events.send(site)
         events.check(server)
+        history.check()
+        check_dead_disk(base, packages, server, site, events)
 
         back_up, restore = tar_commands()
         server.type('\n'.join([*back_up, WIPE, INSTALL_SERVER]))
         events.send(site)
         server.type('\n'.join(restore))
         events.check(server)
+        history.check()
 
 
 def hub(base, packages):

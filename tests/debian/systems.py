@@ -4,6 +4,7 @@ Each is an overlay on one cached system. They reach no mirror, so what apt will 
 """
 import contextlib
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -86,6 +87,15 @@ class System:
         (self.root / 'etc/hosts').write_text('127.0.0.1 localhost\n' + hosts)
         (self.root / 'etc/resolv.conf').write_text('')
 
+    def replace_disk(self, base):
+        """Afterwards it is a bare Debian with the same name and address."""
+        hosts = (self.root / 'etc/hosts').read_text().partition('\n')[2]
+        self.power_off()
+        machines.run('umount', self.root)
+        shutil.rmtree(self.folder)
+        self.create(base, hosts)
+        self.boot()
+
     def boot(self):
         # systemd-nspawn sees only a cgroup and a /run that are this system's own.
         self.cgroup.mkdir()
@@ -124,6 +134,9 @@ class System:
         assert done.returncode == 0, (f'{self.name}$ {script}\nexit code {done.returncode}\n{done.stdout[-2000:]}'
                                       f'{done.stderr[-3000:]}\n{self.journal()}')
         return done.stdout
+
+    def as_root(self, script):
+        return self.type(f'sudo sh -ec {shlex.quote(script)}')
 
     def refusal(self, script):
         done = self.attempt(script)

@@ -17,6 +17,7 @@ from pathlib import Path
 import pytest
 
 from tests.compat import packages
+from tests.deploy.history import LAKE, History
 from tests.support import harness
 from tests.support.harness import ROOT, until
 
@@ -84,11 +85,18 @@ class Demo(Project):
         records = self.compose('exec', '-T', 'broker', 'edgelog', 'consume', 'climate', '--from', '5m', check=False)
         return set(re.findall(r'house-\d', records))
 
+    def rows_in_lake(self):
+        ask = ('curl -fsS --cacert /secrets/catalog-ca.pem -H "Authorization: Bearer $(cat /secrets/lake.token)" '
+               'https://127.0.0.1:8181/v1/namespaces/topics/tables/climate')
+        table = self.compose('exec', '-T', 'connect', 'sh', '-c', ask, check=False)
+        return max(map(int, re.findall(r'"total-records": ?"(\d+)"', table)), default=0)
+
     def test_events_of_every_site_arrive(self):
         began = time.monotonic()
         self.up()
         print(f'healthy after {time.monotonic() - began:.0f} s')
         until(lambda: len(self.sites_with_events()) == 3, 'events of three sites', pause=2)
+        until(self.rows_in_lake, "the lake's catalog serves readings", 180, pause=5)
         began = time.monotonic()
         self.compose('down')
         print(f'down after {time.monotonic() - began:.0f} s')
@@ -163,6 +171,38 @@ class Server(Project):
         self.compose('up', '--detach', '--no-build', '--wait', '--force-recreate')
         until(lambda: self.server('sv', 'status', 'edgelog-connect').startswith('run'), 'the lake runs in a new container')
         self.assertTrue(self.server('ls', '/var/lib/edgelog/connect').strip(), 'the lake is in the volume')
+
+    def lose_disk_and_restore(self, file):
+        self.delete_volumes('settings', 'data')
+        self.create_volumes()
+        told = self.compose('run', '--rm', '-T', 'server', 'edgelog', 'restore', f'/backup/{file.name}')
+        self.up()
+        self.server('edgelog', 'restore', '--take-over')
+        return told
+
+    def test_the_default_lake_comes_back_from_its_copy_and_begins_again_without_one(self):
+        disk = Path(self.enterContext(tempfile.TemporaryDirectory(dir='/dev/shm')))  # another file system
+        self.variables['EDGELOG_BACKUPS'] = str(disk)
+        self.up()
+        self.assertIn('climate, energy, water for ten years', self.compose('logs'))
+        history = History(lambda script: self.server('sh', '-ec', script))
+        history.add_viewers()
+        history.store()
+        history.check()
+        self.assertIn('1 table of the lake', self.server('edgelog', 'backup'))
+        file = max(disk.glob('*.backup'))
+
+        self.assertIn('gets energy from its copy', self.lose_disk_and_restore(file))
+        history.check()
+        history.check_sum()
+
+        self.shell('rm -r /backup/*-lake-*')
+        self.assertIn('is MISSING', self.lose_disk_and_restore(file))
+        self.assertIn(f'{LAKE} was gone', self.compose('logs'))
+        history.store('water')
+        history.check('water')
+        self.assertNotIn(str(history.year), self.server('edgelog', 'topic', 'list', '--text', 'energy'))
+        self.shell('edgelog backup; rm -r /backup/*')  # They are root's.
 
     def test_a_restore_stops_the_running_services_and_pauses_a_sink(self):
         self.up()
