@@ -6,6 +6,8 @@
 namespace edgelog::meter {
 namespace {
 
+constexpr std::int64_t long_pause_ms = 2 * 86'400'000;
+
 void sort_by_time(std::vector<Reading>& readings) {
   if (!std::ranges::is_sorted(readings, {}, &Reading::time_ms))
     std::ranges::stable_sort(readings, {}, &Reading::time_ms);
@@ -41,8 +43,8 @@ std::size_t first_from(std::span<const Reading> readings, std::int64_t time_ms) 
 
 Bar bar_of(Span span, std::span<const Reading> readings, std::span<const Step> steps,
            const std::set<std::int64_t>& replaced) {
-  // A step from before this time has skipped a whole bar. Months differ in length by up to a ninth.
-  const std::int64_t skipped_ms = span.from_ms - (span.to_ms - span.from_ms) * 9 / 8;
+  // A step from before this time brings the use of a whole earlier bar, or of days. A day may have 25 hours.
+  const std::int64_t skipped_ms = span.from_ms - std::min((span.to_ms - span.from_ms) * 9 / 8, long_pause_ms);
   Bar bar;
   for (std::size_t i = first_from(readings, span.from_ms); i < readings.size() && readings[i].time_ms < span.to_ms;
        ++i) {
@@ -65,11 +67,10 @@ Bar bar_of(Span span, std::span<const Reading> readings, std::span<const Step> s
 
 // The time of the last reading in the span, and until when the next one was due.
 std::optional<Span> last_heard_in(Span span, std::span<const Reading> readings) {
-  constexpr std::int64_t silence_ms_min = 2 * 86'400'000;
   const std::size_t end = first_from(readings, span.to_ms);
   if (end < 2 || readings[end - 1].time_ms < span.from_ms) return std::nullopt;
   const std::int64_t last_ms = readings[end - 1].time_ms;
-  return Span{last_ms, last_ms + std::max(silence_ms_min, 3 * (last_ms - readings[end - 2].time_ms))};
+  return Span{last_ms, last_ms + std::max(long_pause_ms, 3 * (last_ms - readings[end - 2].time_ms))};
 }
 
 // A month in which a meter has died must not look like a thrifty one.
@@ -77,6 +78,29 @@ void note_silence(Bar& bar, Span passed, std::span<const Reading> counter, std::
   const Span heard = std::ranges::max(last_heard_in(passed, counter).value_or(Span{}),
                                       last_heard_in(passed, intervals).value_or(Span{}), {}, &Span::to_ms);
   if (heard.to_ms > 0 && heard.to_ms < passed.to_ms) add_remark(bar, {"silence", heard.from_ms});
+}
+
+// An export gives only starts, so the nearer neighbour tells how long an interval is.
+std::int64_t length_of(std::span<const Reading> intervals, std::size_t i) {
+  if (intervals.size() < 2) return 0;
+  const auto gap_before = [&](std::size_t at) { return intervals[at].time_ms - intervals[at - 1].time_ms; };
+  return std::min(gap_before(std::max<std::size_t>(i, 1)), gap_before(std::min(i + 1, intervals.size() - 1)));
+}
+
+// Unlike a counter, intervals never make up for the days that they lack.
+void add_intervals(Bar& bar, Span span, std::span<const Reading> intervals, Span covered) {
+  std::int64_t known_ms = span.from_ms;
+  for (std::size_t i = first_from(intervals, span.from_ms), end = first_from(intervals, span.to_ms); i < end; ++i) {
+    const auto [at_ms, used] = intervals[i];
+    if (at_ms >= covered.from_ms && at_ms < covered.to_ms) continue;
+    if (at_ms >= covered.to_ms) known_ms = std::max(known_ms, covered.to_ms);
+    bar.used = bar.used.value_or(0) + used;
+    const std::int64_t length_ms = length_of(intervals, i);
+    if (length_ms > 0 && at_ms - known_ms > std::max(long_pause_ms, 2 * length_ms)) add_remark(bar, {"gap", at_ms});
+    if (at_ms < covered.from_ms && at_ms + length_ms * 9 / 10 > covered.from_ms + long_pause_ms)
+      add_remark(bar, {"overlap", at_ms, used});
+    known_ms = at_ms;
+  }
 }
 
 }  // namespace
@@ -118,18 +142,17 @@ std::vector<Bar> Readings::bars(std::span<const Span> spans, std::string_view fi
   counter.insert(counter.begin(), earlier_.begin(), earlier_.end());
   counter.insert(counter.end(), later_.begin(), later_.end());
   const std::vector<Step> steps = steps_of(counter, 0, field);
-  std::erase_if(intervals_, [&counter](const Reading& one) {
-    return !counter.empty() && one.time_ms >= counter.front().time_ms && one.time_ms < counter.back().time_ms;
-  });
+  const Span covered = counter.empty() ? Span{} : Span{counter.front().time_ms, counter.back().time_ms};
   sort_by_time(intervals_);
 
   std::vector<Bar> all;
   all.reserve(spans.size());
   for (const Span& span : spans) {
     Bar& bar = all.emplace_back(bar_of(span, counter, steps, replaced));
-    for (std::size_t i = first_from(intervals_, span.from_ms), end = first_from(intervals_, span.to_ms); i < end; ++i)
-      bar.used = bar.used.value_or(0) + intervals_[i].value;
-    note_silence(bar, {span.from_ms, std::min(span.to_ms, now_ms)}, counter, intervals_);
+    add_intervals(bar, span, intervals_, covered);
+    const bool ends_covered = span.to_ms > covered.from_ms && span.to_ms <= covered.to_ms;
+    note_silence(bar, {span.from_ms, std::min(span.to_ms, now_ms)}, counter,
+                 ends_covered ? std::span<Reading>() : intervals_);
   }
   return all;
 }

@@ -35,6 +35,8 @@ class Counter {
 
   void take();
   void drop_pending_above(double value);
+  void end_dip();
+  bool may_have_restarted(std::size_t index) const;
   void follow_fall();
   void take_fall();
   void settle_fall(std::size_t index);
@@ -51,7 +53,7 @@ class Counter {
   const std::size_t first_own_;
   const std::optional<double> large_;
   std::vector<Step> steps_;
-  std::size_t now_ = 0;
+  std::size_t now_ = 0, started_at_ = 0;
   Trail trail_;
   std::size_t pending_ = 0;  // points of the trail
   std::optional<Fall> fall_;
@@ -73,6 +75,7 @@ std::vector<Step> Counter::run() && {
 void Counter::take() {
   const double value = readings_[now_].value;
   if (pending_ > 0) drop_pending_above(value);
+  if (value > top() && now_ <= started_at_ + history) end_dip();
   if (value >= top())
     take_rise(now_);
   else if (value == 0)
@@ -87,9 +90,33 @@ void Counter::take() {
 void Counter::drop_pending_above(double value) {
   for (std::size_t age = trail_.size(); age-- > 0;) {
     const Point& point = trail_[age];
-    if (point.is_pending() && point.value > value && (value != 0 || point.rise == point.value))
-      return take_back(age + 1);
+    if (!point.is_pending() || point.value <= value || (value == 0 && point.rise != point.value)) continue;
+    take_back(age + 1);
+    if (value < top()) book(now_, {.doubt = Doubt::fall});  // The rise may have been real, and this a reset.
+    return;
   }
+}
+
+// A sum of three phases dips while one is missing, and a hub may send -1 for a while. The way back up is no use. A
+// smaller rise still counts, since a counter with a daily reset looks the same.
+void Counter::end_dip() {
+  const Reading reading = readings_[now_];
+  const std::size_t points = trail_.dip_ended_by(reading.value);
+  if (points == 0) return;
+  const Pace pace = trail_.pace_until(reading.time_ms);
+  const double rise = reading.value - top();
+  if (pace.was_silent || rise <= huge_factor * pace.largest) return;
+  if (is_large(rise, top())) take_back(points);
+  book(now_, {.doubt = Doubt::fall});
+}
+
+// What came between was stray, unless the meter is so low that it may have started again and passed its old value.
+bool Counter::may_have_restarted(std::size_t index) const {
+  const bool had_fallen = saw_zero_ || (fall_ && readings_[fall_->index].value < top() / 2);
+  if (!had_fallen) return false;
+  const Reading reading = readings_[index];
+  const Pace pace = trail_.pace_until(reading.time_ms);
+  return reading.value <= restart_factor * pace.usual || (pace.was_silent && !is_large(reading.value, top()));
 }
 
 void Counter::take_fall() {
@@ -143,10 +170,7 @@ void Counter::take_rise(std::size_t index) {
   const Reading reading = readings_[index];
   Point point{reading, index, Kind::counted, reading.value - top(), reading.time_ms - trail_[0].time_ms};
   ASSERT(point.rise >= 0);
-  // What came between was stray, unless the meter is so low that it may have started again and passed its old value.
-  const bool had_fallen = saw_zero_ || (fall_ && readings_[fall_->index].value < top() / 2);
-  if (had_fallen && reading.value <= restart_factor * trail_.pace_until(reading.time_ms).usual)
-    book(index, {.doubt = Doubt::fall});
+  if (may_have_restarted(index)) book(index, {.doubt = Doubt::fall});
   if (is_huge(point.rise, reading.time_ms))
     point.kind = Kind::huge;
   else if (pending_ > 0 && is_large(point.rise, top()))
@@ -190,7 +214,8 @@ void Counter::take_back(std::size_t points) {
 
 void Counter::start_at(std::size_t index, Step step) {
   book(index, step);
-  trail_.push({readings_[index], index});
+  trail_.push({readings_[index], index, Kind::start, step.used.value_or(0)});
+  started_at_ = index;
   fall_.reset();
   saw_zero_ = false;
   if (pending_ > 0) confirm();

@@ -39,6 +39,15 @@ std::size_t Trail::taken_back_by(double value, std::size_t index) const {
   return 0;
 }
 
+std::size_t Trail::dip_ended_by(double value) const {
+  const double rise = value - (*this)[0].value;
+  for (std::size_t count = 1; count < size_; ++count) {
+    const double above = value - (*this)[count].value;
+    if ((*this)[count - 1].kind == Point::Kind::start && above >= 0 && above < rise / 10) return count;
+  }
+  return 0;
+}
+
 std::optional<double> Trail::rollover_before(Reading fallen) const {
   const double top = (*this)[0].value;
   if (top <= 0 || fallen.value < 0) return std::nullopt;

@@ -18,7 +18,7 @@ struct Point : Reading {
 
   std::size_t index = 0;  // among the readings
   Kind kind = Kind::start;
-  double rise = 0;
+  double rise = 0;  // what it counts
   std::int64_t took_ms = 0;
 
   bool is_pending() const { return kind == Kind::huge || kind == Kind::waiting; }
@@ -51,6 +51,8 @@ class Trail {
   Pace pace_until(std::int64_t time_ms) const;
   // How many of the newest points a lower reading takes back, or 0 if it is below what the meter read before them.
   std::size_t taken_back_by(double value, std::size_t index) const;
+  // How many of the newest points were a dip, if the meter now reads just above what it read before them. Otherwise 0.
+  std::size_t dip_ended_by(double value) const;
   // What the meter has counted up to the end of its display or register, if it stood just before that.
   std::optional<double> rollover_before(Reading fallen) const;
 
