@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "streams/ask/intervals.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/runs.h"
 #include "streams/query/tokens.h"
@@ -126,6 +127,10 @@ Status Answer::run(Evaluator& evaluator, Printer& printer) {
   } else if (!select_->uses_previous() && (query_.silence > 0 || period_.events().has_runs())) {
     if (Status ran = run_windows_of_runs(evaluator, printer); ran || ran.error().code != Code::unsupported) return ran;
   }
+  if (counts_intervals(query_))
+    return Error{Code::invalid,
+                 "consumption() counts the use of intervals only without previous(), and if each meter's readings fit "
+                 "into memory; raise --memory, or ask for those meters alone"};
   return run_windows(evaluator, printer);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/meter/counter.h"
+#include "streams/ask/intervals.h"
 #include "streams/engine/counter_columns.h"
 
 namespace edgelog::streams {
@@ -61,6 +62,21 @@ void keep_history(const Source& source, std::vector<StoredRow>& rows) {
   rows.resize(kept.size());
 }
 
+std::vector<Intervals> intervals_of_meter(const Source& source, const MeterRows& meter,
+                                          const std::vector<TimedRow>& places) {
+  std::vector<Intervals> all = intervals_of(source);
+  for (Intervals& one : all) {
+    const auto has_reading = [&](const TimedRow& place) {
+      return counter_reading(meter_row_at(meter, 0, place), one.counter).has_value();
+    };
+    const auto first = std::ranges::find_if(places, has_reading);
+    if (first == places.end()) continue;
+    one.first_reading = first->time;
+    one.last_reading = std::find_if(places.rbegin(), places.rend(), has_reading)->time;
+  }
+  return all;
+}
+
 Status load_meter(const KeyedRows::Group& group, std::size_t memory, std::string& packed) {
   return group.cells.read([&](std::string_view& chunk) -> Status {
     packed += std::exchange(chunk, {});
@@ -100,10 +116,11 @@ Status pass_on_meters(const Query& query, std::size_t source, const std::vector<
   for (const MeterRows& meter : meters) {
     rows.clear();
     const std::vector<TimedRow> places = in_order_of_time(meter);
+    const std::vector<Intervals> intervals = intervals_of_meter(query.sources[source], meter, places);
     for (auto next = places.begin(); next != places.end();) {
       const Millis window = query.windows.pane_of(next->time), end = query.windows.next(next->time);
       for (; next != places.end() && next->time < end; ++next) rows.push_back(meter_row_at(meter, source, *next));
-      TRY(pass_on_with_counters(query.sources[source], rows, window, take, doubts));
+      TRY(pass_on_with_counters(query.sources[source], rows, window, take, doubts, intervals));
       keep_history(query.sources[source], rows);
     }
   }

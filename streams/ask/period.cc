@@ -8,6 +8,7 @@
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "streams/ask/in_order.h"
+#include "streams/ask/intervals.h"
 #include "streams/ask/period_pass.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/topics.h"
@@ -95,13 +96,27 @@ Status Period::read(ops::Cluster& cluster, const std::function<bool()>& suffices
 Status Period::read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices) {
   TRY(turn_to(cluster, outline_.sources[source].topic));
   TRY(read_scope(cluster, source, inputs_[source].scope, suffices));
-  if (!inputs_[source].heard) return survey_silent_topic(cluster, source);
-  const auto earlier = earlier_scope(source);
-  if (!earlier) return Ok{};
   const std::uint64_t only_arrived = counts_.only_arrived;  // It may meet the same ones again.
-  TRY(read_scope(cluster, source, *earlier, suffices));
+  TRY(inputs_[source].heard ? read_around(cluster, source, suffices) : survey_silent_topic(cluster, source));
   counts_.only_arrived = only_arrived;
+  learn_counters(inputs_[source].survey, question_.sql);
   return Ok{};
+}
+
+// Whether a counter covers an interval depends on its readings of any time.
+Status Period::read_around(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices) {
+  const Input& input = inputs_[source];
+  if (!has_met_intervals(input.survey, question_.sql)) {
+    const auto earlier = earlier_scope(source);
+    return earlier ? read_scope(cluster, source, *earlier, suffices) : Ok{};
+  }
+  const auto read_times = [&](Range times) {
+    Scope scope = input.scope;
+    scope.read = times;
+    return times.from < times.to ? read_scope(cluster, source, scope, suffices) : Ok{};
+  };
+  TRY(read_times({no_time, input.scope.read.from}));
+  return has_met_counters(input.survey, question_.sql) ? read_times({input.scope.read.to, end_of_time}) : Ok{};
 }
 
 // All earlier events of the meters whose first step has no beginning yet, such as those that are read once a year.

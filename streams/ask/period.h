@@ -75,6 +75,7 @@ class Period {
   Result<std::vector<ops::Range>> ranges_from(ops::Cluster& cluster, std::size_t source, Millis from) const;
   Status plan(ops::Cluster& cluster, std::size_t source);
   Status read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices);
+  Status read_around(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices);
   std::optional<Scope> earlier_scope(std::size_t source) const;
   Status read_scope(ops::Cluster& cluster, std::size_t source, const Scope& scope,
                     const std::function<bool()>& suffices);

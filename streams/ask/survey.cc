@@ -7,6 +7,7 @@
 #include "common/json/writer.h"
 #include "common/text/readings.h"
 #include "common/text/strings.h"
+#include "streams/ask/intervals.h"
 #include "streams/query/flat_json.h"
 #include "streams/query/tokens.h"
 #include "streams/sql/event_columns.h"
@@ -55,6 +56,7 @@ Survey::Survey(std::string_view sql) {
     wants_all_ |=
         token.is("natural") || (token.is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}));
   }
+  for (std::string& field : interval_fields_of(sql)) words_.insert(std::move(field));
   names_site_ = words_.contains("site") || words_.contains(std::string(overruled_site_field));
 }
 

@@ -38,6 +38,13 @@ std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source&
   return steps;
 }
 
+void add_intervals(std::span<const StoredRow> rows, const Intervals& intervals, std::vector<meter::Step>& steps) {
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    if (rows[i].time() >= intervals.first_reading && rows[i].time() < intervals.last_reading) continue;
+    if (const auto used = counter_reading(rows[i], intervals.field)) steps[i].used = steps[i].used.value_or(0) + *used;
+  }
+}
+
 }  // namespace
 
 std::optional<double> counter_reading(const StoredRow& row, std::size_t field) {
@@ -53,13 +60,16 @@ std::optional<double> counter_reading(const StoredRow& row, std::size_t field) {
 }
 
 Status pass_on_with_counters(const Source& source, std::span<const StoredRow> rows, Millis window, const TakeRow& take,
-                             std::uint64_t& doubts) {
+                             std::uint64_t& doubts, std::span<const Intervals> intervals) {
   const auto first = std::ranges::lower_bound(rows, window, {}, &StoredRow::time);
   const std::span<const StoredRow> earlier(rows.begin(), first), own(first, rows.end());
   if (own.empty()) return Ok{};
   std::vector<std::vector<meter::Step>> counters;
-  for (const std::size_t field : source.counters)
+  for (const std::size_t field : source.counters) {
     counters.push_back(steps_of(own, source, field, last_readings(earlier, field)));
+    if (const auto its = std::ranges::find(intervals, field, &Intervals::counter); its != intervals.end())
+      add_intervals(own, *its, counters.back());
+  }
   std::string cells;
   for (std::size_t i = 0; i < own.size(); ++i) {
     if (own[i].before_start) continue;

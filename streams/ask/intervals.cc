@@ -1,0 +1,61 @@
+#include "streams/ask/intervals.h"
+
+#include <algorithm>
+
+#include "common/meter/fields.h"
+#include "streams/query/tokens.h"
+
+namespace edgelog::streams {
+namespace {
+
+// Empty unless it is a counter of the event model.
+std::string_view interval_field_of(std::string_view counter) {
+  const meter::Quantity* const quantity = meter::quantity_of(counter);
+  return quantity != nullptr && quantity->counter == counter ? quantity->interval : "";
+}
+
+}  // namespace
+
+std::vector<std::string> interval_fields_of(std::string_view sql) {
+  const std::vector<Token> tokens = tokens_of(sql);
+  std::vector<std::string> fields;
+  for (std::size_t i = 0; i + 4 < tokens.size(); ++i) {
+    if (!tokens[i].is_any({"consumption", "consumption_in_doubt"}) || !tokens[i + 1].is("(")) continue;
+    const std::string_view field = interval_field_of(tokens[tokens[i + 3].is(".") ? i + 4 : i + 2].text);
+    if (!field.empty()) fields.emplace_back(field);
+  }
+  return fields;
+}
+
+bool has_met_intervals(const Survey& survey, std::string_view sql) {
+  return std::ranges::any_of(interval_fields_of(sql),
+                             [&](const std::string& field) { return survey.has_field(field); });
+}
+
+bool has_met_counters(const Survey& survey, std::string_view sql) {
+  return std::ranges::any_of(interval_fields_of(sql), [&](const std::string& field) {
+    return survey.has_field(meter::quantity_of(field)->counter);
+  });
+}
+
+void learn_counters(Survey& survey, std::string_view sql) {
+  for (const std::string& field : interval_fields_of(sql))
+    if (survey.has_field(field)) survey.learn_column(meter::quantity_of(field)->counter, {bits_of(Form::whole)});
+}
+
+std::vector<Intervals> intervals_of(const Source& source) {
+  std::vector<Intervals> all;
+  for (const std::size_t counter : source.counters) {
+    const auto field =
+        std::ranges::find(source.declared, interval_field_of(source.declared[counter].name), &Field::name);
+    if (field != source.declared.end())
+      all.push_back({counter, static_cast<std::size_t>(field - source.declared.begin())});
+  }
+  return all;
+}
+
+bool counts_intervals(const Query& query) {
+  return std::ranges::any_of(query.sources, [](const Source& source) { return !intervals_of(source).empty(); });
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,21 @@
+#pragma once
+// In a question, consumption(energy_wh) also counts used_wh, as the console does: an interval counts unless the meter's
+// counter covers its start. The same goes for the other pairs of fields in common/meter/fields.h.
+#include "streams/ask/survey.h"
+#include "streams/engine/counter_columns.h"
+
+namespace edgelog::streams {
+
+// The fields of intervals that belong to the counters of this SELECT.
+std::vector<std::string> interval_fields_of(std::string_view sql);
+// Whether the survey has met one of those fields, or one of their counters.
+bool has_met_intervals(const Survey& survey, std::string_view sql);
+bool has_met_counters(const Survey& survey, std::string_view sql);
+// Gives a topic that has only intervals the column of their counter.
+void learn_counters(Survey& survey, std::string_view sql);
+
+// One for each counter whose intervals the source declares. None covers anything yet.
+std::vector<Intervals> intervals_of(const Source& source);
+bool counts_intervals(const Query& query);
+
+}  // namespace edgelog::streams
