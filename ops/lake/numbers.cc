@@ -29,6 +29,7 @@ class NumberReader {
     const auto pieces = archive_.pieces(file);
     if (!pieces) return pieces.error();
     for (const lake::Piece& piece : *pieces) {
+      if (!may_have_numbers(piece)) continue;
       const auto rows = archive_.read(piece, columns_of(piece));
       if (!rows) return rows.error();
       visit_rows(*rows);
@@ -44,6 +45,11 @@ class NumberReader {
   bool leads_to_wanted(const std::string& field) const {
     const auto is_inside = [&](const std::string& wanted) { return wanted.starts_with(field + '.'); };
     return is_wanted(field) || std::ranges::any_of(fields_, is_inside);
+  }
+
+  bool may_have_numbers(const lake::Piece& piece) const {
+    const auto has_cells = [&piece](std::size_t column) { return piece.has_cells(column); };
+    return has_cells(lake::fixed::misfits) || std::ranges::any_of(of_fields_, has_cells);
   }
 
   // A text matters only because it may have replaced a misfit of the same name.
