@@ -116,13 +116,15 @@ void Readings::add_interval(Reading reading) {
   if (reading.time_ms >= period_.from_ms && reading.time_ms < period_.to_ms) intervals_.push_back(reading);
 }
 
+// A counter covers intervals only if it also has a later reading. So a meter without a counter needs no search of its
+// past, provided that the later readings are added first.
 bool Readings::wants_earlier() const {
-  return (!own_.empty() || !intervals_.empty()) && !has_enough(earlier_, history);
+  const bool may_cover_intervals = !intervals_.empty() && !later_.empty();
+  return (!own_.empty() || may_cover_intervals) && !has_enough(earlier_, history);
 }
 
 bool Readings::wants_later() const {
-  const bool may_cover_intervals = !intervals_.empty() && !earlier_.empty();
-  return (!own_.empty() || may_cover_intervals) && !has_enough(later_, confirmations);
+  return (!own_.empty() || !intervals_.empty()) && !has_enough(later_, confirmations);
 }
 
 void Readings::trim_outside() {

@@ -35,8 +35,8 @@ class Collector {
   Result<bool> run() {
     TRY(pass(near_, [](const meter::Readings&) { return true; }));
     if (held_ > held_readings_max) return false;
-    TRY(pass({0, near_.from_ms}, &meter::Readings::wants_earlier));
     TRY(pass({near_.to_ms, io::wall_now().value()}, &meter::Readings::wants_later));
+    TRY(pass({0, near_.from_ms}, &meter::Readings::wants_earlier));
     for (Slot& slot : slots_) {
       MeterUse& use = *slot.part.use;
       std::ranges::move(
