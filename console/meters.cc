@@ -8,6 +8,7 @@
 #include "common/meter/fields.h"
 #include "common/uplink/imported.h"
 #include "ops/adapters/local_times.h"
+#include "ops/use/calendar.h"
 
 namespace edgelog::ops::console {
 namespace {
@@ -138,12 +139,13 @@ Status write_meters(Document& out, Visit& visit) {
   SiteMeters found = directory.of_site(**site);
   if (!found.unlisted.empty())
     TRY(visit.with_cluster("", [&](Cluster& cluster) { return add_unlisted_meters(visit, cluster, found); }));
-  out.put_rows("meters", found.meters, [&out](const auto& entry) {
+  out.put_rows("meters", found.meters, [&](const auto& entry) {
     out.put("key", entry.first.key);
     out.put("topic", entry.first.topic);
     out.put("field", entry.first.field);
     out.put("makes_total", entry.second.makes_total);
-    out.put("imported_until_ms", entry.second.imported_until_ms);
+    const std::int64_t until_ms = entry.second.imported_until_ms;
+    out.put("imported_until", until_ms == unknown ? "" : use::date_text(use::date_in_zone(until_ms, found.zone)));
   });
   return Ok{};
 }

@@ -306,6 +306,7 @@ paths:
       summary: 'A site''s imported and marked meters.'
       parameters:
         - $ref: '#/components/parameters/site_name'
+        - $ref: '#/components/parameters/zone'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Meters'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -1234,13 +1235,13 @@ components:
         sites: {type: array, items: {$ref: '#/components/schemas/Site'}}
     Meter:
       type: object
-      required: [key, topic, field, makes_total, imported_until_ms]
+      required: [key, topic, field, makes_total, imported_until]
       properties:
         key: {type: string}
         topic: {type: string}
         field: {type: string}
         makes_total: {type: boolean}
-        imported_until_ms: {type: [integer, 'null'], format: int64}
+        imported_until: {type: string, description: 'The day of its last imported reading, or empty.'}
     Meters:
       allOf: [{$ref: '#/components/schemas/Answer'}]
       type: object

@@ -14,6 +14,7 @@ const formats = [{ month: 'long', year: 'numeric' }, { day: 'numeric', month: 's
   { day: 'numeric', month: 'short' }].map((options) => new Intl.DateTimeFormat('en-GB', { ...options, timeZone: 'UTC' }));
 const dateOf = (label, first) => formats[first + (label.length > 7)].format(new Date(label.slice(0, 10)));
 export const titleOf = (label) => `${dateOf(label, 0)}${label.slice(10)}`;
+const yearBefore = (label) => `${label.slice(0, 4) - 1}${label.slice(4)}`;
 
 function axis(bars) {
   const every = Math.ceil(bars.length / labelsMax);
@@ -53,7 +54,7 @@ export function barChart({ bars, unit, now_ms }, redraw) {
   return h('figure', { class: 'chart' },
     h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' },
       legend('use', `${titleOf(shown.label)}${shown.to_ms > now_ms ? ' so far' : ''} `, h('b', {}, amount(shown.use.used, unit))),
-      kinds.length > 1 && legend('year_before', 'A year before ', h('b', {}, amount(shown.year_before.used, unit))),
+      kinds.length > 1 && legend('year_before', shown.label.length === 7 ? `${shown.to_ms > now_ms ? 'All of ' : ''}${titleOf(yearBefore(shown.label))} ` : 'A year before ', h('b', {}, amount(shown.year_before.used, unit))),
       bars.some((bar) => kinds.some((kind) => bar[kind].in_doubt)) && legend('doubtful', 'In doubt')),
     h('div', { class: 'frame' },
       h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, value ? value.toLocaleString('en-GB', { maximumSignificantDigits: 6 }) : `0 ${unit}`))),

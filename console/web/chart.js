@@ -105,8 +105,7 @@ function figure({ label, points, unit, redraw, draw, caption, reach = [], words 
 // points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
 // limits: [{test, value}], each drawn as a dashed line.
 // setpoints: held points, drawn as steps beside the line. With `which` as 'last', the line itself is drawn so.
-// quietMs: a value that is held for longer is drawn faintly, since the device may have been silent.
-export const chart = ({ label, points, unit = '', describe, redraw, limits = [], setpoints = [], which, quietMs }) => figure({
+export const chart = ({ label, points, unit = '', describe, redraw, limits = [], setpoints = [], which }) => figure({
   label, points, unit, redraw, reach: [...limits.map(({ value }) => value), ...setpoints.map(({ last }) => last)],
   caption: (shown) => [
     setpoints.length > 0 && h('span', { class: 'legend' }, h('i', { class: 'colour-1' }),
@@ -116,9 +115,7 @@ export const chart = ({ label, points, unit = '', describe, redraw, limits = [],
     h('b', {}, describe(shown))],
   draw: (x, y, shown, grid) => [path('band', runs(points).map((run) => `M${through(run, x, y, 'max')}L${corners(run, x, y, 'min').toReversed().join('L')}Z`)),
     grid, limits.map(({ value }) => path('line limit dashed', [`M0 ${y(value)}H${width}`])),
-    setpoints.length > 0 && line(setpoints, null, x, y, 'setpoint colour-1', 'last'), line(points, shown, x, y, '', which),
-    path('faint', points.filter((point) => point.until_ms - point.last_ms > quietMs)
-      .map((point) => `M${x({ at_ms: point.last_ms + quietMs })} ${y(point.last)}H${x({ at_ms: point.until_ms })}`))] });
+    setpoints.length > 0 && line(setpoints, null, x, y, 'setpoint colour-1', 'last'), line(points, shown, x, y, '', which)] });
 
 // A state holds until the next one comes, so it is drawn as steps. A point that had both states gets a full stroke.
 export function stateChart({ label, points, words, redraw }) {

@@ -5,6 +5,7 @@ import { start } from './events.js';
 import { held, heldUntil, outagesOf } from './holding.js';
 import { chartTools, chosenDays } from './period.js';
 import { merged } from './series.js';
+import { shared, silencesOf } from './silences.js';
 import { h, menu } from './ui.js';
 import { deviceTitle, fieldOf, isMinor, plainTitle, presentValues } from './values.js';
 
@@ -16,7 +17,7 @@ addEventListener('hashchange', () => (comparison = null));
 // The rooms and devices that have this field. A room's line is the mean of its devices.
 function candidates(devices, field) {
   const sources = (list) => list.flatMap((d) => d.values.filter((v) => v.field === field && typeof v.value === 'number')
-    .map((v) => ({ ...v, held_ms: heldUntil(d, Date.now()) })));
+    .map((v) => ({ ...v, device: d, held_ms: heldUntil(d, Date.now()) })));
   const having = devices.filter((d) => sources([d]).length), rooms = [...new Set(having.map((d) => d.room).filter(Boolean))].sort();
   const alone = (d) => d.room && having.filter((other) => other.room === d.room).length === 1;
   return [...rooms.map((room) => ({ id: `room:${room}`, name: room, sources: sources(having.filter((d) => d.room === room)) })),
@@ -67,12 +68,12 @@ function follow(from, query, wanted, redraw) {
   return comparison;
 }
 
-// Each device counts once, however often it sends, and until its time in `ends`.
-function meanOf(all, ends) {
+// Each device counts once, however often it sends, and not in its `silences`.
+function meanOf(all, silences) {
   const step_ms = Math.max(...all.map((s) => s.step_ms));
   const each = all.map((s) => merged(s.points, step_ms));
   return merged(each.flat(), step_ms).map(({ at_ms, last_ms }) => {
-    const standing = each.map((points, i) => points.findLast((point) => point.at_ms === at_ms || (point.at_ms < at_ms && at_ms <= ends[i]))).filter(Boolean);
+    const standing = each.map((points, i) => points.findLast((point) => point.at_ms === at_ms || (point.at_ms < at_ms && !silences[i].some(({ from_ms, to_ms }) => at_ms > from_ms && point.at_ms < to_ms - step_ms)))).filter(Boolean);
     const mean = (of) => standing.reduce((sum, point) => sum + of(point), 0) / standing.length;
     return { at_ms, last_ms, mean: mean((point) => (point.at_ms === at_ms ? point.mean : point.last)), last: mean((point) => point.last) };
   });
@@ -87,8 +88,11 @@ export function render(devices, { route: { query }, set, redraw }) {
   const all = candidates(devices, field), ids = (query.compare ?? '').split('\n');
   const chosen = ids.map((id) => all.find((one) => one.id === id)).filter(Boolean).slice(0, linesMax), wanted = chosen.flatMap((one) => one.sources);
   const c = follow(period, query, wanted.length > devicesMax ? [] : wanted, redraw), seriesOf = (v) => c.series.get(sourceId(v));
-  const lineOf = ({ sources }) => held(meanOf(sources.map(seriesOf), sources.map((v) => v.held_ms)), outagesOf(devices[0].site, sources[0].topic, c, redraw),
-    Math.min(c.to_ms || Infinity, ...sources.map((v) => v.held_ms)));
+  const lineOf = ({ sources }) => {
+    const silences = sources.map((v) => [...silencesOf(v.device, v, seriesOf(v).points, redraw), { from_ms: v.held_ms, to_ms: Infinity }]);
+    return held(meanOf(sources.map(seriesOf), silences), [...outagesOf(devices[0].site, sources[0].topic, c, redraw), ...silences.reduce(shared)],
+      Math.min(c.to_ms || Infinity, ...sources.map((v) => v.held_ms)));
+  };
   const lines = chosen.map((one) => ({ name: one.name, points: one.sources.every((v) => seriesOf(v)?.whole) ? lineOf(one) : [] }));
   const toggle = (one) => set({ value: field, compare: (chosen.includes(one) ? chosen.filter((other) => other !== one) : [...chosen, one]).map(({ id }) => id).join('\n') });
   const note = wanted.length > devicesMax ? `These rooms have more than ${devicesMax} devices together. Choose fewer.`

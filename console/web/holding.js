@@ -20,6 +20,6 @@ export function heldUntil(d, now) {
 // Gives each point `until_ms`, and `joins` if its value reaches the next one.
 export const held = (points, outages, end_ms) => points.map((point, i) => {
   const from = point.last_ms ?? point.at_ms, next = points[i + 1]?.at_ms ?? end_ms;
-  const stop = outages.find((outage) => outage.to_ms > from && outage.from_ms < next);
+  const stop = outages.filter((outage) => outage.to_ms > from && outage.from_ms < next).sort((a, b) => a.from_ms - b.from_ms)[0];
   return { ...point, until_ms: Math.max(point.at_ms, from, stop?.from_ms ?? next), joins: !stop };
 });

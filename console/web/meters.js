@@ -9,6 +9,8 @@ export const quantities = { energy_wh: 'Energy', volume_m3: 'Volume', energy_ret
 const counterOf = new Map([...Object.keys(quantities).map((field) => [field, field]),
   ['used_wh', 'energy_wh'], ['used_m3', 'volume_m3'], ['returned_wh', 'energy_returned_wh']]);
 const shownMax = 8;
+// For sites without a zone. It is taken before any page has chosen its own, so all pages count the same days.
+export const browserZone = zoneName();
 
 export const idOf = ({ key, topic, field }) => `${field} ${topic} ${key}`;
 export const nameOf = (m, site) => m.name ?? m.key.slice(site.length + 1);
@@ -24,7 +26,7 @@ export const liveMeters = (d) => distinct(d.values.filter((v) => counterOf.has(v
   field: counterOf.get(v.field), device: d.key, name: deviceTitle(d) + v.key.slice(d.key.length).replace(`/${v.field}`, '') })));
 
 // The imported and the marked ones.
-export const knownMeters = (site, redraw) => follow('meters', `meters/${encodeURIComponent(site)}`, {}, redraw);
+export const knownMeters = (site, redraw) => follow('meters', `meters/${encodeURIComponent(site)}`, { zone: browserZone }, redraw);
 
 // The console reads a mark back within about a second.
 export function markButton(text, form, context) {
@@ -50,6 +52,13 @@ export function lastMonth(row) {
     link('use', row.name, last_month.used === null ? 'No readings' : amount(last_month.used, unit), { quantity: field })));
 }
 
+// The list of sites as a ranking: each has a bar beside its figure.
+export function shareColumn(rows) {
+  const energy = (row) => row.totals.find((total) => total.field === 'energy_wh')?.last_month.used ?? 0, most = Math.max(...rows.map(energy));
+  return { name: 'Compared', narrow: 'share', cell: (row) => energy(row) > 0
+    && h('svg', { viewBox: '0 0 100 1', preserveAspectRatio: 'none', 'aria-hidden': 'true' }, h('path', { class: 'column', d: `M0 0H${((100 * energy(row)) / most).toFixed(1)}V1H0Z` })) };
+}
+
 function totals(site, { answer, failure }) {
   const row = answer?.sites[0], problem = failure || row?.missing;
   const tile = ({ field, unit }, when, total) => h('li', {},
@@ -67,7 +76,7 @@ export function render(site, devices, { redraw }) {
     m.device ? link('devices', m.device, nameOf(m, site), { tab: 'use', meter: idOf(m) }) : link('use', site, nameOf(m, site), { meter: idOf(m) }),
     h('span', { class: 'muted' }, ` ${quantities[m.field]}${m.makes_total ? ', in the total' : ''}`));
   const items = (some) => h('ul', { class: 'meters' }, some.map(item));
-  return section('Use', h('div', { class: 'totals' }, totals(site, follow('totals', 'use', { site, zone: zoneName() }, redraw))),
+  return section('Use', h('div', { class: 'totals' }, totals(site, follow('totals', 'use', { site, zone: browserZone }, redraw))),
     items(all.slice(0, shownMax)),
     all.length > shownMax && h('details', {}, h('summary', {}, `${all.length - shownMax} more`), items(all.slice(shownMax))));
 }

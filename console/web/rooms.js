@@ -1,10 +1,11 @@
 // A building's temperatures as a table. Rooms that are well below their setpoint stand first, and raise no alarm.
 import { alarming, deviceState } from './devices.js';
-import { ago, h, link, plural, status, table } from './ui.js';
+import { ago, h, link, plural, section, status, table } from './ui.js';
 import { deviceTitle, isMinor, presentValues, shown } from './values.js';
 
 const coldDegrees = 2;
 const climate = ['temperature_c', 'setpoint_c', 'humidity_percent', 'co2_ppm', 'valve_percent', 'mode', 'heating', 'running', 'pressure_hpa', 'dew_point_c'];
+const degrees = (value) => `${value.toFixed(1)} °C`;
 const numbers = (d, field) => d.values.filter((v) => v.field === field && typeof v.value === 'number');
 
 // The table says all that the building's page has to say of such a device.
@@ -23,7 +24,8 @@ function rowOf(d, temperature) {
 
 function measured(id, name, narrow) {
   const reading = (row) => beside(row.d, row.temperature, id);
-  const cell = (row, v = reading(row)) => v && (alarming(row.d, v) ? status('critical', shown(id, v.value, v.text)) : shown(id, v.value, v.text).slice(0, 40));
+  const text = (v) => (id.endsWith('_c') && typeof v.value === 'number' ? degrees(v.value) : shown(id, v.value, v.text).slice(0, 40));
+  const cell = (row, v = reading(row)) => v && (alarming(row.d, v) ? status('critical', text(v)) : text(v));
   return { id, name, narrow, num: true, sort: true, ascending: id === 'temperature_c', of: (row) => reading(row)?.value, cell };
 }
 
@@ -49,14 +51,23 @@ function order(column, sign) {
   return (a, b) => lacks(a) - lacks(b) || sign * (column.of(a) - column.of(b)) || 0;
 }
 
+const rowsOf = (devices) => devices.flatMap((d) => numbers(d, 'temperature_c').map((v) => rowOf(d, v))).sort(byName);
+
+// The coldest few, for the top of the page: on a phone, the table is some screens further down.
+export function coldRooms(devices) {
+  const cold = rowsOf(devices).filter((row) => row.cold).sort(order());
+  const tile = ({ d, title, temperature, difference }) => h('li', {},
+    link('devices', d.key, [h('span', { class: 'muted' }, d.room || title), degrees(temperature.value)], { tab: 'chart', field: temperature.name }),
+    status('warning', `${degrees(-difference)} below setpoint`), !['ok', 'learning'].includes(d.state) && deviceState(d));
+  return cold.length > 0 && section(plural(cold.length, 'cold room'), h('div', { class: 'totals' }, h('ul', { class: 'readings large' }, cold.slice(0, 4).map(tile))));
+}
+
 export function render(devices, now, { route: { query }, set }) {
-  const rows = devices.flatMap((d) => numbers(d, 'temperature_c').map((v) => rowOf(d, v))).sort(byName);
+  const rows = rowsOf(devices);
   if (!rows.length) return false;
   const used = columns(now).filter((column) => rows.some((row) => column.of(row) !== undefined)), sort = query.rooms ?? '';
   rows.sort(order(used.find((column) => column.id === sort.replace('-', '')), sort.startsWith('-') ? -1 : 1));
-  const cold = rows.filter((row) => row.cold).length;
   return h('div', { class: 'dense temperatures' },
-    h('p', {}, cold > 0 && status('warning', `${plural(cold, 'cold room')}: ${coldDegrees} °C or more below the setpoint`)),
     table({ caption: 'Temperatures', columns: used.map((column, i) => (i < 4 ? { ...column, narrow: undefined } : column)), rows, sort,
       key: (row) => row.temperature.key, onsort: (rooms) => set({ rooms }) }));
 }

@@ -3,6 +3,7 @@ import { chart, stateChart } from './chart.js';
 import { start } from './events.js';
 import { held, heldUntil, outagesOf } from './holding.js';
 import { chartTools, chosenDays } from './period.js';
+import { silencesOf } from './silences.js';
 import { field, h, menu, plural, progress, status } from './ui.js';
 import { fieldOf } from './values.js';
 
@@ -86,10 +87,13 @@ export function render(data, { route: { query }, set, redraw }) {
   device.querySelector('input').setAttribute('list', 'keys');
   const key = s.fixed ? '' : s.key ?? '';
   const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...(chosen_field === s.field ? s.fields : []), ...more_fields, chosen_field])].filter(Boolean);
-  const d = data.device, outages = outagesOf(d?.site ?? s.key?.split('/')[0], data.name, s.period, redraw);
+  const d = data.device, heard = s.remaining ? [] : [...s.before ? [{ at_ms: s.before.last_ms }] : [], ...s.points];
+  // The device was heard after a period that is over, so a silence may reach its end.
+  if (s.period.to_ms && s.period.to_ms < d?.last_ms) heard.push({ at_ms: s.period.to_ms });
+  const outages = [...outagesOf(d?.site ?? s.key?.split('/')[0], data.name, s.period, redraw), ...silencesOf(d, s, heard, redraw)];
   const end_ms = d && !s.remaining ? Math.min(heldUntil(d, data.now_ms), s.period.to_ms || Infinity) : 0;
   const points = heldPoints(s, s.period, outages, end_ms), setpoints = s.setpoint && heldPoints(s.setpoint, s.period, outages, end_ms);
-  const shape = /setpoint/.test(s.field) ? { which: 'last' } : { quietMs: d?.silent_after_ms || undefined };
+  const which = /setpoint/.test(s.field) ? 'last' : 'mean';
   const { unit } = fieldOf(s.field ?? ''), drawing = { label: `${s.field} of ${s.key}`, points, redraw };
   return h('div', { class: 'tall' },
     h('div', { class: 'tools' }, !s.fixed && device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
@@ -98,6 +102,6 @@ export function render(data, { route: { query }, set, redraw }) {
     h('p', { role: 'status' }, s.missing && status('warning', s.missing)),
     h('div', {}, points.length > 0 && (s.is_state
       ? stateChart({ ...drawing, words: s.field === 'open' ? ['closed', 'open'] : ['no', 'yes'] })
-      : chart({ ...drawing, unit, describe: describer(unit), limits, setpoints, ...shape }))),
+      : chart({ ...drawing, unit, describe: describer(unit), limits, setpoints, which }))),
     h('p', { class: 'pages' }, s.remaining ? progress(s) : values ? plural(values, 'value') : 'This device sent no such numbers in this period.'));
 }

@@ -8,7 +8,7 @@ import { alarming, deviceState } from './devices.js';
 import { list, loader } from './list.js';
 import * as meters from './meters.js';
 import * as temperatures from './rooms.js';
-import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word, zoneName } from './ui.js';
+import { ago, commands, count, h, heading, label, link, plural, section, status, table, time, word } from './ui.js';
 import { deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
 
 const devicesMax = 500, valuesMax = 3;
@@ -27,7 +27,7 @@ const isByUse = (sort) => ['use', '-use'].includes(sort);
 // A token that may not read events leaves the rest of the page standing.
 export async function load(route, api) {
   if (!route.name && isByUse(route.query.sort)) {
-    const ranked = await api('use', { ...route.query, zone: zoneName() });
+    const ranked = await api('use', { ...route.query, zone: meters.browserZone });
     return { ...ranked, sort: route.query.sort, again_ms: ranked.remaining ? 0 : undefined };
   }
   if (!route.name) return loader('-urgency')(route, api);
@@ -133,6 +133,7 @@ function building(s, context) {
     section(s.open.matching ? plural(s.open.matching, 'open alarm') : 'No open alarms',
       h('div', {}, alarmList(s.open, context, s.name, devices)), mutes(s, context),
       h('p', { class: 'buttons' }, s.acts && acts.muteSite(s.name, context), h('a', { href: `#/alerts?${new URLSearchParams({ site: s.name })}` }, 'History'))),
+    h('div', {}, temperatures.coldRooms(devices)),
     h('div', {}, (devices.some(isDoor) || s.listed.matching > devices.length) && doors(s.name)),
     h('div', {}, problems.length > 0 && section('Problems', h('div', { class: 'room' }, h('ul', {}, problems.map((d) => device(d, s.now_ms, true)))))),
     h('div', {}, meters.render(s.name, devices, context)),
@@ -147,13 +148,14 @@ function building(s, context) {
 // The use comes later than the alarms, unless the list is sorted by it.
 function siteList(data, context) {
   const { route: { query }, set, redraw } = context, byUse = isByUse(data.sort);
-  const { answer, failure, status: code } = byUse ? { answer: data } : follow('use', 'use', { ...query, sort: data.sort, zone: zoneName() }, redraw);
+  const { answer, failure, status: code } = byUse ? { answer: data } : follow('use', 'use', { ...query, sort: data.sort, zone: meters.browserZone }, redraw);
   const rows = new Map(answer?.sites.map((row) => [row.name, row])), hasUse = byUse || answer?.next || answer?.sites.some((row) => row.has_total);
   const use = { id: 'use', name: 'Last month', num: true, sort: true, cell: (s) => meters.lastMonth(rows.get(s.name)) };
+  const ranking = () => [columns[0], { ...use, narrow: 'side' }, meters.shareColumn(data.sites), { ...columns[1], narrow: 'hide' }, { ...columns[2], narrow: 'wide' }, { ...columns[4], narrow: 'hide' }];
   const rank = h('button', { type: 'button', class: 'follow', 'aria-pressed': String(byUse), onclick: () => set({ sort: byUse ? '' : '-use', cursor: '' }) }, 'Most energy last month');
   const note = byUse && data.remaining ? `Still reading ${plural(data.remaining, 'site')}…` : failure && code !== 403 && `The use cannot be read: ${failure}`;
   return list(data, context, { title: 'Sites', search: 'Name or address', filters: { all: 'All', attention: 'Problems', alarms: 'Alarms' },
-    columns: hasUse ? columns.toSpliced(4, 0, use) : columns, more: [hasUse && rank, note && status('warning', note)], none: 'No agent has connected to a gateway yet.' });
+    columns: byUse ? ranking() : hasUse ? columns.toSpliced(4, 0, use) : columns, more: [hasUse && rank, note && status('warning', note)], none: 'No agent has connected to a gateway yet.' });
 }
 
 export const render = (data, context) => (context.route.name ? building : siteList)(data, context);

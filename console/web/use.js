@@ -3,12 +3,13 @@ import * as acts from './acts.js';
 import { follow } from './background.js';
 import { amount, barChart, titleOf } from './bars.js';
 import { download } from './download.js';
-import { idOf, knownMeters, liveMeters, markButton, nameOf, quantities, remarkOf, totalButton } from './meters.js';
+import { browserZone, idOf, knownMeters, liveMeters, markButton, nameOf, quantities, remarkOf, totalButton } from './meters.js';
 import { picker } from './period.js';
 import { loadSite, siteTitle } from './sites.js';
-import { choices, h, link, menu, status, table, time, useZone, zoneName } from './ui.js';
+import { choices, h, link, menu, status, table, time, useZone } from './ui.js';
+import { percent, summary } from './use_summary.js';
 
-const dayMs = 864e5, browserZone = zoneName();
+const dayMs = 864e5;
 const isoDay = (ms) => new Date(ms).toISOString().slice(0, 10);
 const monthStart = (day, later) => Date.UTC(day.slice(0, 4), day.slice(5, 7) - 1 + later);
 const daysOf = (label) => (label.length > 7 ? { since: label.slice(0, 10), until: label.slice(0, 10) }
@@ -26,7 +27,9 @@ const explanations = {
   huge_rise: (size) => `The meter rose by ${size} at once. That is counted, but it may be another meter.`,
   unconfirmed: (size) => `The meter changed by ${size}. That is not counted until later readings confirm it.`,
   fall: () => 'The meter fell or started again, so some use may be missing.',
-  pause: (size) => `This reading came after a pause, and brings its ${size}.`,
+  pause: (size) => `This reading brings the ${size} since the one before it, so this bar has use of earlier ones.`,
+  gap: () => 'The days before this have no figures, so this bar lacks their use.',
+  overlap: (size) => `The meter’s readings begin within this interval of ${size}, so a part of it counts twice.`,
   silence: () => 'The readings stop here for days, so this bar lacks the rest of its time.',
   replaced: (size) => `Marked as a replaced meter, so the step of ${size} is left out. Queries and their results ignore this mark.`,
 };
@@ -34,7 +37,7 @@ const explanations = {
 function steps({ steps: all, keys, field, unit }, site, mayAct, context) {
   const mark = ({ key, topic, at_ms }, set) => ['meter', { site, key, topic, field, replaced_ms: at_ms, set }];
   const when = (step) => `${time.date(step.at_ms)}${keys.length > 1 ? `, ${nameOf(step, site)}` : ''}`;
-  const rises = all.filter((step) => step.size > 0 && step.kind !== 'replaced');
+  const rises = all.filter((step) => step.size > 0 && !['replaced', 'overlap'].includes(step.kind));
   const unmark = (step) => markButton('Count it', () => ({ title: 'Count this step again', confirm: 'Save', act: () => mark(step, false) }), context);
   const replaced = () => ({ title: 'Mark a replaced meter', confirm: 'Leave it out',
     text: 'The console then leaves this step out. Queries still count it. If the step is not listed, show only its day first.',
@@ -50,10 +53,10 @@ function figures({ bars, unit, now_ms }, by, set) {
   const open = ({ label }) => (finer ? h('button', { type: 'button', class: 'link', onclick: () => set({ by: finer, ...daysOf(label) }, { push: true }) }, titleOf(label)) : titleOf(label));
   // A part of a month cannot be compared with a whole one.
   const change = ({ use, year_before, to_ms }) => (to_ms > now_ms ? h('span', { class: 'muted' }, 'So far')
-    : use.used !== null && year_before.used > 0 && (use.used / year_before.used - 1).toLocaleString('en-GB', { style: 'percent', signDisplay: 'exceptZero' }));
+    : use.used !== null && year_before.used > 0 && percent(use.used, year_before.used));
   return h('div', { class: 'dense' }, table({ caption: 'Use', rows: bars.filter((bar) => bar.from_ms <= now_ms).toReversed(), key: (bar) => bar.label, columns: [
     { name: 'Period', cell: open }, { name: 'Use', num: true, cell: (bar) => cell(bar.use) },
-    { name: 'A year before', num: true, cell: (bar) => cell(bar.year_before) }, { name: 'Change', num: true, cell: change }] }));
+    { name: 'Year before', num: true, cell: (bar) => cell(bar.year_before) }, { name: 'Change', num: true, cell: change }] }));
 }
 
 function tools(asked, answer, { set }) {
@@ -67,26 +70,28 @@ function tools(asked, answer, { set }) {
     h('span', { class: 'steps' }, move('Earlier', -1), move('Later', 1))];
 }
 
-function result(answer, site, by, mayAct, context) {
+function result(answer, days, site, by, mayAct, context) {
   const { bars, unit, keys } = answer, used = bars.filter((bar) => bar.use.used !== null);
   if (!keys.length) return h('p', { class: 'pages' }, 'No meter is marked for this total.');
   if (!used.length && bars.every((bar) => bar.year_before.used === null)) return h('p', { class: 'pages' }, 'There are no readings in this period.');
-  const sum = used.length ? used.reduce((all, bar) => all + bar.use.used, 0) : null;
-  return [barChart(answer, context.redraw),
-    h('p', { class: 'pages' }, `${amount(sum, unit)} in all, measured by ${keys.map((key) => nameOf({ key }, site)).join(' + ')}. Days are those of ${answer.bars_zone}.`),
-    figures(answer, by, context.set), steps(answer, site, mayAct, context)];
+  return [summary(answer, by, days), barChart(answer, context.redraw),
+    h('div', { class: 'below' }, figures(answer, by, context.set), h('div', {},
+      h('p', { class: 'pages' }, `Measured by ${keys.map((key) => nameOf({ key }, site)).join(' + ')}. Days are those of ${answer.bars_zone}.`),
+      steps(answer, site, mayAct, context)))];
 }
 
-// `meter` has only a field for a building's total. `lastMs` is when its readings end, if they do.
-function chartOf(data, site, { key, topic, field }, lastMs, context) {
+// `meter` has only a field for a building's total. `lastDay` is when its readings end, if they do.
+function chartOf(data, site, { key, topic, field }, lastDay, context) {
   const { route: { query }, redraw } = context, path = encodeURIComponent(site);
-  const asked = { meter: key, topic, quantity: field, by: query.by ?? 'month', since: query.since, until: query.until ?? (lastMs && !query.since ? isoDay(lastMs) : undefined) };
+  const asked = { meter: key, topic, quantity: field, by: query.by ?? 'month', since: query.since, until: query.until ?? (query.since ? undefined : lastDay) };
   const { answer, failure } = follow('bars', `use/${path}`, { ...asked, zone: browserZone }, redraw), problem = failure || answer?.missing;
   if (answer) useZone(answer.bars_zone);
+  const running = asked.by === 'month' && answer?.bars.find((bar) => bar.to_ms > answer.now_ms && bar.use.used !== null && bar.year_before.used !== null);
+  const days = running && follow('days', `use/${path}`, { ...asked, by: 'day', ...daysOf(running.label), zone: browserZone }, redraw).answer;
   return h('div', { class: 'tall usage' },
     h('div', { class: 'tools' }, tools(asked, answer, context), download(`use-${key ?? site}`, async (api) => [(await api(`use-csv/${path}`, asked)).csv], redraw)),
     h('p', { role: 'status' }, problem ? status('warning', problem) : !answer && 'Reading…'),
-    h('div', {}, answer && result(answer, site, asked.by, data.acts, context)));
+    h('div', {}, answer && result(answer, days, site, asked.by, data.acts, context)));
 }
 
 export function renderTab(data, context) {
@@ -96,7 +101,7 @@ export function renderTab(data, context) {
   return [h('div', { class: 'buttons' },
     all.length > 1 && menu('meter', 'Meter ', all.map((m) => [idOf(m), `${quantities[m.field]}, ${m.name}`]), idOf(meter), (id) => context.set({ meter: id })),
     known && totalButton(site, known.find((m) => idOf(m) === idOf(meter)) ?? meter, context)),
-  chartOf(data, site, meter, null, context)];
+  chartOf(data, site, meter, undefined, context)];
 }
 
 export async function load(route, api) {
@@ -109,11 +114,11 @@ export function render(data, context) {
   const [, field = query.quantity ?? 'energy_wh', topic, key] = /^(\S+) (\S+) (.+)$/s.exec(query.meter ?? '') ?? [], meter = { key, topic, field };
   const parts = answer?.meters.filter((m) => (key ? idOf(m) === query.meter : m.makes_total && m.field === field)) ?? [];
   // A history that was only imported opens where it ends.
-  const hasEnded = (m) => m.imported_until_ms && !data.live_keys.some((live) => `${m.key}/`.startsWith(`${live}/`));
-  const lastMs = parts.every(hasEnded) && Math.max(0, ...parts.map((m) => m.imported_until_ms));
+  const hasEnded = (m) => m.imported_until && !data.live_keys.some((live) => `${m.key}/`.startsWith(`${live}/`));
+  const lastDay = parts.every(hasEnded) ? parts.map((m) => m.imported_until).sort().at(-1) : undefined;
   return h('div', {},
     h('p', { class: 'up' }, h('a', { href: '#/sites' }, 'Sites'), ' / ', link('sites', site, siteTitle(data))),
     h('h1', {}, `${quantities[field] ?? 'Use'} of ${key ? nameOf(meter, site) : siteTitle(data)}`),
     h('p', { class: 'buttons' }, data.acts && key && answer && totalButton(site, parts[0] ?? meter, context)),
-    answer || failure ? chartOf(data, site, meter, lastMs, context) : h('p', { class: 'pages' }, 'Reading…'));
+    answer || failure ? chartOf(data, site, meter, lastDay, context) : h('p', { class: 'pages' }, 'Reading…'));
 }

@@ -1,43 +1,72 @@
-"""How long a viewer waits for the answers behind the pages of energy and rooms, among many buildings."""
+"""How long a viewer waits in Chromium for the pages of energy and rooms, among many buildings.
+
+A time runs from the change of the address, as a tap makes it, until a frame with the answer is painted. Each round has
+a new console, which has nothing cached. The list of sites, which reads no events, is the peer.
+"""
+import itertools
 import statistics
-import time
-from collections.abc import Callable
 
 from tests.cli import campus
+from tests.cli.browser import require_browser
 from tests.cli.estate import BASE, estate, until
+from tests.cli.tapping import Page
 from tests.support import harness
 
 USER = 'manager'
+OPEN = '''
+const [address, pattern, done] = arguments, main = document.querySelector('main'), began = performance.now();
+new MutationObserver((_, observer) => {
+  if (!new RegExp(pattern).test(main.textContent)) return;
+  observer.disconnect();
+  requestAnimationFrame(() => setTimeout(() => done(performance.now() - began)));
+}).observe(main, { childList: true, subtree: true, characterData: true });
+location.hash = address;'''
 
 
-def cold_room() -> None:
-    estate.api('sites/north', USER)
-    devices = estate.api('devices', USER, site='north', sort='-urgency', values=1, limit=500)['devices']
-    assert any(value['value'] == 15.5 for device in devices for value in device['values'])
+def fill(buildings: int, minutes: int) -> None:
+    estate.furnish()
+    estate.add_user(USER, 'viewer', '--sites', '*', '--topics', '*')
+    campus.heat_rooms(USER)
+    for n, site in enumerate([*(f'building-{n}' for n in range(1, buildings)), 'north'], 1):
+        rows = campus.office(5 + 50 / n, 760, minutes * 60_000)
+        if n % 4 == 0:  # A utility's export.
+            rows = ((time, round(after - kwh, 2)) for (time, kwh), (_, after) in itertools.pairwise(rows))
+        campus.import_rows(site, rows, '--total', field='energy_wh' if n % 4 else 'used_wh')
+        print(f'Imported {n} of {buildings} buildings.', end='\r', flush=True)
+    campus.leave_to_lake(campus.start_lake(), 1800)
 
 
-def most_used() -> None:
-    first = campus.ranking(USER)[0]
-    assert first['name'] == 'building-1' and first['totals'][0]['last_month']['used'] > 0 and not first['missing']
-
-
-def two_years() -> None:
-    estate.api('sites/building-1', USER)
-    estate.api('meters/building-1', USER)
-    assert estate.api('use/building-1', USER)['bars'][0]['year_before']['used'] > 0
-
-
-def milliseconds(page: Callable[[], None]) -> float:
-    began = time.monotonic()
-    page()
-    return 1000 * (time.monotonic() - began)
+def answers() -> dict[str, tuple[str, str]]:
+    """The address of each page, and a pattern with the figures that `edgelog query` gives. The peer comes last."""
+    used = campus.months_by_query('building-1')
+    labels = [bar['label'] for bar in estate.api('use/building-1', USER)['bars']]
+    (year,) = (int(label[:4]) for label in labels if label.endswith('-01'))
+    januaries = rf'January {year}\s*{used.get(f"{year}-01", ".")}\s*{used[f"{year - 1}-01"]}'
+    return {'which building used most': ('#/sites?sort=-use', rf'^(?![^]*Still reading)[^]*building-1\D*{used[labels[-2]]}'),
+            'which room is cold': ('#/sites/north', r'1 cold room[^]*office-17\s*15.5'),
+            'this January against the last': ('#/use/building-1', januaries),
+            'the plain list of sites': ('#/sites', 'Sort by[^]*building-1')}
 
 
 def restart_console() -> None:
-    """Empties its cache of months."""
     estate.console.stop()
     estate.console = estate.start_console(BASE + 800, '--logins')
     until(lambda: estate.api('devices', USER)['matching'] >= 30, 'the console has read the devices')
+
+
+def measure(page: Page, rounds: int) -> None:
+    pages = answers()
+    times: dict[str, list[float]] = {title: [] for title in pages}
+    for _ in range(rounds):
+        page.driver.get('about:blank')
+        restart_console()
+        page.start(1400, USER)
+        for title, (address, pattern) in pages.items():
+            times[title].append(page.driver.execute_async_script(OPEN, address, pattern))
+    *_, peer = map(statistics.median, times.values())
+    for title, own in times.items():
+        median = statistics.median(own)
+        print(f'{title:30} median {median:5.0f} ms ({median / peer:4.1f} times the list), slowest {max(own):5.0f} ms; goal: 1000')
 
 
 if __name__ == '__main__':
@@ -46,19 +75,10 @@ if __name__ == '__main__':
     parser.add_argument('--minutes', type=int, default=15, help='between two readings')
     parser.add_argument('--rounds', type=int, default=3)
     args = parser.parse_args()
+    require_browser()
     with estate.opened(args.bin):
-        estate.furnish()
-        estate.add_user(USER, 'viewer', '--sites', '*', '--topics', '*')
-        campus.heat_rooms(USER)
-        for n in range(1, args.buildings + 1):
-            campus.import_rows(f'building-{n}', campus.office(5 + 50 / n, 760, args.minutes * 60_000), '--total')
-            print(f'Imported {n} of {args.buildings} buildings.', end='\r', flush=True)
-        campus.leave_to_lake(campus.start_lake(), 1800)
-        pages = {'which room is cold': cold_room, 'which building used most': most_used, 'the same again': most_used,
-                 'this January against the last': two_years}
-        rounds = []
-        for _ in range(args.rounds):
-            restart_console()
-            rounds.append([milliseconds(page) for page in pages.values()])
-        for title, times in zip(pages, zip(*rounds, strict=True), strict=True):
-            print(f'{title:30} median {statistics.median(times):5.0f} ms, slowest {max(times):5.0f} ms; goal: 1000')
+        fill(args.buildings, args.minutes)
+        browser = Page(estate.folder / 'profile')
+        estate.started.callback(browser.driver.quit)
+        browser.driver.set_script_timeout(60)
+        measure(browser, args.rounds)

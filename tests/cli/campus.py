@@ -45,9 +45,10 @@ def await_import(site, user='admin'):
 
 
 def start_lake():
-    """A lake keeps the topic energy, as on a new server."""
+    """A lake keeps climate and energy, as on a new server."""
     log = estate.log
-    settings = (f'admin = "127.0.0.1:{BASE + 820}"\n[lake.years]\ntopics = ["energy"]\nurl = "{estate.folder}/lake"\n'
+    settings = (f'admin = "127.0.0.1:{BASE + 820}"\n[lake.years]\ntopics = ["climate", "energy"]\n'
+                f'url = "{estate.folder}/lake"\n'
                 f'commit_every = "1s"\nunion_read = true\n[lake.years.catalog]\nlisten = "127.0.0.1:{BASE + 821}"\n'
                 f'url = "https://localhost:{BASE + 821}"\ncertificate_file = "{log.certificate}"\nkey_file = "{log.key}"\n'
                 f'tokens_file = "{estate.secret("token-of-the-lake")}"\n')
@@ -71,6 +72,12 @@ def leave_to_lake(lake, seconds=90):
     with estate.log.connect('admin') as client:
         answer = client.call('DeleteRecords', 1, topics=[{'name': 'energy', 'partitions': ends}], timeout_ms=30_000)
     assert not any(one['error'] for one in answer['topics'][0]['partitions'])
+
+
+def months_by_query(site):
+    rows = estate.edgelog('query', "SELECT strftime('%Y-%m', event_time) AS month, sum(consumption(energy_wh)) / 1000 AS kwh "
+                          f"FROM energy WHERE key = '{site}/main' GROUP BY 1 ORDER BY 1", '--zone', ZONE.key, '--json')
+    return {row['month']: rf'{row["kwh"] or 0:,.0f}\skWh' for row in map(json.loads, rows.splitlines())}
 
 
 def ranking(user):

@@ -1,40 +1,17 @@
 """A viewer's questions about energy and cold rooms take three taps. With SCREENSHOTS=DIR it saves each answer."""
 import itertools
-import json
-import os
 
 import pytest
 
 from tests.cli import campus
-from tests.cli.browser import Browser, Keys, require_browser
-from tests.cli.campus import DAY, HOUR
-from tests.cli.estate import estate, password_of, until
+from tests.cli.browser import require_browser
+from tests.cli.campus import DAY, HOUR, months_by_query
+from tests.cli.estate import estate, until
+from tests.cli.tapping import Page
 from tests.cli.world import now_ms
 from tests.support import harness
 
 pytestmark = [pytest.mark.full, pytest.mark.needs('axe_core')]
-
-
-class Page(Browser):
-    def start(self, width, user='manager'):
-        self.resize(width)
-        self.driver.get(f'{estate.console.url}/#/')
-        if self.run('return document.getElementById("user").textContent') != user:
-            self.run('localStorage.clear()')
-            self.driver.refresh()
-            self.tab_to('input[name=user]', user, Keys.TAB, password_of(user), Keys.ENTER)
-        self.shows(user)
-
-    def tap(self, *texts):
-        find = '''const found = [...document.querySelectorAll("a, button")].find((one) => one.checkVisibility()
-            && one.textContent.startsWith(arguments[0])); found?.click(); return !!found'''
-        for text in texts:
-            until(lambda text=text: self.run(find, text), lambda text=text: f'"{text}" is on the page: {self.errors()}')
-
-    def examine(self, name):
-        if folder := os.environ.get('SCREENSHOTS'):
-            self.driver.save_screenshot(f'{folder}/{name}-{self.run("return innerWidth")}.png')
-        assert self.violations() + self.errors() == []
 
 
 @pytest.fixture(scope='module')
@@ -44,7 +21,8 @@ def page():
         estate.furnish()
         estate.add_user('manager', 'viewer', '--sites', 'north,town-hall,library', '--topics', '*')
         for site, kw in (('north', 9), ('library', 4), ('town-hall', 21)):
-            campus.import_rows(site, campus.office(kw, 800, 12 * HOUR), '--total')
+            campus.import_rows(site, campus.office(kw, 800, HOUR), '--total')
+        campus.leave_to_lake(campus.start_lake())
         campus.heat_rooms('manager')
         campus.await_import('town-hall', 'manager')
         browser = Page(estate.folder / 'profile')
@@ -52,19 +30,12 @@ def page():
         yield browser
 
 
-def months_by_query(site):
-    rows = estate.edgelog('query', "SELECT strftime('%Y-%m', event_time) AS month, sum(consumption(energy_wh)) / 1000 AS kwh "
-                          f"FROM energy WHERE key = '{site}/main' GROUP BY 1 ORDER BY 1", '--zone', campus.ZONE.key, '--json')
-    return {row['month']: rf'{row["kwh"] or 0:,.0f}\skWh' for row in map(json.loads, rows.splitlines())}
-
-
 @pytest.mark.parametrize('width', [390, 1400])
 def test_three_questions(page, width):
     used, labels = months_by_query('town-hall'), [bar['label'] for bar in estate.api('use/town-hall', 'manager')['bars']]
     page.start(width)
     page.tap('Sites', 'north')
-    page.shows(r'Energy this month[^]*1 cold room.*\s+Temperatures\s+Room.*\s+office-17\s+15.5 °C\s+21 °C')
-    page.run('document.querySelector(".totals").scrollIntoView()')
+    page.shows(r'1 cold room\s+office-17\s+15.5 °C[^]*Energy this month[^]*Temperatures\s+Room.*\s+office-17\s+15.5 °C\s+21.0 °C')
     page.examine('rooms')
     page.tap('Room')
     page.shows(r'office-1\s[^]*office-17')
@@ -78,6 +49,7 @@ def test_three_questions(page, width):
     page.tap('Sites', 'town-hall', 'Energy this month')
     (year,) = (int(label[:4]) for label in labels if label.endswith('-01'))
     page.shows(rf'January {year}\s+{used.get(f"{year}-01", ".")}\s+{used[f"{year - 1}-01"]}')
+    page.shows(r'11 whole months\s+\S+%')
     page.examine('energy')
 
 
@@ -88,10 +60,10 @@ def test_a_live_meter_opens_on_its_use_and_can_be_marked(page):
     until(lambda: estate.api('devices', 'admin', key='north/kitchen')['devices'], 'the meter is listed')
     page.start(1400, 'admin')
     page.tap('Sites', 'north', 'kitchen', 'Days')
-    page.shows(r'1,460 kWh[^]*960\skWh in all[^]*The meter rose by 903\skWh')
+    page.shows(r'1,460 kWh[^]*960\skWh\s+in \d+ days[^]*The meter rose by 903\skWh')
     page.examine('meter')
     page.tap('Mark a replaced', 'Leave it out')
-    page.shows(r'57\skWh in all[^]*Queries and their results ignore this mark')
+    page.shows(r'57\skWh\s+in \d+ days[^]*Queries and their results ignore this mark')
     page.tap('Add to total', 'Save')
     page.shows('Remove from total')
     page.tap('Download CSV')
@@ -117,3 +89,28 @@ def test_a_setpoint_stands_as_steps_beside_its_temperature(page):
     held = page.run('return import("./holding.js")'
                     '.then(({held}) => held([{at_ms: 0}, {at_ms: 9}], [{from_ms: 4, to_ms: 6}], 20))')
     assert [(point['until_ms'], point['joins']) for point in held] == [(4, False), (20, True)]
+
+
+def test_a_value_is_held_while_its_device_sends_anything_and_not_through_a_silence(page):
+    """The temperature pauses twice. The valve goes on through the first pause."""
+    hours = {'temperature_c': (22, 21, 20, 14, 13, 12, 3, 2, 1), 'valve_percent': range(22, 11, -1)}
+    for field, ago in hours.items():
+        campus.import_rows('north', [(now_ms() - n * HOUR, 0.02) for n in ago], '--overlap', 'add',
+                           name='office-3', field=field, topic='climate')
+    estate.edgelog('device', 'set', 'north/office-3', '--interval', '30m')
+    until(lambda: estate.api('devices', 'manager', key='north/office-3')['devices'][0]['silent_after_ms'] == 1.5 * HOUR, 'a limit')
+    for address in ('devices/north%2Foffice-3?field=temperature_c', 'sites/north?value=temperature_c&compare=device:office-3'):
+        page.start(1400)
+        page.run('location.hash = arguments[0]', f'#/{address}')
+        until(lambda: page.run('return document.querySelector(".line:not(.setpoint)")?.getAttribute("d").match(/M/g)') == ['M'] * 2,
+              f'the line of {address} has one gap')
+        page.examine(f'silence-{address.split("/")[0]}')
+
+
+def test_a_file_of_months_opens_with_its_last_month(page):
+    """That month begins while it is still November in UTC."""
+    campus.import_rows('library', [(campus.ms(f'2024-{n:02}-01'), n) for n in range(1, 13)], name='bills', field='used_wh')
+    until(lambda: len(estate.api('meters/library', 'manager')['meters']) == 2, 'the meter is listed')
+    page.start(390)
+    page.tap('Sites', 'library', 'bills')
+    page.shows(r'January 2024 to December 2024\s+78\skWh\s+in 12 months\s+December')
