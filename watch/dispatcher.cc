@@ -31,11 +31,12 @@ void add_once(std::vector<std::string>& texts, const std::string& text) {
 }  // namespace
 
 // Each message moves `allowance_from` ahead by people_pause, and the next waits while that is too far in the future.
-bool Dispatcher::is_free(const Line& line, const Destination& destination) const {
+bool Dispatcher::is_free(const Line& line, const Destination& destination, Channel channel) const {
   const Instant now = io::boottime_now();
   if (board_.stopping || line.taken || now < line.free_at) return false;
-  const auto limit = rate_limits_.find(destination.url);
-  if (limit != rate_limits_.end() && limit->second.wait_ms(steady_now_ms()) > 0) return false;
+  const auto& limits = channel == Channel::dangers ? danger_limits_ : rate_limits_;
+  const auto limit = limits.find(destination.url);
+  if (limit != limits.end() && limit->second.wait_ms(steady_now_ms()) > 0) return false;
   return !destination.reaches_people() || line.allowance_from <= now + people_allowance;
 }
 
@@ -56,8 +57,9 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
 
 void Dispatcher::retry_later(Line& line, const Destination& destination, Channel channel, const Refusal& refusal) {
   const Instant now = io::boottime_now();
-  RateLimit& limit = rate_limits_[destination.url];
-  limit.note_refusal(refusal, steady_now_ms());
+  rate_limits_[destination.url].note_refusal(refusal, steady_now_ms());
+  if (channel == Channel::dangers) danger_limits_[destination.url].note_refusal(refusal, steady_now_ms());
+  const RateLimit& limit = (channel == Channel::dangers ? danger_limits_ : rate_limits_)[destination.url];
   const bool shortens = refusal.cause == Refusal::Cause::content && !std::exchange(line.brief, true);
   line.failures = std::min(line.failures + 1, 5);
   const Duration usual = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
@@ -82,6 +84,7 @@ void Dispatcher::finish(Line& line, const Destination& destination, Channel chan
   line.failures = 0;
   line.brief = false;
   rate_limits_[destination.url].note_success();
+  danger_limits_[destination.url].note_success();
   // The title of an alarm names a device, which does not belong in a log.
   if (!line.title.empty())
     LOG(info, "sent to {}: {}", destination.name(), carries_alarms(channel) ? "news of alarms" : line.title);
@@ -103,7 +106,7 @@ void Dispatcher::collect(Journal& journal, Channel channel) {
 void Dispatcher::send_news_to(const Destination& destination, Journal& journal, Channel channel) {
   Line& line = line_of(destination, channel);
   const Audience& audience = destination.audience;
-  if (!is_free(line, destination)) return;
+  if (!is_free(line, destination, channel)) return;
   // A service near its limit takes one message and refuses the next, so nothing may race a danger. During an outage
   // nothing collects that danger's answer.
   if (audience.people && channel != Channel::outage && line_of(destination, Channel::dangers).sending.valid()) return;
@@ -145,7 +148,7 @@ void Dispatcher::send_digests(Journal& journal, const Digests& digests, const Di
   for (const Destination& destination : config_.destinations) {
     Line& line = line_of(destination, Channel::digest);
     const auto found = digests.find(destination.audience.id);
-    if (found == digests.end() || !is_free(line, destination)) continue;
+    if (found == digests.end() || !is_free(line, destination, Channel::digest)) continue;
     const Audience& audience = destination.audience;
     const Sender sender = config_.sender();
     Digest digest;

@@ -49,7 +49,7 @@ class Dispatcher {
   };
 
   Line& line_of(const Destination& destination, Channel channel) { return lines_[{destination.audience.id, channel}]; }
-  bool is_free(const Line& line, const Destination& destination) const;
+  bool is_free(const Line& line, const Destination& destination, Channel channel) const;
   void start(Line& line, const Destination& destination, Message message, std::function<void(Journal&)> taken);
   void finish(Line& line, const Destination& destination, Channel channel);
   void retry_later(Line& line, const Destination& destination, Channel channel, const Refusal& refusal);
@@ -58,8 +58,9 @@ class Dispatcher {
   const WatchConfig& config_;
   Board& board_;
   std::map<std::pair<std::string, Channel>, Line> lines_;
-  std::map<std::string, RateLimit> rate_limits_;  // by URL, which several destinations may share
-  std::map<std::string, std::string> refusals_;   // of each destination's last mail
+  std::map<std::string, RateLimit> rate_limits_;    // by URL, which several destinations may share
+  std::map<std::string, RateLimit> danger_limits_;  // likewise; a danger waits only if a danger was refused
+  std::map<std::string, std::string> refusals_;     // of each destination's last mail
 };
 
 }  // namespace edgelog::ops::watch

@@ -68,7 +68,7 @@ class Smoke(ManagedWorld):
         first, device = watch(), self.device()
         for smoke in (False, True, True):
             self.publish(device, 'zigbee2mqtt/kitchen', DETECTOR | {'smoke': smoke})
-        title = 'Smoke at dam-1/kitchen [test]'
+        title = '[test] Smoke at dam-1/kitchen'
         self.until(lambda: all(self.heard()) and self.hook.posts, 'all have heard of the smoke')
         self.assertIn('address=Damstraße 1', self.mail.messages[0][1])
         self.assertEqual(self.pushes()[0]['priority'], 5)
@@ -84,7 +84,7 @@ class Smoke(ManagedWorld):
         self.publish(device, 'zigbee2mqtt/kitchen', DETECTOR | {'smoke': False})
         watch()
         self.until(lambda: all(len(one) > 1 for one in (*self.heard(), self.hook.posts)), 'all have heard of its end')
-        titles = [title, '[test] Resolved: Smoke at dam-1/kitchen']
+        titles = [title, title.replace('Smoke', 'Resolved: Smoke')]
         self.assertEqual(self.heard(), (titles, titles, ['firing', 'resolved']))
         self.assertEqual(self.hook.posts[0]['opened'][0]['id'], self.hook.posts[1]['resolved'][0]['id'])
         say(f'mail, ntfy and Alertmanager: {self.heard()}')

@@ -187,7 +187,7 @@ class Destinations(Case):
             return [post for post in small.posts if post['type'] == 'alarms']
 
         until(lambda: sum(post['opened_count'] for post in alarms()) == 20, 'the short message arrives')
-        self.assertRegex(alarms()[-1]['text'], r'more alarms?: Smoke at storm \[test\]\n```\nhttp')
+        self.assertRegex(alarms()[-1]['text'], r'more alarms?: Smoke at storm\n```\nhttp')
         for words in ('storm', 'No alarm reaches 1 destination'):
             until(lambda words=words: any(words in subject for subject, _ in mail.messages), f'a mail says "{words}"')
         world.produce('storm', [event('storm/door', now_ms(), event='forced')])
@@ -204,7 +204,21 @@ class Destinations(Case):
         self.addCleanup(world.run, 'topic', 'delete', 'race', '--yes')
         self.watch(chat.notify_table() + 'format = "slack"\nlevel = "alarm"\nlabels = { site = "race" }\n', wait=False)
         until(lambda: chat.refused and 'status 429' in self.status(), 'the pause is shown')
-        self.assertEqual([post['text'].splitlines()[1] for post in chat.refused], ['Smoke at race/hall [test]'])
+        self.assertEqual([post['text'].splitlines()[1] for post in chat.refused], ['[test] Smoke at race/hall'])
+
+    def test_a_pause_that_a_door_has_earned_holds_back_no_fire(self):
+        chat = self.enterContext(Webhook())
+        chat.status, chat.headers = 429, {'Retry-After': '600'}
+        self.enterContext(Sites('pause'))
+        world.topic('pause')
+        self.addCleanup(world.run, 'topic', 'delete', 'pause', '--yes')
+        self.watch(chat.notify_table() + 'format = "slack"\nlevel = "alarm"\nlabels = { site = "pause" }\n')
+        world.produce('pause', [event('pause/door', now_ms(), event='forced')])
+        until(lambda: chat.refused and 'status 429' in self.status(), 'the pause is shown')
+        chat.status = 200
+        world.produce('pause', [event('pause/hall', now_ms(), smoke=True)])
+        until(lambda: chat.posts, 'the fire is sent')
+        self.assertEqual([post['text'].splitlines()[1] for post in chat.posts], ['[test] Smoke at pause/hall'])
 
     def test_discord_asks_for_its_pause_in_milliseconds(self):
         discord = self.enterContext(Webhook())

@@ -145,9 +145,7 @@ bool is_mattermost_path(std::string_view path) {
 }  // namespace
 
 std::string subject_of(const Message& message) {
-  const std::string name = fmt::format("[{}]", message.sender.name);
-  return printable(message.alert_class() == AlertClass::danger ? message.title + ' ' + name
-                                                               : name + ' ' + message.title);
+  return printable(fmt::format("[{}] {}", message.sender.name, message.title));
 }
 
 std::string body_with_link(const Message& message) {

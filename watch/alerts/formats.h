@@ -27,7 +27,7 @@ Post post_of(const Message& message, Format format, std::string_view host = "");
 std::string mail_text(const Message& message, const std::string& from, const std::vector<std::string>& to);
 
 // The parts that the formats share.
-// The title with the installation's name, which follows a danger since a phone shows only the first words.
+// The title after the installation's name, which people's filters expect first.
 std::string subject_of(const Message& message);
 std::string body_with_link(const Message& message);
 // Alertmanager tells nobody of an alert that has ended before it arrives, or within its group_wait of 30 s.

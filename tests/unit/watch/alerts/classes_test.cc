@@ -46,7 +46,7 @@ TEST_F(ClassesTest, DangerTravelsAloneAndLeadsItsTitle) {
   EXPECT_THAT(post_of(fire, Format::ntfy).headers, testing::Contains("Priority: 5"));
   EXPECT_THAT(post_of(last(), Format::ntfy).headers, testing::Contains("Priority: 4"));
   EXPECT_THAT(mail_text(fire, "a@example.org", {"b@example.org"}), testing::HasSubstr("\r\nImportance: high\r\n"));
-  EXPECT_EQ(subject_of(fire), danger + " [test]");
+  EXPECT_EQ(subject_of(fire), "[test] " + danger);
   EXPECT_EQ(subject_of(last()), "[test] Door forced at ams/side");
 }
 
