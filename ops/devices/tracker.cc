@@ -6,6 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/text/numbers.h"
+#include "ops/devices/measurement.h"
 #include "ops/devices/rows.h"
 #include "ops/devices/whole_device.h"
 #include "ops/model/scope.h"
@@ -178,6 +179,8 @@ bool Tracker::is_older(const EventView& event, const ReadingTime& time, const De
 void Tracker::take_values(const EventView& event, std::uint32_t source, bool arrived_last, Device& device) {
   const ReadingTime time = reading_time_of(event, event.time_ms);
   const Latest latest{event.offset, source, read_fields(event, registry_.source(source).topic, device), time.mark_ms()};
+  // What a sensor measures keeps changing, so it counts as steady however uneven its gaps are.
+  if (is_measurement(device.name, fields_)) device.rhythm.steadiness = Rhythm::steadiness_max;
   if (is_older(event, time, device)) {
     if (device.battery_ms >= 0 && latest.mark_ms >= device.battery_ms) note_battery(device, fields_, latest.mark_ms);
     return note_older(device, latest);

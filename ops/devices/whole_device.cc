@@ -43,6 +43,13 @@ bool sends_often(const Device& key) {
   return !key.only_online && !key.rhythm.learning() && key.rhythm.limit_ms() <= limit_ms_max;
 }
 
+// A sensor's last word may be on a key that is not judged, such as its battery's.
+bool speaks_for_device(const Device& key, const Device& newest) {
+  if (sends_often(key)) return true;
+  return quiet_limit_ms(newest, unknown) < 0 && quiet_limit_ms(key, unknown) >= newest.last_ms - key.last_ms &&
+         !key.only_online;
+}
+
 }  // namespace
 
 std::size_t device_name_bytes(std::string_view key, std::string_view topic, std::span<const json::Field> fields) {
@@ -87,8 +94,9 @@ bool WholeDevice::offline() const {
 bool WholeDevice::silent() const {
   if (interval_ms == Site::exempt) return false;
   if (keys.size() == 1) return keys.front()->silent;
-  const auto is_missed = [](const Device* key) { return key->silent && sends_often(*key); };
-  return newest().silent || (interval_ms < 0 && std::ranges::any_of(keys, is_missed));
+  const Device& last = newest();
+  const auto is_missed = [&](const Device* key) { return key->silent && speaks_for_device(*key, last); };
+  return last.silent || (interval_ms < 0 && std::ranges::any_of(keys, is_missed));
 }
 
 bool WholeDevice::low_battery() const {
@@ -103,9 +111,11 @@ std::int8_t WholeDevice::battery_percent() const {
 }
 
 std::int64_t WholeDevice::limit_ms() const {
-  std::int64_t limit = quiet_limit_ms(newest(), interval_ms);
+  const Device& last = newest();
+  std::int64_t limit = quiet_limit_ms(last, interval_ms);
   for (const Device* key : keys)
-    if (interval_ms < 0 && sends_often(*key)) limit = std::min(limit < 0 ? INT64_MAX : limit, key->rhythm.limit_ms());
+    if (interval_ms < 0 && speaks_for_device(*key, last))
+      limit = std::min(limit < 0 ? INT64_MAX : limit, key->rhythm.limit_ms());
   return limit;
 }
 

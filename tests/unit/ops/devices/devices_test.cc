@@ -134,7 +134,7 @@ TEST(Devices, SilenceIsJudgedOnlyWhereItMeansSomething) {
     b.tracker->learn_duties({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
   };
   for (const std::int64_t hours : {3, 9, 4, 14, 3, 7}) {
-    for (const char* device : {"lamp", "door", "smoke", "freezer"}) b.send(device);
+    for (const char* device : {"lamp", "door", "smoke", "freezer"}) b.send(device, R"({"state":"on"})");
     b.live(hours * hour, {{"hall", 30}, {"meter", 360}});
   }
   learn("/detectors/ams/smoke", detectors_row({{"smoke", "Smoke", 0, Detector::State::quiet}}));
@@ -145,6 +145,26 @@ TEST(Devices, SilenceIsJudgedOnlyWhereItMeansSomething) {
   EXPECT_EQ(b.silent(), (Names{"freezer", "meter", "smoke"}));
   EXPECT_EQ(b.site().written.silent_with_rule, 1);
   EXPECT_TRUE(b.site().written.has_own_rules);
+}
+
+TEST(Devices, AnIrregularSensorNeedsNoRuleButWhatIsOnlyUnusedStaysQuiet) {
+  Building b;
+  for (const std::int64_t hours : {3, 7, 4, 14, 3, 7, 4, 9, 3, 5, 8}) {
+    b.send("cellar");
+    b.send("tank", R"({"level_cm":80})");
+    b.send("attic/temperature_c");
+    b.send("plug", R"({"state":"on","power_w":40,"energy_wh":9})");
+    b.send("door", R"({"open":true,"battery_percent":90})");
+    b.send("valve", R"({"setpoint_c":21})");
+    b.live(minute, {});
+    b.send("attic/battery_percent", R"({"battery_percent":90})");
+    b.live(hours * hour, {{"hall", 30}});
+  }
+  EXPECT_FALSE(b.ever_silent);
+  b.restart();
+  b.live(3 * day, {{"hall", 30}});
+  EXPECT_EQ(b.silent(), (Names{"attic/temperature_c", "cellar", "tank"}));
+  EXPECT_EQ(b.site().written.silent_devices, 3);
 }
 
 TEST(Devices, ASiteOfLampsCanFallSilentAndADeviceThatLeavesIsNoNewOne) {
