@@ -181,6 +181,10 @@ Status status(Call& call) {
   snapshot->alerts = alerts_of(*snapshot);
   if (highest_class(*snapshot) >= *fails_from || std::ranges::any_of(snapshot->alerts, may_hide_any_danger))
     call.exit_code = 1;
+  if (call.has("fail-on") && snapshot->watch.written_ms < 0) {
+    tell("Alarms are unknown: `edgelog watch` has never run, or this login may not read edgelog.watch.");
+    call.exit_code = 1;
+  }
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
   print_attention(*snapshot);
   print_totals(*snapshot);
