@@ -11,8 +11,6 @@ namespace {
 
 namespace unheard = fleet::unheard_reason;
 
-// The record is the only note of an input of this name.
-constexpr const char* hearing_notes = ".hearing";
 constexpr Duration stall_min = seconds(10), first_connection_within = seconds(3);
 // Devices discard messages until they have connected again, which esp-mqtt tries every ten seconds. The agent sees
 // them return to its own port, but not to another server.

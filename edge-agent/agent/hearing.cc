@@ -49,6 +49,11 @@ void join_closest_periods(std::vector<UnheardPeriod>& periods) {
 
 }  // namespace
 
+WallMillis last_known_alive(std::string_view note) {
+  const auto fields = json::Object::parse(note);
+  return WallMillis{fields ? fields->integer("dated") : 0};
+}
+
 Hearing::Hearing(const Start& start, Instant now)
     : note_interval_(start.note_interval), opening_(start.openings + 1), base_at_(now), noted_at_(now) {
   if (!restore(start)) page_ = {start.fresh_id, run_began_, start.openings == 0 && !start.was_damaged, start.gaps};

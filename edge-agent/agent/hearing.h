@@ -14,6 +14,11 @@
 
 namespace edgelog::agent {
 
+// The record is the only note of an input of this name.
+inline constexpr const char* hearing_notes = ".hearing";
+// The last true time at which the agent ran, by its stored record. 0: it has never known the time.
+WallMillis last_known_alive(std::string_view note);
+
 class Hearing {
  public:
   static constexpr std::size_t full_page = 24, periods_max = 32;

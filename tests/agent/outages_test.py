@@ -10,11 +10,12 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from procs import DIRECT, Process, metrics, port_answers
+from procs import DIRECT, Process, get, metrics, port_answers
 
 from tests.agent.link_site import PATIENCE, LinkCase
 from tests.agent.mqtt_wire import CONNACK, PUBCOMP, PUBREC, Client, Message, packet, short, text
 from tests.support import harness
+from tests.support.alerting import start_watch
 
 DAY = 86_400
 # The link $CLOCK points to the seconds by which the clock is ahead.
@@ -142,6 +143,43 @@ class Clocks(Outage):
         ring(3)
         self.assertEqual([event['headers'].get('edgelog.uncertain') for event in self.events('doors', 4)],
                          [None, None, 'queued', None])
+
+    @pytest.mark.full
+    def test_a_reboot_by_day_raises_no_night_alarm_even_if_the_last_event_was_at_night(self):
+        """The rule's night ends within the next minute, and the box has no clock that outlasts a reboot."""
+        def enter(name, **fields):
+            door.complete(Message(f'events/doors/{name}', json.dumps({'event': 'badge', 'result': 'granted', **fields}), 1))
+
+        def alarms():
+            rows = map(json.loads, self.edgelog('alert', 'list', '--show', 'alarms', '--json').splitlines())
+            return sorted(row['event']['key'] for row in rows)
+
+        (self.folder / 'boot').write_text('first')
+        self.start_agent('--uplink-port', self.mqtt, settings=f'[[input]]\nmapping = "json"\nport = {self.mqtt}\n')
+        self.addCleanup(start_watch(self.bin, self.folder, f'127.0.0.1:{self.kafka}').stop)
+        agent, door = self.agent, self.enterContext(contextlib.closing(Client(self.mqtt)))
+        door.ask(door.hello('door', 'door', keep_alive=0))
+        self.await_ready()
+        dawn = (time.time() + 90) // 60 * 60
+        night = '-'.join(time.strftime('%H:%M', time.gmtime(at)) for at in (dawn - 8 * 3600, dawn))
+        self.edgelog('device', 'set', 'a1/*', '--entry-between', night)
+        harness.until(lambda: enter('night') or alarms(), 'an entry at night is an alarm', pause=2)
+        time.sleep(dawn + 70 - time.time())  # A quiet agent notes once a minute that it runs.
+        for name, end in ('cut', self.cut_power), ('shutdown', agent.stop):
+            end()
+            self.programs['gateway'].stop()
+            enter(name)
+            (self.folder / 'boot').write_text(name)
+            self.set_clock('site', -3 * 3600)
+            self.agent = agent.start()
+            self.wait(lambda: port_answers(self.input) and get(self.admin)[0] == 200 and
+                      metrics(self.admin).get('edgelog_agent_events_taken_total'), 'the entry is taken before the time is known')
+            self.programs['gateway'].start()
+            harness.until(lambda name=name: self.events('doors', 1)[-1]['key'] == f'a1/{name}', 'it arrives', PATIENCE, pause=1)
+            self.assertEqual(self.events('doors', 1)[-1]['headers'].get('edgelog.uncertain'), 'queued')
+        enter('last', event='forced')
+        harness.until(lambda: 'a1/last' in alarms(), 'the watcher has read them all', pause=1)
+        self.assertEqual(set(alarms()), {'a1/last', 'a1/night'})
 
     def deliver_one(self):
         self.boot()

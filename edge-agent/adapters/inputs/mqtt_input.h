@@ -92,7 +92,7 @@ class MqttInput : public Inlet {
   void ended(const std::string& why);
   void say(const std::string& problem);
   // mqtt_input_absence.cc
-  void restore_absence(const InputNotes& place);
+  void restore_absence(const InputNotes& place, WallMillis alive);
   void date_absence(Instant now);
   void review_absence(Instant now);
   bool is_behind() const;

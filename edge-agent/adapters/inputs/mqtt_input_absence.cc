@@ -23,9 +23,10 @@ bool asks_for_uptime(const std::vector<std::string>& filters) {
 
 }  // namespace
 
-void MqttInput::restore_absence(const InputNotes& place) {
+// Without a note, the input was up to date until the power failed. A quiet site's last event may be of last night.
+void MqttInput::restore_absence(const InputNotes& place, WallMillis alive) {
   const auto read = text::to_number<std::int64_t>(place.find("read"));
-  read_until_ = WallMillis{read.value_or(driver_.last_run().last_event.value())};
+  read_until_ = WallMillis{read.value_or(std::max(driver_.last_run().last_event, alive).value())};
   former_qos_ = place.find("qos");
   if (read && former_qos_ == "1" && !asks_for_uptime(filters_)) restart_.begin(read_until_);
   date_absence(received_at_);
