@@ -10,6 +10,7 @@
 #include "ops/kafka/coverage.h"
 #include "ops/kafka/readings.h"
 #include "ops/model/format.h"
+#include "ops/model/silences.h"
 
 namespace edgelog::ops::console {
 namespace {
@@ -129,7 +130,7 @@ Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindi
     if (asked.from_ms >= asked.to_ms) return Ok{};
     const auto coverage = read_coverage(cluster, *find_named(visit.snapshot.buildings, visit.name), asked);
     TRY(coverage);
-    caveats = caveats_of(*coverage);
+    caveats = caveats_of(with_silences(*coverage, visit.snapshot.notices));
     return Ok{};
   });
   if (is_busy(read)) return read.error();

@@ -3,6 +3,7 @@
 
 #include "console/routes.h"
 #include "ops/kafka/coverage.h"
+#include "ops/model/silences.h"
 
 namespace edgelog::ops::console {
 
@@ -20,7 +21,7 @@ Status write_coverage(Document& out, Visit& visit) {
   return visit.with_fleet_topics([&](Cluster& cluster) -> Status {
     const auto coverage = read_coverage(cluster, *site, asked);
     TRY(coverage);
-    describe(out, *coverage);
+    describe(out, with_silences(*coverage, visit.snapshot.notices));
     return Ok{};
   });
 }

@@ -7,6 +7,7 @@
 #include "ops/kafka/coverage.h"
 #include "ops/kafka/topics.h"
 #include "ops/kafka/writer.h"
+#include "ops/model/silences.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -66,17 +67,18 @@ Status site_losses(Call& call) {
       return Error{Code::invalid, fmt::format("--{} is for the list of all losses; leave it or --site out", flag)};
   const auto asked = asked_span(call);
   TRY(asked);
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
+  const auto snapshot = call.survey({.fleet = true, .history = true, .losses = false});
   TRY(snapshot);
   if (!snapshot->site_register) return Error{Code::io, "cannot read which agents serve the site; try again"};
   const Building* const site = find_named(snapshot->buildings, call.text("site"));
   if (!site)
     return Error{Code::not_found,
                  fmt::format("there is no site \"{}\"; `edgelog site list` shows all", call.text("site"))};
-  const auto coverage = read_coverage(call.cluster(), *site, *asked);
-  TRY(coverage);
-  if (call.has("json")) return print_json([&](Document& out) { describe(out, *coverage); });
-  print_site_losses(*coverage);
+  const auto recorded = read_coverage(call.cluster(), *site, *asked);
+  TRY(recorded);
+  const Coverage coverage = with_silences(*recorded, snapshot->notices);
+  if (call.has("json")) return print_json([&](Document& out) { describe(out, coverage); });
+  print_site_losses(coverage);
   return Ok{};
 }
 

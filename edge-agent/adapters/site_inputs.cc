@@ -20,12 +20,6 @@ SessionNotes::Place place_of(const InputConfig& input) {
   return {input.name, input.kind == "socket" ? "socket " + input.path : ""};
 }
 
-// Foreign topics at the server prove nothing against a site that has had events, since its devices may only be quiet.
-bool has_wrong_mapping(const Intake& intake, const Driver& driver) {
-  return !intake.trouble().empty() &&
-         (intake.counts().unknown_topics.value() > 0 || driver.last_run().last_event.value() == 0);
-}
-
 }  // namespace
 
 std::string server_name_of(const InputConfig& input) {
@@ -206,7 +200,7 @@ void SiteInputs::watch_inputs(SiteHearing& hearing) {
     if (input.http) hearing.watch(name, *input.http);
     if (input.socket) hearing.watch(name, *input.socket);
     if (const auto since = input.intake.hub_down_since()) hearing.hub_is_down(name, *since);
-    if (has_wrong_mapping(input.intake, ports_.driver)) hearing.nothing_fits(name, input.intake.started());
+    if (!input.intake.trouble().empty()) hearing.nothing_fits(name, input.intake.started());
   }
   if (std::ranges::all_of(inputs_,
                           [](const Input& one) { return one.mqtt && one.mqtt->has_missed_nothing_in_restart(); }) &&

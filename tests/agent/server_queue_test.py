@@ -13,6 +13,7 @@ from tests.agent.missed_site import now_ms
 from tests.agent.missed_test import Case
 from tests.agent.mqtt_wire import Client, Message
 from tests.support import harness
+from tests.support.alerting import start_watch
 from tests.support.harness import until
 
 ADVICE = 'persistence_location {folder}/\n' + re.findall('^persistence true[^`]*', (harness.ROOT / 'docs/inputs.md').read_text(),
@@ -97,9 +98,39 @@ class Queue(Case):
         self.await_period('unheard', 'withheld', self.publish(1))
 
     @pytest.mark.full
-    def test_a_mapping_that_fits_no_device_is_a_period(self):
+    def test_a_mapping_that_fits_no_device_any_more_is_a_period(self):
         site = self.begin('subscriber')
+        self.publish(1)
+        self.await_events(1)
+        site.agent.stop()
+        site.start_agent()
         until(lambda: self.send(Message('elsewhere/front', '{}', 1)) or 'no message fits' in site.agent.tail(),
               'the agent knows', 180, 2)
         period = self.await_period('unheard', 'unmapped', now_ms() - 30_000)
         self.assertIn('No message fitted', period['explanation'])
+
+    @pytest.mark.full
+    def test_devices_that_move_outside_the_filters_of_a_running_agent_are_a_period(self):
+        """The watcher's stored count of quiet time stands in for two days of waiting."""
+        def doors_report(base):
+            self.send(*(Message(f'{base}/{door}', '{"open":true}', 1) for door in ('front', 'back')))
+            return now_ms()
+
+        def site_rows():
+            return [json.loads(value) for key, value, _ in site.read('edgelog.watch') if key == 'site/ams']
+
+        site = self.begin('subscriber')
+        self.assertIn('has never run', site.run('status', '--fail-on', 'danger', code=1).stderr)
+        watch = start_watch(self.bin, self.folder, site.brokers, alert_after='1s')
+        self.addCleanup(watch.stop)
+        doors_report('events/subscriber')
+        until(lambda: len(site.rows('device', 'list')) == 2 and site_rows(), 'both doors are known', pause=1)
+        until(lambda: self.call('edgelog', 'status', '--brokers', site.brokers, '--fail-on', 'danger').returncode == 0,
+              'a watcher rules out a danger', pause=1)
+        watch.stop()
+        moved_ms = doors_report('elsewhere')
+        site.produce('edgelog.watch', [('site/ams', site_rows()[-1] | {'quiet_ms': 2 * 86_400_000})])
+        watch.start()
+        self.await_period('unheard', 'silent', moved_ms)
+        doors_report('events/subscriber')
+        until(lambda: now_ms() - 1000 > self.await_period('unheard', 'silent', moved_ms)['to_ms'], 'it ends', pause=1)
