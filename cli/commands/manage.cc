@@ -10,6 +10,7 @@
 #include "cli/commands/upgrade.h"
 #include "cli/fleet/rollout.h"
 #include "common/fleet/entity_change.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
@@ -43,6 +44,21 @@ Status add_effects_on_alarms(Call& call, const Asker& asker, fleet::Question que
   return Ok{};
 }
 
+Status print_site_answer(Call& call, const fleet::Answer& answer) {
+  call.exit_code = answer.ok ? 0 : 1;
+  if (call.has("json"))
+    return print_json([&](Document& out) {
+      out.put("name", call.words[0]);
+      out.put("ok", answer.ok);
+      out.put("message", answer.verdict);
+      out.put("text", answer.text);
+    });
+  for (std::string_view rest = answer.text; !rest.empty();) print_line(printable(text::take_until(rest, '\n')));
+  TRY(flush_output());
+  for (const std::string& line : text::split(answer.verdict, '\n')) tell(printable(line));
+  return Ok{};
+}
+
 Status ask_site(Call& call, fleet::Question question) {
   const auto timeout = duration_flag(call, "wait", "30s");
   TRY(timeout);
@@ -54,25 +70,30 @@ Status ask_site(Call& call, fleet::Question question) {
   auto answer = asker.ask(question);
   TRY(answer);
   if (question.what == fleet::ask::try_mapping) TRY(add_effects_on_alarms(call, asker, std::move(question), *answer));
-  call.exit_code = answer->ok ? 0 : 1;
-  if (call.has("json"))
-    return print_json([&](Document& out) {
-      out.put("name", call.words[0]);
-      out.put("ok", answer->ok);
-      out.put("message", answer->verdict);
-      out.put("text", answer->text);
-    });
-  for (std::string_view rest = answer->text; !rest.empty();) print_line(printable(text::take_until(rest, '\n')));
-  TRY(flush_output());
-  for (const std::string& line : text::split(answer->verdict, '\n')) tell(printable(line));
-  return Ok{};
+  return print_site_answer(call, *answer);
 }
 
 Status agent_logs(Call& call) { return ask_site(call, {.agent = {}, .what = std::string(fleet::ask::logs)}); }
 
 Status agent_settings(Call& call) { return ask_site(call, {.agent = {}, .what = std::string(fleet::ask::settings)}); }
 
+// A site that takes no orders answers no question, so somebody brings its list.
+Status try_saved_entities(Call& call) {
+  if (call.has("input") || call.text("mapping", "homeassistant-4") != "homeassistant-4")
+    return Error{Code::invalid, "--entities tries homeassistant-4 on all inputs; leave --mapping and --input out"};
+  const auto changes = io::read_file(call.text("entities"));
+  TRY(changes);
+  if (changes->find('{') == std::string::npos)
+    return Error{Code::invalid, fmt::format("{} lists no entity: either none would change, or it is no copy of the "
+                                            "page /entities of an agent from 0.8 on",
+                                            call.text("entities"))};
+  TRY(call.connect());
+  const MappingEffects effects = effects_on_alarms(call, *changes);
+  return print_site_answer(call, {0, effects.has_checked_rules, effects.lines, effects.summary});
+}
+
 Status agent_try(Call& call) {
+  if (call.has("entities")) return try_saved_entities(call);
   if (!call.has("mapping")) return Error{Code::invalid, "--mapping is required: a file, or the name of one that ships"};
   fleet::Question question{.agent = {}, .what = std::string(fleet::ask::try_mapping), .input = call.text("input")};
   auto bundle = bundle_of_mapping(call.text("mapping"), question.mapping);
@@ -141,9 +162,10 @@ std::vector<Command> manage_commands() {
     {"agent settings", "AGENT", "Print a managed site's settings as a bundle, without secrets", agent_settings,
      {answer_flag, authority_flag}, {"ams-0042 > fleet/offices/bundle.toml"}},
     {"agent try", "AGENT", "Try a mapping on a managed site's last messages", agent_try,
-     {{"mapping", "FILE", "a file, or the name of one that ships; required"},
+     {{"mapping", "FILE", "a file, or the name of one that ships; required without --entities"},
+      {"entities", "FILE", "for an unmanaged site: its page /entities, to list what homeassistant-4 would stop"},
       {"input", "NAME", "needed if the site has several"}, answer_flag, authority_flag},
-     {"ams-0042 --input site --mapping new.toml"}},
+     {"ams-0042 --input site --mapping new.toml", "ams-0043 --entities entities.json"}},
     {"fleet apply", "FOLDER", "Roll bundles out in waves; exit code 3 if only offline sites are left", fleet_apply,
      {{"label", "NAME=VALUE", "only the sites with this in sites.csv; may be repeated"},
       {"dry-run", "", "only have the online sites check their bundles"},

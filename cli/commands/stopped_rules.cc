@@ -28,12 +28,13 @@ struct StoppedAlarms {
   std::int64_t detectors = 0;
   std::set<const Rules::Entry*> rules;
 
-  void add(const Rules& all, const fleet::EntityShape& before, const fleet::EntityShape& after) {
+  void add(const Rules& all, const fleet::EntityChange& change) {
+    const auto& [before, after, site] = change;
     changed += fmt::format("{} ({}) becomes {} ({})\n", before.key, before.fields, after.key, after.fields);
     if (before.topic == "alarms" && after.topic != before.topic) {
       ++detectors;
       stopped += fmt::format("Would stop: the detector {}, unless `detectors` names \"{}\"\n", before.key,
-                             after.key.substr(after.key.find('/') + 1));
+                             after.key.substr(site.size() + 1));
     }
     const auto kept = rules_that_read(all, after);
     for (const Rules::Entry* one : rules_that_read(all, before)) {
@@ -52,14 +53,17 @@ MappingEffects effects_on_alarms(Call& call, std::string_view changes) {
   const Status read = read_devices(call, std::string(rule_prefix), registry);
   StoppedAlarms found;
   while (!changes.empty()) {
-    const auto change = fleet::decode_entity_change(text::take_until(changes, '\n'));
+    const std::string_view line = text::take_until(changes, '\n');
+    if (line.find_first_not_of(" \r") == std::string_view::npos) continue;
+    const auto change = fleet::decode_entity_change(line);
     if (!change) return {"", "Detectors and alarm rules were not checked: the site's list is damaged"};
-    found.add(registry.detectors().rules, change->before, change->after);
+    found.add(registry.detectors().rules, *change);
   }
   const std::string detectors = plural(found.detectors, "detector");
   return {found.changed + found.stopped,
           read ? fmt::format("{} and {} would stop", detectors, plural(std::ssize(found.rules), "alarm rule"))
-               : fmt::format("{} would stop. Alarm rules were not checked: {}", detectors, read.error().what)};
+               : fmt::format("{} would stop. Alarm rules were not checked: {}", detectors, read.error().what),
+          static_cast<bool>(read)};
 }
 
 }  // namespace edgelog::ops::cli

@@ -23,13 +23,18 @@ struct EntityShape {
 
 struct EntityChange {
   EntityShape before, after;
+  std::string site;  // Both keys begin with it and a slash.
 };
 
 inline std::string encode(const EntityChange& change) {
   const auto written = [](const EntityShape& shape) {
     return json::Builder().text("key", shape.key).text("topic", shape.topic).text("fields", shape.fields).json();
   };
-  return json::Builder().raw("old", written(change.before)).raw("new", written(change.after)).json();
+  return json::Builder()
+      .text("site", change.site)
+      .raw("old", written(change.before))
+      .raw("new", written(change.after))
+      .json();
 }
 
 inline std::optional<EntityChange> decode_entity_change(std::string_view line) {
@@ -38,7 +43,9 @@ inline std::optional<EntityChange> decode_entity_change(std::string_view line) {
   const auto read = [](const json::Object& one) {
     return EntityShape{one.text("key"), one.text("topic"), one.text("fields")};
   };
-  return EntityChange{read(both->object("old")), read(both->object("new"))};
+  EntityChange change{read(both->object("old")), read(both->object("new")), both->text("site")};
+  if (!change.after.key.starts_with(change.site + '/')) return std::nullopt;
+  return change;
 }
 
 }  // namespace edgelog::fleet

@@ -77,7 +77,7 @@ class StatusBoard {
   std::mutex mutex_;  // guards the next one, and keeps an input alive while its counters are read
   std::map<std::string, MetricList> input_metrics_;
   http::Readiness ready_;
-  http::Shared<std::string> page_;
+  http::Shared<std::string> page_, entity_changes_;
   std::unique_ptr<http::Server> http_;
 };
 

@@ -8,7 +8,7 @@
 #include "common/base/recent_log.h"
 #include "common/enrol/signed.h"
 #include "common/json/writer.h"
-#include "edge-agent/manage/entity_changes.h"
+#include "edge-agent/agent/hubs/entity_changes.h"
 #include "edge-agent/manage/replay.h"
 #include "edge-agent/manage/shown_settings.h"
 
@@ -33,7 +33,8 @@ std::string newest_of(std::span<const std::string> parts) {
 fleet::Answer answer_on_entities(const Intake& intake, const Mapping& tried, const AgentConfig& own) {
   constexpr std::size_t changes_bytes_max = uplink::answer_bytes_max / 8 * 7;
   const std::string unchecked = "Detectors and alarm rules were not checked";
-  const auto changes = changes_of_entities(intake, tried.entities);
+  if (!intake.mapping().entities.used()) return {0, true};
+  const auto changes = changes_of_entities(intake.entities(), tried.entities, intake.options().site);
   if (!changes) return {0, true, "", unchecked + ": that mapping is no successor of the present one"};
   if (!changes->empty() && !own.manage.payloads)
     return {0, true, "", unchecked + ": manage.payloads at the site forbids showing its entities"};
@@ -46,7 +47,8 @@ fleet::Answer answer_on_entities(const Intake& intake, const Mapping& tried, con
     answer.text.append(line).append(1, '\n');
     --left;
   }
-  if (left > 0) answer.verdict = fmt::format("{} for {} more entities; see the agent's status page", unchecked, left);
+  if (left > 0)
+    answer.verdict = fmt::format("{} for {} more entities; --entities checks all (docs/hubs.md)", unchecked, left);
   return answer;
 }
 

@@ -1,5 +1,6 @@
 """homeassistant-4 takes an announcement at its word, and homeassistant-3 keeps its keys; through `edgelog-agent try`."""
 import json
+import re
 
 from procs import write_text
 
@@ -37,7 +38,46 @@ class Announcements(harness.TestCase):
     def test_no_detector_takes_the_key_of_another(self):
         self.expect([smoke('one/a', ids='1', name='Hall'), smoke('two/a', ids='1', name='Lobby'), 'binary_sensor/one/a OFF\n',
                      smoke('three/a', ids='2', name='cellar'), smoke('cellar/a')],
-                    'one/a.*SITE/Lobby/a"', 'SITE/Lobby/two.a"', 'three/a.*SITE/cellar/a"', 'SITE/cellar/cellar.a"')
+                    'one/a.*SITE/Lobby/a"', 'SITE/Lobby/two.a"', 'three/a.*SITE/cellar/a"', r'SITE/cellar-\w{4}/a"')
+
+    def test_an_entity_without_a_device_keeps_its_key_whatever_devices_come_and_go(self):
+        alone, again = smoke('cellar/a'), 'binary_sensor/cellar/a OFF\n'
+        namesake, renamed = (smoke('three/a', ids='2', name=name) for name in ('cellar', 'Hall'))
+        for lines in ([alone, namesake, again], [alone, renamed, namesake, again], [namesake, alone, renamed, alone, again]):
+            events = [json.loads(line) for line in self.expect(lines).splitlines()]
+            own, others = ({one['key'] for one in events if one['topic'] == f'binary_sensor/{node}/a'}
+                           for node in ('cellar', 'three'))
+            self.assertEqual((len(own), own & others), (1, set()))
+        self.expect([alone, smoke('cellar/b', ids='2', name='cellar'), again], 'SITE/cellar/b"', 'SITE/cellar/a".*false')
+
+    def test_a_named_heat_detector_outlasts_every_kind_of_rename(self):
+        def heat(node, name, part='heat'):
+            return entity(f'binary_sensor/{node}/{part}', 'ON', dev_cla='heat', dev={'ids': 'g', 'name': name})
+
+        own = write_text(self.folder / 'own.toml',
+                         'mapping = 1\nname = "own"\nextends = "homeassistant-4"\n[entities]\ndetectors = ["Garage/heat"]\n')
+        for how, lines in {
+            'twice': [heat('n', 'Garage'), heat('n', 'Barn'), heat('n', 'Shed')],
+            'by another entity': [heat('n', 'Garage'), heat('n', 'Shed', 'flame'), 'binary_sensor/n/heat ON\n'],
+            'Zigbee2MQTT': [heat('0x01', 'Garage'), heat('0x01', 'Shed')],
+            'withdrawn first': [heat('n', 'Garage'), 'homeassistant/binary_sensor/n/heat/config (null)\n', heat('m', 'Shed')],
+        }.items():
+            with self.subTest(how):
+                self.assertNotRegex(self.expect(lines, 'SITE/Shed/heat".*"heat_alarm":true', mapping=own), 'flame.*heat_alarm')
+
+    def test_an_entity_that_no_payload_has_fitted_is_listed(self):
+        lines = [entity('sensor/typo', '{"temp":1}', val_tpl='{{ value_json.t }}', **CELSIUS),
+                 entity('sensor/bare', '{"t":1}', **CELSIUS), entity('binary_sensor/words', 'true', dev_cla='smoke'),
+                 entity('sensor/rare', '{}', val_tpl='{{ value_json.t }}', **CELSIUS), 'sensor/rare {"t":1}\nsensor/rare {}\n',
+                 entity('sensor/mended', '{"t":1}', val_tpl='{{ value_json.x }}'),
+                 entity('sensor/mended', '{"t":1}', val_tpl='{{ value_json.t }}')]
+        for mapping in 'homeassistant-3', 'homeassistant-4':
+            done = self.call('edgelog-agent', 'try', '--mapping', mapping, stdin=''.join(lines))
+            self.assertEqual(re.findall(r'not stored: (\S+)', done.stderr), ['binary_sensor/words', 'sensor/bare', 'sensor/typo'])
+
+    def test_the_advice_names_a_copy_from_statestream_that_would_end(self):
+        self.expect([entity('sensor/ble/t', '21', 'home/BT', stat_t='+/BT', obj_id='attic', dev={'ids': '1', 'name': 'Attic'}),
+                     'homeassistant/sensor/attic/state 21\n'], 'sensor.attic becomes Attic/t', mapping='homeassistant-3')
 
     def test_a_detector_that_is_named_by_its_ids_outlasts_a_rename(self):
         own = write_text(self.folder / 'own.toml',

@@ -50,11 +50,20 @@ const AnnouncedDevices::Device* AnnouncedDevices::find(const Identifiers& identi
   return nullptr;
 }
 
+const AnnouncedDevices::Device* AnnouncedDevices::with_key(std::string_view key) const {
+  const auto found = identifiers_.find(key);
+  return found == identifiers_.end() ? nullptr : &devices_.at(found->second);
+}
+
 std::string AnnouncedDevices::key_for(const Announced& device, const Device* known) const {
   const std::string& identifier = device.identifiers.front();
   std::string key = as_key_level(device.name);
   if (key.empty()) key = as_key_level(identifier);
-  const auto is_free = [&] { return !key.empty() && (!has_key(key) || (known != nullptr && known->key == key)); };
+  const std::string& node = known == nullptr ? device.node : known->node;
+  const auto is_free = [&] {
+    if (has_key(key)) return known != nullptr && known->key == key;
+    return !key.empty() && !device.is_key_of_others(key, node);
+  };
   while (!is_free()) key += fmt::format("-{:04x}", fnv1a(identifier) & 0xffff);
   return key;
 }

@@ -1,6 +1,7 @@
 #pragma once
 // Gives each announced device its part of a key. Entities with a common identifier are one device, and its key is its
 // name. A later namesake gets a suffix. All that it knows is in the input's notes. Pure.
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,6 +21,8 @@ class AnnouncedDevices {
     Identifiers identifiers;
     std::string name, node;  // Each may be empty.
     bool is_news = true;     // An announcement that the input knows already renames nothing.
+    // Whether entities without a device have this key, other than those below this node id.
+    std::function<bool(std::string_view key, std::string_view node)> is_key_of_others = {};
   };
   // These two add the entries that apply() takes.
   void announce(const Announced& device, EntityStep& step) const;
@@ -32,6 +35,7 @@ class AnnouncedDevices {
   };
   const Device* find(const Identifiers& identifiers) const;  // null: none of them is known
   bool has_key(std::string_view key) const { return identifiers_.contains(key); }
+  const Device* with_key(std::string_view key) const;  // null: the key is free
 
  private:
   std::string key_for(const Announced& device, const Device* known) const;

@@ -16,7 +16,8 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr char announcement_note = 'A', heard_note = 'T', expired_note = 'E';
+constexpr char announcement_note = 'A', heard_note = 'T', expired_note = 'E', fit_note = 'M';
+constexpr std::string_view never_fitted = "never", sometimes_fits = "sometimes";
 constexpr std::size_t expired_at_once_max = 2'000;
 constexpr double expire_after_s_max = 1e9;
 constexpr std::string_view private_entity = "it may be a secret, a picture or a position";
@@ -36,6 +37,11 @@ std::optional<bool> says_available(std::string_view encoded_words, std::string_v
 
 std::string heard_entry(std::string_view topic, std::string_view word) {
   return InputNotes::entry(fmt::format("{}{}", heard_note, topic), word);
+}
+
+void set_or_erase(InputNotes::Values& values, std::string_view key, std::string_view value) {
+  values.erase(std::string(key));
+  if (!value.empty()) values.emplace(key, value);
 }
 
 }  // namespace
@@ -73,7 +79,7 @@ void AnnouncedEntities::check(Known& entity) const {
   else if (!is_followable(entity.topic()) && !is_followable_filter(entity.topic()))
     entity.fault = "its state topic has a wildcard at its end, is one for commands, or is not valid";
   else if (!rule_.literal && (form->has_joined_guards || !is_followable(entity.topic())))
-    entity.fault = "its wildcard or value_template needs the mapping homeassistant-4";
+    entity.fault = needs_literal;
   else
     entity.fault = all.get("device").size() + all.get("sensor").size() > device_name_max ? "its name is too long" : "";
 }
@@ -90,11 +96,15 @@ std::string_view AnnouncedEntities::announce(std::string_view path, std::string_
       bytes_ - before.bytes + encoded.size() > bytes_max)
     return "the input has reached its limit of announcements";
   const bool is_news = before.digest != fnv1a(encoded);
-  note_device(before, *entities, announced_device_name(payload), is_news, step);
+  AnnouncedDevices::Announced device{{}, announced_device_name(payload), std::string(node_in(path)), is_news};
+  if (!entities->empty()) device.identifiers = identify(entities->front(), device.node);
+  note_device(before, std::move(device), step);
   if (!is_news) return {};
   step.notes += InputNotes::entry(fmt::format("{}{}", announcement_note, path), encoded);
   for (const Known& entity : before.entities) {
+    note_former_key(entity, step);
     step.notes += heard_entry(entity.topic(), {});
+    if (fits_.contains(entity.full_key())) step.notes += InputNotes::entry(fit_note + entity.full_key(), {});
     if (expired_.contains(entity.key())) step.notes += InputNotes::entry(expired_note + entity.key(), {});
     for (const auto& one : entity.availability.values) step.notes += heard_entry(one.first, {});
   }
@@ -122,11 +132,9 @@ void AnnouncedEntities::index(const Known& entity, bool add) {
 
 void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
   devices_.apply(key, value);
-  if (text::skip(key, heard_note)) {
-    heard_.erase(std::string(key));
-    if (!value.empty()) heard_.emplace(key, value);
-    return;
-  }
+  if (text::skip(key, heard_note)) return set_or_erase(heard_, key, value);
+  if (text::skip(key, fit_note)) return set_or_erase(fits_, key, value);
+  if (text::skip(key, former_key_note)) return set_or_erase(former_keys_, key, value);
   if (text::skip(key, expired_note)) {
     expired_.erase(std::string(key));
     if (!value.empty()) expired_.emplace(key);
@@ -148,7 +156,8 @@ void AnnouncedEntities::apply(std::string_view key, std::string_view value) {
     if (const double time_s = text::to_number<double>(entity.attributes.get("expire_after")).value_or(0);
         time_s >= 1 && entity.attributes.get("domain").ends_with("sensor") && !entity.attributes.has("part"))
       entity.expire_after = seconds(static_cast<std::int64_t>(std::min(time_s, expire_after_s_max)));
-    entity.identifiers = AnnouncedDevices::identifiers_of(entity.attributes);
+    entity.node = node_in(key);
+    entity.identifiers = identify(entity.attributes, entity.node);
     check(entity);
     index(entity, true);
   }
@@ -178,12 +187,21 @@ bool AnnouncedEntities::covers(std::string_view id_or_name, bool heard) const {
          });
 }
 
+std::string AnnouncedEntities::why_unread(const Known& entity) const {
+  const auto fit = fits_.empty() ? fits_.end() : fits_.find(entity.full_key());
+  if (entity.fault.empty() && (fit == fits_.end() || fit->second != never_fitted)) return {};
+  if (is_private_domain(entity.attributes.get("domain")) || is_taken_(entity.topic())) return {};
+  if (!entity.fault.empty()) return std::string(entity.fault);
+  const bool is_binary = entity.attributes.get("domain") == "binary_sensor";
+  return fmt::format("no message has had a state of {} yet; check its value_template{}", named(entity).key(),
+                     is_binary ? ", payload_on and payload_off" : "");
+}
+
 std::vector<std::string> AnnouncedEntities::unread() const {
   std::vector<std::string> all;
   for (const auto& [path, source] : sources_)
     for (const Known& entity : source.entities)
-      if (!entity.fault.empty() && !is_private_domain(entity.attributes.get("domain")) && !is_taken_(entity.topic()))
-        all.push_back(fmt::format("{} ({})", path, entity.fault));
+      if (const std::string why = why_unread(entity); !why.empty()) all.push_back(fmt::format("{} ({})", path, why));
   return all;
 }
 
@@ -218,7 +236,10 @@ void AnnouncedEntities::read_at(std::string_view topic, std::string_view payload
              other->form.path == entity->form.path;
     };
     const bool is_double = entity->attributes.has("part") && std::ranges::any_of(found->second, reads_the_same);
-    if (is_double || !read_state(*entity, payload, step) || old || entity->expire_after == Duration{0}) continue;
+    if (is_double) continue;
+    const Said said = read_state(*entity, payload, step);
+    note_fit(*entity, said, step);
+    if (said == Said::nothing || old || entity->expire_after == Duration{0}) continue;
     quiet_since_.erase(entity);
     if (expired_.contains(entity->key())) step.notes += InputNotes::entry(expired_note + entity->key(), {});
   }
@@ -230,14 +251,25 @@ void AnnouncedEntities::read_at(std::string_view topic, std::string_view payload
       event.time = object->value(object->has("last_seen") ? "last_seen" : "time").text;
 }
 
-bool AnnouncedEntities::read_state(const Known& entity, std::string_view payload, EntityStep& step) const {
+// Entities often share a topic, so one payload that fits clears an entity for good.
+void AnnouncedEntities::note_fit(const Known& entity, Said said, EntityStep& step) const {
+  if (said == Said::state) entity.has_had_state = true;
+  const std::string_view verdict = entity.has_had_state ? sometimes_fits : never_fitted;
+  const auto noted = fits_.find(entity.full_key());
+  const bool is_news =
+      noted == fits_.end() ? said != Said::state : noted->second == never_fitted && entity.has_had_state;
+  if (is_news) step.notes += InputNotes::entry(fit_note + entity.full_key(), verdict);
+}
+
+AnnouncedEntities::Said AnnouncedEntities::read_state(const Known& entity, std::string_view payload,
+                                                      EntityStep& step) const {
   auto state = entity.form.read(payload);
-  if (!state) return false;
+  if (!state) return Said::nothing;
   const Attributes& all = entity.attributes;
   const std::string_view domain = entity.attributes.get("domain");
   if (domain == "binary_sensor") {
     const auto on = on_or_off(all, *state);
-    if (!on && *state != "unavailable") return false;  // Several sensors of a radio bridge share one topic.
+    if (!on && *state != "unavailable") return Said::nothing;  // Several sensors of a radio bridge share one topic.
     if (on) state = *on ? "on" : "off";
   } else if (domain == "sensor" && is_measured_class(all.get("device_class")) && !is_json_number(*state) &&
              !state_as_number(*state) && *state != "unavailable") {
@@ -245,9 +277,9 @@ bool AnnouncedEntities::read_state(const Known& entity, std::string_view payload
   } else if (const std::string_view meant = all.get(fmt::format("={}", text::lower_case(*state))); !meant.empty()) {
     state = std::string(meant);  // It is a cover's or a lock's own word.
   }
-  if (!is_plain_state(*state)) return false;
+  if (!is_plain_state(*state)) return Said::nothing;
   add_state(entity, *state, step);
-  return true;
+  return *state == "unknown" || *state == "unavailable" ? Said::unknown : Said::state;
 }
 
 void AnnouncedEntities::add_state(const Known& entity, std::string_view state, EntityStep& step) const {

@@ -53,22 +53,32 @@ class AnnouncedEntities {
   bool has_device(std::string_view device) const;
   // Whether an entity of this id or name needs no copy from Statestream. With `heard`, its state must have come once.
   bool covers(std::string_view id_or_name, bool heard) const;
+  // The key of the entity that only a literal mapping reads, and that would then replace such a copy.
+  std::optional<EntityEvent> replacement_of(std::string_view id_or_name) const;
   // Entities that are not stored, each with the reason.
   std::vector<std::string> unread() const;
   void visit(const EntityVisitor& visitor) const;
 
  private:
+  static constexpr char former_key_note = 'F';
+  static constexpr std::string_view needs_literal = "its wildcard or value_template needs the mapping homeassistant-4";
+  // What a payload says of an entity. `unknown` is stored, but is no reading.
+  enum class Said : std::uint8_t { nothing, unknown, state };
+
   struct Known {
     Attributes attributes, availability;
     ValueTemplate form = {};
     std::string_view fault = {};  // static text
     Duration expire_after{0};     // 0: never
     AnnouncedDevices::Identifiers identifiers = {};
+    std::string node = {};               // the node id of its announcement, if that has one
+    mutable bool has_had_state = false;  // since the start; it gets a note only once a payload lacks the state
 
     std::string_view topic() const { return attributes.get("topic"); }
     std::string key() const {
       return std::string(attributes.get("device")).append("/").append(attributes.get("sensor"));
     }
+    std::string full_key() const { return std::string(attributes.get("domain")).append("/").append(key()); }
     // Each of its several availability topics is enough, so it depends on no single hub.
     bool needs_any() const { return attributes.get("availability_mode") == "any" && availability.values.size() > 1; }
   };
@@ -80,8 +90,12 @@ class AnnouncedEntities {
   using Index = std::map<std::string, std::vector<const Known*>, std::less<>>;
 
   // announced_keys.cc
-  void note_device(const Source& before, const std::vector<Attributes>& entities, std::string name, bool is_news,
-                   EntityStep& step) const;
+  static std::string_view node_in(std::string_view path);
+  static AnnouncedDevices::Identifiers identify(const Attributes& entity, std::string_view node);
+  void note_device(const Source& before, AnnouncedDevices::Announced device, EntityStep& step) const;
+  void name_device(AnnouncedDevices::Announced device, EntityStep& step) const;
+  void note_former_key(const Known& entity, EntityStep& step) const;
+  EntityEvent named_by_path(const Known& entity) const;
   EntityEvent named(const Known& entity) const;
   EntityEvent named_literally(const Known& entity) const;
   std::vector<std::string_view> filters_for(std::string_view topic) const;  // announced with `+`
@@ -91,8 +105,9 @@ class AnnouncedEntities {
   void index(const Known& entity, bool add);
   bool is_ours(const Known& entity) const { return entity.fault.empty() && !is_taken_(entity.topic()); }
   std::string hub_at(std::string_view availability_topic) const;
-  // False: the payload has no state of it.
-  bool read_state(const Known& entity, std::string_view payload, EntityStep& step) const;
+  Said read_state(const Known& entity, std::string_view payload, EntityStep& step) const;
+  void note_fit(const Known& entity, Said said, EntityStep& step) const;
+  std::string why_unread(const Known& entity) const;  // empty: it is read, or is none of this input's
   void add_state(const Known& entity, std::string_view state, EntityStep& step) const;
   void read_availability(std::string_view topic, std::string_view payload, EntityStep& step) const;
   bool changes_availability(const Known& entity, std::string_view topic, bool online) const;
@@ -105,6 +120,8 @@ class AnnouncedEntities {
   std::map<std::string, Source, std::less<>> sources_;  // by path
   Index by_topic_, by_name_, by_identifier_;
   InputNotes::Values heard_;                     // by topic: a mark, or for availability the last word
+  InputNotes::Values fits_;                      // by full_key(), of entities whose state a payload has lacked
+  InputNotes::Values former_keys_;               // by a device's identifier and an object id
   std::map<const Known*, Instant> quiet_since_;  // expire() sets it, and a state removes it
   Topics expired_;                               // keys of entities
   std::size_t count_ = 0, bytes_ = 0;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/text/strings.h"
 #include "edge-agent/agent/hubs/announced_entities.h"
 #include "edge-agent/agent/hubs/announcement.h"
 #include "edge-agent/agent/mapping_secrets.h"
@@ -11,52 +12,101 @@
 namespace edgelog::agent {
 namespace {
 
-// An announcement without a node id has COMPONENT.OBJECT as its `device`.
-std::string_view node_id_of(const Attributes& entity) {
-  return entity.get("sensor") == entity.get("part") ? std::string_view() : entity.get("device");
-}
+std::string identifier_of_node(std::string_view node) { return fmt::format("#{}", node); }
 
-EntityEvent named_by_path(const Attributes& entity) {
-  return {std::string(entity.get("device")), std::string(entity.get("sensor"))};
+// Some hubs change the node id along with the device's name, or withdraw the announcement first.
+std::string lasting_id(const std::string& identifier, const Attributes& entity) {
+  return fmt::format("{}#{}", identifier, entity.get(entity.get("sensor").empty() ? "device" : "sensor"));
 }
 
 }  // namespace
 
+std::string_view AnnouncedEntities::node_in(std::string_view path) {
+  if (text::take_until(path, '/') == "device") return path;
+  const std::string_view first = text::take_until(path, '/');
+  return path.empty() ? std::string_view() : first;
+}
+
+// The node of an entity without a device stands in for one.
+AnnouncedDevices::Identifiers AnnouncedEntities::identify(const Attributes& entity, std::string_view node) {
+  AnnouncedDevices::Identifiers all = AnnouncedDevices::identifiers_of(entity);
+  if (all.empty() && !node.empty()) all.push_back(identifier_of_node(node));
+  return all;
+}
+
 // Every mapping notes the devices, so that a change of mapping needs no new announcements.
-void AnnouncedEntities::note_device(const Source& before, const std::vector<Attributes>& entities, std::string name,
-                                    bool is_news, EntityStep& step) const {
-  AnnouncedDevices::Announced device{{}, std::move(name), {}, is_news};
-  if (!entities.empty()) {
-    device.identifiers = AnnouncedDevices::identifiers_of(entities.front());
-    device.node = node_id_of(entities.front());
-    devices_.announce(device, step);
+void AnnouncedEntities::note_device(const Source& before, AnnouncedDevices::Announced device, EntityStep& step) const {
+  if (!before.entities.empty())
+    for (const std::string& identifier : before.entities.front().identifiers)
+      if (!listed(device.identifiers, identifier) && by_identifier_.at(identifier).size() <= before.entities.size())
+        AnnouncedDevices::forget(identifier, step);
+  name_device(std::move(device), step);
+  if (!step.rename) return;
+  for (const auto& [identifier, entities] : by_identifier_) {
+    const AnnouncedDevices::Device* const owner = devices_.find({identifier});
+    if (owner == nullptr || owner->key != step.rename->from) continue;
+    for (const Known* entity : entities) note_former_key(*entity, step);
   }
-  if (before.entities.empty()) return;
-  for (const std::string& identifier : before.entities.front().identifiers)
-    if (!listed(device.identifiers, identifier) && by_identifier_.at(identifier).size() <= before.entities.size())
-      AnnouncedDevices::forget(identifier, step);
+}
+
+// Of a device and a node with one name, the first keeps it. They share it if the node is that device's own.
+void AnnouncedEntities::name_device(AnnouncedDevices::Announced device, EntityStep& step) const {
+  if (listed(device.identifiers, identifier_of_node(device.node))) {
+    const AnnouncedDevices::Device* const namesake = devices_.with_key(device.node);
+    if (namesake == nullptr || namesake->node == device.node) return;
+    device.name = device.node;
+  }
+  device.is_key_of_others = [&](std::string_view key, std::string_view node) {
+    const auto found = by_name_.find(fmt::format("/{}", key));
+    return found != by_name_.end() && std::ranges::any_of(found->second, [&](const Known* one) {
+             return one->node != node && one->identifiers != device.identifiers &&
+                    devices_.find(one->identifiers) == nullptr;
+           });
+  };
+  devices_.announce(device, step);
+}
+
+// Call it before the entity's key can change. `not_detectors` does not follow a rename, since it could hide a fire.
+void AnnouncedEntities::note_former_key(const Known& entity, EntityStep& step) const {
+  if (rule_.detectors.empty() || former_keys_.size() >= entities_max) return;
+  const EntityEvent now = named(entity);
+  const std::string key = fits_any(rule_.detectors, now.key()) ? now.key() : named_by_path(entity).key();
+  if (!fits_any(rule_.detectors, key) || detects(rule_, entity.attributes, now) != Detects::yes) return;
+  for (const std::string& identifier : entity.identifiers)
+    step.notes += InputNotes::entry(former_key_note + lasting_id(identifier, entity.attributes), key);
 }
 
 EntityEvent AnnouncedEntities::named(const Known& entity) const {
-  return rule_.literal ? named_literally(entity) : named_by_path(entity.attributes);
+  return rule_.literal ? named_literally(entity) : named_by_path(entity);
+}
+
+EntityEvent AnnouncedEntities::named_by_path(const Known& entity) const {
+  EntityEvent event{std::string(entity.attributes.get("device")), std::string(entity.attributes.get("sensor"))};
+  if (former_keys_.empty()) return event;
+  for (const std::string& identifier : entity.identifiers)
+    if (const auto found = former_keys_.find(lasting_id(identifier, entity.attributes)); found != former_keys_.end())
+      event.former_key = found->second;
+  return event;
 }
 
 // An object id is unique only below its node id, so any further node of a device stays in the key.
 EntityEvent AnnouncedEntities::named_literally(const Known& entity) const {
-  EntityEvent event = named_by_path(entity.attributes);
+  EntityEvent event = named_by_path(entity);
   const AnnouncedDevices::Device* const device = devices_.find(entity.identifiers);
-  const std::string_view node = node_id_of(entity.attributes);
-  if (device == nullptr) {
-    // A device that is named like this node must not share a key with it.
-    if (!node.empty() && devices_.has_key(node)) event.sensor = fmt::format("{}.{}", node, event.sensor);
-    return event;
-  }
-  if (node.empty())
+  if (device == nullptr) return event;
+  if (entity.node.empty())
     event.sensor = event.key();
-  else if (node != device->node)
-    event.sensor = fmt::format("{}.{}", node, event.sensor);
+  else if (entity.node != device->node)
+    event.sensor = fmt::format("{}.{}", entity.node, event.sensor);
   event.device = device->key;
   return event;
+}
+
+std::optional<EntityEvent> AnnouncedEntities::replacement_of(std::string_view id_or_name) const {
+  const auto found = by_name_.find(id_or_name);
+  if (found == by_name_.end()) return std::nullopt;
+  const auto entity = std::ranges::find(found->second, needs_literal, &Known::fault);
+  return entity == found->second.end() ? std::nullopt : std::optional(named_literally(**entity));
 }
 
 bool AnnouncedEntities::has_device(std::string_view device) const {

@@ -193,9 +193,10 @@ bool is_amount_without_total(const Attributes& sensor) {
 Detects detects(const EntitiesRule& rule, const Attributes& binary_sensor, const EntityEvent& named) {
   const EntityClass* const known = find_class(binary_classes, binary_sensor.get("device_class"));
   if (known == nullptr || known->stream != "alarms" || fits_any(rule.not_detectors, named.key())) return Detects::no;
-  // The ids of its announcement outlast a new name of its device.
+  // The ids of its announcement are its key under homeassistant-3.
   const EntityEvent by_ids{std::string(binary_sensor.get("device")), std::string(binary_sensor.get("sensor"))};
   if (fits_any(rule.detectors, named.key()) || fits_any(rule.detectors, by_ids.key())) return Detects::yes;
+  if (!named.former_key.empty() && fits_any(rule.detectors, named.former_key)) return Detects::yes;
   if (known->name == "heat" && rule.literal)
     return binary_sensor.get("topic").ends_with("/Heat_Alarm/Heat_sensor_status") ? Detects::yes : Detects::undecided;
   if (known->name != "moisture") return Detects::yes;

@@ -32,6 +32,8 @@ struct EntityEvent {
   std::string time = {};  // as the hub writes it
   std::string hub = {};   // empty: the device speaks for itself
   bool old = false;       // the server had retained it before the agent first looked
+  // A key under which `detectors` named it before its device was renamed.
+  std::string former_key = {};
 
   std::string key() const { return sensor.empty() ? device : device + '/' + sensor; }
 };

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "edge-agent/agent/hubs/entity_changes.h"
 #include "edge-agent/agent/hubs/hub_status.h"
 #include "edge-agent/agent/hubs/renamed_detectors.h"
 #include "edge-agent/agent/intake.h"
@@ -97,6 +98,7 @@ void Intake::tend() {
   const Instant now = driver_.now().now;
   if (now >= advise_at_) {
     advice_ = mapping().entities.used() ? advise_on(entities()) : std::vector<EntityAdvice>();
+    successor_changes_ = mapping().entities.used() ? changes_by_successor(entities(), options_.site) : "";
     advise_at_ = now + advice_pause;
   }
   const auto note_entities = [this](std::span<Translated> messages) { note_hubs(messages, {}); };

@@ -1,4 +1,4 @@
-#include "edge-agent/manage/entity_changes.h"
+#include "edge-agent/agent/hubs/entity_changes.h"
 
 #include <utility>
 
@@ -24,17 +24,26 @@ fleet::EntityShape shape_of_entity(const ListedEntity& entity, const EntitiesRul
 
 }  // namespace
 
-std::optional<std::vector<fleet::EntityChange>> changes_of_entities(const Intake& intake, const EntitiesRule& tried) {
-  const EntitiesRule& present = intake.mapping().entities;
+std::optional<std::vector<fleet::EntityChange>> changes_of_entities(const Entities& entities, const EntitiesRule& tried,
+                                                                    const std::string& site) {
+  const EntitiesRule& present = entities.announced().rule();
   std::vector<fleet::EntityChange> changes;
   if (!present.used()) return changes;
   if (!tried.used() || (present.literal && !tried.literal)) return std::nullopt;
-  const std::string& site = intake.options().site;
-  intake.entities().visit([&](const ListedEntity& entity) {
-    fleet::EntityChange change{shape_of_entity(entity, present, site), shape_of_entity(entity, tried, site)};
+  entities.visit([&](const ListedEntity& entity) {
+    fleet::EntityChange change{shape_of_entity(entity, present, site), shape_of_entity(entity, tried, site), site};
     if (change.before != change.after) changes.push_back(std::move(change));
   });
   return changes;
+}
+
+std::string changes_by_successor(const Entities& entities, const std::string& site) {
+  EntitiesRule successor = entities.announced().rule();
+  if (std::exchange(successor.literal, true)) return {};
+  std::string lines;
+  if (const auto changes = changes_of_entities(entities, successor, site))
+    for (const fleet::EntityChange& change : *changes) lines.append(fleet::encode(change)).append(1, '\n');
+  return lines;
 }
 
 }  // namespace edgelog::agent
