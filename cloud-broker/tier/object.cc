@@ -37,7 +37,21 @@ Bytes part_of(Bytes stored, ByteRange range) {
                                                                              : Bytes{};
 }
 
+Status read_times(Bytes stored, Footer& footer) {
+  const std::size_t start = seal_message(disklog::SealedKind::tier_footer, footer).size();
+  if (stored.size() <= start + footer_size_bytes) return Ok{};
+  auto times = decode_block_times(footer.key, stored.subspan(start));
+  if (!times) return times.error();
+  if (times->size() != footer.blocks.size()) return Error{Code::corrupt, footer.key + ": malformed"};
+  footer.times = std::move(*times);
+  return Ok{};
+}
+
 }  // namespace
+
+bool Footer::may_meet(const Block& block, const sites::Period& period) const {
+  return times.empty() || times.at(static_cast<std::size_t>(&block - blocks.data())).meets(period);
+}
 
 std::vector<AbortedRange> Footer::aborted_between(Offset from, Offset to) const {
   std::vector<AbortedRange> found;
@@ -63,6 +77,7 @@ Status ObjectBuilder::add(const Run& run) {
   footer_.blocks.push_back({run.base, run.end, stored_.size(), static_cast<std::uint32_t>(packed.size()),
                             static_cast<std::uint32_t>(run.batches.size()), record::crc32c(packed), *largest,
                             run.append_ms});
+  footer_.times.push_back(times_in(run.batches));
   append(stored_, packed);
   for (const AbortedRange& range : run.aborted) footer_.aborted.push_back({range.producer, range.first, range.marker});
   entry_.end = run.end;
@@ -84,6 +99,7 @@ Buffer ObjectBuilder::finish() {
   std::ranges::stable_sort(aborted, {}, &Footer::Aborted::first);
 
   Buffer footer = seal_message(disklog::SealedKind::tier_footer, footer_);
+  append(footer, encode_block_times(footer_.key, footer_.times));
   footer.resize(footer.size() + footer_size_bytes);
   entry_.footer_bytes = static_cast<std::uint32_t>(footer.size());
   store_big(footer.data() + footer.size() - footer_size_bytes, entry_.footer_bytes);
@@ -102,6 +118,7 @@ Result<Footer> decode_footer(const Entry& object, Bytes stored) {
   if (blocks.empty() || blocks.front().base > object.base || blocks.back().end < object.end ||
       std::ranges::adjacent_find(blocks, apart) != blocks.end())
     return Error{Code::corrupt, object.key + ": it lacks offsets that the manifest names"};
+  TRY(read_times(stored, *footer));
   return footer;
 }
 

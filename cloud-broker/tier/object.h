@@ -1,5 +1,5 @@
 #pragma once
-// An object of batches: blocks that are compressed one by one, then a footer that lists them, then the footer's size.
+// An object of batches: blocks that are compressed one by one, a footer that lists them, their times, and a size.
 // The batches keep their bytes. docs/internals/formats.md, "Bucket", has the layout. Pure functions, for any thread.
 #include <cstdint>
 #include <span>
@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cloud-broker/producers/transactions.h"
+#include "cloud-broker/tier/block_times.h"
 #include "cloud-broker/tier/bucket.h"
 #include "cloud-broker/tier/manifest.h"
 
@@ -52,6 +53,9 @@ struct Footer {
   std::string key;
   std::vector<Block> blocks;
   std::vector<Aborted> aborted;  // by first offset
+  BlockTimes times = {};         // by block; none in objects of 0.7 and earlier
+  // False only if this one of its blocks has no event in the period.
+  bool may_meet(const Block& block, const sites::Period& period) const;
   // The aborted transactions that overlap [from, to), by first offset.
   std::vector<AbortedRange> aborted_between(Offset from, Offset to) const;
   static void describe(auto& v, auto& m) {

@@ -323,6 +323,33 @@ def test_a_period_in_a_where_reads_little_and_misses_nothing(fleet):
         assert fleet.same(f'{ask}{{{condition}}}')[0]['k'] == 1
 
 
+@pytest.mark.full
+def test_an_old_day_in_the_bucket_reads_little_and_misses_nothing(fleet):
+    def append_hours(hours):
+        fleet.append('events', [('ams/0', start + n * HOUR, [{'n': n, 'pad': 'x' * 40_000}]) for n in hours])
+
+    start = 1_773_964_800_000  # 2026-03-20
+    fleet.run('topic', 'create', 'events', '--partitions', 1, 'segment.bytes=1000000', 'retention.ms=-1')
+    application = Producer({**fleet.kafka, 'transactional.id': 'application', 'retry.backoff.ms': 10})
+    application.init_transactions(SECONDS)
+    # The marker of each transaction stands among days that the reader passes.
+    for first, end_transaction in ((0, application.abort_transaction), (300, application.commit_transaction)):
+        application.begin_transaction()
+        late = [('edgelog.time', str(start + 30 * HOUR)), ('edgelog.clock', 'ok')]
+        append_hours(range(first, first + 30))
+        application.produce('events', key='ams/0', value=json.dumps({'n': 1000 + first}), headers=late)
+        application.flush(SECONDS)
+        append_hours(range(first + 30, first + 150))
+        end_transaction(SECONDS)
+        append_hours(range(first + 150, first + 300))
+    segments = sorted(path for path in fleet.folder.rglob('partitions/*/*.log') if path.stat().st_size > 900_000)
+    fleet.run('topic', 'set', 'events', 'remote.storage.enable=true', 'local.retention.ms=1000', '--yes')
+    until(lambda: not segments[-2].exists(), 'the days are only in the bucket')
+    ask = ('query', "SELECT sum(n) AS n FROM events WHERE date(event_time) = '2026-03-21'", '--zone', 'UTC')
+    assert fleet.rows(*ask) == [{'n': sum(range(24, 48)) + 1300}]
+    assert 4 * fleet.fetched_by(*ask) < fleet.fetched_by('query', 'SELECT count(*) FROM events')
+
+
 def test_consumption_looks_back_over_any_pause(fleet):
     fleet.run('topic', 'create', 'events', '--partitions', 1, 'retention.ms=-1')
     fleet.append('events', [('ams/g', now_ms() - days * 24 * HOUR, [{'m3': 5_000 - 10 * days}]) for days in (280, 190, 100, 10)])

@@ -83,6 +83,7 @@ tier::ColdRead read_records(World& world, Partition& partition, tier::ColdFetch 
                             std::optional<ReadResult> selected) {
   if (is_in_bucket(partition, fetch.from)) {
     tier::ColdRead cold = world.tier->cold_reads().read(partition, fetch);
+    if (fetch.period.has_end()) return cold;  // It may have passed transaction markers.
     // The topic may have been compacted once, and have nothing left up to the records on this disk.
     if (!cold.found.batches.empty() || cold.found.next < partition.local_start()) return cold;
     fetch.from = partition.local_start();
@@ -104,6 +105,13 @@ ConsumerRead read_for_client(World& world, const Context& context, Partition& pa
   };
   if (sees_fences(context.client_id)) return {read(fetch)};
   return read_without_fences(partition, fetch, context.version, read, world.compressor);
+}
+
+// A client that sees fences gets no control batch that would carry it past other periods.
+sites::Period selected_period(const Context& context, const FetchRequest& request) {
+  const bool names_one = request.topics.size() == 1 && request.topics[0].partitions.size() == 1;
+  const auto selection = names_one ? sites::selection_in(request.rack_id) : std::nullopt;
+  return selection && !sees_fences(context.client_id) ? selection->period : sites::Period{};
 }
 
 Answer fetch_one(World& world, const Context& context, const FetchRequest& request, const Topic* topic,
@@ -129,9 +137,10 @@ Answer fetch_one(World& world, const Context& context, const FetchRequest& reque
       gathered.urgent = true;
     } else if (world.cluster.leading(partition->id()) == Leading::yes) {
       // A leader that was just elected has nothing to show: the client may know more than it does.
+      const tier::ColdFetch fetch{wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0,
+                                  selected_period(context, request)};
       auto [records, filler_bytes] =
-          read_for_client(world, context, *partition, {wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0},
-                          committed_only, gathered.selected);
+          read_for_client(world, context, *partition, fetch, committed_only, gathered.selected);
       auto& [read, ranges] = records;
       answer.error_code = static_cast<ErrorCode>(read.error);
       into = std::move(read.batches);

@@ -68,9 +68,12 @@ ColdRead ColdReads::read(const Partition& partition, const ColdFetch& fetch) {
   };
   Walk blocks{partition.id(), fetch.from, fetch.limit, [](Offset, Offset, std::int64_t) { return true; }, take};
   blocks.reads_ahead = true;
+  blocks.period = fetch.period;
   // What precedes a failure is served first. Out of range would reset the consumer.
   if (walk(partition, blocks) == Step::failed && out.empty()) return {{.error = cold_read_error}, {}};
-  ASSERT(read.found.next >= fetch.from);  // T3
+  ASSERT(read.found.next >= fetch.from);               // T3
+  ASSERT(out.empty() || blocks.passed == fetch.from);  // T3
+  read.found.next = std::max(read.found.next, blocks.passed);
   std::ranges::stable_sort(read.aborted, {}, &AbortedRange::first);
   return read;
 }
@@ -150,16 +153,27 @@ bool ColdReads::walk_blocks(Walk& walk, const Footer& footer, Offset to) {
   auto block = std::ranges::upper_bound(footer.blocks, walk.from, {}, &Block::end);
   for (; block != footer.blocks.end() && block->base < to; ++block) {
     if (!walk.enters(block->base, block->end, block->max_timestamp)) continue;
-    const auto found = cache_.block(walk.partition, footer.key, *block, walk.ahead ? Need::ahead : Need::now);
     const Offset end = std::min(to, block->end);
-    if (walk.ahead || !found.value) {
-      if (!missing(walk, block->base, end, found.overdue)) return false;
-      continue;
-    }
-    walk.sequential = walk.sequential || found.read_ahead;
-    const Step step = walk.visit(batches_between(*found.value, walk.from, end), footer, end);
-    if (step != Step::next && !stop(walk, step)) return false;
+    const bool is_needed = !walk.period.has_end() || footer.may_meet(*block, walk.period);
+    if (!(is_needed ? load_block(walk, footer, *block, end) : pass_block(walk, *block, end))) return false;
   }
+  return true;
+}
+
+// A walk either passes blocks or visits them, so an answer with batches leaves out no transaction marker.
+bool ColdReads::load_block(Walk& walk, const Footer& footer, const Block& block, Offset end) {
+  if (walk.passed > walk.from) return false;
+  const auto found = cache_.block(walk.partition, footer.key, block, walk.ahead ? Need::ahead : Need::now);
+  if (walk.ahead || !found.value) return missing(walk, block.base, end, found.overdue);
+  walk.sequential = walk.sequential || found.read_ahead;
+  const Step step = walk.visit(batches_between(*found.value, walk.from, end), footer, end);
+  return step == Step::next || stop(walk, step);
+}
+
+bool ColdReads::pass_block(Walk& walk, const Block& block, Offset end) {
+  if (walk.ahead || block.base > walk.passed) return false;
+  walk.passed = end;
+  walk.sequential = true;  // The next footers are loaded side by side.
   return true;
 }
 

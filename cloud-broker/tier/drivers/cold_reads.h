@@ -21,6 +21,7 @@ struct ColdFetch {
   Offset from, limit;
   std::size_t bytes_max = 0;
   bool at_least_one = false;
+  sites::Period period = {};  // If it has an end, the reader needs no other events.
 };
 
 class ColdReads {
@@ -28,6 +29,7 @@ class ColdReads {
   ColdReads(Environment& environment, std::function<void(const PartitionId&)> wake);
 
   // As Partition::read(), for an offset from log start to local start. The only error is KAFKA_STORAGE_ERROR.
+  // Where the first blocks lie outside the period, it gives no batches, and `next` is behind those blocks.
   ColdRead read(const Partition& partition, const ColdFetch& fetch);
   // As the partition's own searches, among its records below local start. Nothing: not yet.
   std::optional<TimedOffset> offset_for_time(const Partition& partition, std::int64_t timestamp, Offset limit);
@@ -50,11 +52,15 @@ class ColdReads {
     bool reads_ahead = false;  // it goes on in that way where it would end
     bool sequential = false;   // it has met a block that was loaded ahead
     Step outcome = Step::done;
+    sites::Period period = {};
+    Offset passed = from;  // The blocks up to here lie outside the period.
   };
 
   Step walk(const Partition& partition, Walk& walk);
   bool walk_entries(Walk& walk, const Manifest& manifest, Offset to);
   bool walk_blocks(Walk& walk, const Footer& footer, Offset to);
+  bool load_block(Walk& walk, const Footer& footer, const Block& block, Offset end);
+  static bool pass_block(Walk& walk, const Block& block, Offset end);
   bool stop(Walk& walk, Step outcome);
   bool missing(Walk& walk, Offset base, Offset end, const std::string& overdue);
   Step fail(const PartitionId& partition, Offset base, Offset end, const std::string& why);

@@ -4,6 +4,7 @@
 #include "cloud-broker/tier/backup.h"
 #include "cloud-broker/tier/garbage.h"
 #include "cloud-broker/tier/object.h"
+#include "cloud-broker/tier/sealing.h"
 #include "tests/support/batches.h"
 #include "tests/support/hex.h"
 
@@ -62,6 +63,22 @@ TEST(TierObject, KeepsTwoAbortsWhoseMarkersShareAnOffsetAfterARestore) {
   const auto aborted = ObjectReader::open(merged.entry(), stored)->run(1)->aborted;
   ASSERT_EQ(aborted.size(), 2U);
   EXPECT_EQ(aborted.back().producer, ProducerId{2});
+}
+
+TEST(TierObject, KnowsTheTimesOfItsBlocksUnlessAnEarlierReleaseWroteIt) {
+  ObjectBuilder builder("k", Offset{10}, 0);
+  ASSERT_TRUE(builder.add(run_of(10, 3)));
+  const Buffer stored = builder.finish();
+  const auto footer = decode_footer(builder.entry(), Bytes(stored).last(builder.entry().footer_bytes));
+  ASSERT_TRUE(footer);
+  EXPECT_TRUE(footer->may_meet(footer->blocks[0], {0, 1'011}));
+  EXPECT_FALSE(footer->may_meet(footer->blocks[0], {0, 1'010}));
+
+  Buffer without_times = seal_message(disklog::SealedKind::tier_footer, *footer);
+  without_times.resize(without_times.size() + sizeof(std::uint32_t));
+  const auto released = decode_footer(builder.entry(), without_times);
+  ASSERT_TRUE(released);
+  EXPECT_TRUE(released->may_meet(released->blocks[0], {0, 1'010}));
 }
 
 TEST(TierObject, RefusesADamagedBatch) {
