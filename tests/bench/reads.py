@@ -207,6 +207,7 @@ def main() -> None:
     parser.add_argument('--rounds', type=int, default=7)
     parser.add_argument('--only', choices=('fleet', 'years'), help='one of the two parts')
     parser.add_argument('--days', type=int, help='in the lake, at least 2; default: 365')
+    parser.add_argument('--keep', type=Path, metavar='DIR', help='keeps the filled lake there for later runs')
     args = parser.parse_args()
     args.bin = Path(programs(args.bin, 'edgelog-reads-fleet', 'edgelog-reads-years'))
     args.days = args.days or (36 if args.quick else 365)

@@ -4,7 +4,9 @@ DuckDB keeps its session and reads the folder. Our readers go through the catalo
 time. Every answer is compared with DuckDB's."""
 import argparse
 import json
+import os
 import re
+import shutil
 import statistics
 import subprocess
 import sys
@@ -66,17 +68,27 @@ def date_of(ms: int) -> str:
     return datetime.fromtimestamp(ms / 1000, UTC).date().isoformat()
 
 
-class Years:
-    def __init__(self, log: Installation, duckdb: Any, days: int) -> None:
-        self.log, self.duckdb, self.days = log, duckdb, days
-        self.start = (now_ms() // DAY_MS - days - 2) * DAY_MS
-
-    def fill(self) -> None:
-        print(f'Filling the lake with {self.days} days, which takes some minutes for a year', flush=True)
-        writers = [subprocess.Popen([self.log.bin / 'edgelog-reads-years', self.log.folder / 'lake', topic,
-                                     *map(str, (*shape, self.start, self.days))]) for topic, shape in TABLES.items()]
-        codes = [writer.wait() for writer in writers]
+def fill_once(writer: Path, folder: Path, days: int) -> int:
+    """Returns the start of the first day. It leaves a folder that it has filled before as it is."""
+    filled = folder / 'start_ms'
+    if not filled.exists():
+        assert not folder.exists(), f'{folder} was not filled to its end; remove it'
+        print(f'Filling the lake with {days} days, which takes some minutes for a year', flush=True)
+        start = (now_ms() // DAY_MS - days - 2) * DAY_MS
+        writers = [subprocess.Popen([writer, folder, topic, *map(str, (*shape, start, days))]) for topic, shape in TABLES.items()]
+        codes = [each.wait() for each in writers]
         assert not any(codes), 'the lake was not filled'
+        filled.write_text(str(start))
+    return int(filled.read_text())
+
+
+class Years:
+    def __init__(self, log: Installation, duckdb: Any, start: int) -> None:
+        self.log, self.duckdb, self.start = log, duckdb, start
+
+    def serve(self, filled: Path) -> None:
+        shutil.copytree(filled, self.log.folder / 'lake')  # A worker ties its tables to this log's topics.
+        os.sync()
         for topic in TABLES:
             self.log.topic(topic, partitions=3)
             rows = lake_total(self.log, topic, 'records')
@@ -150,8 +162,9 @@ def measure_years(args: argparse.Namespace) -> None:
     import duckdb
     with Installation(args.bin, base=free_base_port()) as log, duckdb.connect() as session:
         session.execute(lake_readers.duckdb_preamble() + "SET TimeZone = 'UTC'; SET enable_progress_bar = false")
-        years = Years(log, session, args.days)
-        years.fill()
+        filled = (args.keep or log.folder).absolute() / f'{args.days}-days'
+        years = Years(log, session, fill_once(log.bin / 'edgelog-reads-years', filled, args.days))
+        years.serve(filled)
         years.measure_device(f"a device's {args.days} days", years.start, years.start + args.days * DAY_MS, 1 << 27, 1000)
         years.measure_device('one old day', years.start + DAY_MS, years.start + 2 * DAY_MS, 1 << 19, 200)
         years.measure_meters()
