@@ -41,6 +41,13 @@ void keep_freed_memory() {
   ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
 }
 
+// A question does the same for each meter's years, with larger blocks.
+int answer_question(int argc, char** argv) {
+  ::mallopt(M_TRIM_THRESHOLD, 32 << 20);
+  ::mallopt(M_MMAP_THRESHOLD, 16 << 20);
+  return streams::ask_command(argc, argv);
+}
+
 Status serve(const streams::StreamsConfig& config) {
   const io::Signals signals{SIGHUP, SIGINT, SIGTERM};
   io::raise_open_files_limit();  // each task has several clients, each with three descriptors for each broker
@@ -69,7 +76,7 @@ Status serve(const streams::StreamsConfig& config) {
 int main(int argc, char** argv) {
   streams::count_sqlite_memory();
   keep_freed_memory();
-  if (argc > 1 && std::string_view(argv[1]) == "ask") return streams::ask_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "ask") return answer_question(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "try") return streams::try_command(argc - 1, argv + 1);
   streams::StreamsConfig config;
   if (const auto code = streams::read_config(argc, argv, config)) return *code;

@@ -68,25 +68,19 @@ void EventBins::close() {
 }
 
 std::size_t EventRuns::begin_run(std::size_t source, std::string_view key) {
-  pack(runs_.emplace_back(), source);
-  pack_text(runs_.back(), key);
+  runs_.emplace_back().put(source);
+  runs_.back().put_text(key);
   return runs_.size() - 1;
 }
 
-void EventRuns::add(const Query& query, std::size_t run, const Event& event, std::string_view value) {
-  std::string& to = runs_[run];
-  pack_times(query, event, to);
-  if (query.silence > 0) {
-    pack(to, event.partition);
-    pack(to, event.offset);
-  }
-  pack_text(to, value);
-}
-
+// A block takes no more memory than it needs, so that more of them stay out of the scratch files.
 void EventRuns::close() {
-  for (std::string& run : runs_) {
-    if (blocks_.empty() || blocks_.back().tail.size() >= slice_bytes) blocks_.emplace_back();
-    pack_text(blocks_.back().tail, std::exchange(run, {}));
+  for (auto next = runs_.begin(), end = next; next != runs_.end();) {
+    std::size_t bytes = 0;
+    for (; end != runs_.end() && bytes < slice_bytes; ++end) bytes += sizeof(std::uint32_t) + end->size();
+    std::string& block = blocks_.emplace_back().tail;
+    block.reserve(bytes);
+    for (; next != end; ++next) pack_text(block, std::exchange(*next, {}).view());
   }
 }
 

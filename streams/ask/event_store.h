@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 
+#include "streams/ask/byte_writer.h"
 #include "streams/engine/event.h"
 #include "streams/query/scratch.h"
 
@@ -38,13 +39,22 @@ class EventRuns {
  public:
   // Returns the number of a new run.
   std::size_t begin_run(std::size_t source, std::string_view key);
-  void add(const Query& query, std::size_t run, const Event& event, std::string_view value);
+  // `put_value` appends the event's value to the ByteWriter that it gets.
+  void add(const Query& query, std::size_t run, const Event& event, const auto& put_value) {
+    ByteWriter& to = runs_[run];
+    to.put(event.time);
+    if (query.names_times) to.put(event.event_time, event.arrival_time, Millis{event.time_uncertain});
+    if (query.silence > 0) to.put(std::int32_t{event.partition}, std::int64_t{event.offset});
+    const std::size_t start = to.begin_text();
+    put_value(to);
+    to.end_text(start);
+  }
   // Call it after the last add().
   void close();
 
  private:
   friend class EventStore;
-  std::vector<std::string> runs_;
+  std::vector<ByteWriter> runs_;
   std::vector<Bucket> blocks_;
 };
 

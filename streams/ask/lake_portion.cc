@@ -6,6 +6,7 @@
 
 #include "common/lake/rows/fixed_columns.h"
 #include "common/lake/scan/record_maker.h"
+#include "streams/ask/lake_skipping.h"
 #include "streams/ask/typed_values.h"
 #include "streams/query/cells.h"
 
@@ -18,11 +19,16 @@ constexpr double plain_number_max = 1e14;
 // Finds the cells of rows that are asked for in rising order.
 class CellCursor {
  public:
-  explicit CellCursor(const lake::Cells& cells) : cells_(cells) {}
+  explicit CellCursor(const lake::Cells& cells)
+      : cells_(cells),
+        values_(cells.values.data()),
+        count_(cells.rows.size()),
+        gapless_(count_ > 0 && cells.rows.back() == count_ - 1 ? count_ : 0) {}
 
-  const std::int64_t* at(std::size_t row) {
-    while (next_ < cells_.rows.size() && cells_.rows[next_] < row) ++next_;
-    return next_ < cells_.rows.size() && cells_.rows[next_] == row ? &cells_.values[next_] : nullptr;
+  [[gnu::always_inline]] const std::int64_t* at(std::size_t row) {
+    if (row < gapless_) return values_ + row;
+    while (next_ < count_ && cells_.rows[next_] < row) ++next_;
+    return next_ < count_ && cells_.rows[next_] == row ? values_ + next_ : nullptr;
   }
   std::int64_t value_or(std::size_t row, std::int64_t otherwise) {
     const std::int64_t* const value = at(row);
@@ -36,6 +42,8 @@ class CellCursor {
 
  private:
   const lake::Cells& cells_;
+  const std::int64_t* values_;
+  std::size_t count_, gapless_;  // The rows below the second all have a cell.
   std::size_t next_ = 0;
 };
 
@@ -46,22 +54,24 @@ double number_in_cell(lake::Type type, std::int64_t value) {
 // One column of a wanted field.
 struct ValueColumn {
   // Appends the cell as a typed value, and returns its form.
-  Form pack_value(std::int64_t value, std::string& to) {
+  Form pack_value(std::int64_t value, ByteWriter& to) {
     if (lake::holds_bytes(column.type)) return pack_bytes(value, to);
     if (column.type == lake::Type::boolean) {
-      pack(to, value != 0 ? ValueTag::yes : ValueTag::no);
+      to.put(value != 0 ? ValueTag::yes : ValueTag::no);
       return noted(Form::boolean);
     }
     const double number = number_in_cell(column.type, value);
-    to += static_cast<char>(ValueTag::number);
-    pack(to, number);
-    return noted(number == std::trunc(number) ? Form::whole : Form::fraction);
+    to.put(ValueTag::number, number);
+    const bool is_whole = number == static_cast<double>(static_cast<std::int64_t>(number));  // It is a plain one.
+    const Form form = is_whole ? Form::whole : Form::fraction;
+    seen.forms |= bits_of(form);
+    return form;
   }
 
-  Form pack_bytes(std::int64_t value, std::string& to) {
+  Form pack_bytes(std::int64_t value, ByteWriter& to) {
     const std::string_view bytes = cells.text(value);
-    pack(to, column.type == lake::Type::text ? ValueTag::text : ValueTag::nested);
-    pack_text(to, bytes);
+    to.put(column.type == lake::Type::text ? ValueTag::text : ValueTag::nested);
+    to.put_text(bytes);
     if (column.type != lake::Type::text) return noted(Form::nested);
     Form& form = text_forms[static_cast<std::size_t>(value)];
     if (form == Form::null) form = form_of({column.field, {json::Kind::string, bytes, bytes}});
@@ -90,6 +100,7 @@ class PieceReader {
     }
     for (const std::size_t column : fields.odd) mark_odd(column, [](std::int64_t) { return true; });
     mark_odd(lake::fixed::tombstone, [](std::int64_t value) { return value != 0; });
+    latest_.resize(rows.columns[lake::fixed::device].texts.size() + 1);
     event_.source = portion.source();
   }
 
@@ -99,9 +110,10 @@ class PieceReader {
     if (is_odd_[row] || event_.time < 0) return false;
     Device& device = device_of(row);
     if (!device.is_wanted || !portion_.scope().reads(event_.time)) return true;
-    if (has_number(pack_values(row))) device.first_reading = std::min(device.first_reading, event_.time);
     portion_.count(event_);
-    store(device, packed_);
+    store(device, [&](ByteWriter& to) {
+      if (has_number(pack_values(row, to))) device.first_reading = std::min(device.first_reading, event_.time);
+    });
     return true;
   }
 
@@ -113,9 +125,10 @@ class PieceReader {
     event.value = record.value;
     const auto value = portion_.admit(event);
     if (!value) return;
-    if (Device& device = device_of(row); device.key == event.key) return store(device, *value);
+    const auto put_json = [&](ByteWriter& to) { to.put_bytes(*value); };
+    if (Device& device = device_of(row); device.key == event.key) return store(device, put_json);
     Device unnamed{std::string(event.key)};  // Its key is not UTF-8.
-    store(unnamed, *value);
+    store(unnamed, put_json);
   }
 
   void finish() {
@@ -137,6 +150,10 @@ class PieceReader {
     bool is_wanted = false;
     std::optional<std::size_t> run = {};
     Millis first_reading = end_of_time;
+  };
+  struct Latest {
+    std::int64_t site = 0;
+    Device* device = nullptr;
   };
 
   void mark_odd(std::size_t column, const auto& is_odd) {
@@ -165,12 +182,16 @@ class PieceReader {
   }
 
   Device& device_of(std::size_t row) {
-    CellCursor &site = cursors_[lake::fixed::site], &name = cursors_[lake::fixed::device];
-    const Place place{site.value_or(row, -1), name.value_or(row, -1)};
-    if (latest_ != devices_.end() && latest_->first == place) return latest_->second;
-    bool is_new = false;
-    std::tie(latest_, is_new) = devices_.try_emplace(place);
-    Device& device = latest_->second;
+    const Place place{cursors_[lake::fixed::site].value_or(row, -1), cursors_[lake::fixed::device].value_or(row, -1)};
+    Latest& latest = latest_[static_cast<std::size_t>(place.second + 1)];
+    if (latest.device == nullptr || latest.site != place.first) latest = {place.first, &device_at(place)};
+    return *latest.device;
+  }
+
+  Device& device_at(Place place) {
+    const CellCursor &site = cursors_[lake::fixed::site], &name = cursors_[lake::fixed::device];
+    const auto [found, is_new] = devices_.try_emplace(place);
+    Device& device = found->second;
     if (!is_new) return device;
     if (place.first >= 0) device.key.append(site.text(place.first)).append("/");
     if (place.second >= 0) device.key.append(name.text(place.second));
@@ -178,24 +199,23 @@ class PieceReader {
     return device;
   }
 
-  Form pack_field(std::vector<ValueColumn>& siblings, std::size_t row) {
+  Form pack_field(std::vector<ValueColumn>& siblings, std::size_t row, ByteWriter& to) {
     for (ValueColumn& column : siblings)
-      if (const std::int64_t* const value = column.cells.at(row)) return column.pack_value(*value, packed_);
-    packed_ += static_cast<char>(ValueTag::null);
+      if (const std::int64_t* const value = column.cells.at(row)) return column.pack_value(*value, to);
+    to.put(ValueTag::null);
     return Form::null;
   }
 
   // Returns their forms.
-  unsigned pack_values(std::size_t row) {
+  unsigned pack_values(std::size_t row, ByteWriter& to) {
     unsigned forms = 0;
-    packed_.clear();
-    for (std::vector<ValueColumn>& siblings : values_) forms |= bits_of(pack_field(siblings, row));
+    for (std::vector<ValueColumn>& siblings : values_) forms |= bits_of(pack_field(siblings, row, to));
     return forms;
   }
 
-  void store(Device& device, std::string_view value) {
+  void store(Device& device, const auto& put_value) {
     if (!device.run) device.run = portion_.runs.begin_run(event_.source, device.key);
-    portion_.runs.add(portion_.outline(), *device.run, event_, value);
+    portion_.runs.add(portion_.outline(), *device.run, event_, put_value);
   }
 
   const lake::Columns& columns_;
@@ -206,9 +226,8 @@ class PieceReader {
   std::vector<CellCursor> cursors_;
   std::vector<std::vector<ValueColumn>> values_;  // by field
   std::map<Place, Device> devices_;
-  std::map<Place, Device>::iterator latest_ = devices_.end();
-  Event event_;  // of the present row, without its key and value
-  std::string packed_;
+  std::vector<Latest> latest_;  // for each name of a device; rows come site by site
+  Event event_;                 // of the present row, without its key and value
 };
 
 Result<lake::Rows> read_whole_rows(const ops::Archive& archive, const lake::Piece& piece) {
@@ -220,6 +239,7 @@ Result<lake::Rows> read_whole_rows(const ops::Archive& archive, const lake::Piec
 }  // namespace
 
 Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
+  if (!may_have_keys_of(portion.scope(), piece)) return Ok{};
   const auto rows = archive.read(piece, fields.all);
   if (!rows) return rows.error();
   if (rows->count == 0) return Ok{};

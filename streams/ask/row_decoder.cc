@@ -10,11 +10,13 @@
 namespace edgelog::streams {
 
 RowDecoder::RowDecoder(const Query& query, Select& select, const Period& period)
-    : query_(query), select_(select), period_(period), evaluator_(query, select) {
+    : query_(query), period_(period), evaluator_(query, select) {
   for (std::size_t source = 0; source < query.sources.size(); ++source) {
     const std::vector<std::string>& names = period.typed_fields(source);
     Layout& layout = layouts_.emplace_back();
     layout.values = names.size();
+    for (const EventColumn column : select.event_columns(source)) layout.event_columns.push_back(column);
+    values_.resize(std::max(values_.size(), layout.values + 1));
     for (const Field& field : query.sources[source].declared) {
       layout.places.push_back(static_cast<std::size_t>(std::ranges::find(names, field.name) - names.begin()));
       if (period.survey(source).is_site(field.name)) layout.own_site = &field;
@@ -26,7 +28,9 @@ const StoredRow* RowDecoder::decode(const Event& event) {
   const bool is_inside = period_.scope(event.source).is_inside(event.time);
   if (!is_inside && query_.sources[event.source].counters.empty()) return nullptr;
   if (are_typed_values(*event.value)) {
-    decode_typed(event);
+    typed_row_.clear();
+    put_typed(event, typed_row_);
+    row_ = {event.source, {event.partition, event.offset, event.key, typed_row_.view()}};
   } else if (const auto decoded = decode_json(event)) {
     row_ = *decoded;
   } else {
@@ -50,7 +54,6 @@ Result<StoredRow> RowDecoder::decode_json(Event event) {
 
 // One more value stands for the fields that the lake lacks.
 void RowDecoder::unpack_values(std::string_view bytes, std::size_t count) {
-  values_.resize(count + 1);
   values_[count].tag = ValueTag::null;
   for (TypedValue& value : std::span(values_).first(count)) {
     value.tag = bytes.empty() ? ValueTag::null : unpack<ValueTag>(bytes);  // The table may have grown since.
@@ -59,20 +62,32 @@ void RowDecoder::unpack_values(std::string_view bytes, std::size_t count) {
   }
 }
 
-void RowDecoder::decode_typed(const Event& event) {
+void RowDecoder::put_typed(const Event& event, ByteWriter& to) {
   const Layout& layout = layouts_[event.source];
   const std::vector<Field>& fields = query_.sources[event.source].declared;
   unpack_values(*event.value, layout.values);
-  cells_.clear();
-  add_cell(cells_, event.time);
-  for (std::size_t i = 0; i < fields.size(); ++i) {
+  to.put(Cell::is_integer, event.time);
+  for (std::size_t i = 0; i < layout.places.size(); ++i) {
     const auto site = &fields[i] == layout.own_site ? text::event_place(event.key).site : std::nullopt;
-    add_typed(site ? TypedValue{ValueTag::text, 0, *site} : values_[layout.places[i]], fields[i].type);
+    if (site)
+      put_value({ValueTag::text, 0, *site}, fields[i].type, to);
+    else
+      put_value(values_[layout.places[i]], fields[i].type, to);
   }
-  for (const EventColumn column : select_.event_columns(event.source))
+  if (layout.event_columns.empty()) return;
+  cells_.clear();
+  for (const EventColumn column : layout.event_columns)
     add_event_cell(cells_, column, {event.key, event.event_time, event.arrival_time, event.time_uncertain},
                    query_.zone);
-  row_ = {event.source, {event.partition, event.offset, event.key, cells_}};
+  to.put_bytes(cells_);
+}
+
+void RowDecoder::put_value(const TypedValue& value, Type type, ByteWriter& to) {
+  if (value.tag == ValueTag::number && (type == Type::number || type == Type::reading))
+    return to.put(Cell::is_real, value.number);
+  cells_.clear();
+  add_typed(value, type);
+  to.put_bytes(cells_);
 }
 
 // Only a field of mixed values needs them spelled.
@@ -83,7 +98,6 @@ void RowDecoder::add_typed(const TypedValue& value, Type type) {
     case ValueTag::yes: given = {json::Kind::boolean, "true", "true"}; break;
     case ValueTag::no: given = {json::Kind::boolean, "false", "false"}; break;
     case ValueTag::number:
-      if (type == Type::number || type == Type::reading) return add_cell(cells_, value.number);
       spelled_ = fmt::to_string(value.number);
       given = {json::Kind::number, spelled_, spelled_};
       break;

@@ -16,6 +16,8 @@ class RowDecoder {
 
   // The row is valid until the next call. Null: the event has none, and skipped() counts it if it is in the period.
   const StoredRow* decode(const Event& event);
+  // Appends the cells of an event that has typed values, wherever its time lies.
+  void put_typed(const Event& event, ByteWriter& to);
   const Skipped& skipped() const { return skipped_; }
 
  private:
@@ -23,6 +25,7 @@ class RowDecoder {
     std::size_t values = 0;           // of a row of the lake
     std::vector<std::size_t> places;  // of each declared field among those; `values` if the lake lacks it
     const Field* own_site = nullptr;  // Some events have no site but this field. The others get their key's there.
+    std::vector<EventColumn> event_columns;
   };
   struct TypedValue {
     ValueTag tag = ValueTag::null;
@@ -32,15 +35,15 @@ class RowDecoder {
 
   Result<StoredRow> decode_json(Event event);
   void unpack_values(std::string_view bytes, std::size_t count);
-  void decode_typed(const Event& event);
+  void put_value(const TypedValue& value, Type type, ByteWriter& to);
   void add_typed(const TypedValue& value, Type type);
 
   const Query& query_;
-  const Select& select_;
   const Period& period_;
   Evaluator evaluator_;
-  std::vector<Layout> layouts_;  // by source
-  std::vector<TypedValue> values_;
+  std::vector<Layout> layouts_;     // by source
+  std::vector<TypedValue> values_;  // of the present row
+  ByteWriter typed_row_;
   std::string cells_, spelled_;
   StoredRow row_;
   Skipped skipped_;

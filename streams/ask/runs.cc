@@ -12,26 +12,35 @@ constexpr std::size_t run_bytes_max = 256 << 10, meter_task_bytes = 256 << 10;
 }  // namespace
 
 void RunPacker::add(std::size_t source, const Row& row) {
-  const Millis time = windows_ ? StoredRow{source, row}.time() : 0;
+  begin_row(source, row.key, windows_ ? StoredRow{source, row}.time() : 0).put_bytes(row.cells);
+}
+
+ByteWriter& RunPacker::begin_row(std::size_t source, std::string_view key, Millis time) {
   const bool leaves_pane = windows_ && (time < pane_.from || time >= pane_.to);
-  if (leaves_pane || source != source_ || row.key != key_ || cells_.size() >= run_bytes_max) {
-    end_run();
-    source_ = source;
-    key_ = row.key;
-  }
   if (leaves_pane) pane_ = {windows_.pane_of(time), windows_.next(time)};
-  cells_ += row.cells;
+  if (start_ && !leaves_pane && source == source_ && key == key_ && packed_.size() - *start_ < run_bytes_max)
+    return packed_;
+  end_run();
+  source_ = source;
+  key_ = key;
+  packed_.put(source);
+  packed_.put_text(key);
+  start_ = packed_.begin_text();
+  return packed_;
 }
 
 void RunPacker::end_run() {
-  if (!cells_.empty()) StoredRow{source_, {0, 0, key_, cells_}}.pack_into(packed_);
-  cells_.clear();
+  if (start_) packed_.end_text(*start_);
+  start_.reset();
 }
 
 Status RunPacker::drain(const TakeRun& take) {
   end_run();
-  const std::string packed = std::exchange(packed_, {});
-  for (std::string_view rest = packed; !rest.empty();) TRY(take(StoredRow::unpack_from(rest)));
+  const ByteWriter packed = std::exchange(packed_, {});
+  for (std::string_view rest = packed.view(); !rest.empty();) {
+    const StoredRow run{unpack<std::size_t>(rest), {0, 0, unpack_text(rest), unpack_text(rest)}};
+    TRY(take(run));
+  }
   return Ok{};
 }
 
@@ -74,9 +83,14 @@ Result<RunMaker::Made> RunMaker::decode(EventStore::Slice slice) const {
   std::string reading;
   const auto take = [&](const Event& event) -> Status {
     ++made.events;
+    const bool has_counters = !query_.sources[event.source].counters.empty();
+    if (!has_counters && are_typed_values(*event.value) && period_.scope(event.source).is_inside(event.time)) {
+      decoder.put_typed(event, made.runs.begin_row(event.source, event.key, event.time));
+      return Ok{};
+    }
     const StoredRow* const row = decoder.decode(event);
     if (row == nullptr) return Ok{};
-    if (query_.sources[event.source].counters.empty())
+    if (!has_counters)
       made.runs.add(event.source, row->row);
     else
       made.readings.add(event.source, {0, 0, event.key, pack_meter_row(*row, reading)});

@@ -18,6 +18,8 @@ class RunPacker {
 
   // The row's first cell is its time.
   void add(std::size_t source, const Row& row);
+  // The same, for a row whose cells the caller then appends.
+  ByteWriter& begin_row(std::size_t source, std::string_view key, Millis time);
   // Gives the runs to `take`, in the order of their rows.
   Status drain(const TakeRun& take);
 
@@ -25,10 +27,11 @@ class RunPacker {
   void end_run();
 
   Windows windows_;
-  std::string packed_;
+  ByteWriter packed_;  // the source, key and cells of each run
   // Of the run that is being filled.
+  std::optional<std::size_t> start_;
   std::size_t source_ = 0;
-  std::string key_, cells_;
+  std::string key_;
   Range pane_ = {};
 };
 

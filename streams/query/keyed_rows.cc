@@ -10,7 +10,7 @@ namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t group_overhead = sizeof(KeyedRows::Group) + 64, extent_overhead = 48;
-constexpr std::size_t pending_bytes_max = 64 << 10;
+constexpr std::size_t pending_bytes_max = 64 << 10, pending_row_bytes_max = 1 << 10;
 
 std::uint32_t hash_of_key(std::string_view key) {
   return static_cast<std::uint32_t>(std::hash<std::string_view>()(key));
@@ -52,8 +52,14 @@ Status KeyedRows::add(const Row& row) {
     overhead_ += group_overhead + row.key.size();
   }
   if (overhead_ > query_.memory) return query_.out_of_memory("the keys of one window", "set split = true");
-  pending_.emplace_back(&groups_[slot.number - 1], row.cells.size());
-  pending_cells_ += row.cells;
+  Group& group = groups_[slot.number - 1];
+  if (row.cells.size() > pending_row_bytes_max) {
+    distribute();
+    group.cells.tail += row.cells;
+  } else {
+    pending_.emplace_back(&group, row.cells.size());
+    pending_cells_ += row.cells;
+  }
   if (pending_cells_.size() >= pending_bytes_max) distribute();
   resident_ += row.cells.size();
   // With many keys, an early spill would cost more memory for extents than it frees.

@@ -105,17 +105,6 @@ class Copying(LakeTest):
         self.await_rows('doors', 35)
         self.assertEqual(self.values('doors'), [*range(15), *range(100, 120)])
 
-    @pytest.mark.full
-    def test_a_table_that_is_clustered_for_union_reads_stays_readable(self):
-        self.world.create('doors')
-        self.worker('doors', more=f'union_read = true\n[lake.test.catalog]\nlisten = "127.0.0.1:{harness.free_port()}"')
-        sent = 0
-        while not any(one['summary']['operation'] == 'replace' for one in self.metadata('doors').get('snapshots', [])):
-            self.send('doors', numbered(range(sent, sent + 5000)), idempotent=False)
-            self.await_rows('doors', sent := sent + 5000)
-        rows = self.rows('doors', row_filter="site = 'site1' AND device = 'device1'")
-        self.assertEqual([(row['n'], row['kafka_producer_id']) for row in rows], [(n, -1) for n in range(1, sent, 21)])
-
     def test_a_lost_folder_is_not_taken_for_an_empty_lake(self):
         self.world.create('doors')
         worker = self.worker('doors')

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 
 namespace edgelog::lake {
 namespace {
@@ -44,6 +45,16 @@ void put_delta_block(std::string& out, std::span<const std::int64_t> with_previo
                static_cast<unsigned>(std::bit_width(used_bits[at / miniblock])));
 }
 
+// A value begins at most 7 bits into its first byte, so one load has all of it.
+void take_by_words(const char* bytes, std::span<std::int64_t> values, unsigned width) {
+  const std::uint64_t mask = (std::uint64_t{1} << width) - 1;
+  for (std::size_t i = 0, bit = 0; i < values.size(); ++i, bit += width) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, bytes + bit / 8, sizeof word);
+    values[i] = static_cast<std::int64_t>(word >> bit % 8 & mask);
+  }
+}
+
 }  // namespace
 
 void put_packed(std::string& out, std::span<const std::int64_t> values, unsigned width) {
@@ -65,6 +76,9 @@ void take_packed(Cursor& from, std::span<std::int64_t> values, unsigned width) {
   if (!from.expect(width <= 64)) return;
   const std::string_view bytes = from.take((values.size() * width + 7) / 8);
   if (!from.sound()) return;
+  constexpr unsigned word_width_max = 57;
+  if (width <= word_width_max && from.rest().size() >= sizeof(std::uint64_t))
+    return take_by_words(bytes.data(), values, width);
   const BitQueue mask = (BitQueue{1} << width) - 1;
   BitQueue queue = 0;
   unsigned queued = 0;
@@ -104,7 +118,9 @@ void take_runs(Cursor& from, std::span<std::int64_t> values, unsigned width) {
     const auto part = values.first(std::min(packed ? length * packed_group : length, values.size()));
     if (packed) {
       Cursor groups(from.take(length * width));
-      take_packed(groups, part, width);
+      const std::size_t leading = part.size() - std::min(part.size(), 8 * packed_group + part.size() % packed_group);
+      take_packed(groups, part.first(leading), width);  // Bytes follow these, so they take the fast way.
+      take_packed(groups, part.subspan(leading), width);
     } else {
       take_packed(from, part.first(1), (width + 7) / 8 * 8);
       std::ranges::fill(part.subspan(1), part[0]);
