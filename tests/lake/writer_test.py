@@ -8,7 +8,7 @@ import urllib.parse
 import pytest
 
 from tests.lake.lakes import LakeTest, lake_readers, numbered
-from tests.support import buckets, harness, quirky_s3
+from tests.support import buckets, quirky_s3
 
 pytestmark = pytest.mark.needs('lake_readers')
 
