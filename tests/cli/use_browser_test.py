@@ -98,12 +98,13 @@ def test_a_value_is_held_while_its_device_sends_anything_and_not_through_a_silen
         campus.import_rows('north', [(now_ms() - n * HOUR, 0.02) for n in ago], '--overlap', 'add',
                            name='office-3', field=field, topic='climate')
     estate.edgelog('device', 'set', 'north/office-3', '--interval', '30m')
-    until(lambda: estate.api('devices', 'manager', key='north/office-3')['devices'][0]['silent_after_ms'] == 1.5 * HOUR, 'a limit')
+    until(lambda: estate.api('devices', 'manager', key='north/office-3')['devices'][0]['silent_after_ms'] == 1.5 * HOUR,
+          'the limit applies')
+    count_parts = 'return document.querySelector(".line:not(.setpoint)")?.getAttribute("d").match(/M/g)?.length'
     for address in ('devices/north%2Foffice-3?field=temperature_c', 'sites/north?value=temperature_c&compare=device:office-3'):
         page.start(1400)
         page.run('location.hash = arguments[0]', f'#/{address}')
-        until(lambda: page.run('return document.querySelector(".line:not(.setpoint)")?.getAttribute("d").match(/M/g)') == ['M'] * 2,
-              f'the line of {address} has one gap')
+        until(lambda: page.run(count_parts) == 2, f'the line of {address} has one gap')
         page.examine(f'silence-{address.split("/")[0]}')
 
 
