@@ -11,20 +11,28 @@
 namespace edgelog::ops::console {
 namespace {
 
-// A cursor must fit into a URL, also with a thousand partitions. Such a topic's has no epochs.
+// A cursor must fit into a URL, also with a thousand partitions. Such a topic's has only the first epoch.
 constexpr int cursor_base = 36;
 constexpr std::size_t cursor_epochs_max = 256;
 
-// As text: OFFSET.OFFSET._TOPIC.EPOCH.EPOCH_SCOPE. Version 0.7 wrote only the offsets, and ignores what follows them.
+// As text: OFFSET.OFFSET._TOPIC.EPOCH.EPOCH_SCOPE_LOST.LOST. Version 0.7 wrote only the offsets, and ignores what
+// follows them.
 struct CursorParts {
   std::vector<std::int64_t> offsets;
-  std::vector<std::int64_t> marks;  // that of the topic, and then each partition's epoch plus one
-  std::string scope = {};           // only a viewer's
+  std::vector<std::int64_t> marks;      // that of the topic, and then each partition's epoch plus one
+  std::string scope = {};               // only a viewer's
+  std::vector<std::int64_t> lost = {};  // Bookmark::positions
 
   bool is_of_other_topic(std::int64_t mark) const { return !marks.empty() && marks[0] != mark; }
   EpochOffset place(std::size_t partition) const {
     const std::int64_t epoch = partition + 1 < marks.size() ? marks[partition + 1] - 1 : unknown;
     return {offsets[partition], LeaderEpoch{static_cast<std::int32_t>(epoch)}};
+  }
+  std::vector<EpochOffset> places() const {
+    std::vector<EpochOffset> all;
+    all.reserve(offsets.size());
+    for (std::size_t i = 0; i < offsets.size(); ++i) all.push_back(place(i));
+    return all;
   }
 };
 
@@ -50,10 +58,11 @@ bool read_cursor_digits(std::string_view all, std::vector<std::int64_t>& numbers
 
 Result<CursorParts> parse_cursor(std::string_view cursor) {
   CursorParts parts;
-  for (std::vector<std::int64_t>* numbers : {&parts.offsets, &parts.marks})
-    if (!read_cursor_digits(text::take_until(cursor, '_'), *numbers))
-      return Error{Code::invalid, "expected a cursor from an earlier answer"};
-  parts.scope = cursor;
+  const auto next = [&cursor] { return text::take_until(cursor, '_'); };
+  const bool has_places = read_cursor_digits(next(), parts.offsets) && read_cursor_digits(next(), parts.marks);
+  parts.scope = next();
+  if (!has_places || !read_cursor_digits(cursor, parts.lost))
+    return Error{Code::invalid, "expected a cursor from an earlier answer"};
   return parts;
 }
 
@@ -85,16 +94,19 @@ Status Cursors::begin(std::vector<Range>& ranges) {
 
 std::string Cursors::of(const std::vector<Range>& ranges, RangeSide side) const {
   constexpr std::size_t offset_bytes = 9, mark_bytes = 6, other_bytes = 12;
-  CursorParts parts{{}, {topic_mark_}};
-  for (std::size_t i = 0; i < ranges.size(); ++i) {
+  CursorParts parts{{}, {topic_mark_}, scope_mark_, look_back_.positions(ranges, side)};
+  for (std::size_t i = 0; i < selected_.size(); ++i) {
     parts.offsets.push_back(std::min(ranges[i].*side, ends_[i].offset));
-    if (ranges.size() <= cursor_epochs_max) parts.marks.push_back(std::int64_t{ends_[i].epoch.value()} + 1);
+    if (i == 0 || selected_.size() <= cursor_epochs_max)
+      parts.marks.push_back(std::int64_t{ends_[i].epoch.value()} + 1);
   }
   std::string cursor = fmt::format("{}._{}", cursor_digits(parts.offsets), cursor_digits(parts.marks));
+  if (visit_.is_viewer() || !parts.lost.empty()) cursor += '_' + parts.scope;
+  if (!parts.lost.empty()) cursor += '_' + cursor_digits(parts.lost);
   if (!visit_.is_viewer()) return cursor;
-  cursor += '_' + scope_mark_;
   // The padding hides how many digits the offsets have.
-  const std::size_t padded = parts.offsets.size() * offset_bytes + parts.marks.size() * mark_bytes + other_bytes;
+  const std::size_t padded =
+      (parts.offsets.size() + parts.lost.size()) * offset_bytes + parts.marks.size() * mark_bytes + other_bytes;
   cursor.resize(std::max(cursor.size(), padded), ' ');
   return visit_.seal(visit_.name).close(std::move(cursor));
 }
@@ -123,6 +135,15 @@ Result<std::int64_t> Cursors::surviving_offset(std::size_t partition, EpochOffse
   return offset;
 }
 
+Bookmark::Age Cursors::age_of(const std::vector<EpochOffset>& places) const {
+  std::int64_t epochs = 0;
+  for (std::size_t i = 0; i < std::min(places.size(), ends_.size()); ++i)
+    if (const std::int64_t epoch = places[i].epoch.value(); epoch >= 0)
+      epochs = std::max(epochs, ends_[i].epoch.value() - epoch);
+  if (went_back_ || epochs >= lake::restore_leap_min) return Bookmark::Age::before_restore;
+  return epochs > 0 ? Bookmark::Age::earlier_epochs : Bookmark::Age::present_epochs;
+}
+
 Status Cursors::apply(std::string_view parameter, std::vector<Range>& ranges, RangeSide side) {
   ASSERT(ranges.size() == selected_.size());  // begin() has seen them
   const auto cursor = opened(parameter);
@@ -139,11 +160,12 @@ Status Cursors::apply(std::string_view parameter, std::vector<Range>& ranges, Ra
     if (side == &Range::from) resumed_at_[i] = std::max(resumed_at_[i], *offset);
     ranges[i].*side = std::min(std::max(*offset, ranges[i].from), ranges[i].to);
   }
+  if (!cursor->empty() && !replaced) applied_.push_back({side, age_of(parts->places()), parts->places(), parts->lost});
   return Ok{};
 }
 
 Result<std::string_view> Cursors::overtaken_by() const {
-  if (went_back_) return std::string_view("restore");
+  if (went_back_ || look_back_.has_gone_back()) return std::string_view("restore");
   if (resumed_at_.empty()) return std::string_view();
   const auto starts = offsets_at(cluster_, visit_.name, at_start);
   if (!starts) return starts.error();

@@ -138,6 +138,7 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors
   // The cursor stays where it is, since a new site's first events may arrive before the console knows that site.
   if (visit.is_viewer() && !keep_to_shown_sites(visit, search)) {
     look_back.keep_to_log(*ranges);
+    cursors.pass_lost_rows();
     for (Range& range : *ranges) range.to = range.from;
   }
   return ranges;
@@ -171,6 +172,15 @@ Awaited awaited_after(const Visit& visit, const Search& search, const std::vecto
   if (awaited.paths.empty() && search.filter.key.find('/') != std::string::npos) awaited.paths = {search.filter.key};
   for (const Range& range : ranges) awaited.offsets.push_back(sees_none ? INT64_MAX : range.to);
   return awaited;
+}
+
+// A cursor must not pass events that the lake will give later. But a follower who meets a restore is only warned: it
+// must get the live events, and the sites refill the log.
+Status refuse_to_pass_missing(Visit& visit, const Cursors& cursors, const std::optional<MissingPeriod>& missing) {
+  if (!missing || missing->kind == MissingPeriod::Kind::unchecked) return Ok{};
+  const bool meets_restore = missing->kind == MissingPeriod::Kind::restored &&
+                             std::ranges::any_of(cursors.applied(), &Bookmark::has_passed_lost_rows);
+  return meets_restore ? Ok{} : refuse_if_missing(visit, missing);
 }
 
 void put_messages(Document& out, const Visit& visit, const std::vector<Event>& events) {
@@ -230,21 +240,24 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   TRY(read_parameter(request, "limit", limit, 200));
   // A page shows only the beginning of a large event, but an application needs all of it.
   Search search{visit.name, {}, newest_first, is_follower(request) ? SIZE_MAX : std::size_t{16} << 10};
-  Cursors cursors(visit, cluster);
   LookBack look_back;
+  Cursors cursors(visit, cluster, look_back);
   auto ranges = select_events(visit, cluster, cursors, look_back, search);
   if (!ranges) return ranges.error();
-  CaughtUp end{awaited_after(visit, search, *ranges), cursors.of(*ranges, &Range::to)};
-  out.put("end", end.cursor);
+  const std::vector<Range> whole = *ranges;
+  Awaited awaited = awaited_after(visit, search, whole);
   TRY(cursors.apply("cursor", *ranges, moving));
-  TRY(look_back.open(cluster, search, *ranges));
-  if (!newest_first || !request.parameter("after").empty()) TRY(refuse_if_missing(visit, look_back.missing()));
+  TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
+  if (!newest_first || !request.parameter("after").empty())
+    TRY(refuse_to_pass_missing(visit, cursors, look_back.missing()));
   put_missing_period(out, visit, look_back.missing());
   Scan scan(cluster, std::move(search), *ranges);
   auto found = search_step(scan, limit);
   if (!found) return found.error();
+  CaughtUp end{std::move(awaited), cursors.of(whole, &Range::to)};
+  out.put("end", end.cursor);
   put_messages(out, visit, *found);
-  if (found->empty() && scan.finished()) visit.caught_up = std::move(end);
+  if (found->empty() && scan.finished() && !look_back.missing()) visit.caught_up = std::move(end);
   return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), moving);
 }
 
@@ -253,16 +266,16 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
 Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   Search search{visit.name};
-  Cursors cursors(visit, cluster);
   LookBack look_back;
+  Cursors cursors(visit, cluster, look_back);
   auto ranges = select_events(visit, cluster, cursors, look_back, search);
   if (!ranges) return ranges.error();
   TRY(cursors.apply("until", *ranges, &Range::to));
-  out.put("end", cursors.of(*ranges, &Range::to));
+  const std::vector<Range> whole = *ranges;
   TRY(cursors.apply("cursor", *ranges, &Range::from));
-  TRY(look_back.open(cluster, search, *ranges));
+  TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
   TRY(refuse_if_missing(visit, look_back.missing()));
-  put_missing_period(out, visit, look_back.missing());
+  out.put("end", cursors.of(whole, &Range::to));
   Scan scan(cluster, std::move(search), *ranges);
   const auto found = search_step(scan, INT32_MAX);
   if (!found) return found.error();
@@ -297,8 +310,8 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const bool is_single = request.parameter("keys").empty();
   Search search{.topic = visit.name, .filter = {.whole_key = is_single}};
   for (const std::string& key : *keys) search.within.emplace_back(sites::path_of(key));
-  Cursors cursors(visit, cluster);
   LookBack look_back;
+  Cursors cursors(visit, cluster, look_back);
   auto ranges = select_events(visit, cluster, cursors, look_back, search, true);
   if (!ranges) return ranges.error();
   TRY(cursors.apply("cursor", *ranges, &Range::from));
@@ -311,11 +324,11 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
     TRY(reading.begin(*ranges));
     TRY(cursors.begin(*ranges));  // The table may have passed the ends that the cursors knew.
   } else {
-    TRY(reading.resume(*ranges));
+    TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
   }
   const std::int64_t before = total_size(*ranges);
   TRY(reading.read_until(*ranges, io::boottime_now() + step_time));
-  put_missing_period(out, visit, reading.missing());
+  put_missing_period(out, visit, look_back.missing());
   note_chart(visit, all);
   if (is_single)
     describe(out, all.begin()->second);

@@ -8,7 +8,6 @@ namespace edgelog::ops::console {
 
 std::string missing_period_text(const Visit& visit, const MissingPeriod& missing) {
   const std::string sentence = text::upper_case(missing.sentence.substr(0, 1)) + missing.sentence.substr(1);
-  if (missing.cause.empty()) return sentence + '.';
   return fmt::format("{}: {}.", sentence,
                      visit.is_viewer() ? "the server's history cannot be read now; tell your operator" : missing.cause);
 }
@@ -22,9 +21,8 @@ void put_missing_period(Document& out, const Visit& visit, const std::optional<M
   });
 }
 
-// Without a cause there is nothing to repair, and a refusal would last for the whole retention.
 Status refuse_if_missing(Visit& visit, const std::optional<MissingPeriod>& missing) {
-  if (!missing || missing->cause.empty()) return Ok{};
+  if (!missing) return Ok{};
   visit.failure_for_viewer = missing_period_text(visit, *missing);
   return Error{Code::io, visit.failure_for_viewer};
 }

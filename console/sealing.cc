@@ -3,12 +3,15 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 
 #include "common/sasl/scram.h"
 #include "common/text/base64.h"
+#include "common/text/numbers.h"
 #include "common/text/refill.h"
 #include "common/text/strings.h"
 #include "ops/model/happened.h"
+#include "ops/model/object.h"
 
 namespace edgelog::ops::console {
 namespace {
@@ -53,13 +56,33 @@ std::string_view hashed_part(const std::optional<std::string>& bytes) {
   return bytes ? std::string_view(*bytes).substr(0, hashed_bytes_max) : std::string_view();
 }
 
+// A long identifier keeps its digits. A lake may store a number as a text.
+std::string plain_spelling(const json::Value& value) {
+  constexpr double exact_max = 1e15;
+  const auto number = text::to_number<double>(value.text);
+  return number && *number > -exact_max && *number < exact_max ? fmt::format("{}", *number + 0.0)
+                                                               : std::string(value.text);
+}
+
+// The same for a record and for its row in a lake, which forgets spaces, nulls, order and spelling.
+std::string content_of(const Event& event) {
+  thread_local json::Reader reader;
+  const Object object = Object::parse(reader, hashed_part(event.value));
+  if (!object.valid()) return fmt::format("{} {}", event.value_bytes, hashed_part(event.value));
+  std::map<std::string_view, std::string> fields;
+  for (const auto& [name, value] : object)
+    if (value.kind != json::Kind::null) fields[name] = plain_spelling(value);
+  std::string content;
+  for (const auto& [name, value] : fields) content += fmt::format("{}:{}{}:{}", name.size(), name, value.size(), value);
+  return content;
+}
+
 std::string event_hash(const Seal& seal, const Event& event) {
   const std::string_view key = hashed_part(event.key);
   const Happened time = when_happened(event);
-  return keyed_hash(
-      seal, "id",
-      fmt::format("{} {} {} {} {} {} {}{}", event.partition.value(), first_offset_of(event), time.arrival_ms,
-                  time.at_ms, event.value_bytes, key.size(), key, hashed_part(event.value)));
+  return keyed_hash(seal, "id",
+                    fmt::format("{} {} {} {} {} {}{}", event.partition.value(), first_offset_of(event), time.arrival_ms,
+                                time.at_ms, key.size(), key, content_of(event)));
 }
 
 }  // namespace

@@ -21,6 +21,14 @@ std::optional<std::int64_t> oldest_row_ms(const lake::Contents& contents, const 
   return oldest_ms;
 }
 
+// Readers then know what they may miss while the lake is down.
+void describe_restores(const lake::Progress& progress, const ops::Topic& topic, ops::KeptTopic& kept) {
+  const std::vector<lake::LostRows> lost = progress.eras.lost_rows(topic.id);
+  kept.lost_until_ms = lost.empty() ? 0 : lost.back().noticed_ms;
+  kept.epoch = -1;
+  for (const auto& [partition, position] : progress.positions) kept.epoch = std::max(kept.epoch, position.epoch);
+}
+
 }  // namespace
 
 // A bucket bills each request, and a folder does not.
@@ -90,6 +98,7 @@ Status Announcer::read_table(const ops::Topic& topic, ops::Offer& offer) {
   kept.complete_since_ms = metadata->progress.missing_at.value();
   kept.senders_since_ms = metadata->progress.senders_since.value();
   kept.oldest_ms = oldest_row_ms(*contents, metadata->progress.eras, topic.id);
+  describe_restores(metadata->progress, topic, kept);
   return Ok{};
 }
 

@@ -92,6 +92,6 @@ export function render({ name: topic, entries: s, failure, device_topics = [] },
     h('p', { class: 'pages' }, h('span', { class: 'steps' }, summary(s, hidden, context)),
       download([topic, s.filter.key?.replace(/\/$/, '')].filter(Boolean).join('-'), fetchSheet(topic, s.filter), redraw)),
     s.missing && h('p', { role: 'status' }, status('warning', s.missing)),
-    table({ caption: 'Events', columns, rows: s.messages, key: (m) => `${m.partition}:${m.offset}`,
+    table({ caption: 'Events', columns, rows: s.messages, key: (m) => m.id,
       empty: s.running ? 'Nothing yet.' : 'No matching events in this period.' }));
 }

@@ -4,7 +4,7 @@ import { count, facts, field, fromLocal, h, link, plural, progress, size, status
 
 const page = 50, followedMax = 300;
 let search = null;  // what the steps have found for the present address
-let expanded = '';  // partition:offset of the event that shows its details
+let expanded = '';  // the id of the event that shows its details
 addEventListener('hashchange', () => (search = null));
 
 // "From" is an age (15m, 2h, 3d), a time in the page's zone (09:30, 2026-12-17, 2026-12-17 09:30) or an offset.
@@ -72,7 +72,7 @@ const content = (m, part, none) => (m[`${part}_base64`] ? `(base64) ${m[`${part}
 const header = ([name, text]) => [name, /^edgelog\.(time|taken)$/.test(name) && /^\d+$/.test(text) ? time.full(Number(text)) : text];
 
 function event(topic, m, redraw) {
-  const id = `${m.partition}:${m.offset}`, open = expanded === id, value = readable(content(m, 'value', '(tombstone)'));
+  const { id } = m, place = `${m.partition}:${m.offset}`, open = expanded === id, value = readable(content(m, 'value', '(tombstone)'));
   const reason = m.headers['__connect.errors.exception.message'];
   const onclick = () => {
     expanded = open ? '' : id;
@@ -81,10 +81,10 @@ function event(topic, m, redraw) {
   const row = h('tr', { 'data-key': id, class: open && 'open' },
     h('td', { class: 'when' }, h('button', { type: 'button', 'aria-expanded': String(open), onclick }, time.millisecond(m.time_ms))),
     h('td', { class: 'key' }, content(m, 'key', '')), h('td', { class: 'value' }, reason && h('div', {}, status('warning', reason)), value.slice(0, 400)),
-    h('td', { class: 'position num' }, id));
+    h('td', { class: 'position num' }, place));
   const more = () => h('tr', { 'data-key': `${id} details`, class: 'details' }, h('td', { colspan: '4' },
     h('pre', { tabindex: '0' }, pretty(value)),
-    facts([m.key && ['Chart', link('topics', topic, m.key, { tab: 'chart', key: m.key })], document.body.dataset.role !== 'viewer' && ['Offset', id], ['Time', time.full(m.time_ms)],
+    facts([m.key && ['Chart', link('topics', topic, m.key, { tab: 'chart', key: m.key })], document.body.dataset.role !== 'viewer' && ['Offset', place], ['Time', time.full(m.time_ms)],
       m.event_ms !== m.time_ms && ['Happened', time.full(m.event_ms)], m.time_uncertain && ['Clock', 'Uncertain'],
       ['Size', size(m.bytes)], m.truncated && ['Truncated', 'Showing the first 16 KiB'], ...Object.entries(m.headers).map(header)])));
   return [row, open && more()];

@@ -43,10 +43,17 @@ Scan::Scan(Cluster& cluster, Search search, const std::vector<Range>& ranges)
     : cluster_(cluster), reader_(cluster), search_(std::move(search)) {
   reader_.select_sites(search_.site_tags());
   reader_.select_period(search_.period());
+  const bool may_defer = search_.newest_first && search_.earlier != nullptr;
   for (const Range& range : ranges) {
-    if (range.size() > 0) queue_.emplace(unread, lanes_.size());
-    lanes_.push_back({range});
+    const auto ended_ms = may_defer ? search_.earlier->ended_ms(range.partition) : std::nullopt;
+    if (range.size() > 0) queue_.emplace(ended_ms ? -*ended_ms : unread, lanes_.size());
+    lanes_.push_back({range, {}, ended_ms.value_or(0)});
+    offsets_at_first_ += range.size();
   }
+}
+
+bool Scan::under_way() const {
+  return finished() || (queue_.begin()->first != unread && remaining_offsets() < offsets_at_first_);
 }
 
 void Scan::requeue_first() {

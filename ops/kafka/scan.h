@@ -44,8 +44,8 @@ class Scan {
   // Whether the next event has the place of this one, as rows may after a restore. A cursor cannot stand between them.
   bool has_twin_of(const Event& taken) const;
   bool finished() const { return queue_.empty(); }
-  // Whether each partition was read once. A scan that stops earlier may have made no progress.
-  bool under_way() const { return finished() || queue_.begin()->first != unread; }
+  // Whether each partition has had its turn, and remaining() has shrunk. A scan must not stop earlier.
+  bool under_way() const;
   std::vector<Range> remaining() const;
   std::int64_t remaining_offsets() const;
   // The offsets that it had to look at.
@@ -72,6 +72,7 @@ class Scan {
   Reader reader_;
   const Search search_;
   std::vector<Lane> lanes_;
+  std::int64_t offsets_at_first_ = 0;
   std::set<std::pair<std::int64_t, std::size_t>> queue_;  // rank and index of each lane that is not finished
 };
 

@@ -80,6 +80,10 @@ bool Archive::has_table() const { return state_->table.has_value(); }
 
 const std::optional<MissingPeriod>& Archive::missing() const { return state_->missing; }
 
+const std::optional<MissingPeriod>& Archive::missing_by_restore() const { return state_->missing_by_restore; }
+
+const std::vector<lake::LostRows>& Archive::lost_rows() const { return state_->lost; }
+
 const std::vector<lake::DataFile>& Archive::files() const { return state_->files; }
 
 const lake::Columns& Archive::columns() const {
@@ -102,13 +106,10 @@ void Archive::leave_to_log(std::vector<Range>& ranges) const {
   }
 }
 
-// The row stands where the table first read the record.
+// The lake's writer skips the same records.
 bool Archive::repeats(const EventView& event) const {
   const Cut& divided = state_->cut(event.partition.value());
-  if (divided.lost_reads.empty()) return false;
-  for (const text::FormerPlace& place : text::former_places(event.header(text::refill_header)))
-    if (divided.lost_reads.has(text::refill_value({&place, 1}))) return place.offset < divided.rows_below;
-  return false;
+  return !divided.lost_reads.empty() && divided.lost_reads.has(event.header(text::refill_header));
 }
 
 Result<std::vector<lake::Piece>> Archive::pieces(const lake::DataFile& file) const {
@@ -126,7 +127,7 @@ Result<Range> Archive::offsets_in(const lake::DataFile& file, const Range& range
   if (!all) return all.error();
   Range hull{range.partition, range.to, range.from};
   for (const OffsetBounds& bounds : *all) {
-    const Range part = bounds.within(range);
+    const Range part = bounds.within(in_own_partition(state_->lost, range));
     if (part.size() > 0) hull = {range.partition, std::min(hull.from, part.from), std::max(hull.to, part.to)};
   }
   return hull;

@@ -1,7 +1,8 @@
 #pragma once
 // The lake's side of a union read: one version of a topic's table, and the cut in each partition from which the log
-// takes over. Reading its rows, and the log from the cuts on, gives each event once. The reader's rights apply,
-// including ClusterOptions::shows. docs/internals/decisions/union-read.md has the design.
+// takes over. Reading its rows, and the log from the cuts on, gives each event once. What a restore has taken from the
+// log comes from its rows, even if a site has sent it again. The reader's rights apply, including
+// ClusterOptions::shows. docs/internals/decisions/union-read.md has the design.
 //
 //   const auto archive = Archive::open(cluster, topic, selection, Prefer::lake);
 //   for (file : archive->files())
@@ -23,6 +24,12 @@ enum class Prefer : std::uint8_t { log, lake };
 
 // Events that the log no longer has, and that the lake cannot give now.
 struct MissingPeriod {
+  enum class Kind : std::uint8_t {
+    deleted,    // They lie below the log's start.
+    restored,   // A restore has taken them.
+    unchecked,  // The lake has not run since a restore, as in a rehearsal. It may have no more than the log.
+  };
+  Kind kind = Kind::deleted;
   std::int64_t from_ms = INT64_MIN, to_ms = INT64_MAX;
   std::string sentence;  // It names the topic and the period, and is fit for viewers.
   std::string cause;     // with the remedy
@@ -39,6 +46,8 @@ class Archive {
   bool has_table() const;
   // Whoever goes on in spite of it must say so. It is set only if it overlaps the selection's period.
   const std::optional<MissingPeriod>& missing() const;
+  // Only the part of it that restores have caused.
+  const std::optional<MissingPeriod>& missing_by_restore() const;
   // The log deleted events before this time that the table never got, or does not show this viewer. Or it is 0.
   std::int64_t complete_since_ms() const;
 
@@ -46,6 +55,8 @@ class Archive {
   std::int64_t cut(PartitionIndex partition) const;
   // Moves the start of each range up to its cut.
   void leave_to_log(std::vector<Range>& ranges) const;
+  // Also those of a restore that the lake's writer has not noticed yet.
+  const std::vector<lake::LostRows>& lost_rows() const;
   // Whether a site has sent this record of the log again after a restore, and read() gives its row.
   bool repeats(const EventView& event) const;
 
@@ -60,6 +71,7 @@ class Archive {
   Result<lake::Rows> read(const lake::Piece& piece, std::span<const std::size_t> columns) const;
 
   // The same two, for the rows in one range of offsets. The first gives the least range that has those of a file.
+  // Lost rows are only in the ranges of ops/lake/lost_ranges.h.
   Result<Range> offsets_in(const lake::DataFile& file, const Range& range) const;
   Result<lake::Rows> read(const lake::Piece& piece, std::span<const std::size_t> columns, const Range& range) const;
 

@@ -4,16 +4,15 @@
 #include <algorithm>
 
 #include "common/lake/iceberg/table.h"
-#include "common/lake/requests/request.h"
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
-#include "common/text/strings.h"
 #include "ops/kafka/epochs.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/lake/archive_state.h"
 #include "ops/lake/batches.h"
 #include "ops/lake/offers.h"
+#include "ops/lake/table_position.h"
 #include "ops/model/format.h"
 #include "ops/model/happened.h"
 
@@ -30,20 +29,6 @@ bool may_have_arrived(const lake::Selection& selection, const lake::DataFile& fi
 
 std::string minute_in_utc(std::int64_t ms) { return text::format_iso8601(WallMillis{ms}).substr(0, 16) + 'Z'; }
 
-// The offsets, from the log's start on, whose records the table had read when a restore took them. Such an item of
-// LostReads::text() is EPOCH:EPOCH:FROM:TO:0.
-std::vector<Range> offsets_lost_in(const Range& in_log, const lake::Position& position) {
-  std::vector<Range> lost;
-  for (const std::string& item : text::split(position.lost_reads, ',')) {
-    const std::vector<std::string> numbers = text::split(item, ':');
-    if (numbers.size() != 5 || numbers[4] != "0") continue;
-    const std::int64_t from = std::max(in_log.from, text::number_in<std::int64_t>(numbers[2]));
-    const auto to = text::number_in<std::int64_t>(numbers[3]);
-    if (from < to) lost.push_back({in_log.partition, from, to});
-  }
-  return lost;
-}
-
 // Once there is a table, the log's ends are asked for after its version, so its positions cannot be ahead of them.
 class Opening {
  public:
@@ -51,27 +36,30 @@ class Opening {
   Status run();
 
  private:
+  using Kind = MissingPeriod::Kind;
+
   Status read_log_ranges();
   bool log_is_whole() const;
-  bool log_may_be_restored();
+  Status do_without_offers(const Error& why);
   Status open_table(const Offer& offer);
-  void open_best_table(const std::vector<Offer>& offers);
-  std::optional<lake::Position> position_in(PartitionIndex partition) const;
-  void cut_partitions();
-  Cut cut_of(const Range& in_log, const lake::Position& position);
-  bool log_continues(const Range& in_log, const lake::Position& position);
+  Status open_best_table(const std::vector<Offer>& offers);
+  Status cut_partitions();
+  Status read_positions();
+  Cut cut_of(const PartitionInLog& log, const lake::Position& position);
   bool hides_rows_in(const Range& in_log) const;
-  bool may_have_rows_in(const lake::DataFile& file, const Range& range) const;
-  void note_unlisted_rows();
   std::optional<std::int64_t> only_retention_ms();
   std::int64_t deleted_until_ms();
+  bool was_restored_since(const KeptTopic& kept) const;
+  void note_unstored_events();
   void note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_ms, const std::string& cause);
+  void note_missing_by_restore(Kind kind, std::int64_t to_ms, const std::string& cause);
 
   Cluster& cluster_;
   Archive::State& state_;
   const Prefer prefer_;
   Topic topic_;
-  std::vector<Range> in_log_;
+  std::vector<PartitionInLog> in_log_;
+  std::map<std::int32_t, lake::Position> positions_;  // There are none if the table's are of another topic or log.
 };
 
 Status Opening::run() {
@@ -79,39 +67,41 @@ Status Opening::run() {
   if (!topic) return topic.error();
   topic_ = *topic;
   if (topic_.internal()) return Ok{};
-  const auto all = read_offers(cluster_);
-  const std::vector<Offer> offers = all ? offers_of(*all, state_.topic) : std::vector<Offer>();
-  if (all && offers.empty()) return Ok{};
-
-  TRY(read_log_ranges());
-  if (prefer_ == Prefer::log && log_is_whole() && !log_may_be_restored()) return Ok{};
-  if (!all) note_missing({}, deleted_until_ms(), all.error().what);
-  open_best_table(offers);
-  if (!state_.table) return Ok{};
-  TRY(read_log_ranges());
-  cut_partitions();
-  if (prefer_ == Prefer::log && !state_.missing) note_unlisted_rows();
-  return Ok{};
+  const auto all = read_offers_or_denial(cluster_);
+  if (!all) return do_without_offers(all.error());
+  const std::vector<Offer> offers = offers_of(*all, state_.topic);
+  if (offers.empty()) return Ok{};
+  TRY(open_best_table(offers));
+  return state_.table ? cut_partitions() : Ok{};
 }
 
 Status Opening::read_log_ranges() {
-  auto ranges = ranges_since(cluster_, state_.topic, at_start);
-  if (!ranges) return ranges.error();
-  in_log_ = std::move(*ranges);
+  const auto starts = offsets_at(cluster_, state_.topic, at_start);
+  if (!starts) return starts.error();
+  const auto ends = ends_with_epochs(cluster_, state_.topic);
+  if (!ends) return ends.error();
+  in_log_.clear();
+  for (std::size_t i = 0; i < std::min(starts->size(), ends->size()); ++i) {
+    const Range range{PartitionIndex{static_cast<std::int32_t>(i)}, (*starts)[i], (*ends)[i].offset};
+    in_log_.push_back({state_.topic, range, (*ends)[i].epoch});
+  }
   return Ok{};
 }
 
 bool Opening::log_is_whole() const {
-  return std::ranges::all_of(in_log_, [](const Range& range) { return range.from == 0; });
+  return std::ranges::all_of(in_log_, [](const PartitionInLog& log) { return log.range.from == 0; });
 }
 
-bool Opening::log_may_be_restored() {
-  const auto has_leapt = [](const EpochOffset& end) {
-    constexpr std::int32_t epoch_after_restore_min = 1'000;
-    return end.epoch.value() >= epoch_after_restore_min;
-  };
-  const auto ends = ends_with_epochs(cluster_, state_.topic);
-  return !ends || std::ranges::any_of(*ends, has_leapt);
+// A broker denies a topic whether or not it exists. So there may be no lake, and the read must not fail.
+Status Opening::do_without_offers(const Error& why) {
+  const auto& warn = cluster_.options().warn;
+  if (why.code == Code::denied && !warn) return Ok{};
+  TRY(read_log_ranges());
+  note_missing({}, deleted_until_ms(), why.what);
+  if (why.code != Code::denied || !state_.missing) return Ok{};
+  warn(fmt::format("{}; if a lake keeps them, let this login read {}", state_.missing->sentence, lakes_topic));
+  state_.missing.reset();
+  return Ok{};
 }
 
 Status Opening::open_table(const Offer& offer) {
@@ -132,64 +122,76 @@ Status Opening::open_table(const Offer& offer) {
 }
 
 // A lake that began later than the best one stands in only for the time since then.
-void Opening::open_best_table(const std::vector<Offer>& offers) {
-  if (offers.empty()) return;
+Status Opening::open_best_table(const std::vector<Offer>& offers) {
   const Status first = open_table(offers[0]);
-  if (first) return;
+  const auto opens = [this](const Offer& offer) { return static_cast<bool>(open_table(offer)); };
+  const auto opened = first ? offers.begin() : std::find_if(offers.begin() + 1, offers.end(), opens);
+  TRY(read_log_ranges());
+  if (first) return Ok{};
+  const std::string& cause = first.error().what;
   const KeptTopic& best = offers[0].topics.at(state_.topic);
-  for (const Offer& offer : std::span(offers).subspan(1)) {
-    if (!open_table(offer)) continue;
-    const KeptTopic& kept = offer.topics.at(state_.topic);
-    if (kept.complete_since_ms > best.complete_since_ms || kept.oldest_ms != best.oldest_ms)
-      note_missing({}, std::max(kept.complete_since_ms, kept.oldest_ms.value_or(0)), first.error().what);
-    return;
+  if (opened == offers.end()) {
+    note_missing({}, deleted_until_ms(), cause);
+    note_missing_by_restore(Kind::restored, best.lost_until_ms, cause);
+    if (was_restored_since(best)) note_missing_by_restore(Kind::unchecked, io::wall_now().value(), cause);
+    return Ok{};
   }
-  note_missing({}, deleted_until_ms(), first.error().what);
+  const KeptTopic& kept = opened->topics.at(state_.topic);
+  if (kept.complete_since_ms > best.complete_since_ms || kept.oldest_ms != best.oldest_ms)
+    note_missing({}, std::max(kept.complete_since_ms, kept.oldest_ms.value_or(0)), cause);
+  if (kept.lost_until_ms == 0) note_missing_by_restore(Kind::restored, best.lost_until_ms, cause);
+  return Ok{};
 }
 
-// Nothing if the table's positions are those of another topic or log.
-std::optional<lake::Position> Opening::position_in(PartitionIndex partition) const {
+Status Opening::read_positions() {
   const lake::Progress& progress = state_.table->metadata.progress;
-  if (progress.is_stopped || !progress.eras.follows(topic_.id)) return std::nullopt;
-  const auto stored = progress.positions.find(partition.value());
-  return stored == progress.positions.end() ? lake::Position{} : stored->second;
+  state_.lost = progress.eras.lost_rows(topic_.id);
+  if (progress.is_stopped || !progress.eras.follows(topic_.id)) return Ok{};
+  positions_ = progress.positions;
+  if (positions_.size() > in_log_.size()) {  // Partitions may just have been added.
+    TRY(cluster_.refresh());
+    TRY(read_log_ranges());
+  }
+  for (const PartitionInLog& log : in_log_)
+    TRY(follow_restore(cluster_, log, positions_[log.range.partition.value()], state_.lost));
+  for (const auto& [partition, position] : positions_)
+    if (partition >= std::ssize(in_log_) && position.next > 0)
+      state_.lost.push_back(rows_of_removed(partition, position));
+  return Ok{};
 }
 
-void Opening::cut_partitions() {
-  bool is_behind = false;
-  for (const Range& in_log : in_log_) {
-    const auto position = position_in(in_log.partition);
-    state_.cuts.push_back(position ? cut_of(in_log, *position) : Cut{in_log.from, in_log.from});
-    is_behind = is_behind || (position ? position->next : 0) < in_log.from;
+Status Opening::cut_partitions() {
+  TRY(read_positions());
+  bool is_behind = false, is_ahead = state_.table->metadata.progress.is_stopped;
+  for (const PartitionInLog& log : in_log_) {
+    const lake::Position position = positions_.empty() ? lake::Position{} : positions_.at(log.range.partition.value());
+    state_.cuts.push_back(cut_of(log, position));
+    is_behind = is_behind || position.next < log.range.from;
+    is_ahead = is_ahead || position.next > log.range.to;
   }
-  if (!is_behind) return;
+  if (is_behind) note_unstored_events();
+  if (is_ahead && !state_.files.empty())
+    note_missing_by_restore(Kind::restored, io::wall_now().value(),
+                            "the lake cannot tell which; `edgelog status` has the remedy");
+  return Ok{};
+}
+
+void Opening::note_unstored_events() {
   std::optional<std::int64_t> newest_ms;
   for (const lake::DataFile* file : state_.table->contents.files())
     newest_ms = std::max(newest_ms.value_or(INT64_MIN), file->times.second / 1000);
-  if (!position_in(PartitionIndex{0})) newest_ms.reset();
+  if (positions_.empty()) newest_ms.reset();
   const std::int64_t until_ms = deleted_until_ms();
   note_missing(newest_ms < until_ms ? newest_ms : std::nullopt, until_ms,
                "the log has deleted events that the lake has not stored; `edgelog status` says why it is behind");
 }
 
-Cut Opening::cut_of(const Range& in_log, const lake::Position& position) {
+Cut Opening::cut_of(const PartitionInLog& log, const lake::Position& position) {
   const text::LostReads lost_reads(position.lost_reads);
-  if (prefer_ == Prefer::lake && log_continues(in_log, position) && !hides_rows_in(in_log))
-    return {std::max(position.next, in_log.from), INT64_MAX, lost_reads};
-  return {in_log.from, in_log.from, lost_reads};
-}
-
-// After a restore, the log has other records below the table's position, until the writer has noticed.
-bool Opening::log_continues(const Range& in_log, const lake::Position& position) {
-  if (position.next > in_log.to) return false;
-  if (position.last < in_log.from) return true;
-  bool is_same = false;
-  const auto compare = [&](std::int64_t offset, std::int64_t time_ms, const record::RecordView& one) {
-    const EventView event{.record = one};
-    if (offset == position.last) is_same = lake::record_hash(time_ms, event.key(), event.value()) == position.hash;
-  };
-  const auto batches = fetch_batches(cluster_, {state_.topic, in_log.partition, position.last}, 1);
-  return batches && batches->visit_records(compare) && is_same;
+  const bool may_use_all_rows = prefer_ == Prefer::lake && !positions_.empty();
+  if (may_use_all_rows && log_continues(cluster_, log, position) && !hides_rows_in(log.range))
+    return {std::max(position.next, log.range.from), INT64_MAX, lost_reads};
+  return {log.range.from, log.range.from, lost_reads};
 }
 
 // A viewer sees no row without a sender, but may see its record.
@@ -202,34 +204,12 @@ bool Opening::hides_rows_in(const Range& in_log) const {
   return state_.shows && std::ranges::any_of(state_.files, has_hidden);
 }
 
-bool Opening::may_have_rows_in(const lake::DataFile& file, const Range& range) const {
-  const auto overlaps = [&](const OffsetBounds& rows) { return rows.within(range).size() > 0; };
-  const auto bounds = state_.bounds_of(file);
-  return !bounds || std::ranges::any_of(*bounds, overlaps);
-}
-
-// A restored log gives its offsets out again, so whoever reads them there passes the rows that had them before. Only
-// reading all of it would tell whether the sites have sent those again. The period has no `cause`, since nothing is
-// out of order and trying again does not help.
-void Opening::note_unlisted_rows() {
-  std::vector<Range> lost;
-  for (const Range& in_log : in_log_)
-    for (const Range& range : offsets_lost_in(in_log, position_in(in_log.partition).value_or(lake::Position{})))
-      lost.push_back(range);
-  std::set<std::int64_t> times_ms;
-  for (const lake::DataFile& file : state_.files)
-    if (std::ranges::any_of(lost, [&](const Range& range) { return may_have_rows_in(file, range); }))
-      times_ms.insert({file.times.first / 1000, file.times.second / 1000});
-  if (times_ms.empty()) return;
-  constexpr std::int64_t one_minute_ms = 60'000;
-  const std::int64_t now_ms = io::wall_now().value();
-  const std::int64_t from_ms = std::clamp<std::int64_t>(*times_ms.begin(), 0, now_ms);
-  const std::int64_t to_ms = std::clamp<std::int64_t>(*times_ms.rbegin(), 0, now_ms) + one_minute_ms;
-  const std::string sentence = fmt::format(
-      "some events of {} between {} and {} may be missing here, because the server was restored from a backup; charts "
-      "and `edgelog query` have them",
-      state_.topic, minute_in_utc(from_ms), minute_in_utc(to_ms));
-  state_.missing = MissingPeriod{from_ms, to_ms, sentence, ""};
+// A restore takes the offer back too, so its epoch shows whether the lake has run since.
+bool Opening::was_restored_since(const KeptTopic& kept) const {
+  const auto has_leapt = [&kept](const PartitionInLog& log) {
+    return kept.epoch >= 0 && log.epoch.value() - kept.epoch >= lake::restore_leap_min;
+  };
+  return std::ranges::any_of(in_log_, has_leapt);
 }
 
 // Nothing if the settings are unknown, or if the topic also deletes by size.
@@ -249,7 +229,8 @@ std::optional<std::int64_t> Opening::only_retention_ms() {
 std::int64_t Opening::deleted_until_ms() {
   const std::int64_t now_ms = io::wall_now().value();
   std::set<std::int64_t> firsts_ms;
-  for (const Range& range : in_log_) {
+  for (const PartitionInLog& log : in_log_) {
+    const Range& range = log.range;
     if (range.from == 0) continue;
     const auto first = fetch_batches(cluster_, {state_.topic, range.partition, range.from}, 1);
     firsts_ms.insert(first && !first->all.empty() ? first->all[0].header.base_timestamp : now_ms);
@@ -269,8 +250,25 @@ void Opening::note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_
   }
   const std::string period = from_ms ? fmt::format("between {} and {}", minute_in_utc(*from_ms), minute_in_utc(to_ms))
                                      : "from before " + minute_in_utc(to_ms);
-  state_.missing = MissingPeriod{from_ms.value_or(INT64_MIN), to_ms,
+  state_.missing = MissingPeriod{Kind::deleted, from_ms.value_or(INT64_MIN), to_ms,
                                  fmt::format("events of {} {} are missing", state_.topic, period), cause};
+}
+
+void Opening::note_missing_by_restore(Kind kind, std::int64_t to_ms, const std::string& cause) {
+  constexpr std::int64_t rounding_ms = 60'000;
+  if (to_ms == 0 || to_ms <= state_.selection.from_ms) return;
+  MissingPeriod period{kind, INT64_MIN, to_ms,
+                       fmt::format("events of {} from before {} may be missing, since the log was restored",
+                                   state_.topic, minute_in_utc(to_ms + rounding_ms)),
+                       cause};
+  state_.missing_by_restore = period;
+  if (state_.missing && state_.missing->from_ms == INT64_MIN && state_.missing->to_ms >= to_ms) return;
+  if (state_.missing) {
+    period.kind = state_.missing->kind;
+    period.to_ms = std::max(to_ms, state_.missing->to_ms);
+    period.sentence = state_.missing->sentence + ", and " + period.sentence;
+  }
+  state_.missing = period;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <array>
 #include <numeric>
 
+#include "common/lake/iceberg/table.h"
 #include "common/lake/rows/fixed_columns.h"
 #include "common/lake/scan/record_maker.h"
 #include "ops/lake/archive_state.h"
@@ -16,8 +17,9 @@ namespace fixed = lake::fixed;
 // columns.
 class Sieve {
  public:
-  Sieve(const Archive::State& state, const lake::parquet::Group& group, const std::optional<Range>& range)
-      : state_(state), range_(range) {
+  Sieve(const Archive::State& state, const lake::Piece& piece, const std::optional<Range>& range)
+      : state_(state), range_(range), stored_ms_(lake::stored_ms_of(piece.file->described)) {
+    const lake::parquet::Group& group = *piece.group;
     if (state.shows)
       add(&Sieve::sift_by_key, {fixed::site, fixed::device, state.producer_column});
     else if (state.selection.names_keys())
@@ -77,8 +79,9 @@ class Sieve {
   }
 
   bool counts(std::int64_t partition, std::int64_t offset) const {
-    if (offset >= state_.cut(partition).rows_below) return false;
-    return !range_ || (partition == range_->partition.value() && offset >= range_->from && offset < range_->to);
+    const PartitionIndex listed_in = range_of_row(state_.lost, {partition, offset, stored_ms_});
+    if (!is_lost(listed_in) && offset >= state_.cut(partition).rows_below) return false;
+    return !range_ || (listed_in == range_->partition && offset >= range_->from && offset < range_->to);
   }
 
   void sift_by_offset(const lake::Rows& rows, Kept& kept) const {
@@ -89,6 +92,7 @@ class Sieve {
 
   const Archive::State& state_;
   const std::optional<Range> range_;
+  const std::int64_t stored_ms_;
   std::vector<Test> tests_;
   std::set<std::size_t> columns_;
 };
@@ -96,7 +100,7 @@ class Sieve {
 Result<lake::Rows> read_sifted(const Archive::State& state, const lake::Piece& piece,
                                std::span<const std::size_t> columns, const std::optional<Range>& range) {
   ASSERT(state.table.has_value());
-  const Sieve sieve(state, *piece.group, range);
+  const Sieve sieve(state, piece, range);
   std::set<std::size_t> fetched = sieve.columns();
   fetched.insert(columns.begin(), columns.end());
   auto rows = lake::read_piece(state.table->folder, state.table->metadata.columns, piece, fetched);
@@ -116,7 +120,8 @@ Result<lake::Rows> Archive::read(const lake::Piece& piece, std::span<const std::
 
 Result<lake::Rows> Archive::read(const lake::Piece& piece, std::span<const std::size_t> columns,
                                  const Range& range) const {
-  if (offset_bounds(*piece.group, state_->producer_column).within(range).size() == 0) return lake::Rows{};
+  const Range offsets = in_own_partition(state_->lost, range);
+  if (offset_bounds(*piece.group, state_->producer_column).within(offsets).size() == 0) return lake::Rows{};
   return read_sifted(*state_, piece, columns, range);
 }
 

@@ -4,15 +4,14 @@
 #include "common/text/refill.h"
 #include "ops/lake/archive.h"
 #include "ops/lake/catalog_client.h"
+#include "ops/lake/lost_ranges.h"
 
 namespace edgelog::ops {
 
 // How one partition is divided.
 struct Cut {
   std::int64_t log_from = 0;
-  // Rows below this offset count. Where the log gives only what the table has not read, there is no limit, so the rows
-  // that a restore has taken from the log count too.
-  std::int64_t rows_below = INT64_MAX;
+  std::int64_t rows_below = INT64_MAX;  // Rows below this offset count, and so do all lost rows.
   text::LostReads lost_reads = {};
 };
 
@@ -35,7 +34,8 @@ struct Archive::State {
   std::size_t producer_column = lake::no_column;
   std::vector<lake::DataFile> files = {};
   std::vector<Cut> cuts = {};  // By partition. There are none without a table.
-  std::optional<MissingPeriod> missing = {};
+  std::vector<lake::LostRows> lost = {};
+  std::optional<MissingPeriod> missing = {}, missing_by_restore = {};
 
   const Cut& cut(std::int64_t partition) const;
   Result<lake::OpenFile> open(const lake::DataFile& file) const;

@@ -9,21 +9,17 @@ using SeriesByKey = std::map<std::string, Series, std::less<>>;
 
 class ChartReading {
  public:
-  // All must outlive it. `look_back` has widened the ranges, and is not open yet.
+  // All must outlive it. `look_back` has widened the ranges.
   ChartReading(Cluster& cluster, Search& search, LookBack& look_back, SeriesByKey& series)
       : cluster_(cluster), search_(search), look_back_(look_back), series_(series) {}
 
-  // Call one of these two first. This one is for a search by keys and time alone, whose ranges no cursor has narrowed.
-  // It reads all that the lake has, by columns, and leaves the ranges to the log.
+  // Instead of LookBack::open(), for a search by keys and time alone, whose ranges no cursor has narrowed. It reads all
+  // that the lake has, by columns, and leaves the ranges to the log.
   Status begin(std::vector<Range>& ranges);
-  Status resume(std::vector<Range>& ranges);
   // Moves the starts of the ranges behind what it has read.
   Status read_until(std::vector<Range>& ranges, Instant deadline);
 
-  std::optional<MissingPeriod> missing() const { return archive_ ? archive_->missing() : look_back_.missing(); }
-
  private:
-  Status open_archive();
   void add(const EventView& event);
   Status read_rows(Range& range);
   Status read_records(Range& range);
@@ -32,7 +28,6 @@ class ChartReading {
   Search& search_;
   LookBack& look_back_;
   SeriesByKey& series_;
-  std::optional<Archive> archive_;
 };
 
 }  // namespace edgelog::ops

@@ -16,14 +16,15 @@ DoorEvent door_event_in(const Reading& reading) {
   return read_door_event({&field, 1});
 }
 
-// A period without a cause only may lack events.
-void keep_graver(std::optional<MissingPeriod>& kept, const std::optional<MissingPeriod>& found,
-                 const LogbookReading::Subject& subject) {
-  if (!found || found->to_ms <= subject.from_ms) return;
-  if (!found->cause.empty() || (!kept && found->from_ms < subject.to_ms)) kept = found;
-}
-
 }  // namespace
+
+LogbookReading::Part::Part(Kind its_kind, std::string its_topic, std::vector<Range> in_log)
+    : kind(its_kind), topic(std::move(its_topic)), ranges(std::move(in_log)) {
+  if (kind == Kind::only_in_lake)
+    for (Range& range : ranges) range.to = range.from;
+  look_back.widen(ranges);
+  if (kind != Kind::only_in_lake) look_back.keep_to_log(ranges);
+}
 
 // A contact may also send its battery or a temperature to a large topic, which is not worth reading.
 void LogbookReading::learn_device(const DeviceRow& device) {
@@ -60,11 +61,9 @@ Status LogbookReading::plan_topic(Cluster& cluster, const std::string& topic) {
   auto period = since(subject_.from_ms - device_lead_ms_max);
   TRY(period);
   for (std::size_t i = 0; i < std::min(earlier->size(), period->size()); ++i) (*earlier)[i].to = (*period)[i].from;
-  parts_.push_front({topic, std::move(*period)});
-  parts_.push_back({topic, *earlier, true});
-  Part& in_lake = parts_.emplace_back(Part{topic, std::move(*earlier)});
-  for (Range& range : in_lake.ranges) range.to = range.from;
-  in_lake.look_back.emplace().widen(in_lake.ranges);
+  parts_.emplace_front(Part::Kind::period, topic, std::move(*period));
+  parts_.emplace_back(Part::Kind::before_period, topic, *earlier);
+  parts_.emplace_back(Part::Kind::only_in_lake, topic, std::move(*earlier));
   return Ok{};
 }
 
@@ -107,17 +106,25 @@ void LogbookReading::add(const Event& event, const std::string& topic) {
 }
 
 // The period has no end, because a door that was open then may have closed at any later time.
+Status LogbookReading::open_part(Cluster& cluster, Part& part, Search& search, LookBack& look_back) {
+  if (part.kind != Part::Kind::only_in_lake) {
+    const Bookmark behind_lost_rows{.age = Bookmark::Age::earlier_epochs,
+                                    .positions = lost_positions({}, 0, {}, &Range::from)};
+    return look_back.open(cluster, search, part.ranges, {&behind_lost_rows, 1});
+  }
+  search.happened.from_ms = subject_.from_ms - look_back_ms;
+  TRY(look_back.open(cluster, search, part.ranges));
+  if (const auto found = look_back.missing(); found && found->to_ms > subject_.from_ms) missing_ = found;
+  return Ok{};
+}
+
 Result<bool> LogbookReading::read_part(Cluster& cluster, Part& part, Instant deadline) {
   const Filter filter{is_key_of(subject_.site, subject_.door) ? subject_.door : subject_.site + '/'};
   Search search{.topic = part.topic, .filter = filter, .newest_first = true, .within = {subject_.site}};
-  std::optional<LookBack> look_back = part.look_back;  // An open one has the rights of this request.
-  if (look_back) {
-    search.happened.from_ms = subject_.from_ms - look_back_ms;
-    TRY(look_back->open(cluster, search, part.ranges));
-    keep_graver(missing_, look_back->missing(), subject_);
-  }
+  LookBack look_back = part.look_back;
+  TRY(open_part(cluster, part, search, look_back));
   Scan scan(cluster, std::move(search), part.ranges);
-  while (!scan.finished() && !(part.before_period && book_.knows_start())) {
+  while (!scan.finished() && !(part.kind == Part::Kind::before_period && book_.knows_start())) {
     if (book_.held_bytes() > bytes_max)
       return Error{Code::invalid, "This period has too many door events for one logbook. Choose fewer days."};
     part.ranges = scan.remaining();

@@ -43,15 +43,19 @@ class LogbookReading {
 
  private:
   struct Part {
+    enum class Kind : std::uint8_t { period, before_period, only_in_lake };
+    Part(Kind its_kind, std::string its_topic, std::vector<Range> in_log);
+
+    Kind kind;
     std::string topic;
     std::vector<Range> ranges;
-    bool before_period = false;
-    std::optional<LookBack> look_back = {};  // Only for the events that the log no longer has.
+    LookBack look_back;  // Each request opens a copy, with its own rights.
   };
   void learn_device(const DeviceRow& device);
   void learn_state(Logbook::Door& door, const Reading& latest, bool open);
   Status plan_topic(Cluster& cluster, const std::string& topic);
   Status note_lakes(Cluster& cluster);
+  Status open_part(Cluster& cluster, Part& part, Search& search, LookBack& look_back);
   // False if it has paused.
   Result<bool> read_part(Cluster& cluster, Part& part, Instant deadline);
   void add(const Event& event, const std::string& topic);

@@ -2,140 +2,24 @@
 
 #include <algorithm>
 
-#include "common/lake/rows/fixed_columns.h"
-#include "common/lake/scan/record_maker.h"
-#include "common/record/varint.h"
+#include "common/text/refill.h"
+#include "ops/lake/row_search.h"
 
 namespace edgelog::ops {
 namespace {
 
-std::optional<Bytes> optional_bytes(std::optional<std::string_view> text) {
-  return text ? std::optional(as_bytes(*text)) : std::nullopt;
+bool lacks_deleted_events(const Archive& archive) {
+  return archive.missing() && archive.missing()->kind == MissingPeriod::Kind::deleted;
 }
 
-// As a record encodes the name or the value of a header.
-void append_with_length(Buffer& out, std::optional<std::string_view> text) {
-  std::array<std::byte, 10> length{};
-  out.insert(out.end(), length.data(), record::put_varint(length.data(), text ? std::ssize(*text) : -1));
-  if (text) append(out, as_bytes(*text));
+// Whether one of the cursors is behind all lost rows, and no older than that.
+bool have_passed_lost_rows(std::span<const Bookmark> cursors, Bookmark::Age age) {
+  return std::ranges::any_of(cursors,
+                             [age](const Bookmark& one) { return one.has_passed_lost_rows() && one.age <= age; });
 }
 
-EventView view_of_row(const lake::Event& made, Buffer& headers) {
-  headers.clear();
-  for (const auto& [name, value] : made.headers) {
-    append_with_length(headers, name);
-    append_with_length(headers, value);
-  }
-  const record::RecordView view{.key = optional_bytes(made.key),
-                                .value = optional_bytes(made.value),
-                                .header_count = static_cast<std::int32_t>(made.headers.size()),
-                                .headers = headers};
-  const ProducerId producer{made.producer.value_or(no_producer.value())};
-  return {PartitionIndex{made.partition}, made.offset, made.at_ms, view, is_agent_producer_id(producer), producer};
-}
-
-// Gathers the matches in a range of offsets, from rows in any order. When they hold too much, it gives up those that
-// the search would reach last, and the range shrinks.
-class Window {
- public:
-  Window(const Archive& archive, const Search& search, Range range, std::size_t bytes_max)
-      : archive_(archive), search_(search), maker_(archive.columns()), range_(range), bytes_max_(bytes_max) {}
-
-  const Range& range() const { return range_; }
-
-  Status read(const lake::DataFile& file) {
-    const auto pieces = archive_.pieces(file);
-    if (!pieces) return pieces.error();
-    for (const lake::Piece& piece : *pieces) {
-      const auto rows = archive_.read(piece, maker_.needed(), range_);
-      if (!rows) return rows.error();
-      for (std::size_t i = 0; i < rows->count; ++i) consider(*rows, search_.newest_first ? rows->count - 1 - i : i);
-    }
-    return Ok{};
-  }
-
-  std::deque<Event> take() {
-    std::deque<Event> events;
-    for (auto& [rank, event] : found_) events.push_back(std::move(event));
-    return events;
-  }
-
- private:
-  void consider(const lake::Rows& rows, std::size_t row) {
-    const std::int64_t offset = rows.cell(lake::fixed::offset, row).value_or(0);
-    if (offset < range_.from || offset >= range_.to) return;
-    const EventView view = view_of_row(maker_.make(rows, row), headers_);
-    if (!search_.matches(view)) return;
-    const std::int64_t rank = search_.newest_first ? -offset : offset;
-    held_bytes_ += found_.emplace(rank, copy_event(view, search_.event_bytes_max))->second.held_bytes;
-    while (held_bytes_ > bytes_max_ && found_.begin()->first != found_.rbegin()->first) give_up_last();
-  }
-
-  // After a restore, several rows may have one offset.
-  void give_up_last() {
-    const auto last = found_.lower_bound(found_.rbegin()->first);
-    if (search_.newest_first)
-      range_.from = last->second.offset + 1;
-    else
-      range_.to = last->second.offset;
-    for (auto one = last; one != found_.end(); one = found_.erase(one)) held_bytes_ -= one->second.held_bytes;
-  }
-
-  const Archive& archive_;
-  const Search& search_;
-  lake::RecordMaker maker_;
-  Range range_;
-  const std::size_t bytes_max_;
-  std::multimap<std::int64_t, Event> found_;  // In the search's order.
-  std::size_t held_bytes_ = 0;
-  Buffer headers_;
-};
-
-struct FileOffsets {
-  const lake::DataFile* file;
-  Range offsets;
-};
-
-// In the order in which the search reaches them.
-Result<std::vector<FileOffsets>> files_in(const Archive& archive, const Search& search, const Range& range) {
-  std::vector<FileOffsets> files;
-  for (const lake::DataFile& file : archive.files()) {
-    const auto offsets = archive.offsets_in(file, range);
-    if (!offsets) return offsets.error();
-    if (offsets->size() > 0) files.push_back({&file, *offsets});
-  }
-  const auto rank = [&](const FileOffsets& one) { return search.newest_first ? -one.offsets.to : one.offsets.from; };
-  std::ranges::stable_sort(files, {}, rank);
-  return files;
-}
-
-bool overlap(const Range& one, const Range& other) { return one.from < other.to && one.to > other.from; }
-
-// A partition without matches must still tell how far it has come, or the others would wait for its end.
-std::optional<std::int64_t> first_time_in(const std::vector<FileOffsets>& files, const Search& search,
-                                          const Range& rest) {
-  std::vector<std::int64_t> times_ms;
-  for (const auto& [file, offsets] : files)
-    if (overlap(offsets, rest))
-      times_ms.push_back((search.newest_first ? file->times.second : file->times.first) / 1000);
-  if (times_ms.empty()) return std::nullopt;
-  return search.newest_first ? std::ranges::max(times_ms) : std::ranges::min(times_ms);
-}
-
-// A step ends with the offsets of the first file, so a search for something rare reads each file about once.
-Range step_through(const std::vector<FileOffsets>& files, const Search& search, Range range) {
-  if (files.size() <= 1) return range;
-  if (search.newest_first)
-    range.from = files[0].offsets.from;
-  else
-    range.to = files[0].offsets.to;
-  return range;
-}
-
-// A period without a cause only warns of the rows that a restore has taken from the log.
-bool lake_has_failed(const Archive& archive) {
-  const std::optional<MissingPeriod>& missing = archive.missing();
-  return missing && !missing->cause.empty();
+bool all_take_lost_rows(std::span<const Bookmark> cursors, AllLostRows lost) {
+  return std::ranges::all_of(cursors, [lost](const Bookmark& one) { return one.takes_lost_rows(lost); });
 }
 
 }  // namespace
@@ -152,6 +36,8 @@ lake::Selection selection_of(const Search& search) {
 }
 
 void LookBack::widen(std::vector<Range>& ranges, std::int64_t only, std::int64_t offset) {
+  only_partition_ = only;
+  first_offset_ = offset;
   for (Range& range : ranges) {
     log_from_[range.partition] = range.from;
     if (only == unknown || only == range.partition.value()) range.from = offset;
@@ -159,27 +45,68 @@ void LookBack::widen(std::vector<Range>& ranges, std::int64_t only, std::int64_t
 }
 
 void LookBack::keep_to_log(std::vector<Range>& ranges) const {
-  for (Range& range : ranges) range.from = std::max(range.from, log_from_.at(range.partition));
+  for (Range& range : ranges)
+    range.from = is_lost(range.partition) ? range.to : std::max(range.from, log_from_.at(range.partition));
 }
 
-Status LookBack::open(Cluster& cluster, Search& search, std::vector<Range>& ranges) {
+void LookBack::attach(const Cluster& cluster, Search& search) {
+  ASSERT(!archive_ && "it is opened once");
+  login_ = cluster.options();
   topic_ = search.topic;
   Search in_period = search;
   if (search.period() == sites::Period{}) in_period.happened = happened_;
   selection_ = selection_of(in_period);
-  archive_.reset();
+  search.earlier = this;
+}
+
+LookBack::Need LookBack::need_of(const std::vector<Range>& ranges, std::span<const Bookmark> cursors) const {
   const auto reaches_back = [this](const Range& range) {
     return range.size() > 0 && range.from < end(range.partition);
   };
-  // A log that has deleted nothing may still have lost events to a restore.
-  const auto begins_at_zero = [this](const Range& range) { return range.from == 0 && end(range.partition) == 0; };
-  if (std::ranges::any_of(ranges, reaches_back) || std::ranges::all_of(ranges, begins_at_zero))
-    TRY(open_archive(cluster));
-  if (archive_ && !archive_->files().empty())
-    search.earlier = this;
-  else
+  if (std::ranges::any_of(ranges, reaches_back)) return Need::all_rows;
+  return have_passed_lost_rows(cursors, Bookmark::Age::earlier_epochs) ? Need::nothing : Need::lost_rows;
+}
+
+// Any new epoch may be that of a disk that was rolled back, so the lake is asked once after each.
+Status LookBack::open(Cluster& cluster, Search& search, std::vector<Range>& ranges, std::span<const Bookmark> cursors) {
+  attach(cluster, search);
+  need_ = need_of(ranges, cursors);
+  if (need_ == Need::nothing && have_passed_lost_rows(cursors, Bookmark::Age::present_epochs)) {
+    if (all_take_lost_rows(cursors, {})) refills_ = Refills::from_rows;
+    lost_until_ms_ = cursors.back().lost_until_ms();
     keep_to_log(ranges);
+    return Ok{};
+  }
+  TRY(open_archive(cluster));
+  lost_ = archive_->lost_rows();
+  if (!lost_.empty() && all_take_lost_rows(cursors, lost_)) add_lost_ranges(ranges, cursors);
+  if (archive_->files().empty()) keep_to_log(ranges);
   return Ok{};
+}
+
+void LookBack::add_lost_ranges(std::vector<Range>& ranges, std::span<const Bookmark> cursors) {
+  refills_ = Refills::from_rows;
+  lost_until_ms_ = lost_.back().noticed_ms;
+  if (std::ranges::any_of(ranges, is_lost, &Range::partition)) return;
+  std::vector<Range> more = lost_ranges(lost_);
+  for (std::size_t i = 0; i < more.size(); ++i) {
+    const bool is_wanted = only_partition_ == unknown || only_partition_ == lost_[i].partition;
+    more[i].from = is_wanted ? std::min(std::max(more[i].from, first_offset_), more[i].to) : more[i].to;
+  }
+  for (const Bookmark& cursor : cursors) {
+    cursor.narrow(lost_, more);
+    has_gone_back_ = has_gone_back_ || !cursor.fits(lost_);
+  }
+  ranges.insert(ranges.end(), more.begin(), more.end());
+}
+
+void LookBack::adopt(const Cluster& cluster, Search& search, Archive archive) {
+  attach(cluster, search);
+  need_ = Need::all_rows;
+  archive_ = std::move(archive);
+  if (archive_->lost_rows().empty()) return;
+  refills_ = Refills::from_rows;
+  lost_until_ms_ = archive_->lost_rows().back().noticed_ms;
 }
 
 Status LookBack::open_archive(Cluster& cluster) {
@@ -189,36 +116,62 @@ Status LookBack::open_archive(Cluster& cluster) {
   return Ok{};
 }
 
+// The caller is in the middle of a response, so this needs a connection of its own.
+void LookBack::open_for_refills() {
+  Cluster cluster(login_);
+  const Status reached = cluster.refresh(topic_);
+  auto archive = reached ? Archive::open(cluster, topic_, selection_, Prefer::log) : reached.error();
+  if (archive && archive->has_table()) {
+    for_refills_ = std::move(*archive);
+    return;
+  }
+  refills_ = Refills::from_log;
+  has_gone_back_ = true;
+  need_ = Need::lost_rows;
+  if (archive) archive_ = std::move(*archive);  // It says why.
+}
+
+// A batch whose acknowledgement died with the server comes again without the header.
+bool LookBack::repeats(const EventView& event) {
+  if (refills_ == Refills::from_log) return false;
+  if (archive_) return archive_->repeats(event);
+  if (event.time_ms > lost_until_ms_ && event.header(text::refill_header).empty()) return false;
+  if (!for_refills_) open_for_refills();
+  return for_refills_ && for_refills_->repeats(event);
+}
+
 Status LookBack::renew(Cluster& cluster) {
   TRY(open_archive(cluster));
-  return lake_has_failed(*archive_) ? missing()->error() : Status(Ok{});
+  return lacks_deleted_events(*archive_) ? archive_->missing()->error() : Status(Ok{});
+}
+
+std::vector<std::int64_t> LookBack::positions(std::span<const Range> ranges, RangeSide side) const {
+  return refills_ == Refills::from_rows ? lost_positions(lost_, lost_until_ms_, ranges, side)
+                                        : std::vector<std::int64_t>();
+}
+
+std::optional<MissingPeriod> LookBack::missing() const {
+  if (!archive_ || need_ == Need::nothing) return std::nullopt;
+  return need_ == Need::all_rows ? archive_->missing() : archive_->missing_by_restore();
 }
 
 bool LookBack::makes_up_for_retention() const {
-  return archive_ && archive_->has_table() && !lake_has_failed(*archive_) && archive_->complete_since_ms() == 0;
+  return archive_ && archive_->has_table() && !lacks_deleted_events(*archive_) && archive_->complete_since_ms() == 0;
 }
 
 std::int64_t LookBack::end(PartitionIndex partition) const {
+  if (is_lost(partition)) return INT64_MAX;
   return std::max(log_from_.at(partition), archive_ ? archive_->cut(partition) : 0);
 }
 
-bool LookBack::repeats(const EventView& event) const { return archive_ && archive_->repeats(event); }
+std::optional<std::int64_t> LookBack::ended_ms(PartitionIndex partition) const {
+  const lake::LostRows* const lost = find_lost_rows(lost_, partition);
+  return lost != nullptr ? std::optional(lost->noticed_ms) : std::nullopt;
+}
 
 Result<LookBack::Step> LookBack::read_some(const Search& search, Range& range, std::size_t bytes_max) const {
-  ASSERT(archive_ && range.size() > 0);
-  const Range in_lake{range.partition, range.from, std::min(range.to, archive_->cut(range.partition))};
-  const auto files = in_lake.size() > 0 ? files_in(*archive_, search, in_lake) : std::vector<FileOffsets>();
-  if (!files) return files.error();
-  Window window(*archive_, search, step_through(*files, search, range), bytes_max);
-  for (const auto& [file, offsets] : *files)
-    if (overlap(offsets, window.range())) TRY(window.read(*file));
-  if (search.newest_first)
-    range.to = window.range().from;
-  else
-    range.from = window.range().to;
-  Step step{window.take(), std::nullopt};
-  step.reached_ms = step.found.empty() ? first_time_in(*files, search, range) : step.found.back().time_ms;
-  return step;
+  ASSERT(archive_.has_value());
+  return search_rows(*archive_, search, range, bytes_max);
 }
 
 }  // namespace edgelog::ops

@@ -18,6 +18,8 @@ using OffersByLake = std::map<std::string, Offer>;
 KeptTopic kept_topic_in(const json::Object& table) {
   KeptTopic kept{table.integer("retention_ms"), table.integer("complete_since_ms"), table.integer("senders_since_ms")};
   if (table.has("oldest_ms")) kept.oldest_ms = table.integer("oldest_ms");
+  if (table.has("epoch")) kept.epoch = table.integer("epoch");
+  kept.lost_until_ms = table.integer("lost_until_ms");
   return kept;
 }
 
@@ -32,14 +34,18 @@ void take_offer(const record::RecordView& stored, OffersByLake& offers) {
   for (const json::Object& table : root->objects("topics")) offer.topics[table.text("name")] = kept_topic_in(table);
 }
 
-// Code::not_found if this login sees no such topic.
+// Code::not_found if there is no such topic.
 Result<NodeId> leader_of_offers(Cluster& cluster) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace().push_back({{}, std::string(lakes_topic)});
   const auto response = cluster.ask<wire::MetadataResponse>(Cluster::any_node, request, client::metadata_version_max);
   if (!response) return response.error();
-  if (response->topics.empty() || response->topics[0].partitions.empty()) return Error{Code::not_found, lakes_topic};
+  if (response->topics.empty()) return Error{Code::not_found, lakes_topic};
+  const wire::ErrorCode code = response->topics[0].error_code;
+  if (code == wire::ErrorCode::topic_authorization_failed) return Error{Code::denied, lakes_topic};
+  if (code != wire::ErrorCode::unknown_topic_or_partition) TRY(check(code, lakes_topic));
+  if (response->topics[0].partitions.empty()) return Error{Code::not_found, lakes_topic};
   return response->topics[0].partitions[0].leader_id;
 }
 
@@ -69,6 +75,7 @@ std::string encode_offer(const Offer& offer) {
     json::Builder table;
     table.text("name", name).integer("retention_ms", kept.retention_ms);
     table.integer("complete_since_ms", kept.complete_since_ms).integer("senders_since_ms", kept.senders_since_ms);
+    table.integer("lost_until_ms", kept.lost_until_ms).integer("epoch", kept.epoch);
     if (kept.oldest_ms) table.integer("oldest_ms", *kept.oldest_ms);
     topics.push_back(table.json());
   }
@@ -76,9 +83,15 @@ std::string encode_offer(const Offer& offer) {
 }
 
 Result<std::vector<Offer>> read_offers(Cluster& cluster) {
+  auto offers = read_offers_or_denial(cluster);
+  if (!offers && offers.error().code == Code::denied) return std::vector<Offer>();
+  return offers;
+}
+
+Result<std::vector<Offer>> read_offers_or_denial(Cluster& cluster) {
   OffersByLake by_lake;
   const Status read = cluster.retrying([&] { return fetch_offers(cluster, by_lake); });
-  if (!read && read.error().code != Code::not_found && read.error().code != Code::denied) return read.error();
+  if (!read && read.error().code != Code::not_found) return read.error();
   std::vector<Offer> offers;
   for (auto& [lake, offer] : by_lake) offers.push_back(std::move(offer));
   return offers;

@@ -1,6 +1,6 @@
 #pragma once
 // What lakes announce in the log: where their catalogs are, and which topics they keep for union reads.
-// docs/internals/formats.md has the record. Whoever may write all topics can forge one.
+// docs/internals/formats.md has the record. Only administrators and the role `lake` may write one.
 #include "ops/kafka/cluster.h"
 
 namespace edgelog::ops {
@@ -12,6 +12,8 @@ struct KeptTopic {
   std::int64_t complete_since_ms = 0;          // The log deleted earlier events that the table never got; or 0.
   std::int64_t senders_since_ms = 0;           // Rows from before this time may lack a sender; or 0.
   std::optional<std::int64_t> oldest_ms = {};  // The earliest event_time, if it is known to be of today's topic.
+  std::int64_t lost_until_ms = 0;              // It has earlier rows whose records a restore took from the log; or 0.
+  std::int64_t epoch = -1;                     // The greatest leader epoch in which the table has checked a position.
   bool operator==(const KeptTopic&) const = default;
 };
 
@@ -27,6 +29,8 @@ std::string encode_offer(const Offer& offer);
 
 // There are none for a login that may not read their topic. The cluster need not list that topic.
 Result<std::vector<Offer>> read_offers(Cluster& cluster);
+// The same, but such a login gets Code::denied.
+Result<std::vector<Offer>> read_offers_or_denial(Cluster& cluster);
 // Those that have the topic, with the most complete table first.
 std::vector<Offer> offers_of(std::vector<Offer> offers, const std::string& topic);
 

@@ -1,4 +1,6 @@
 // The lake's share of a period.
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "common/text/strings.h"
@@ -17,28 +19,22 @@ bool has_name_like(const Names& fields, std::string_view lower_case) {
   return std::ranges::any_of(fields, [&](const std::string& field) { return text::lower_case(field) == lower_case; });
 }
 
-// A missing period without a cause has rows that a restore took from the log. A question needs no cursor, so it can
-// take them from the lake.
-Result<ops::Archive> open_with_all_rows(ops::Cluster& cluster, const std::string& topic,
-                                        const lake::Selection& selection, ops::Prefer prefer) {
-  auto archive = ops::Archive::open(cluster, topic, selection, prefer);
-  if (!archive || !archive->missing() || !archive->missing()->cause.empty()) return archive;
-  return ops::Archive::open(cluster, topic, selection, ops::Prefer::lake);
-}
-
 }  // namespace
 
 Result<ops::Archive> Period::open_archive(ops::Cluster& cluster, std::size_t source, const Scope& scope) const {
   const std::string& topic = outline_.sources[source].topic;
-  auto archive = open_with_all_rows(cluster, topic, lake_selection(scope, outline_), prefer_);
+  auto archive = ops::Archive::open(cluster, topic, lake_selection(scope, outline_), prefer_);
   if (!archive || !scope.sites.by_column || !has_name_like(fields_in(archive->columns()), "site")) return archive;
   // Rows whose key has no site may have it in that field.
-  return open_with_all_rows(cluster, topic, lake_selection({.read = scope.read}, outline_), prefer_);
+  return ops::Archive::open(cluster, topic, lake_selection({.read = scope.read}, outline_), prefer_);
 }
 
 Status Period::learn_from_archive(Pass& pass) {
   Input& input = inputs_[pass.source];
-  if (const auto& missing = pass.archive.missing()) {
+  const auto& missing = pass.archive.missing();
+  if (missing && missing->kind == ops::MissingPeriod::Kind::unchecked) {
+    fmt::print(stderr, "edgelog: {}\n", missing->error().what);
+  } else if (missing) {
     if (missing->to_ms > pass.scope.times.from) return missing->error();
     input.missing_readings = missing->error().what;
   }

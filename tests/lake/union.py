@@ -1,12 +1,14 @@
 """What the tests of union reads share: a secured log with sites, viewers and a console, and lakes beside it."""
 import json
+import shutil
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from procs import Process, Stack, get, write_text
 
-from tests.cli.estate import BASE, Estate
+from tests.cli.estate import BASE, Estate, basic
 from tests.support.harness import free_port, until
 
 Json = dict[str, Any]
@@ -44,24 +46,47 @@ class Lake:
                      lambda: f'the lake says "{words}": {self.states()}\n{self.process.tail()}')
 
     def positions(self, topic: str) -> dict[int, int]:
+        return {index: at[0] for index, at in self.stored_positions(topic).items()}
+
+    def epoch(self, topic: str, partition: int = 0) -> int:
+        return self.stored_positions(topic)[partition][3]
+
+    def stored_positions(self, topic: str) -> dict[int, list[int]]:
         folder = self.folder / 'topics' / topic / 'metadata'
         try:
             version = json.loads((folder / f'v{(folder / "version-hint.text").read_text()}.metadata.json').read_text())
         except FileNotFoundError:
             return {}
-        return {int(index): at[0] for index, at in json.loads(version['properties']['edgelog.positions']).items()}
+        return {int(index): at for index, at in json.loads(version['properties']['edgelog.positions']).items()}
 
     def catch_up(self, topic: str) -> None:
         ends = self.world.ends(topic)
         until(lambda: self.positions(topic) == ends,
               lambda: f'{topic} is stored up to {ends}, not {self.positions(topic)}\n{self.process.tail()}')
 
-    def await_offer(self, topic: str) -> None:
+    def await_offer(self, topic: str, member: str = 'oldest_ms') -> None:
         def has_rows() -> bool:
             listed = self.world.run('consume', 'edgelog.connect.lakes', '--key', self.name, '--json').stdout.splitlines()
             offer = json.loads(listed[-1])['value'] if listed else {'topics': []}
-            return any(one['name'] == topic and 'oldest_ms' in one for one in offer['topics'])
+            return any(one['name'] == topic and one.get(member) for one in offer['topics'])
         until(has_rows, lambda: f'{self.name} offers {topic}: {self.states()}\n{self.process.tail()}')
+
+
+class Follower:
+    """An application that stores its cursor with the events."""
+
+    def __init__(self, world: 'World', topic: str, user: str = 'admin', limit: int = 2) -> None:
+        self.world, self.topic, self.user, self.limit, self.cursor = world, topic, user, limit, ''
+        self.answers: list[Json] = []
+
+    def catch_up(self) -> list[Json]:
+        """Returns all that it has ever got."""
+        while True:
+            answer = self.world.api(f'topics/{self.topic}/messages', self.user, wait_ms=0, limit=self.limit, after=self.cursor)
+            self.answers.append(answer)
+            self.cursor = answer['next'] or answer['end']
+            if not answer['next']:
+                return [one for each in self.answers for one in each['messages']]
 
 
 class World(Estate):
@@ -104,6 +129,23 @@ class World(Estate):
         for record in records:
             producer.produce(topic, on_delivery=lambda error, _: error and failures.append(error), **record)
         assert (producer.flush(120), failures) == (0, [])
+
+    def back_up(self, name: str = 'backup') -> Path:
+        self.edgelog('backup', self.folder / name, '--root', self.folder)
+        return self.folder / name
+
+    def restore(self, backup: Path) -> None:
+        self.log.stop()
+        shutil.rmtree(data := self.log.cluster.directory(0))
+        done = subprocess.run([self.bin / 'edgelog', 'restore', backup, '--root', self.folder, '--data', data],
+                              input='', capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stderr
+        self.start_log()
+
+    def start_log(self) -> None:
+        self.log.start()
+        self.log.await_login()
+        until(lambda: self.request('/api/v1/topics/doors/messages', basic('admin'))[0] == 200, 'the console reaches the log')
 
     def import_file(self, file: Path, site: str, topic: str) -> None:
         self.edgelog('import', file, '--site', site, '--topic', topic, '--yes')

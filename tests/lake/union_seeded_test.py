@@ -6,14 +6,13 @@ import decimal
 import itertools
 import json
 import random
-import shutil
 import time
 
 import pytest
 from procs import write_text
 
 from tests.cli.estate import basic
-from tests.lake.union import Lake, World
+from tests.lake.union import Follower, Lake, World
 from tests.support import harness
 from tests.support.harness import until
 
@@ -34,7 +33,8 @@ def comparable(message):
         fields = json.loads(value, parse_float=decimal.Decimal)
         value = {name: field for name, field in fields.items() if field is not None and name != 'stream'}
     # An agent takes the two events at different moments and for different streams, and each import has its own id.
-    headers = {name: text for name, text in message['headers'].items() if not name.startswith(('edgelog.origin', 'edgelog.imp'))}
+    own = 'edgelog.origin', 'edgelog.imp', 'edgelog.refill'
+    headers = {name: text for name, text in message['headers'].items() if not name.startswith(own)}
     is_live = isinstance(value, dict) and 'live' in value
     return message['key'], value, None if is_live else (message['event_ms'], headers)
 
@@ -51,6 +51,7 @@ class Story:
         self.lake = Lake(world, 'years', ['years']).start()
         self.send_live()
         self.lake.await_offer('years')
+        self.follower = Follower(world, 'years', limit=23)
 
     def record(self):
         pick, n = self.random, next(self.numbers)
@@ -126,34 +127,30 @@ class Story:
         self.await_console()
 
     def restore(self):
-        """The table keeps what the log loses, so `kept` gets that again. Searches find those rows only once the log's
-        start has passed their offsets, and must say so until then."""
-        world, backup, lost = self.world, self.world.folder / 'backup', [self.record() for _ in range(12)]
-        world.edgelog('backup', backup, '--root', world.folder)
-        world.produce('years', lost)
+        """The table keeps what the log loses, so `kept` gets that again. The agent refills its own events into both."""
+        world, lost = self.world, [self.record() for _ in range(40)]
+        backup = world.back_up()
+        world.produce('years', lost[:15])
         self.lake.catch_up('years')
-        reached = self.lake.positions('years')
+        self.follower.catch_up()
+        self.send_live()
+        world.produce('years', lost[15:])
+        self.lake.catch_up('years')
         self.lake.process.stop()
-        world.log.stop()
-        shutil.rmtree(world.log.cluster.directory(0))
-        done = self.test.call('edgelog', 'restore', backup, '--root', world.folder, '--data', world.log.cluster.directory(0))
-        assert done.returncode == 0, done.stderr
-        world.log.start()
-        world.log.await_login()
+        world.restore(backup)
         world.produce('kept', lost)
-        while any(end <= reached[index] for index, end in world.ends('years').items()):
-            records = [self.record() | {'partition': index} for index in reached for _ in range(6)]
-            for topic in TOPICS:
-                world.produce(topic, records)
         self.lake.process.start()
-        self.lake.catch_up('years')
+        self.lake.await_offer('years', 'lost_until_ms')
         self.await_console()
-        self.compare_charts('admin', {})
-        self.compare_questions(SUMS, LIST)
-        for query in ({}, {'from_ms': 0}):
-            self.test.assertIn('restored', world.api('topics/years/messages', 'admin', **query)['missing']['text'])
-        self.expire_all()
-        self.test.assertNotIn('missing', world.api('topics/years/messages', 'admin'))
+        self.send_live()  # These follow the refill.
+        self.test.assertIn('edgelog.refill', world.edgelog('consume', 'years', '--json'))
+        self.compare()
+
+    def compare_follower(self):
+        """It got most events from the log, and a search now finds many of them in the lake."""
+        followed, found = ([one['id'] for one in messages]
+                           for messages in (self.follower.catch_up(), self.world.messages('years', limit=200)))
+        self.test.assertCountEqual(followed, found)
 
     def compare_searches(self, user, query):
         kept, years = ([comparable(one) for one in self.world.messages(topic, user, limit=37, **query)] for topic in TOPICS)
@@ -180,6 +177,7 @@ class Story:
         for query in (period, {'key': self.random.choice([*KEYS, 'nor'])}, {'text': '1234567890123456'}):
             self.compare_searches('admin', query)
         self.compare_charts('admin', period)
+        self.compare_follower()
         self.compare_questions(SUMS, LIST)
 
     def run(self):

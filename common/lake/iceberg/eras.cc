@@ -9,6 +9,22 @@
 #include "common/text/strings.h"
 
 namespace edgelog::lake {
+namespace {
+
+constexpr std::int64_t name_step_ms = 1000;  // A file's name has whole seconds.
+constexpr std::size_t lost_rows_max = 2'000;
+
+LostRows lost_rows_in(std::string_view word) {
+  const auto next = [&word] { return text::number_in<std::int64_t>(text::take_until(word, ',')); };
+  return {next(), next(), next(), next(), next(), next(), next()};
+}
+
+}  // namespace
+
+bool LostRows::came_after(std::int64_t epoch) const {
+  const bool has_leapt = noticed_in_epoch - read_in_epoch >= restore_leap_min;
+  return epoch >= 0 && epoch < read_in_epoch + (has_leapt ? restore_leap_min : 1);
+}
 
 std::string Eras::first_id_of(const Uuid& topic_id) const {
   const std::string id = text::hex(as_text(topic_id));
@@ -17,7 +33,6 @@ std::string Eras::first_id_of(const Uuid& topic_id) const {
 }
 
 void Eras::follow(const Uuid& topic_id, Evidence evidence, std::int64_t newest_file_ms) {
-  constexpr std::int64_t name_step_ms = 1000;  // A file's name has whole seconds.
   const std::string id = first_id_of(topic_id);
   if (empty()) topics_[0] = evidence == Evidence::other_records ? "unknown" : id;
   if (follows(topic_id)) return;
@@ -28,29 +43,49 @@ void Eras::follow(const Uuid& topic_id, Evidence evidence, std::int64_t newest_f
     topics_[std::max(newest_file_ms, start_ms()) + name_step_ms] = id;
 }
 
+void Eras::note_restore(LostRows lost, std::int64_t newest_file_ms) {
+  lost.stored_before_ms = std::max(newest_file_ms + name_step_ms, start_ms());
+  if (lost_.size() >= lost_rows_max) lost_.erase(lost_.begin());
+  lost_.push_back(lost);
+}
+
+std::vector<LostRows> Eras::lost_rows(const Uuid& topic_id) const {
+  std::vector<LostRows> of_topic = lost_;
+  std::erase_if(of_topic, [&](const LostRows& lost) { return !has_file(topic_id, lost.stored_before_ms); });
+  return of_topic;
+}
+
 bool Eras::has_file(const Uuid& topic_id, std::int64_t stored_ms) const {
-  const auto era = topics_.find(start_ms(stored_ms));
-  return era != topics_.end() && era->second == first_id_of(topic_id);
+  const auto later = topics_.upper_bound(stored_ms);
+  return later != topics_.begin() && std::prev(later)->second == first_id_of(topic_id);
 }
 
 std::int64_t Eras::start_ms(std::int64_t stored_ms) const {
   const auto later = topics_.upper_bound(stored_ms);
-  return later == topics_.begin() ? 0 : std::prev(later)->first;
+  std::int64_t start = later == topics_.begin() ? 0 : std::prev(later)->first;
+  for (const LostRows& lost : lost_)
+    if (lost.stored_before_ms <= stored_ms) start = std::max(start, lost.stored_before_ms);
+  return start;
 }
 
 std::string Eras::text() const {
   std::string written;
   for (const auto& [start, id] : topics_) written += fmt::format("{}:{} ", start, id);
   for (const auto& [later, first] : first_ids_) written += fmt::format("{}={} ", later, first);
+  for (const LostRows& lost : lost_)
+    written += fmt::format("{},{},{},{},{},{},{} ", lost.partition, lost.from, lost.to, lost.read_in_epoch,
+                           lost.noticed_in_epoch, lost.noticed_ms, lost.stored_before_ms);
   return written.substr(0, written.size() - 1);
 }
 
 Eras Eras::from_text(std::string_view written) {
   Eras eras;
   for (const std::string& word : text::split(written, ' ')) {
-    const std::size_t sign = word.find_first_of(":=");
+    const std::size_t sign = word.find_first_of(":=,");
     if (sign == std::string::npos) continue;
-    if (word[sign] == ':')
+    if (word[sign] == ',')
+      eras.lost_.push_back(lost_rows_in(word));
+    else if (word[sign] == ':')
       eras.topics_[text::number_in<std::int64_t>(word)] = word.substr(sign + 1);
     else
       eras.first_ids_[word.substr(0, sign)] = word.substr(sign + 1);

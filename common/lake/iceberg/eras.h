@@ -1,14 +1,31 @@
 #pragma once
 // Tells apart the topics that have had a table's name. The table's life is divided into eras, in each of which it read
-// one topic. A file's name says at which age of the table it got its rows, and no merge joins two eras. Pure.
+// one topic. A file's name says at which age of the table it got its rows, and no merge joins two eras. A restore
+// begins an era too, since the log then gives its offsets out again. Pure.
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/ids.h"
 
 namespace edgelog::lake {
+
+// A restore advances each partition's leader epoch at least this far. A disk that was rolled back does not.
+inline constexpr std::int64_t restore_leap_min = 1'000;
+
+// The offsets [from, to) of a partition, whose records the table had read when a restore took them from the log.
+struct LostRows {
+  std::int64_t partition = 0, from = 0, to = 0;
+  std::int64_t read_in_epoch = 0, noticed_in_epoch = 0;
+  std::int64_t noticed_ms = 0;                // By the wall clock. The rows arrived before.
+  std::int64_t stored_before_ms = INT64_MAX;  // Later files have other rows at these offsets.
+
+  // Whether the partition had this leader epoch before the restore.
+  bool came_after(std::int64_t epoch) const;
+  bool operator==(const LostRows&) const = default;
+};
 
 class Eras {
  public:
@@ -19,6 +36,11 @@ class Eras {
   // the era goes on. `newest_file_ms` is the greatest stored_ms_of() of its files.
   void follow(const Uuid& topic_id, Evidence evidence, std::int64_t newest_file_ms);
 
+  // Begins an era, which gives `lost` its stored_before_ms.
+  void note_restore(LostRows lost, std::int64_t newest_file_ms);
+  // The earliest restore is first. A row belongs to the first entry that has it.
+  std::vector<LostRows> lost_rows(const Uuid& topic_id) const;
+
   // No worker with union_read has opened the table.
   bool empty() const { return topics_.empty(); }
   bool follows(const Uuid& topic_id) const { return has_file(topic_id, INT64_MAX); }
@@ -26,7 +48,7 @@ class Eras {
   // When the era of such a file began. No new file may be dated before the last one.
   std::int64_t start_ms(std::int64_t stored_ms = INT64_MAX) const;
 
-  // Words such as "0:ID" and "ID=ID", for the table's properties.
+  // Words such as "0:ID", "ID=ID" and "0,3,6,...", for the table's properties.
   std::string text() const;
   static Eras from_text(std::string_view written);
 
@@ -37,6 +59,7 @@ class Eras {
 
   std::map<std::int64_t, std::string> topics_;    // By the era's start, its topic's first id in hexadecimal.
   std::map<std::string, std::string> first_ids_;  // By the later id of an undeleted topic.
+  std::vector<LostRows> lost_;
 };
 
 }  // namespace edgelog::lake

@@ -88,7 +88,7 @@ std::string properties_json(const Metadata& metadata) {
                                     std::pair("edgelog.restores", metadata.progress.restores),
                                     std::pair("edgelog.repaired-at-ms", metadata.progress.repaired_at.value())})
     if (value != 0) properties.text(name, std::to_string(value));
-  if (!metadata.progress.eras.empty()) properties.text("edgelog.eras", metadata.progress.eras.text());
+  if (metadata.progress.eras != Eras()) properties.text("edgelog.eras", metadata.progress.eras.text());
   if (metadata.progress.is_stopped) properties.text("edgelog.stopped", "true");
   if (metadata.progress.has_results) properties.text("edgelog.has-results", "true");
   // Before Iceberg 1.10, Spark's vectorized reader does not know the encoding DELTA_BINARY_PACKED of our times.

@@ -51,7 +51,13 @@ void TopicCopy::note(std::int32_t partition, const Position& stored, const Resum
         "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps the "
         "rows of the lost records",
         name, topic_, partition, stored.next, next.position.next - next.missing);
-  if (next.kind == Resumption::restored) ++table_->pending().restores;
+  if (next.kind == Resumption::restored) {
+    ++table_->pending().restores;
+    const LostRows lost{partition,           next.position.next - next.missing,
+                        stored.next,         stored.epoch,
+                        next.position.epoch, io::wall_now().value()};
+    table_->pending().eras.note_restore(lost, newest_file_ms());
+  }
   if (next.missing > 0 || next.position.next > stored.next) table_->pending().missing_at = io::wall_now();
   if (next.missing == 0) return;
   around_.report.missing.add(static_cast<std::uint64_t>(next.missing));
