@@ -5,6 +5,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/lake/offer_rights.h"
 #include "common/config/quantity.h"
 #include "common/uplink/names.h"
 #include "ops/adapters/machine.h"
@@ -191,6 +192,11 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   if (const auto scope = scope_of(wanted); scope && scope->acts) TRY(let_consoles_act(cluster));
   UserChange change = planned_change(*before, wanted, call.has("replace"));
   TRY(add_trail_denials(cluster, name, change));
+  const auto others = protect_offers(cluster, name, wanted, change);
+  if (!others) return others.error();
+  if (!others->empty())
+    tell(printable(fmt::format("Added ACLs on {} for {}, so that readers find lakes and only lakes write there.",
+                               lakes_topic, joined(*others))));
   return change;
 }
 
@@ -306,9 +312,6 @@ Status user_add(Call& call) {
   auto wanted = wanted_rights(call);
   if (!wanted) return wanted.error();
   TRY(call.await_cluster());
-  // Where there are lakes, a reader's `edgelog query` has to find them.
-  if (std::ranges::count(listed_values(call, "role"), "reader") > 0 && call.cluster().topic(lakes_topic))
-    wanted->insert({Resource::topic, lakes_topic, false, Operation::read});
   auto prepared = prepare_change(call, *wanted);
   if (!prepared) return prepared.error();
   UserChange& change = *prepared;

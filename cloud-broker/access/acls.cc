@@ -51,11 +51,28 @@ bool covers_operation(const Acl& acl, Operation wanted) {
   return wanted == describe_configs && given == alter_configs;
 }
 
+constexpr std::string_view announcements_topic = "edgelog.connect.lakes";
+
 // Readers take a topic's history from the catalog that edgelog.connect.lakes names, and send it their login.
 bool is_beyond_wildcards(std::string_view topic, Operation operation) {
   const bool only_looks =
       operation == Operation::read || operation == Operation::describe || operation == Operation::describe_configs;
-  return audit::is_trail(topic) || (topic == "edgelog.connect.lakes" && !only_looks);
+  return audit::is_trail(topic) || (topic == announcements_topic && !only_looks);
+}
+
+// Without these two topics, a reader would miss the lake's rows, or count an import that was undone.
+bool every_reader_needs(Operation operation, Resource resource, std::string_view name) {
+  return resource == Resource::topic && (name == announcements_topic || name == "edgelog.undone") &&
+         (operation == Operation::read || operation == Operation::describe);
+}
+
+// `acl` is the principal's first rule on topics.
+template <class Iterator>
+bool has_topic_to_read(Iterator acl, Iterator end, std::string_view principal, std::string_view host) {
+  for (; acl != end && acl->principal == principal && acl->resource == Resource::topic; ++acl)
+    if (acl->permission == Permission::allow && covers_operation(*acl, Operation::read) && covers_host(*acl, host))
+      return true;
+  return false;
 }
 
 }  // namespace
@@ -91,12 +108,15 @@ void Acls::visit_covering(std::string_view principal, Resource resource, std::st
   }
 }
 
-// A1, A9
+// A1, A9, A10
 bool Acls::allows(const Who& who, Operation operation, Resource resource, std::string_view name) const {
   const bool by_name_only = resource == Resource::topic && is_beyond_wildcards(name, operation) &&
                             !allows(who, Operation::alter, Resource::cluster, cluster_name);
   bool allowed = false, denied = false;
   for (const std::string_view principal : {who.principal, any_user}) {
+    if (every_reader_needs(operation, resource, name))
+      allowed |=
+          has_topic_to_read(all_.lower_bound(Place{principal, resource, {}, {}}), all_.end(), principal, who.host);
     visit_covering(principal, resource, name, [&](const Acl& acl) {
       if (!covers_operation(acl, operation) || !covers_host(acl, who.host)) return;
       if (acl.permission != Permission::allow)

@@ -53,16 +53,23 @@ Status check_log_decides(const ops::ClusterOptions& own_login, const Settings& s
       "without a login; give it a SASL login, or keep `listen` and `url` on loopback"};
 }
 
+// An attempt counts only once it has failed, since one reader sends many requests at once. The pause comes before the
+// permits, which would otherwise tell a right guess from a wrong one.
 Result<LogRights::Permit> LogRights::admit(const http::Request& request, const std::string& topic) {
   const std::string key = bucket::sha256_hex(fmt::format("{}\n{}", topic, request.header("authorization")));
+  const std::string user = login_in(request).value_or(sasl::Credentials{}).user;
   {
     const std::lock_guard lock(mutex_);
+    if (delays_.refuses(request.peer, user, io::boottime_now()))
+      return Error{Code::full, "too many logins have failed; wait a minute and try again"};
     std::erase_if(permits_, [now = io::boottime_now()](const auto& known) { return known.second.until <= now; });
     if (const auto known = permits_.find(key); known != permits_.end()) return known->second;
   }
   auto permit = ask_log(request, topic);
   const std::lock_guard lock(mutex_);
   if (permit) permits_[key] = *permit;
+  if (!permit && permit.error().code == Code::unauthenticated && !user.empty())
+    delays_.attempt(request.peer, user, io::boottime_now());
   return permit;
 }
 
@@ -77,7 +84,10 @@ Result<LogRights::Permit> LogRights::ask_log(const http::Request& request, const
   io::KafkaSecurity& security = options.security;
   if (security.login) {
     security.login = login_in(request);
-    if (!security.login) return Error{Code::unauthenticated, "expected a user of the log, with a password"};
+    if (!security.login)
+      return Error{Code::unauthenticated,
+                   "it needs a login with a password, since it cannot pass a client certificate on to the log; "
+                   "`edgelog user password NAME` gives the same user one"};
   } else {
     security.tls.certificate_file = security.tls.key_file = "";
   }

@@ -6,6 +6,7 @@
 
 #include "common/http/message.h"
 #include "connect/catalog/settings.h"
+#include "ops/adapters/login_delays.h"
 #include "ops/kafka/cluster.h"
 
 namespace edgelog::catalog {
@@ -23,6 +24,7 @@ class LogRights {
     Instant until{};
   };
   // A permit is believed for ten seconds. Code::unauthenticated and Code::denied are the log's verdict.
+  // Code::full: too many logins from this address have failed.
   Result<Permit> admit(const http::Request& request, const std::string& topic);
   // The next requests are put to the log again.
   void forget();
@@ -33,6 +35,7 @@ class LogRights {
   const ops::ClusterOptions own_login_;
   std::mutex mutex_;                       // allow: mutex, because the server's threads share the answers
   std::map<std::string, Permit> permits_;  // By a hash of the login and the topic.
+  ops::LoginDelays delays_;
 };
 
 }  // namespace edgelog::catalog

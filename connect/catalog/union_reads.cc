@@ -18,6 +18,7 @@ int status_of(Code code) {
     case Code::unauthenticated: return 401;
     case Code::denied: return 403;
     case Code::not_found: return 404;
+    case Code::full: return 429;
     default: return 503;
   }
 }

@@ -37,11 +37,6 @@ def audience(users: list[User], topics: list[str]) -> list[str]:
         lines += [f'  {topic}',
                   f"    All rows that the lake has or will have: {', '.join(readers)}, and holders of the console's events token",
                   f'    Rows of their own sites, as far as they are stored from now on: {", ".join(viewers) or "no viewer"}']
-    unaware = [user['name'] for user in users
-               if any(may_read(user, topic) for topic in topics) and not may_read(user, OFFERS_TOPIC)]
-    if unaware:
-        lines += [f'With the logins {", ".join(unaware)}, `edgelog query` finds the lake only after:',
-                  f'  sudo edgelog user add NAME --role reader --topics {OFFERS_TOPIC}']
     return lines
 
 

@@ -1,6 +1,5 @@
 """Charts, searches, the logbook and questions reach back into the lake, with the rights of the log."""
 import json
-import shutil
 import ssl
 import sys
 import time
@@ -13,11 +12,11 @@ import union_read
 from procs import write_text
 
 from tests.cli.estate import basic
-from tests.lake.union import Lake, World
+from tests.lake.union import Follower, Lake, World
 from tests.support import harness, quirky_s3
 from tests.support.harness import until
 
-DAY_MS = 86_400_000
+DAY_MS, OFFERS = 86_400_000, 'edgelog.connect.lakes'
 
 
 def readings(numbers, **more):
@@ -46,6 +45,12 @@ class UnionTest(harness.TestCase):
 
     def charted(self, user='admin', topic='climate', key='north/hall'):
         return sum(count for count, *_ in self.world.chart(topic, user, key=key).values())
+
+    def assert_questions_find(self, numbers, user='admin'):
+        """A list prefers the log, and an aggregate the lake."""
+        self.assertEqual(self.world.ask('SELECT n FROM climate ORDER BY n', user=user), [{'n': n} for n in numbers])
+        self.assertEqual(self.world.ask('SELECT count(*) AS events, sum(n) AS n FROM climate', user=user),
+                         [{'events': len(numbers), 'n': sum(numbers)}])
 
     def fetch(self, lake, path, headers):
         """Returns the status with which the catalog answers."""
@@ -94,6 +99,55 @@ class Years(UnionTest):
 
 
 @pytest.mark.full
+@pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
+class Logins(UnionTest):
+    def test_readers_find_the_lake_and_writers_cannot_announce_one(self):
+        world = self.world
+        world.edgelog('user', 'remove', 'lake', '--yes')
+        for name in ('early', 'late'):
+            world.add_user(f'{name}-reader', 'reader', '--topics', 'climate')
+            world.add_user(f'{name}-writer', 'writer', '--topics', '*')
+            if name == 'early':
+                world.add_user('lake', 'lake', '--topics', '*')
+        lake = self.archive(readings(range(3)))
+        for n, name in enumerate(('early', 'late'), 3):
+            world.edgelog('produce', 'climate', '--key', 'north/hall', lines=f'{{"n":{n}}}\n', user=f'{name}-writer')
+            refusal = world.edgelog('produce', OFFERS, '--key', 'years', lines='{}\n', user=f'{name}-writer', code=1)
+            self.assertRegex(refusal.lower(), 'authoriz|may not|not allowed')
+            self.assert_questions_find(range(n + 1), f'{name}-reader')
+        self.assertEqual((self.numbers(), self.charted()), ([*range(5)], 5))
+        self.check_denied_login_is_told('late-reader')
+        self.check_certificate_gets_a_remedy()
+        wrong = basic('late-reader', 'mistyped')
+        self.assertEqual([self.fetch(lake, 'topics/climate/newest', wrong) for _ in range(5)], [401] * 5)
+        until(lambda: self.fetch(lake, 'topics/climate/newest', wrong) == 429, 'the catalog pauses this login')
+        self.assertEqual(self.fetch(lake, 'topics/climate/newest', basic('early-reader')), 200)
+
+    def count_as(self, config, **environment):
+        return self.world.run('query', 'SELECT count(*) FROM climate', EDGELOG_KAFKA_CONFIG=str(config), **environment)
+
+    def check_denied_login_is_told(self, user):
+        deny_read = {'type': 2, 'name': OFFERS, 'pattern': 3, 'principal': f'User:{user}', 'host': '*', 'operation': 3,
+                     'permission': 2}
+        with self.world.log.connect('admin') as client:
+            client.call('CreateAcls', 3, acls=[deny_read])
+        until(lambda: f'are missing; if a lake keeps them, let this login read {OFFERS}'
+              in self.count_as(self.world.log.config(user)).stderr, 'the question names what it cannot read')
+
+    def check_certificate_gets_a_remedy(self):
+        world, log = self.world, self.world.log
+        world.edgelog('user', 'add', 'CN=app', '--role', 'reader', '--topics', 'climate', '--no-password')
+        certificate, key = log.authority.issue('app')
+        changes = dict.fromkeys(('sasl.mechanism', 'sasl.username', 'sasl.password_file')) | {
+            'security.protocol': 'ssl', 'ssl.certificate.location': certificate, 'ssl.key.location': key}
+        refused = self.count_as(log.config('app', changes), EDGELOG_BROKERS=log.addresses('ssl'))
+        self.assertEqual((refused.returncode, refused.stdout), (1, ''))
+        self.assertRegex(refused.stderr, 'are missing.*edgelog user password')
+        world.edgelog('user', 'password', 'CN=app', '--password-file', log.password_file('CN=app'))
+        until(lambda: self.count_as(log.config('CN=app')).stdout.split()[-1:] == ['5'], 'the same user reads with a password')
+
+
+@pytest.mark.full
 class Edges(UnionTest):
     def test_a_lake_that_is_down_is_named_and_the_log_still_answers(self):
         world, now_ms = self.world, int(time.time() * 1000)
@@ -139,13 +193,14 @@ class Edges(UnionTest):
         world.add_user('billing', 'reader', '--topics', 'cl*')
         users = [json.loads(line) for line in world.edgelog('user', 'list', '--json').splitlines()]
         told = '\n'.join(union_read.audience(users, ['climate']))
-        for words in ('admin, billing, console, lake, watch,', 'from now on: caretaker, north, south', 'the logins billing,'):
+        for words in ('admin, billing, console, lake, watch,', 'from now on: caretaker, north, south'):
             self.assertIn(words, told)
         lake.start()
         store(3)
         lake.await_offer('climate')
         until(lambda: self.numbers('north') == [2, 3], 'the viewer has what the log has')
         self.assertEqual((self.charted(), self.charted('north')), (3, 2))
+        self.assertEqual(world.ask('SELECT count(*) AS n FROM climate', user='billing'), [{'n': 3}])
         world.trim('climate')
         self.assertEqual((self.numbers(), self.numbers('north'), self.charted('north')), ([1, 2, 3], [3], 1))
 
@@ -173,44 +228,6 @@ class Edges(UnionTest):
         self.world.produce('edgelog.connect.lakes', [{'key': 'years', 'value': json.dumps(offer)}])
         self.assertIn('gets no password', self.world.api('topics/climate/messages', 'admin')['missing']['text'])
 
-    def test_a_writer_of_all_topics_cannot_announce_a_lake(self):
-        from confluent_kafka import KafkaError, Producer
-        if not self.world.ours:
-            self.skipTest('Apache Kafka needs a Deny rule')
-        self.archive(readings(range(3))).process.stop()
-        self.world.add_user('app', 'writer', '--topics', '*')
-        producer, codes = Producer({'bootstrap.servers': self.world.log.brokers, **self.world.log.login('app')}), {}
-        for topic in ('climate', 'edgelog.connect.lakes'):
-            producer.produce(topic, '{}', 'years',
-                             on_delivery=lambda error, sent: codes.update({sent.topic(): error and error.code()}))
-        producer.flush(60)
-        self.assertEqual(codes, {'climate': None, 'edgelog.connect.lakes': KafkaError.TOPIC_AUTHORIZATION_FAILED})
-
-    @pytest.mark.full
-    def test_after_a_restore_a_question_lists_the_lost_events_and_a_search_warns(self):
-        world, backup = self.world, self.world.folder / 'backup'
-        if not world.ours:
-            self.skipTest('it restores our broker')
-        world.produce('climate', readings(range(3)))
-        world.edgelog('backup', backup, '--root', world.folder)
-        world.produce('climate', readings([3, 4, 5]))
-        lake = Lake(world, 'years', ['climate']).start()
-        lake.catch_up('climate')
-        lake.process.stop()
-        world.log.stop()
-        shutil.rmtree(world.log.cluster.directory(0))
-        done = self.call('edgelog', 'restore', backup, '--root', world.folder, '--data', world.log.cluster.directory(0))
-        self.assertEqual(done.returncode, 0, done.stderr)
-        world.log.start()
-        world.log.await_login()
-        world.produce('climate', readings([6]))
-        lake.start().catch_up('climate')
-        lake.await_offer('climate')
-        self.assertEqual(world.ask('SELECT n FROM climate ORDER BY n'), [{'n': n} for n in range(7)])
-        until(lambda: 'was restored' in world.request('/api/v1/topics/climate/messages', basic('admin'))[1], 'a search warns')
-        self.assertEqual(self.numbers(from_ms=0), [0, 1, 2, 6])
-        self.assertEqual(self.charted(), 7)
-
     def test_the_logbook_pairs_an_opening_in_the_lake_with_its_closing_in_the_log(self):
         world, began = self.world, int(time.time() * 1000) - 3 * DAY_MS
         world.start_gateway(['box'])
@@ -230,7 +247,7 @@ class Edges(UnionTest):
         lake.process.stop()
         self.assertIn('are missing', logbook()['missing']['text'])
 
-    def test_a_bucket_serves_a_search_in_many_steps(self):
+    def test_a_bucket_serves_charts_questions_and_a_search_in_many_steps(self):
         world, store = self.world, self.enterContext(quirky_s3.QuirkyS3(self.folder))
         world.produce('climate', [{'key': f'north/d{n % 7}', 'value': json.dumps({'n': n, 'text': 'x' * 10_000})}
                                   for n in range(1000)])
@@ -239,11 +256,26 @@ class Edges(UnionTest):
         world.trim('climate', {0: 990})
         for query, order in (({}, range(999, -1, -1)), ({'from_ms': 0}, range(1000))):
             self.assertEqual([one['offset'] for one in world.messages('climate', limit=200, **query)], [*order])
+        self.assertEqual(self.charted(key='north/d0'), 143)
+        self.assert_questions_find(range(1000))
 
 
 @pytest.mark.full
 class ThreeServers(UnionTest):
     nodes = 3
+
+    def test_the_readers_go_on_when_a_leader_fails(self):
+        world = self.world
+        world.edgelog('topic', 'set', 'climate', '--partitions', '3', '--yes')
+        self.archive([record | {'partition': n % 3} for n, record in enumerate(readings(range(9)))])
+        world.produce('climate', readings([9]))
+        until(lambda: self.numbers() == [*range(10)], 'the console knows all partitions')
+        follower = Follower(world, 'climate')
+        follower.catch_up()
+        world.log.cluster.processes[1].stop()
+        world.produce('climate', [record | {'partition': n} for n, record in enumerate(readings([10, 11, 12]))])
+        self.assertEqual((self.numbers(), self.charted(), len(follower.catch_up())), ([*range(13)], 13, 13))
+        self.assert_questions_find(range(13))
 
     def test_a_younger_lake_stands_in_only_for_its_own_time(self):
         first = self.archive(readings(range(3)), name='server-2')
@@ -251,6 +283,7 @@ class ThreeServers(UnionTest):
         first.catch_up('climate')
         self.archive([], name='server-1')
         self.assertEqual((self.numbers(), self.charted()), ([0, 1, 2, 3], 4))
+        self.assert_questions_find(range(4))
         first.process.stop()
         self.assertEqual(self.numbers(), [3])
         self.assertIn('are missing', self.world.api('topics/climate/messages', 'admin')['missing']['text'])

@@ -1,0 +1,13 @@
+#pragma once
+// Whoever may read a topic may read the lakes' announcements, and no wildcard may write them. Our broker keeps that
+// rule itself. On Apache Kafka, each user needs ACLs for it.
+#include "ops/kafka/users.h"
+
+namespace edgelog::ops::cli {
+
+// Adds those ACLs to the change, once some user has the role `lake`. A change that gives that role also gives all
+// other users theirs, at once, and returns their names. `wanted` are the rights that the command asks for.
+Result<std::vector<std::string>> protect_offers(Cluster& cluster, const std::string& name, const Rights& wanted,
+                                                UserChange& change);
+
+}  // namespace edgelog::ops::cli
