@@ -66,9 +66,11 @@ void take_plain(Cursor& from, Type type, std::span<std::int64_t> values, Diction
 
 void take_indexed(Cursor& from, const std::vector<std::int64_t>& dictionary, std::span<std::int64_t> values) {
   take_runs(from, values, from.little<std::uint8_t>());
-  for (std::int64_t& value : values)
-    if (from.expect(static_cast<std::size_t>(value) < dictionary.size()))
-      value = dictionary[static_cast<std::size_t>(value)];
+  const std::span<const std::int64_t> entries = dictionary;
+  for (std::int64_t& value : values) {
+    if (static_cast<std::size_t>(value) >= entries.size()) return void(from.expect(false));
+    value = entries[static_cast<std::size_t>(value)];
+  }
 }
 
 // Appends the rows that have a cell. Mostly none or all have one, which one run says.
