@@ -1,6 +1,5 @@
 #include "cli/import/earlier.h"
 
-#include "common/base/hash.h"
 #include "common/text/history.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -10,8 +9,7 @@
 namespace edgelog::ops::importing {
 
 void Earlier::add(const EventView& event) {
-  const std::string_view key = event.key();
-  if (key.size() <= own_.site.size() || !is_key_of(own_.site, key)) return;
+  if (!is_key_of(own_.site, event.key())) return;
   const std::string_view id = event.header(text::import_header);
   if (id == own_.id && event.producer == producer_) {
     partition_ = event.partition;
@@ -19,17 +17,22 @@ void Earlier::add(const EventView& event) {
       progress_ = {text::number_in<std::int64_t>(text::take_until(mark, ',')), text::number_in<std::int64_t>(mark)};
     return;
   }
+  add_other({event.key(), event.value(), id, when_happened(event).at_ms});
+}
+
+void Earlier::add_other(const StoredEvent& event) {
+  const auto [key, value, id, at_ms] = event;
+  if (key.size() <= own_.site.size() || !is_key_of(own_.site, key)) return;
   const std::string_view name = key.substr(own_.site.size() + 1);
   const auto device = file_.devices.find(name);
   if (device == file_.devices.end()) {
     if (!id.empty() && !file_.changes.all().empty())
-      file_.changes.compare({when_happened(event).at_ms, fnv1a(event.value())}, likeness_[std::string(name)]);
+      file_.changes.compare({at_ms, Changes::hash_of(value)}, likeness_[std::string(name)]);
     return;
   }
   Sources& sources = devices_[device->first];
   const auto known = sources.find(id);
   Source& source = known == sources.end() ? sources[std::string(id)] : known->second;
-  const std::int64_t at_ms = when_happened(event).at_ms;
   source.period.add(at_ms);
   if (device->second.period.has(at_ms) && !std::exchange(source.meets_file, true)) ++meetings_;
 }

@@ -9,6 +9,13 @@ struct ImportProgress {
   std::int64_t passed = 0, stored = 0;  // events of the file; the difference was skipped
 };
 
+// An event of the log or the lake.
+struct StoredEvent {
+  std::string_view key, value;
+  std::string_view import_id;  // empty for a live one
+  std::int64_t at_ms = 0;
+};
+
 class Earlier {
  public:
   // Both outlive it.
@@ -16,6 +23,8 @@ class Earlier {
 
   // In the order of their partition.
   void add(const EventView& event);
+  // One that is not of this import, in any order.
+  void add_other(const StoredEvent& event);
   // An import that is not in the log: one that retention has deleted, or an earlier file of the same command.
   void add_absent(const ImportRecord& other);
   // The changes of an earlier file of the same command.

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "cli/import/archived.h"
 #include "cli/import/identity.h"
 #include "cli/import/preview.h"
 #include "cli/import/sender.h"
@@ -23,6 +24,7 @@ struct Import::Run {
 
   Status check_topic(Cluster& cluster);
   Status read_log(Cluster& cluster);
+  Status read_lake(Cluster& cluster, const Imports& all);
   Status look(Cluster& cluster, const std::vector<const Run*>& before);
   Status read_earlier_imports(Cluster& cluster, const Imports& all);
   Status take_over(const ImportRecord& same, bool has_expired);
@@ -103,6 +105,27 @@ Status Import::Run::read_log(Cluster& cluster) {
   return Ok{};
 }
 
+// Charts and questions read the lake too, so what it has would count twice.
+Status Import::Run::read_lake(Cluster& cluster, const Imports& all) {
+  if (counts.wanted() == 0) return Ok{};
+  bool has_own = false;
+  const Status read = read_archived(cluster, record, file.findings(), all, [&](const StoredEvent& event) {
+    if (event.import_id == record.id)
+      has_own = true;
+    else
+      earlier->add_other(event);
+  });
+  if (has_own && counts.present == 0)
+    return Error{Code::exists,
+                 fmt::format("this file was imported before, and the lake still has its events; to import "
+                             "it anew, first run `edgelog import --undo {}`",
+                             record.id)};
+  if (read || options.again) return Ok{};
+  return Error{Code::io,
+               fmt::format("cannot check the file against the lake: {}. --again imports it without that check",
+                           read.error().what)};
+}
+
 // The log says how far an import has come (I2). Its record speaks only for what retention has deleted.
 Status Import::Run::take_over(const ImportRecord& same, bool has_expired) {
   if (has_expired && counts.present == 0) {
@@ -179,6 +202,7 @@ Status Import::Run::look(Cluster& cluster, const std::vector<const Run*>& before
   read_to.clear();
   if (target.exists) {
     TRY(read_log(cluster));
+    TRY(read_lake(cluster, *all));
     TRY(read_earlier_imports(cluster, *all));
   }
   for (const auto& [id, other] : all->records)
@@ -229,7 +253,7 @@ Status Import::Run::count_overlap() {
 Status Import::Run::place(Cluster& cluster) {
   const bool is_new = !target.exists;
   TRY(check_topic(cluster));
-  if (is_new) say(describe_target(target, options.topic, io::wall_now().value()).front());
+  if (is_new && target.lakes.empty()) say(describe_target(target, options.topic, io::wall_now().value()).front());
   const std::int64_t meetings = earlier->meetings();
   TRY(read_log(cluster));
   if (earlier->meetings() != meetings && options.overlap != "add")

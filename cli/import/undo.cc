@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/import/preview.h"
+#include "cli/import/undo_rights.h"
 #include "common/sasl/scram.h"
 #include "common/text/history.h"
 #include "common/text/strings.h"
@@ -65,10 +66,17 @@ Result<std::vector<std::string>> describe_undo(Cluster& cluster, const ImportRec
     if (!other.undone && share_a_period(record, other))
       lines.push_back(
           fmt::format("  The import {} overlaps it. If that one skipped rows, undo and repeat it to get them.", id));
+  const auto logins = plan_undone_rights(cluster);
+  TRY(logins);
+  if (!logins->empty())
+    lines.push_back(
+        fmt::format("  Logins that read events get the right to read {}, where they learn of it: {}, such as {}.",
+                    undone_topic, plural(std::ssize(*logins), "login"), logins->begin()->first));
   return lines;
 }
 
 Status hide_import(Cluster& cluster, ImportRecord record) {
+  TRY(grant_undone_rights(cluster));
   TRY(mark_undone(cluster, record.producer()));
   record.undone = true;
   return write_record(cluster, record);

@@ -2,27 +2,10 @@
 
 #include "common/text/numbers.h"
 #include "common/uplink/imported.h"
-#include "common/wire/create_acls.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/table_writer.h"
 
 namespace edgelog::ops {
-namespace {
-
-// A login that could not see the list would go on counting the import.
-Status let_all_read_undone(Cluster& cluster) {
-  constexpr std::int8_t topic = 2, literal = 3, read = 3, allow = 3;  // KIP-140
-  const wire::CreateAclsRequest request{{{topic, undone_topic, literal, "User:*", "*", read, allow}}};
-  const auto response = cluster.ask<wire::CreateAclsResponse>(cluster.controller(), request);
-  TRY(response);
-  for (const auto& result : response->results)
-    if (result.error_code != wire::ErrorCode::security_disabled)
-      TRY(check(result.error_code, "an administrator's login must let all logins read edgelog.undone",
-                result.error_message));
-  return Ok{};
-}
-
-}  // namespace
 
 // Asking for the topic by name would be a refusal in the audit trail for as long as nothing is undone.
 Result<std::set<ProducerId>> read_undone(const Cluster& like) {
@@ -42,7 +25,6 @@ Result<std::set<ProducerId>> read_undone(const Cluster& like) {
 
 Status mark_undone(Cluster& cluster, ProducerId import) {
   ASSERT(uplink::is_import_producer_id(import));
-  TRY(cluster.retrying([&cluster] { return let_all_read_undone(cluster); }));
   TRY(ensure_table(cluster, undone_topic));
   TableWriter writer(cluster, undone_topic);
   writer.put(std::to_string(import.value()), R"({"v":1})");

@@ -4,7 +4,8 @@ import json
 import pytest
 
 from tests.cli.campus import DAY, HOUR, ZONE, await_import, import_rows, leave_to_lake, ms, office, ranking, start_lake
-from tests.cli.estate import basic, estate, until
+from tests.cli.estate import basic, estate, until, write_text
+from tests.cli.world import now_ms
 from tests.support import harness
 
 
@@ -23,6 +24,11 @@ def chart(site, route='use', **query):
 
 def bars(site, which='use', **query):
     return {bar['label']: bar[which]['used'] for bar in chart(site, **query)['bars'] if bar[which]['used'] is not None}
+
+
+def asked(site, *flags, topic='energy'):
+    sql = f"SELECT total(consumption(energy_wh)) / 1000 AS kwh FROM {topic} WHERE site = '{site}'"
+    return sum(json.loads(row)['kwh'] for row in estate.edgelog('query', sql, '--zone', ZONE.key, '--json', *flags).splitlines())
 
 
 def mark(site, device='main', user='keeper', **form):
@@ -58,8 +64,27 @@ def test_quarterly_readings_give_a_whole_year_and_intervals_count_only_beyond_th
     assert sum(bars('own-b', until='2024-12-31').values()) == 3600
     assert bars('own-b', by='day', until='2024-04-30') == {}
     assert sum(bars('own-b', since='2023-01-01', until='2025-12-31').values()) == 3614
-    recipe = (harness.ROOT / 'docs/energy.md').read_text().split('```sql')[1].split('```')[0].replace('ams/', 'own-b/')
-    assert sum(json.loads(row)['kwh'] for row in estate.edgelog('query', recipe, '--json').splitlines()) == 3614
+    for until_day in ('2023-11-30', '2024-04-30', '2024-12-31', '2025-12-31'):
+        for since in ('2023-01-01', until_day[:8] + '01'):
+            shown = sum(bars('own-b', since=since, until=until_day).values())
+            for more in ((), ('--window', '1mo')):
+                assert asked('own-b', '--from', f'{since}T00:00+01:00', '--to', f'{until_day}T12:00Z', *more) == shown
+
+
+def test_intervals_alone_answer_the_same_question_and_their_missing_days_are_in_doubt():
+    days = [n for n in range(9, 91) if not 40 < n < 50]
+    import_rows('intervals', [(ms('2024-01-01') + n * DAY, 2) for n in days], '--total', field='used_wh', topic='bills')
+    assert asked('intervals', topic='bills') == 2 * len(days)
+    await_import('intervals')
+    months = estate.api('use/intervals', 'admin', since='2024-01-01', until='2024-03-31')['bars']
+    assert [bar['use']['in_doubt'] for bar in months] == [True, True, False]
+
+
+def test_a_bar_with_days_of_another_month_or_a_part_twice_is_in_doubt():
+    import_rows('own-d', [(ms(f'2024-{n:02}-01'), 30) for n in (1, 2, 3)], '--total', field='used_wh')
+    import_rows('own-d', [(ms('2024-03-10') + n * DAY, 500 + n) for n in range(99) if not 35 < n < 55])
+    await_import('own-d', 'keeper')
+    assert {'overlap', 'pause'} <= {step['kind'] for step in chart('own-d', until='2024-05-31')['steps']}
 
 
 def test_a_caretaker_marks_the_total_and_a_replaced_meter():
@@ -93,11 +118,16 @@ def test_the_list_ranks_only_a_viewers_own_whole_totals_and_forgets_an_undone_im
         estate.api(f'{route}/other', 'keeper', 404)
     assert mark('other') == 404
 
+    estate.add_user('earlier', 'reader', '--topics', 'energy')
+    estate.add_user('sender', 'writer', '--topics', 'energy')
     import_rows('own-large', rows['own-large'], '--undo')
     until(lambda: 'own-large' not in json.dumps(ranking('keeper')), 'the site is gone')
     estate.add_user('analyst', 'reader', '--topics', 'energy')
-    read = estate.edgelog('consume', 'energy', '--from', 'start', user='analyst')
-    assert ('own-small' in read, 'own-large' in read) == (True, False)
+    for user in ('earlier', 'analyst'):
+        read = estate.edgelog('consume', 'energy', '--from', 'start', user=user)
+        assert ('own-small' in read, 'own-large' in read) == (True, False), user
+    readers = {json.loads(row)['name'] for row in estate.edgelog('user', 'list', '--json').splitlines() if 'undone' in row}
+    assert not readers & {'*', 'sender', 'keeper'}
 
 
 def test_an_import_of_0_7_has_pages_too():
@@ -110,15 +140,31 @@ def test_an_import_of_0_7_has_pages_too():
     assert [meter['key'] for meter in chart('own-old', 'meters')['meters']] == ['own-old/main']
 
 
+def take(name, text, *flags):
+    done = estate.run('import', write_text(estate.folder / f'{name}.csv', text), '--site', 'own-lake', '--topic', 'energy',
+                      '--yes', *flags)
+    return done.stdout + done.stderr
+
+
 def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     """It comes last, because it empties the log."""
     rows = [(ms('2024-01-01') + n * DAY, 100 + n) for n in range(21)]
     import_rows('own-lake', rows[:10], '--total')
+    export = 'time,temperature,kwh\n' + ''.join(f'{time},23.50,{kwh}.0\n' for time, kwh in rows)
+    assert 'Imported' in take('gas-1', export)
+    estate.edgelog('produce', 'energy', '--key', 'own-lake/live', lines='{"n":1}\n')
+    around_now = f'time,n\n{now_ms() - HOUR},1\n{now_ms()},2\n'
     lake = start_lake()
     leave_to_lake(lake)
+    assert 'repeats readings of "gas-1"' in take('gas-2', export + f'{ms("2024-03-01")},23,500\n')
+    assert 'the lake still has' in take('gas-1', export, '--again')
+    assert '--overlap' in take('live', around_now)
+    assert asked('own-b', '--from', '2024-04-01T00:00Z', '--to', '2024-05-01T00:00Z') == 0
+    assert asked('own-b') == 3614
     import_rows('own-lake', rows[10:])
     await_import('own-lake', 'keeper')
     assert bars('own-lake', until='2024-01-31') == {'2024-01': 20}, chart('own-lake', until='2024-01-31')['missing']
     lake.stop()
+    assert 'cannot check the file against the lake' in take('live', around_now)
     assert 'missing' in chart('own-lake', until='2024-01-31')['missing']
     estate.api('use-csv/own-lake', 'keeper', 503, until='2024-01-31')

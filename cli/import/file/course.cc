@@ -1,10 +1,13 @@
 #include "cli/import/file/course.h"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <utility>
 
 #include "common/base/hash.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::ops::importing {
 
@@ -28,9 +31,21 @@ bool CounterCourse::keeps_falling(std::int64_t span_ms) const {
   return !resets_daily;
 }
 
+// A comma within a text splits it alike on both sides, so this needs no parser.
+std::uint64_t Changes::hash_of(std::string_view value) {
+  std::uint64_t sum = 0;
+  for (std::string_view rest = value.size() < 2 ? "" : value.substr(1, value.size() - 2); !rest.empty();) {
+    std::string_view member = text::take_until(rest, ',');
+    const std::string_view name = text::take_until(member, ':');
+    const auto number = text::to_number<double>(member);
+    sum += fnv1a(name, number ? std::rotl(std::bit_cast<std::uint64_t>(*number), 32) : fnv1a(member));
+  }
+  return sum;
+}
+
 void Changes::add(std::int64_t time_ms, std::string_view value) {
   constexpr std::size_t at_each_end_max = 20'000;
-  const std::uint64_t hash = fnv1a(value);
+  const std::uint64_t hash = hash_of(value);
   if (std::exchange(previous_, hash) == hash) return;
   if (sorted_.size() < at_each_end_max) return sorted_.push_back({time_ms, hash});
   last_.push_back({time_ms, hash});

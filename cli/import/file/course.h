@@ -38,6 +38,9 @@ class Changes {
     bool is_repeat() const { return same >= 3 && same >= 10 * other; }
   };
 
+  // Of an event's JSON. The lake keeps neither the order of its members nor the spelling of its numbers.
+  static std::uint64_t hash_of(std::string_view value);
+
   void add(std::int64_t time_ms, std::string_view value);
   // Call it after the last add(), and before the next two.
   void finish();
