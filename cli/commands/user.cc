@@ -5,6 +5,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/import/undo_rights.h"
 #include "cli/lake/offer_rights.h"
 #include "common/config/quantity.h"
 #include "common/uplink/names.h"
@@ -12,6 +13,7 @@
 #include "ops/kafka/brokers.h"
 #include "ops/kafka/sites.h"
 #include "ops/kafka/trail.h"
+#include "ops/kafka/undone.h"
 #include "ops/kafka/users.h"
 #include "ops/lake/offers.h"
 
@@ -312,6 +314,7 @@ Status user_add(Call& call) {
   auto wanted = wanted_rights(call);
   if (!wanted) return wanted.error();
   TRY(call.await_cluster());
+  if (call.cluster().topic(undone_topic)) wanted->merge(importing::missing_undone_rights(*wanted));
   auto prepared = prepare_change(call, *wanted);
   if (!prepared) return prepared.error();
   UserChange& change = *prepared;
