@@ -41,8 +41,9 @@ def node_modules(package):
 def home_assistant():
     """The folder from which the Python of runtimes() imports it."""
     def install(folder):
-        pip = (str(runtimes() / 'uv'), 'pip', 'install', '--native-tls', '--python', str(runtimes() / 'python'), '--target',
-               str(folder))
+        # The tests' PYTHONPATH has Debian's setuptools, with which this newer Python cannot build a package.
+        pip = ('env', '-u', 'PYTHONPATH', str(runtimes() / 'uv'), 'pip', 'install', '--native-tls', '--python',
+               str(runtimes() / 'python'), '--target', str(folder))
         run(HOME_ASSISTANT, *pip, HOME_ASSISTANT)
         pinned = {requirement for manifest in folder.glob('homeassistant/components/*/manifest.json')
                   for requirement in json.loads(manifest.read_text()).get('requirements', ())
