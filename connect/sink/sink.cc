@@ -178,8 +178,7 @@ bool Sink::check_identity() {
     const auto found = unchecked_.find(place);
     if (found == unchecked_.end()) return false;
     // A refill may bring the same event to the same offset, behind other records than before.
-    const bool is_refilled =
-        doubted_.contains(place) && record.owner && !reader_.header(record, text::refill_header).empty();
+    const bool is_refilled = doubted_.contains(place) && text::may_come_again(reader_, record);
     const bool decides = doubted_.erase(place) > 0 || record.offset == offset_in(found->second);
     if (is_refilled || (decides && signature_of(record) != found->second.substr(0, found->second.find(' ')))) {
       replaced_[place] = {stored_[place], found->second};
@@ -231,7 +230,7 @@ Status Sink::move_to(const Place& place, std::int64_t offset, const std::string&
 }
 
 Status Sink::write() {
-  std::erase_if(records_, [this](const Record& record) { return writer_.has_row_of(record); });
+  std::erase_if(records_, [this](const Record& record) { return writer_.take_repeat(record); });
   TRY(writer_.write(records_));
   if (clock_() - committed_ < commit_every) return Ok{};
   // Passes fences and transaction markers, which would count as missing records once they expire.

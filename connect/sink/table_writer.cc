@@ -79,10 +79,11 @@ Status TableWriter::write(const std::vector<Record>& records) {
   return status;
 }
 
-bool TableWriter::has_row_of(const Record& record) const {
+bool TableWriter::take_repeat(const Record& record) {
   const auto lost = lost_reads_.find(reader_.place(record.place));
-  return lost != lost_reads_.end() && !lost->second.empty() && record.owner &&
-         lost->second.has(reader_.header(record, text::refill_header));
+  if (lost == lost_reads_.end() || lost->second.empty() || !record.owner) return false;
+  return lost->second.take_repeat(text::as_read(record),
+                                  [&](const char* name) { return reader_.header(record, name); });
 }
 
 bool TableWriter::has_results(Records records) const {
@@ -250,20 +251,27 @@ Status TableWriter::refuse(const Record& record, const std::string& reason) {
   return going_on_() ? Status(Ok{}) : Error{Code::closed, "stopping"};
 }
 
-std::vector<Advance> TableWriter::advances(Records records, const std::string& mark) const {
-  std::map<std::uint32_t, const Record*> last;
-  for (const Record* record : records) last[record->place] = record;
-  std::map<Place, text::LostReads> lost = lost_reads_;
+text::LostReads TableWriter::reads_after(const Place& place, Records records) const {
+  const auto before = lost_reads_.find(place);
+  text::LostReads reads = before == lost_reads_.end() ? text::LostReads() : before->second;
   for (const Record* record : records)
-    if (const std::string header = record->owner ? reader_.header(*record, text::result_mark_header) : "";
-        !header.empty())
-      lost[reader_.place(record->place)].note_mark(header);
+    if (record->owner) reads.note_mark(reader_.header(*record, text::result_mark_header));
+  if (settings_.latest) return reads;  // A repeat adds no row there.
+  for (const Record* record : records.last(std::min(records.size(), text::LastReads::records_max)))
+    reads.note_record(text::as_read(*record));
+  return reads;
+}
+
+std::vector<Advance> TableWriter::advances(Records records, const std::string& mark) const {
+  std::map<std::uint32_t, std::vector<const Record*>> by_place;
+  for (const Record* record : records) by_place[record->place].push_back(record);
   std::vector<Advance> moves;
-  for (const auto& [index, record] : last) {
+  for (const auto& [index, of_place] : by_place) {
+    const Record* const record = of_place.back();
     const Place& place = reader_.place(index);
     const auto epoch = epoch_words_.find(place);
     const std::string words = signature_of(*record) + (epoch == epoch_words_.end() ? "" : epoch->second) +
-                              lost_reads_word(lost[place]) + mark;
+                              lost_reads_word(reads_after(place, of_place)) + mark;
     moves.push_back({place, stored_.at(place), record->offset + 1, words});
   }
   // In one order, so that two workers cannot wait for each other's rows.

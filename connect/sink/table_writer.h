@@ -39,7 +39,7 @@ std::string signature_of(const Record& record);
 // Its second word, with a leading space: the leader epoch in which the sink last checked its position. -1 is none.
 std::string epoch_word(std::int64_t epoch);
 std::int64_t epoch_in(const std::string& last_record);
-// Its third word, if the sink has followed a restore or reads a query's results.
+// Its third word, by which the sink knows the records that come again after a restore.
 std::string lost_reads_word(const text::LostReads& lost);
 text::LostReads lost_reads_in(const std::string& last_record);
 
@@ -59,8 +59,8 @@ class TableWriter {
     lost_reads_[place] = lost_reads_in(last_record);
   }
   void recall_lost_reads(const Place& place, text::LostReads lost) { lost_reads_[place] = std::move(lost); }
-  // Whether a site has sent this record again after a restore, and the table has its row from before.
-  bool has_row_of(const Record& record) const;
+  // Whether this record has come again after a restore, and the table has its row. Ask once for each record.
+  bool take_repeat(const Record& record);
 
   // Not empty once a table has got corrections as further rows. It names the remedy.
   const std::string& notice() const { return notice_; }
@@ -105,6 +105,7 @@ class TableWriter {
   Result<bool> refuses_accepted(Table& table);
   Result<bool> accepts_any(Table& table, Records records);
   Status refuse(const Record& record, const std::string& reason);
+  text::LostReads reads_after(const Place& place, Records records) const;
   std::vector<Advance> advances(Records records, const std::string& mark) const;
 
   const SinkSettings& settings_;

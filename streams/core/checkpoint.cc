@@ -25,8 +25,9 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 22
 }};
 
 // None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.
-constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 6> checkpoint_texts{{
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 7> checkpoint_texts{{
     {"carried", &Checkpoint::carried},
+    {"backlog", &Checkpoint::backlog},
     {"writer", &Checkpoint::writer},
     {"windows", &Checkpoint::grid},
     {"to", &Checkpoint::to},

@@ -55,6 +55,7 @@ struct Checkpoint {
   std::int64_t unmarked = 0;        // 1 if the task may have written results before its first mark
   std::int64_t again = 0;           // the records before this offset have had results already
   Millis again_open = no_time;      // and so have the windows before this one
+  std::string backlog = {};  // EPOCH:OFFSET with commas: a lost log may have had results up to there; kafka/lineage.h
 
   static Checkpoint starting_at(std::int64_t offset) { return {offset, offset, offset}; }
   bool operator==(const Checkpoint&) const = default;

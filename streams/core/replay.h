@@ -1,8 +1,6 @@
 #pragma once
 // Tells the results that a task computes a second time, after a recovery has lost them, from those that are new.
 #include <cstddef>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "streams/core/checkpoint.h"
@@ -28,12 +26,7 @@ class Replay {
   // Stores in the checkpoints of a commit what is left to repeat.
   void stamp(std::vector<Checkpoint>& checkpoints);
 
-  // The header edgelog.refill for the results that are sent next, or empty.
-  const std::string& refill() const { return refill_; }
-  void set_refill(std::string value) { refill_ = std::move(value); }
-
  private:
-  std::string refill_;
   bool has_windows_ = false, takes_old_records_ = false;
   std::vector<std::int64_t> until_;  // for each input
   Millis until_window_ = no_time;

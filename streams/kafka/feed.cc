@@ -6,8 +6,6 @@
 
 #include "common/io/loop.h"
 #include "common/text/history.h"
-#include "common/text/refill.h"
-#include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
 namespace {
@@ -23,36 +21,6 @@ bool is_correction_or_early(const KafkaReader& reader, const Record& record, con
   static const std::string correction = correction_header;  // It is too long to be built for each record.
   if (event.revision.retracted || !reader.header(record, correction).empty()) return true;
   return event.revision && event.value->ends_with(early_ending) && !reader.header(record, early_header).empty();
-}
-
-// The leader epoch in which the task last wrote results, if the log has been restored since; otherwise -1.
-Result<std::int64_t> epoch_before_restore(const Assignment& task, KafkaReader& reader, const Engine& engine) {
-  constexpr std::int64_t restore_leap_min = 1'000;  // docs/internals/decisions/backup.md
-  const std::vector<Checkpoint::Written> wrote = engine.checkpoint(0).wrote;
-  if (wrote.empty()) return -1;
-  const auto present = reader.leader_epoch({task.query.to, 0});
-  if (!present) return present.error();
-  return *present - wrote.front().epoch >= restore_leap_min ? wrote.front().epoch : -1;
-}
-
-// A backup has records that the task had yet to commit. No site refills them, but the lost log had their results. So
-// each counts as refilled to its own place.
-Status note_restored_backlog(const Assignment& task, KafkaReader& reader, const Engine& engine,
-                             std::map<std::pair<std::size_t, std::int64_t>, std::string>& refills) {
-  constexpr std::size_t records_max = 100'000;
-  const auto epoch = epoch_before_restore(task, reader, engine);
-  if (!epoch) return epoch.error();
-  if (*epoch < 0) return Ok{};
-  for (std::size_t input = 0; input < task.inputs.size(); ++input) {
-    const auto fork = reader.went_back_to(task.inputs[input], *epoch);
-    if (!fork) return fork.error();
-    const Checkpoint checkpoint = engine.checkpoint(input);
-    text::FormerPlace place{*epoch, std::max(checkpoint.offset, checkpoint.again)};
-    for (; place.offset < *fork && refills.size() < records_max; ++place.offset)
-      refills[{input, place.offset}] =
-          text::refill_value_of_result(task.name(), input_id(task.inputs[input]), text::refill_value({&place, 1}));
-  }
-  return Ok{};
 }
 
 }  // namespace
@@ -78,8 +46,6 @@ std::size_t Feed::index_of(const Place& place) const {
 }
 
 Status Feed::step(Duration wait, const std::function<Status()>& between) {
-  const bool is_first_step = probed_ == Instant{};
-  if (is_first_step && !task_.query.windows) TRY(note_restored_backlog(task_, reader_, engine_, refills_));
   const bool hurry = merge_waits_for_probe();
   const bool probe_due = io::boottime_now() - probed_ >= (hurry ? probe_interval_for_merge : probe_interval);
   if (probe_due || merge_ || engine_.restoring() || engine_.store().half_full()) TRY(pace());
@@ -96,19 +62,12 @@ Status Feed::step(Duration wait, const std::function<Status()>& between) {
   return reader_.usable();
 }
 
-void Feed::note_refill(std::size_t input, const Record& record) {
-  if (const std::string value = reader_.header(record, text::refill_header); !value.empty())
-    refills_[{input, record.offset}] = text::refill_value_of_result(task_.name(), input_id(task_.inputs[input]), value);
-}
-
-// Results do not tell which record they come from, so those of a refilled record are sent by themselves.
-Status Feed::switch_refill(std::size_t input, std::int64_t offset) {
-  if (refills_.empty() && replay_->refill().empty()) return Ok{};
-  refills_.erase(refills_.lower_bound({input, 0}), refills_.lower_bound({input, offset}));  // offsets without events
-  const auto refill = refills_.extract({input, offset});
-  std::string value = refill ? std::move(refill.mapped()) : std::string();
-  if (value != replay_->refill()) TRY(send_());
-  replay_->set_refill(std::move(value));
+// Results do not tell which record they come from, so those of a record with former places are sent by themselves.
+Status Feed::switch_lineage(std::size_t input, std::int64_t offset) {
+  Lineage::Headers headers = lineage_->headers_of(input, offset);
+  if (headers == lineage_->current()) return Ok{};
+  TRY(send_());
+  lineage_->set_current(std::move(headers));
   return Ok{};
 }
 
@@ -120,9 +79,10 @@ Status Feed::take_records(const std::function<Status()>& between) {
       TRY(send_());
       replay_->turn();
     }
-    TRY(switch_refill(input, event.offset));
+    TRY(switch_lineage(input, event.offset));
     if (event.revision.replaces && !task_.query.windows) TRY(recall_(event.time));
     TRY(engine_.take(input, event, now));
+    lineage_->pass(input, event.offset);
     return between();
   };
   // What another query has computed again must raise no alarm here or further on, and neither that nor a correction may
@@ -141,7 +101,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
     }
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
     if (passes_on && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
-    if (passes_on) note_refill(input, record);
+    if (passes_on) lineage_->note(input, record);
     if (merge_)
       merge_->add(input, event, now);
     else

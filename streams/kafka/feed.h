@@ -2,13 +2,13 @@
 // Reads a task's input partitions into its engine, and advances those that are read to their end: by the clock, or by
 // the progress of the queries that write them. One thread.
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "streams/core/replay.h"
 #include "streams/engine/engine.h"
+#include "streams/kafka/lineage.h"
 #include "streams/kafka/time_merge.h"
 #include "streams/kafka/upstream.h"
 
@@ -21,9 +21,11 @@ class Feed {
 
   // Before the first step. `send` empties the outbox, as Replay::turns_at() requires.
   // `recall` prepares the Relay for a correction of a window.
-  void follow(Replay& replay, std::function<Status()> send, std::function<Status(Millis window)> recall) {
+  void follow(Replay& replay, Lineage& lineage, std::function<Status()> send,
+              std::function<Status(Millis window)> recall) {
     recall_ = std::move(recall);
     replay_ = &replay;
+    lineage_ = &lineage;
     send_ = std::move(send);
   }
   // Takes one batch, and calls `between` after each record.
@@ -60,8 +62,7 @@ class Feed {
   void follow_new_writer();
   bool merge_waits_for_probe() const;
   Status pace();
-  void note_refill(std::size_t input, const Record& record);
-  Status switch_refill(std::size_t input, std::int64_t offset);
+  Status switch_lineage(std::size_t input, std::int64_t offset);
   Status probe();
   Status check_topics_exist();
   void advance();
@@ -71,6 +72,7 @@ class Feed {
   Engine& engine_;
   Upstream& upstream_;
   Replay* replay_ = nullptr;
+  Lineage* lineage_ = nullptr;
   std::function<Status()> send_;
   std::function<Status(Millis window)> recall_;
   std::optional<TimeMerge> merge_;
@@ -78,8 +80,6 @@ class Feed {
   std::vector<Partition> partitions_;
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;
-  // The header for the results of each refilled record that is not taken yet, by input and offset.
-  std::map<std::pair<std::size_t, std::int64_t>, std::string> refills_;
   Instant probed_{}, followed_{};
   std::string problem_, warning_;
 };

@@ -171,7 +171,9 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
   if (newest && !input_ids_.header().empty()) headers.emplace_back(inputs_header, input_ids_.header());
   if (states_time_) add_time_headers(result, headers);
-  if (!replay_.refill().empty()) headers.emplace_back(text::refill_header, replay_.refill());
+  const Lineage::Headers& places = lineage_.current();
+  if (!places.refill.empty()) headers.emplace_back(text::refill_header, places.refill);
+  if (!places.backlog.empty()) headers.emplace_back(text::backlog_header, places.backlog);
   const bool repeats = replay_.repeats(result.time);
   if (repeats) headers.emplace_back(again_header, "1");
   // Without its window, the retraction of an old result would end today's alarm.
@@ -219,7 +221,7 @@ Status Publisher::send_results(const std::vector<Output>& results) {
         partition < last.size() && last[partition] == &result)
       held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
     else if (!is_newest && !states_time_ && !rests_on_absence_ && result.source == 0 && result.row == 0 &&
-             result.replaces == 0 && !result.corrects && !replay_.repeats(result.time) && replay_.refill().empty())
+             result.replaces == 0 && !result.corrects && !replay_.repeats(result.time) && lineage_.current().empty())
       TRY(send(result, record, headers_));
     else
       TRY(send(result, record, headers_of(result, is_newest)));
@@ -233,7 +235,7 @@ Status Publisher::send_marked(const std::vector<Checkpoint>& checkpoints) {
   for (const auto& [partition, held] : held_) written.push_back(static_cast<std::size_t>(partition));
   const std::string mark = marks_.mark(written, checkpoints, io::wall_now().value());
   for (auto& [partition, held] : held_) {
-    held.headers.emplace_back(mark_header, mark);
+    held.headers.emplace_back(mark_header, mark + lineage_.take_moved_inputs(partition));
     TRY(send(held.result, held.record, held.headers));
   }
   held_.clear();
@@ -307,6 +309,7 @@ Status Publisher::commit(std::vector<Checkpoint> checkpoints) {
     if (std::exchange(refresh_at_, now + refresh_interval) != Instant{}) TRY(marks_.refresh());
   marks_.stamp(checkpoints);
   replay_.stamp(checkpoints);
+  lineage_.stamp(checkpoints);
   rdkafka::GroupOffsets offsets;
   for (std::size_t i = 0; i < checkpoints.size(); ++i)
     offsets[task_.inputs[i]] = {checkpoints[i].offset, write_metadata(checkpoints[i])};

@@ -9,6 +9,7 @@
 #include "common/rdkafka/transactions.h"
 #include "streams/core/replay.h"
 #include "streams/kafka/input_ids.h"
+#include "streams/kafka/lineage.h"
 #include "streams/kafka/result_marks.h"
 
 namespace edgelog::streams {
@@ -33,6 +34,7 @@ class Publisher {
   ResultMarks& marks() { return marks_; }
   const InputIds& input_ids() const { return input_ids_; }  // only with windows
   Replay& replay() { return replay_; }
+  Lineage& lineage() { return lineage_; }
 
  private:
   struct Prepared {
@@ -64,6 +66,7 @@ class Publisher {
   ResultMarks marks_{task_, reader_};
   InputIds input_ids_;
   Replay replay_;
+  Lineage lineage_{task_, reader_};
   std::map<std::int32_t, Prepared> held_;  // the latest result for each partition, which may get the commit's mark
   Instant refresh_at_{};
   bool has_dead_letter_topic_ = false;

@@ -65,8 +65,10 @@ Status Task::open() {
   upstream_.emplace(task_, *reader_, *checkpoints);
   feed_.emplace(task_, *reader_, *engine_, *upstream_, !query_.windows && select_->uses_previous());
   publisher_->replay() = Replay(*checkpoints, static_cast<bool>(query_.windows));
+  TRY(publisher_->lineage().resume(*checkpoints));
   feed_->follow(
-      publisher_->replay(), [this] { return send(); }, [this](Millis window) { return recall_relayed(window); });
+      publisher_->replay(), publisher_->lineage(), [this] { return send(); },
+      [this](Millis window) { return recall_relayed(window); });
   is_read_ = environment.links()->is_read(query_.name);
   corrector_.emplace(task_, *engine_, *evaluator_, retention_);
   return commit();  // fixes the place that start = "latest" means

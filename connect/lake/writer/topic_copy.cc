@@ -139,14 +139,18 @@ void TopicCopy::take(const rdkafka::KafkaReader& reader, std::span<const rdkafka
   auto sender = senders->begin();
   Position& position = table_->pending().positions[partition];
   text::LostReads lost(position.lost_reads);
+  const text::LostReads::HeaderOf header_of = [this](const char* name) {
+    return std::string(header_in(headers_, name));
+  };
   for (const rdkafka::Record& record : records) {
     if (record.offset < position.next) continue;  // A client may repeat records after a leader has changed.
     while (sender->end <= record.offset) ++sender;
     view_headers(record, headers_);
     lost.note_mark(header_in(headers_, text::result_mark_header));
-    if (lost.empty() || !lost.has(header_in(headers_, text::refill_header)))
-      table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_, sender->producer});
     position.next = record.offset + 1;
+    if (lost.take_repeat(text::as_read(record), header_of)) continue;
+    table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_, sender->producer});
+    if (std::cmp_less(&records.back() - &record, text::LastReads::records_max)) lost.note_record(text::as_read(record));
   }
   position.lost_reads = lost.text();
   position.last = records.back().offset;
