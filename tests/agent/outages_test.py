@@ -14,6 +14,7 @@ from procs import DIRECT, Process, get, metrics, port_answers
 
 from tests.agent.link_site import PATIENCE, LinkCase
 from tests.agent.mqtt_wire import CONNACK, PUBCOMP, PUBREC, Client, Message, packet, short, text
+from tests.e2e.fleet import OneWayLink
 from tests.support import harness
 from tests.support.alerting import start_watch
 
@@ -103,10 +104,10 @@ class Clocks(Outage):
             if file.match('/dev/shm/edgelog-agent-*'):
                 file.unlink()
 
-    def boot(self, ahead_s=0, online=True):
+    def boot(self, ahead_s=0, online=True, port=None):
         (self.folder / 'boot').write_text(os.urandom(8).hex())
         self.set_clock('site', ahead_s)
-        self.start_agent('--uplink-port', self.mqtt if online else harness.free_port())
+        self.start_agent('--uplink-port', (port or self.mqtt) if online else harness.free_port())
 
     def hours_off(self, event):
         return round((int(event['headers'].get('edgelog.taken', event['time_ms'])) / 1000 - time.time()) / 3600)
@@ -197,7 +198,13 @@ class Clocks(Outage):
 
     def return_after(self, days):
         """The site has lost its last acknowledgement, and retention has removed that event."""
-        self.deliver_one()
+        link = self.enterContext(contextlib.closing(OneWayLink(self.mqtt)))
+        self.boot(port=link.port)
+        self.send('doors', turn=-1)
+        self.await_acknowledged(1)
+        link.deaf = True
+        self.send('doors', turn=0)
+        self.events('doors', 2)
         self.cut_power()
         self.edgelog('topic', 'set', 'doors', 'retention.ms=1000', '--yes')
         harness.until(lambda: not self.edgelog('consume', 'doors', '--from', 'start'), 'retention removes the event', pause=2)
