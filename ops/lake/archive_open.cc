@@ -173,6 +173,9 @@ Status Opening::cut_partitions() {
   if (is_ahead && !state_.files.empty())
     note_missing_by_restore(Kind::restored, io::wall_now().value(),
                             "the lake cannot tell which; `edgelog status` has the remedy");
+  // If the log gives everything, a damaged file must not fail the read.
+  const auto has_no_rows = [](const Cut& cut) { return cut.rows_below == 0; };
+  if (state_.lost.empty() && std::ranges::all_of(state_.cuts, has_no_rows)) state_.files.clear();
   return Ok{};
 }
 

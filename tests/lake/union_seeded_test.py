@@ -1,10 +1,12 @@
 """Two topics get the same random events. The log keeps all of `kept`, and loses the start of `years`, which a lake keeps.
 After each random step, every reader must answer both alike, for the administrator and for two viewers.
 
-comparable() has the differences that the lake's format forces; connect/lake/rules.md, "Union read", lists them."""
+comparable() has the differences that the lake's format forces; connect/lake/rules.md, "Union read", lists them.
+EDGELOG_SEED chooses the first seed."""
 import decimal
 import itertools
 import json
+import os
 import random
 import time
 
@@ -197,6 +199,7 @@ class Seeded(harness.TestCase):
     maxDiff = None
 
     def test_the_readers_answer_as_from_a_log_that_keeps_everything(self):
-        for seed in range(1, self.args.seeds + 1):
+        first = int(os.environ.get('EDGELOG_SEED', '1'))
+        for seed in range(first, first + self.args.seeds):
             with self.subTest(seed=seed), World().opened(self.bin) as world:
                 Story(self, world, seed).run()
