@@ -216,7 +216,9 @@ std::unique_ptr<DirectFile> open_direct_file(const char* path) { return std::mak
 
 const char* sector_vfs() {
   constexpr const char* name = "edgelog-sectors";
-  static const SectorVfs vfs(name, "unix", open_direct_file, milliseconds(250));
+  // That includes the five commits a second of a busy site on flash.
+  constexpr Duration lone_after = milliseconds(100);
+  static const SectorVfs vfs(name, "unix", open_direct_file, lone_after);
   return name;
 }
 

@@ -41,7 +41,7 @@ class SectorVfs {
   std::unique_ptr<Layer> layer_;
 };
 
-// Returns the name of the one over real files. A commit is lone if the WAL was idle for 250 ms, so a busy log does not
+// Returns the name of the one over real files. A commit is lone if the WAL was idle for 100 ms, so a busy log does not
 // pay for direct I/O with its speed.
 const char* sector_vfs();
 std::unique_ptr<DirectFile> open_direct_file(const char* path);
