@@ -132,6 +132,7 @@ class BundleReader {
     if (table.has("linger")) stream.linger = table.duration("linger", {});
     if (stream.linger > bundle_linger_max) table.refuse("linger", "at most 1h");
     if (table.has("age")) stream.age = table.duration("age", {});
+    if (table.has("keep_delivered")) stream.keep_delivered = table.duration("keep_delivered", {});
     if (table.has("bytes")) stream.bytes = table.bytes("bytes", {}).value();
     if (table.has("priority")) stream.priority = table.integer("priority", 0, {-1000, 1000});
     if (table.has("when_full"))

@@ -26,7 +26,7 @@ struct BundleInput {
 
 struct BundleStream {
   std::string where, topic;
-  std::optional<Duration> linger, age;
+  std::optional<Duration> linger, age, keep_delivered;
   std::optional<std::int64_t> bytes, priority;
   std::optional<std::string> when_full;
 };

@@ -224,6 +224,7 @@ class Planner {
     stream.priority = static_cast<std::int32_t>(wish.priority.value_or(stream.priority));
     stream.age_max = wish.age.value_or(stream.age_max);
     stream.bytes_max = wish.bytes.value_or(stream.bytes_max);
+    stream.keep_delivered = wish.keep_delivered.value_or(stream.keep_delivered);
     if (wish.when_full)
       stream.when_full = *wish.when_full == "block"         ? WhenFull::block
                          : *wish.when_full == "drop-newest" ? WhenFull::drop_newest
@@ -235,6 +236,10 @@ class Planner {
       return refusal(
           "bytes: expected at least {}, as in the site's file; with less, an outage would lose events sooner",
           config::write_bytes(config::ByteSize{own.bytes_max}));
+    // A site shortens that time where personal data must not stay.
+    if (own.keep_delivered < usual_keep_delivered && stream.keep_delivered > own.keep_delivered)
+      return refusal("keep_delivered: expected at most {}, to which the site's file has shortened it",
+                     config::write_duration(own.keep_delivered));
     return Ok{};
   }
 

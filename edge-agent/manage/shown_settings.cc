@@ -52,10 +52,11 @@ std::string shown_stream(const std::string& topic, const StreamSettings& stream)
                                 : stream.when_full == WhenFull::drop_newest ? "drop-newest"
                                                                             : "drop-oldest";
   return fmt::format(
-      "\n[stream.{}]\nlinger = \"{}\"\nbytes = \"{}\"\nage = \"{}\"\npriority = {}\nwhen_full = \"{}\"\n",
+      "\n[stream.{}]\nlinger = \"{}\"\nbytes = \"{}\"\nage = \"{}\"\npriority = {}\nwhen_full = \"{}\"\n"
+      "keep_delivered = \"{}\"\n",
       write_text(topic), config::write_duration(std::max(stream.linger, Duration{0})),
       config::write_bytes(config::ByteSize{stream.bytes_max}), config::write_duration(stream.age_max), stream.priority,
-      when_full);
+      when_full, config::write_duration(stream.keep_delivered));
 }
 
 std::string shown_line(std::string_view line) {

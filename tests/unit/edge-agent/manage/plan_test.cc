@@ -124,6 +124,13 @@ TEST_F(PlanTest, NoStreamDropsSoonerThanTheSitesFileSays) {
   EXPECT_EQ(plan("[stream.doors]\nbytes = '1GiB'")->streams.at("doors").bytes_max, 1 << 30);
 }
 
+TEST_F(PlanTest, CopiesStayNoLongerThanASiteThatShortenedTheirTimeAllows) {
+  EXPECT_EQ(plan("[stream.doors]\nkeep_delivered = '0s'")->streams.at("doors").keep_delivered, Duration{0});
+  EXPECT_EQ(refusal("[stream.doors]\nkeep_delivered = '7d'"), "accepted");
+  own.core.streams["doors"].keep_delivered = seconds(3600);
+  EXPECT_THAT(refusal("[stream.doors]\nkeep_delivered = '2h'"), HasSubstr("keep_delivered: expected at most 1h"));
+}
+
 TEST_F(PlanTest, NoOtherFormOfPayloadGetsAroundTheSecrets) {
   const std::string input = "[[input]]\nname = 'site'\nmapping = 'm.toml'";
   for (const char* form : {"payload = 'binary'\n", "columns = ['all']\n"}) {
