@@ -11,11 +11,17 @@ namespace {
 // Upper bounds of what a batch and a record of a refill add to the copied records, without the list of places.
 constexpr std::int64_t refill_batch_overhead = 100, refill_record_overhead = 64;
 
-void add_place(std::vector<text::FormerPlace>& places, const NotePlace& batch, EventIndex index) {
+struct EventPlaces {
+  std::vector<text::FormerPlace> all;
+  Offset lowest{INT64_MAX};  // that the latest one may be
+};
+
+void add_place(EventPlaces& places, const NotePlace& batch, EventIndex index) {
   const LogPlace& place = batch.place;
   if (index < batch.first || index > batch.last || place.kind == LogPlace::Kind::unknown) return;
   const bool exact = place.kind == LogPlace::Kind::begins_at;
-  places.push_back({place.epoch.value(), place.offset.value() + (exact ? index - batch.first : -1), exact});
+  places.all.push_back({place.epoch.value(), place.offset.value() + (exact ? index - batch.first : -1), exact});
+  places.lowest = (exact ? place.offset : place.lowest) + (index - batch.first);
 }
 
 }  // namespace
@@ -29,11 +35,11 @@ RefillChoice::RefillChoice(const SealRefill& op, std::vector<NotePlace> later_pl
 RefillChoice::Verdict RefillChoice::offer(const CopiedEvent& event) {
   if (event.index > op_.wanted.last) return Verdict::batch_is_complete;
   if (event.index <= row_.last || event.timestamp < op_.deleted_at) return Verdict::left_out;
-  std::vector<text::FormerPlace> places;
+  EventPlaces places;
   add_place(places, event.batch, event.index);
   for (const NotePlace& later : later_places_) add_place(places, later, event.index);
-  if (!places.empty() && places.back().offset < op_.log_start.value()) return Verdict::left_out;
-  header_ = text::refill_value(places);
+  if (places.lowest < op_.log_start) return Verdict::left_out;
+  header_ = text::refill_value(places.all);
   bytes_ += event.bytes + refill_record_overhead + std::ssize(header_);
   if (row_.count() > 0 && !continues_batch(event)) return Verdict::batch_is_complete;
   take(event);

@@ -15,6 +15,7 @@ struct LogPlace {
   Kind kind = Kind::unknown;
   LeaderEpoch epoch{-1};
   Offset offset{-1};
+  Offset lowest{0};  // With ends_before: it begins here or later.
 };
 
 // Copies the stored batch. Its DeleteBatch follows.
@@ -41,7 +42,7 @@ struct SealRefill {
   BatchRow wanted;
   std::int32_t bytes_max = 0;  // before compression; a single event may be larger
   EventIndex late_before{-1};  // as in Seal
-  Offset log_start{0};         // An event whose latest place is below this has expired, and is left out.
+  Offset log_start{0};         // An event whose latest place may be below this is left out, as removed.
   WallMillis deleted_at{-1};   // So is an event from before this time.
   // Rule 8: a batch has only timestamps within these two, or all its records get `stamp`, as in Seal.
   WallMillis oldest_allowed{INT64_MIN}, newest_allowed{INT64_MAX}, stamp{-1};

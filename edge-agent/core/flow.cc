@@ -191,16 +191,15 @@ bool can_place(const State& state, const Stream& stream) {
 }
 
 // Of the lane's first batch. One that take_acknowledgement() has ticked off has the offset of a later batch.
-LogPlace place_of_front(const Lane& lane) {
+LogPlace place_of_front(const Lane& lane, Offset lowest) {
   const Batch& batch = lane.batches.front();
   const bool is_bound = lane.batches.size() > 1 && lane.batches[1].offset == batch.offset;
-  return {is_bound ? LogPlace::Kind::ends_before : LogPlace::Kind::begins_at, batch.leader_epoch, batch.offset};
+  return {is_bound ? LogPlace::Kind::ends_before : LogPlace::Kind::begins_at, batch.leader_epoch, batch.offset, lowest};
 }
 
 // A lone event then costs one synced commit instead of two. The stream's row is dirty, so it goes with the deletion.
-void delete_acknowledged(State& state, Instant now, const BatchRow& row) {
-  Stream& stream = state.stream(row.stream);
-  if (auto copy = copy_of(stream, row, place_of_front(stream.lanes.front())))
+void delete_acknowledged(State& state, Instant now, const BatchRow& row, LogPlace place) {
+  if (auto copy = copy_of(state.stream(row.stream), row, place))
     state.journal.add_lingering(std::move(*copy), never, 0);
   const Config& config = state.config;
   const bool lingers = config.deletion_linger > Duration{0} && !state.usage.short_of_space &&
@@ -221,6 +220,7 @@ bool take_provisional_gaps(Stream& stream, const BatchRow& row) {
 void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t before) {
   Lane& lane = stream.lanes.front();
   const auto count = static_cast<std::size_t>(stream.window.begin() - before);
+  Offset lowest = std::max(stream.row.look_from, Offset{0});
   for (std::size_t i = 0; i < count; ++i) {
     const Batch& batch = lane.batches.front();
     ASSERT(batch.offset.value() >= 0);  // A5
@@ -243,7 +243,8 @@ void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t
     ++state.counts.batches_acknowledged;
     state.counts.events_acknowledged += static_cast<std::uint64_t>(row.count());
     account(stream, -row.bytes);
-    delete_acknowledged(state, now, row);
+    delete_acknowledged(state, now, row, place_of_front(lane, lowest));
+    lowest = lowest + row.count();
     lane.batches.pop_front();
   }
   if (count == 0) return;

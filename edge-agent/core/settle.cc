@@ -215,25 +215,28 @@ void expect_fence(Stream& stream, const uplink::LookAnswer& answer, ProducerId o
   if (stream.row.acknowledged.any()) stream.row.acknowledged.last_index = last;
 }
 
-// An offset before which a found batch ends. Its producer's later events, and then its fence, stand behind it. With a
-// looser bound, a refill would bring back more of what retention has removed.
-Offset end_bound_of(const BatchRow& row, const uplink::LookAnswer& answer) {
+// A look tells only where a run of batches begins. The producer's earlier events stand before a found batch, and its
+// later events and its fence behind it.
+LogPlace place_of_found(const BatchRow& row, const uplink::LookAnswer& answer) {
+  using Kind = LogPlace::Kind;
   const auto holder = std::ranges::find_if(answer.sightings, [&](const uplink::Sighting& s) {
     return !s.is_fence && s.producer_id == row.producer && s.first <= row.first && row.last <= s.last;
   });
-  if (holder == answer.sightings.end()) return answer.to;
+  if (holder == answer.sightings.end())
+    return {Kind::ends_before, answer.leader_epoch, answer.to, std::max(answer.from, answer.log_start)};
+  if (holder->first == row.first) return {Kind::begins_at, answer.leader_epoch, holder->offset};
   Offset end = answer.to;
   for (const uplink::Sighting& s : answer.sightings)
     if (s.is_fence && s.producer_id == row.producer && s.offset > holder->offset) end = s.offset;
-  return end + -(holder->last - row.last);
+  return {Kind::ends_before, answer.leader_epoch, end + -(holder->last - row.last),
+          holder->offset + (row.first - holder->first)};
 }
 
 // Before the settlement deletes them.
 void copy_found_batches(State& state, Stream& stream, const Found& found, const uplink::LookAnswer& answer) {
   for (const Batch& batch : stream.lanes.front().batches) {
     if (!found.missing(batch.row.first, batch.row.last).empty()) continue;
-    const LogPlace place{LogPlace::Kind::ends_before, answer.leader_epoch, end_bound_of(batch.row, answer)};
-    if (auto copy = copy_of(stream, batch.row, place)) state.journal.add(std::move(*copy));
+    if (auto copy = copy_of(stream, batch.row, place_of_found(batch.row, answer))) state.journal.add(std::move(*copy));
   }
 }
 

@@ -39,6 +39,7 @@ struct CopyHead {
     v.field(m.place_kind);
     v.field(m.copy.place.epoch);
     v.field(m.copy.place.offset);
+    v.field(m.copy.place.lowest);
     v.field(m.batch_bytes);
   }
 };
@@ -183,6 +184,16 @@ void CopyFolder::read(EventIndex from, const std::function<bool(const BatchCopy&
   auto file = std::ranges::upper_bound(files_, from, {}, &File::first);
   if (file != files_.begin()) --file;
   while (file != files_.end() && read_copies(path_of(*file), from, visit)) ++file;
+}
+
+ProducerId CopyFolder::last_origin() const {
+  ProducerId origin{no_producer};
+  for (auto file = files_.rbegin(); file != files_.rend() && origin == no_producer; ++file)
+    read_copies(path_of(*file), file->first, [&](const BatchCopy& copy) {
+      origin = copy.origin;
+      return true;
+    });
+  return origin;
 }
 
 std::vector<NotePlace> CopyFolder::later_places(EventIndex from) const {

@@ -35,6 +35,8 @@ class CopyFolder {
 
   // Visits the copies that end at `from` or later, in order, until `visit` returns false.
   void read(EventIndex from, const std::function<bool(const BatchCopy&)>& visit) const;
+  // Of the newest whole copy, or no_producer.
+  ProducerId last_origin() const;
   // What note_place() was told about events from `from` on, oldest first.
   std::vector<NotePlace> later_places(EventIndex from) const;
 

@@ -9,19 +9,33 @@
 #include "common/uplink/names.h"
 
 namespace edgelog::agent {
+namespace {
 
-std::vector<StreamId> CopyStore::open(const std::vector<StreamRow>& streams) {
+// Another database, or an older state of this one, gives the same indexes to other events. Each start of an agent draws
+// new origins, so only the database that took the newest copied event knows its origin as its own.
+bool are_copies_of(const CopyFolder& copies, const StreamRow& stream, const std::vector<ProducerRow>& producers) {
+  const ProducerId origin = copies.last_origin();
+  if (origin == no_producer || copies.last() >= stream.next) return false;
+  const auto is_own = [&](const ProducerRow& row) { return row.id == origin && !row.stranger; };
+  return std::ranges::any_of(producers, is_own) ||
+         std::ranges::count(stream.delivered, origin, &DeliveredSpan::origin) > 0;
+}
+
+}  // namespace
+
+std::vector<StreamId> CopyStore::open(const Persisted& database) {
   std::vector<StreamId> with_copies;
   std::error_code error;
   for (std::filesystem::directory_iterator entry(path_, error), end; entry != end; entry.increment(error)) {
     const std::string topic = entry->path().filename().string();
     if (!uplink::valid_topic(topic) || folder(topic).empty()) continue;
-    const auto stream = std::ranges::find(streams, topic, &StreamRow::topic);
-    // A database that is older than the copies will give their indexes to other events.
-    if (stream == streams.end() || folder(topic).last() >= stream->next)
-      report(folder(topic).drop_all());
-    else
+    const auto stream = std::ranges::find(database.streams, topic, &StreamRow::topic);
+    if (stream != database.streams.end() && are_copies_of(folder(topic), *stream, database.producers)) {
       with_copies.push_back(stream->id);
+      continue;
+    }
+    LOG(warning, "stream {}: deleting its copies of delivered events, which do not belong to this database", topic);
+    report(folder(topic).drop_all());
   }
   return with_copies;
 }

@@ -14,7 +14,7 @@ class CopyStore {
   CopyStore(std::string path, record::Codec codec) : path_(std::move(path)), codec_(codec) {}
 
   // Deletes the copies that cannot be of this database, and returns the streams that have some.
-  std::vector<StreamId> open(const std::vector<StreamRow>& streams);
+  std::vector<StreamId> open(const Persisted& database);
 
   void keep(const std::string& topic, const KeepCopy& op, Bytes batch);
   void perform(const std::string& topic, const NotePlace& op);

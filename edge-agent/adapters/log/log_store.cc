@@ -189,8 +189,11 @@ Status LogStore::check_identity() {
     return Error{Code::unsupported, fmt::format("{}: not an edgelog agent's log", options_.path)};
   if (!whose) return std::move(whose).error();
   if (ours) return Ok{};
-  return Error{Code::unsupported,
-               fmt::format("{}: the log of agent '{}', not of '{}'", options_.path, *whose, options_.agent)};
+  return Error{
+      Code::unsupported,
+      fmt::format("{0} holds the events of agent '{1}', but this agent's id is '{2}'; run it as '{1}' to deliver them, "
+                  "or give '{2}' a data folder of its own with --data",
+                  options_.path, *whose, options_.agent)};
 }
 
 Status LogStore::read_state(Persisted& out) {

@@ -227,7 +227,7 @@ Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
   store = std::move(*opened);
   writer = std::move(*statements);
   out = std::move(*rows);
-  out.with_copies = writer->copies().open(out.streams);
+  out.with_copies = writer->copies().open(out);
   return Ok{};
 }
 

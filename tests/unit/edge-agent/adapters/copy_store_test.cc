@@ -14,30 +14,35 @@ namespace {
 class CopyStoreTest : public testing::Test {
  protected:
   using Ranges = std::vector<std::pair<std::int64_t, std::int64_t>>;
+  static constexpr ProducerId origin{7};
 
   CopyStoreTest() { restart(1000); }
   ~CopyStoreTest() override { std::filesystem::remove_all(path); }
 
   // With a database whose stream `doors` has taken so many events.
-  void restart(std::int64_t taken) {
-    StreamRow doors;
+  void restart(std::int64_t taken, ProducerRow producer = {StreamId{}, origin}) {
+    Persisted database;
+    database.producers = {producer};
+    StreamRow& doors = database.streams.emplace_back();
     doors.topic = "doors";
     doors.next = EventIndex{taken};
-    store.emplace(path, record::Codec::gzip).open({doors});
+    store.emplace(path, record::Codec::gzip).open(database);
     store->limit_to(1 << 20);
   }
-  void keep(const std::string& topic, std::int64_t first, std::int64_t last) {
+  void keep(const std::string& topic, std::int64_t first, std::int64_t last, LogPlace place = {}) {
     for (std::int64_t index = first; index <= last; ++index) {
       record::BatchBuilder builder;
       record::Compressor compressor;
       builder.append(1000 + index, std::nullopt, as_bytes(std::string(900, 'x')));
-      KeepCopy op;
+      KeepCopy op{{}, place};
+      op.row.origin = origin;
       op.row.first = op.row.last = EventIndex{index};
       store->keep(topic, op, builder.finish({}, compressor));
     }
   }
-  Ranges refill(const std::string& topic, std::int32_t bytes_max = 1 << 20) {
+  Ranges refill(const std::string& topic, std::int32_t bytes_max = 1 << 20, Offset log_start = Offset{0}) {
     SealRefill op;
+    op.log_start = log_start;
     op.wanted.last = EventIndex{999};
     op.bytes_max = bytes_max;
     Ranges batches;
@@ -75,6 +80,20 @@ TEST_F(CopyStoreTest, CopiesOfAnotherOrALaterDatabaseAreDeleted) {
   keep("lifts", 0, 5);
   restart(5);
   EXPECT_TRUE(std::filesystem::is_empty(path));
+}
+
+TEST_F(CopyStoreTest, ADatabaseThatHasPassedForeignCopiesDoesNotAdoptThem) {
+  for (const ProducerRow& producer : {ProducerRow{StreamId{}, ProducerId{8}}, ProducerRow{StreamId{}, origin, true}}) {
+    keep("doors", 0, 5);
+    restart(1000, producer);
+    EXPECT_TRUE(std::filesystem::is_empty(path));
+  }
+}
+
+TEST_F(CopyStoreTest, ABatchThatRetentionMayHaveRemovedIsWithheld) {
+  keep("doors", 0, 0, {LogPlace::Kind::ends_before, LeaderEpoch{1}, Offset{50}, Offset{10}});
+  EXPECT_EQ(refill("doors", 1 << 20, Offset{10}), (Ranges{{0, 0}}));
+  EXPECT_EQ(refill("doors", 1 << 20, Offset{11}), Ranges{});
 }
 
 TEST_F(CopyStoreTest, TheLargestStreamGivesWayFirst) {
