@@ -9,6 +9,7 @@ With QoS 1, the goals are 2.5 GB a day at 10 events a second and 6 GB at 100, an
 
   ./run bench day                               about 12 minutes; needs strace, which delays the syncs
   ./run bench day --quick --only edgelog --rate 100
+  ./run bench day --only edgelog --copies full  compare it with --copies none
 """
 import collections
 import contextlib
@@ -26,6 +27,7 @@ from pathlib import Path
 from procs import Trouble, programs, say
 
 from tests.agent import mqtt_wire
+from tests.bench import copies
 from tests.bench.day_systems import SYSTEMS
 from tests.support import harness
 
@@ -159,6 +161,7 @@ def main() -> int:
     parser.add_argument('--qos', type=int, choices=(0, 1), default=1)
     parser.add_argument('--quick', action='store_true', help='a first phase of 20 s instead of 60 s')
     parser.add_argument('--base-port', type=int, default=31000)
+    copies.add_flag(parser)
     args = parser.parse_args()
     if not shutil.which('strace'):
         say('bench day: strace is missing; run `sudo apt install strace`')
@@ -168,7 +171,7 @@ def main() -> int:
         for name in args.only:
             with tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')) as folder:
                 Path(folder).chmod(0o711)  # The enrolment service and its Mosquitto run as other users.
-                system = SYSTEMS[name](Path(folder, name), args.base_port)
+                system = SYSTEMS[name](Path(folder, name), args.base_port, args.copies)
                 say(f'measuring {system.name} at {rate} events/s')
                 try:
                     system.open(bin_dir)

@@ -12,6 +12,7 @@ then the site's Mosquitto. The bridge's rate varies widely.
 
   ./run bench path
   ./run bench path --quick --only alone nats-mqtt
+  ./run bench path --only edgelog --copies full      compare it with --copies none
 """
 import os
 import re
@@ -24,7 +25,7 @@ from pathlib import Path
 
 from procs import Trouble, programs, say
 
-from tests.bench import rounds
+from tests.bench import copies, rounds
 from tests.bench.path_systems import Bridge, Edgelog, EdgelogAlone, Nats, NatsFedByMqtt, SyncingNats
 from tests.support import harness
 
@@ -123,12 +124,13 @@ def main():
     parser.add_argument('--only', nargs='+', choices=SYSTEMS, default=list(SYSTEMS))
     parser.add_argument('--quick', action='store_true', help='rounds of 1 s instead of 5 s')
     parser.add_argument('--base-port', type=int, default=31000)
+    copies.add_flag(parser)
     args = parser.parse_args()
     bin_dir, figures = Path(programs(args.bin)), {}
     for name in args.only:
         with tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')) as folder:
             Path(folder).chmod(0o711)  # The enrolment service and its Mosquitto run as other users.
-            system = SYSTEMS[name](Path(folder, name), args.base_port)
+            system = SYSTEMS[name](Path(folder, name), args.base_port, args.copies)
             say(f'measuring {system.name}')
             try:
                 system.open(bin_dir)

@@ -10,7 +10,7 @@ from procs import Trouble, port_answers, ready, write_text
 from security import Security
 
 from tests.agent import mqtt_wire
-from tests.bench import natscluster
+from tests.bench import copies, natscluster
 from tests.bench.link_sites import NatsClient, Owner, run
 from tests.enrol.enrolled_server import EnrolledServer
 
@@ -18,8 +18,9 @@ from tests.enrol.enrolled_server import EnrolledServer
 class System(Owner):
     """Its devices speak MQTT with QoS 1."""
 
-    def __init__(self, folder, port):
+    def __init__(self, folder, port, copies_mode=None):
         super().__init__(folder)
+        self.copies_mode = copies_mode
         self.port, self.consumer, self.arrivals = port, None, None
 
     def pids(self):
@@ -88,18 +89,29 @@ class Edgelog(System):
         self.processes += brokers.processes
         brokers.start()
         security.add_users(brokers.bootstrap)
+        topics = f'{self.topics},{copies.FILLER}:1' if self.copies_mode else self.topics
         self.server = EnrolledServer(programs, self.folder / 'server', self.port + 20, brokers.bootstrap,
-                                     gateway_flags=[*security.client_flags('gateway'), '--topics', self.topics])
+                                     gateway_flags=[*security.client_flags('gateway'), '--topics', topics])
         self.processes += self.server.processes
         self.server.set_up('init', '127.0.0.1').start()
         agent = [programs / 'edgelog-agent', '--data', self.folder / 'agent']
         run(agent[0], 'enrol', self.server.run('invite', 'site-1', '--code-only'), *agent[1:], '--proxy', 'none', '--no-start')
-        conf = write_text(self.folder / 'agent.toml', f'{self.settings}[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
+        agent += ['--admin', f'127.0.0.1:{self.port + 2}']
+        streams = copies.stream_tables(self.copies_mode)
+        if self.copies_mode:
+            copies.fill(self.copies_mode, [*agent, '--config', write_text(self.folder / 'fill.toml', streams)],
+                        self.folder / 'agent')
+        conf = write_text(self.folder / 'agent.toml', f'{self.settings}{copies.limit_setting(self.copies_mode)}{streams}'
+                          '[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
                           f'listen = "127.0.0.1:{self.port}"\n{self.open_site_server()}')
-        self.start('agent', *agent, '--config', conf, '--admin', f'127.0.0.1:{self.port + 2}', '--uplink-servers',
-                   f'127.0.0.1:{self.uplink(self.server.mqtt_port)}')
+        self.start('agent', *agent, '--config', conf, '--uplink-servers', f'127.0.0.1:{self.uplink(self.server.mqtt_port)}')
         self.wait(lambda: ready(f'http://127.0.0.1:{self.port + 2}'), 'the agent is ready')
         self.consume_with('kcat', '-F', security.properties, '-b', brokers.bootstrap, '-C', '-t', self.consumed, '-u', '-q')
+
+    def stop(self):
+        super().stop()
+        if self.copies_mode:
+            copies.report(self.folder / 'agent')
 
     def open_site_server(self):
         """Returns the input's settings that name it."""

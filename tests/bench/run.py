@@ -3,6 +3,7 @@
   ./run bench edge                 all of it; a backlog taken at 1,000/s takes 17 minutes
   ./run bench edge --quick         the backlog taken faster, shorter runs
   ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture, puback
+  ./run bench edge --copies full   with the agent's copies of delivered events at their limit; compare --copies none
   ./run bench path                 from devices to a consumer, secured, beside a Mosquitto bridge and NATS
   ./run bench day                  what a building writes to its SD card in a day, beside the same two peers
   ./run bench peers                every comparison with Apache Kafka and the other peers, in one run
@@ -43,7 +44,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from tests.bench import gateway
+from tests.bench import copies, gateway
 import mosquitto
 from tests.bench import posts
 from tests.bench import puback
@@ -74,19 +75,29 @@ class Bench:
     def __init__(self, args, directory):
         self.args, self.dir, self.bin = args, Path(directory), Path(args.bin)
         self.load = self.bin / 'edgelog-load'
-        self.figures = {}
+        self.figures, self.filled = {}, None
 
     def note(self, part, aim=None, **figures):
         self.figures[part] = {**figures, **({'aim': aim} if aim else {})}
         say(f'  {part}: ' + ', '.join(f'{k} {v}' for k, v in figures.items()) + (f'   (aim: {aim})' if aim else ''))
 
-    def stack(self, name):
-        stack = Stack(self.bin, self.dir / name, self.args.base_port, [AGENT], ['climate:1'])
+    def stack(self, name, topic='climate'):
+        stack = Stack(self.bin, self.dir / name, self.args.base_port, [AGENT], [f'{topic}:1'])
         # The agent's uplink has a listener of its own, so that its traffic can be counted alone.
         self.uplink_port = stack.ports.mqtt + 50
         mosquitto.write_cloud(stack.data / 'mosquitto', stack.ports.mqtt, [AGENT],
                               extra=f'listener {self.uplink_port} 127.0.0.1\n')
         return stack
+
+    def fill_copies(self):
+        """Makes the data folder with which each agent begins."""
+        data = self.dir / 'filled' / 'agent'
+        with self.stack('filled', copies.FILLER) as stack:
+            stack.start()
+            config = agent_config(data.with_suffix('.toml'), stack, AGENT, 1, data, self.uplink_port,
+                                  streams=copies.stream_tables(self.args.copies))
+            copies.fill(self.args.copies, [self.bin / 'edgelog-agent', '--config', config], data)
+        self.filled = data
 
     def site(self, name, stack, more=''):
         port, device_port = stack.ports.site(1), stack.ports.site(1) + 50
@@ -97,14 +108,17 @@ class Bench:
 
     def agent(self, name, stack, linger, site_port=None, uplink_port=None, stdin=False, proxy=False):
         """A configured agent that is not started. It subscribes at the site's Mosquitto, or is a proxy in front of it."""
-        source = ''
+        source, mode = '', self.filled and self.args.copies
+        if self.filled:
+            shutil.copytree(self.filled, self.dir / name / 'agent')
+            os.sync()
         if site_port:
             source = 'name = "site"\nmapping = "plain-json"\n' + (
                 f'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{stack.ports.proxy(1)}"\nserver = "127.0.0.1:{site_port}"'
                 if proxy else f'kind = "mqtt"\nport = {site_port}')
         config = agent_config(self.dir / name / 'agent.toml', stack, AGENT, 1, self.dir / name / 'agent',
-                              uplink_port or self.uplink_port, source,
-                              more=f'linger = "{linger}"\n' + ('stdin = "plain-json"' if stdin else ''))
+                              uplink_port or self.uplink_port, source, copies.stream_tables(mode),
+                              more=f'linger = "{linger}"\n{copies.limit_setting(mode)}' + ('stdin = "plain-json"' if stdin else ''))
         self.agent_admin = f'http://127.0.0.1:{stack.ports.agent_admin(1)}'
         return Process('agent', [self.bin / 'edgelog-agent', '--config', config], stack.logs / 'agent.log')
 
@@ -323,14 +337,19 @@ def main():
     parser.add_argument('--quiet', action='store_true', help='of the part tls: only the run with one event a minute')
     parser.add_argument('--only', choices=[part for parts in PARTS.values() for part in parts], action='append')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
+    copies.add_flag(parser)
     args = parser.parse_args()
     args.bin = programs(args.bin, 'edgelog-load', 'edgelog-agents', 'edgelog-sites')
     work = Path(args.dir or tempfile.mkdtemp(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')))
     bench = Bench(args, work)
     try:
+        if args.copies:
+            bench.fill_copies()
         for name, part in PARTS[args.what].items():
             if name in (args.only or PARTS[args.what]):
                 part(bench)
+        for data in sorted(work.glob('*/agent')) if args.copies else ():
+            say(f'  {data.parent.name}: {copies.mebibytes(data):.1f} MiB of copies at the end')
         json_line(bench.figures)
         return 0
     except (Trouble, subprocess.CalledProcessError, OSError) as trouble:
