@@ -1,6 +1,6 @@
 #pragma once
 // The imports that `edgelog import --undo` has taken back. The log keeps their batches, and every Reader skips them.
-// Their topic holds only producer ids, so every login may read it (docs/internals/formats.md, "Imports").
+// Their topic holds only producer ids, so any reader may read it (docs/internals/formats.md, "Imports").
 #include <set>
 
 #include "ops/kafka/cluster.h"
