@@ -12,6 +12,7 @@
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
 #include "ops/devices/alarm_devices.h"
+#include "ops/kafka/brokers.h"
 #include "ops/kafka/readings.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/model/alerts.h"
@@ -367,19 +368,37 @@ void print_attention(const Snapshot& snapshot) {
     print_class(snapshot, each);
 }
 
-// A site is done once it has been heard since the restore, and none of its streams refills.
-void print_refill(const Snapshot& snapshot) {
-  constexpr std::int64_t shown_ms = 7 * 86'400'000LL;
-  std::int64_t restored_ms = unknown;
-  for (const Node& node : snapshot.nodes)
-    if (snapshot.at_ms - node.restored_ms < shown_ms) restored_ms = std::max(restored_ms, node.restored_ms);
+namespace {
+
+bool is_refilling(const Agent& agent) {
+  return std::ranges::count(agent.report->streams, std::string_view("refilling"), &Stream::state) > 0;
+}
+
+// To a broker, a snapshot looks like a restart. Only the sites notice that the log went back.
+std::int64_t loss_noticed_ms(const Snapshot& snapshot) {
+  std::int64_t at_ms = snapshot.watch.refilled_ms;
+  for (const Agent& agent : snapshot.agents)
+    if (is_refilling(agent)) at_ms = std::max(at_ms, agent.report->seen_ms);
+  return at_ms;
+}
+
+}  // namespace
+
+// A site is done once it has been in contact since the log went back, and none of its streams refills.
+void print_refill(Call& call, const Snapshot& snapshot) {
+  if (snapshot.agents.empty()) return;
+  const auto if_recent = [&](std::int64_t at_ms) -> std::int64_t {
+    constexpr std::int64_t shown_ms = 7 * 86'400'000LL;
+    return snapshot.at_ms - at_ms < shown_ms ? at_ms : unknown;
+  };
+  const std::int64_t restored_ms = if_recent(last_restore_ms(call.cluster(), snapshot.nodes));
+  const std::int64_t noticed_ms = restored_ms >= 0 ? restored_ms : if_recent(loss_noticed_ms(snapshot));
   std::vector<std::string> waiting;
   for (const Agent& agent : snapshot.agents)
-    if (agent.report->seen_ms < restored_ms ||
-        std::ranges::count(agent.report->streams, std::string_view("refilling"), &Stream::state) > 0)
+    if (is_refilling(agent) || agent.report->seen_ms < (agent.connected() ? restored_ms : noticed_ms))
       waiting.push_back(agent.name);
+  if (waiting.empty() && noticed_ms < 0) return;
   const std::int64_t all = std::ssize(snapshot.agents);
-  if (all == 0 || (waiting.empty() && restored_ms < 0)) return;
   print_line(
       printable(fmt::format("Refill    {} of {} done{}{}", count_text(all - std::ssize(waiting)), plural(all, "site"),
                             waiting.empty() ? "" : "; waiting for ", some_of(waiting, std::ssize(waiting)))));

@@ -188,7 +188,7 @@ Status status(Call& call) {
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
   print_attention(*snapshot);
   print_totals(*snapshot);
-  print_refill(*snapshot);
+  print_refill(call, *snapshot);
   print_coverage(*snapshot);
   print_unusable_fields(call, *snapshot);
   return Ok{};

@@ -11,5 +11,7 @@ inline constexpr std::string_view expiring_groups_state = "edgelog.state.groups.
 inline constexpr std::string_view unerased_state = "edgelog.state.unerased";
 // When a broker with logins first started on restored, copied or recovered data, in ms; -1: never.
 inline constexpr std::string_view restored_state = "edgelog.state.restored";
+// The same for any broker.
+inline constexpr std::string_view last_restore_state = "edgelog.state.restore.last";
 
 }  // namespace edgelog::wire

@@ -133,6 +133,16 @@ Result<ActionAnswer> ask_action(Cluster& cluster, std::string_view name, const s
   return answer;
 }
 
+std::int64_t last_restore_ms(Cluster& cluster, const std::vector<Node>& nodes) {
+  std::int64_t at_ms = unknown;
+  for (const Node& node : nodes) {
+    if (!node.online) continue;
+    const auto told = ask_states(cluster, node.id, {wire::last_restore_state});
+    at_ms = std::max(at_ms, told ? state_number(told->find(wire::last_restore_state)->second) : node.restored_ms);
+  }
+  return at_ms;
+}
+
 bool has_open_port(Cluster& cluster, NodeId node) {
   const auto state = broker_state(cluster, node, wire::open_port_state);
   return state && *state == "true";

@@ -22,6 +22,8 @@ Status count_skipped_time(Cluster& cluster);
 
 // One state of one broker. Code::unsupported: it does not know that name.
 Result<std::string> broker_state(Cluster& cluster, NodeId node, std::string_view name);
+// When one of these brokers last started on restored or moved data, with logins or without; or unknown.
+std::int64_t last_restore_ms(Cluster& cluster, const std::vector<Node>& nodes);
 struct ActionAnswer {
   std::string message;
   bool goes_on = false;  // The controller is still at it, and wants to be asked again.

@@ -81,7 +81,7 @@ std::string expiring_groups_text(const World& world, WallMillis wall) {
 
 std::string restored_text(const World& world) {
   const auto& restore = world.store.identity().last_restore;
-  return std::to_string(restore && !world.settings.listeners.empty() ? restore->at.value() : -1);
+  return std::to_string(restore ? restore->at.value() : -1);
 }
 
 // A broker is removed when it has left the voters of the metadata, and the controller has committed that.
@@ -167,7 +167,8 @@ std::optional<std::string> operator_state(World& world, std::string_view name, W
   if (name == wire::overdue_state) return overdue_text(world, wall);
   if (name == wire::unerased_state) return offsets_by_topic(world, unerased_offsets);
   if (name == wire::expiring_groups_state) return expiring_groups_text(world, wall);
-  if (name == wire::restored_state) return restored_text(world);
+  if (name == wire::restored_state) return world.settings.listeners.empty() ? "-1" : restored_text(world);
+  if (name == wire::last_restore_state) return restored_text(world);
   if (name == wire::brokers_state) return memberships_text(world);
   if (name == wire::limits_state) return fmt::format("{}", fmt::join(world.limits->notes(), "; "));
   if (name == wire::tier_state) return world.tier->state_text();
