@@ -59,12 +59,12 @@ def copy_events(brokers):
 class Site:
     """An agent that reads numbered events from its standard input. Event n has the index n in its stream."""
 
-    def __init__(self, test, name):
+    def __init__(self, test, name, uplink_port=None):
         self.name, self.sent = name, 0
         keep = '0s' if name == WITHOUT_COPIES else '3d'
         config = write_text(test.folder / f'{name}.toml', f'[stream.doors]\nkeep_delivered = "{keep}"\n')
         self.process = Agent(test.bin, name, test.folder / f'logs/{name}.log', '--id', name, '--data', test.folder / name,
-                             '--drain', f'{PATIENCE}s', '--uplink-port', test.stack.ports.mqtt,
+                             '--drain', f'{PATIENCE}s', '--uplink-port', uplink_port or test.stack.ports.mqtt,
                              '--uplink-password-file', test.stack.passwords[name], '--config', config, lines='json')
         test.addCleanup(self.stop)
 
