@@ -9,6 +9,7 @@
 #include "ops/kafka/topics.h"
 #include "streams/ask/in_order.h"
 #include "streams/ask/intervals.h"
+#include "streams/ask/lake_hiding.h"
 #include "streams/ask/period_pass.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/topics.h"
@@ -139,8 +140,11 @@ Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope
   if (!archive) return archive.error();
   archive->leave_to_log(*ranges);
   Pass pass{source, scope, suffices, *archive, std::move(*ranges)};
+  const auto is_void = has_hiding_field(archive->columns(), scope, asked_times(question_),
+                                        [&](const Scope& wider) { return open_archive(cluster, source, wider); });
+  inputs_[source].is_void |= is_void && *is_void;
   TRY(learn_from_archive(pass));
-  if (Status read = read_lake(pass); !read) {
+  if (Status read = is_void ? read_lake(pass) : Status(is_void.error()); !read) {
     may_read_other_side_ = prefer_ == ops::Prefer::lake && read.error().code != Code::full;
     return read;
   }

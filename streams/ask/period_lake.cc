@@ -43,7 +43,6 @@ Status Period::learn_from_archive(Pass& pass) {
   input.lake_fields = fields_in(pass.archive.columns());
   for (const std::string& field : input.lake_fields)
     if (!input.survey.wants(field)) input.survey.learn_column(field, {});
-  for (const std::string& column : pass.scope.columns) input.is_void |= has_name_like(input.lake_fields, column);
   pass.has_enough = input.is_void;
   return Ok{};
 }

@@ -1,0 +1,14 @@
+#pragma once
+// Finds out whether rows of the lake make a scope void; see Scope::columns. All sites share a table's columns, so only
+// a cell in a row of the scope's sites counts.
+#include "ops/lake/archive.h"
+#include "streams/ask/scope.h"
+
+namespace edgelog::streams {
+
+using OpenArchive = std::function<Result<ops::Archive>(const Scope&)>;
+
+// It opens nothing unless the table's `columns` have such a field. `asked` is the period of --from and --to.
+Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, Range asked, const OpenArchive& open);
+
+}  // namespace edgelog::streams
