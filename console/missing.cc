@@ -3,13 +3,16 @@
 #include <fmt/core.h>
 
 #include "common/text/strings.h"
+#include "ops/lake/holes.h"
 
 namespace edgelog::ops::console {
 
 std::string missing_period_text(const Visit& visit, const MissingPeriod& missing) {
   const std::string sentence = text::upper_case(missing.sentence.substr(0, 1)) + missing.sentence.substr(1);
   return fmt::format("{}: {}.", sentence,
-                     visit.is_viewer() ? "the server's history cannot be read now; tell your operator" : missing.cause);
+                     visit.is_viewer() && !is_hole(missing)
+                         ? "the server's history cannot be read now; tell your operator"
+                         : missing.cause);
 }
 
 void put_missing_period(Document& out, const Visit& visit, const std::optional<MissingPeriod>& missing) {

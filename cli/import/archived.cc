@@ -5,6 +5,7 @@
 #include "common/text/history.h"
 #include "ops/adapters/terminal.h"
 #include "ops/lake/archive.h"
+#include "ops/lake/holes.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::importing {
@@ -60,7 +61,7 @@ Status read_archived(Cluster& cluster, const ImportRecord& own, const Findings& 
                      const TakeStored& take) {
   const auto archive = Archive::open(cluster, own.topic, rows_near(own, file, all), Prefer::log);
   TRY(archive);
-  if (const auto& missing = archive->missing(); missing && !missing->cause.empty()) return missing->error();
+  if (const auto& missing = archive->missing(); missing && !is_hole(*missing)) return missing->error();
   std::int64_t left = std::ssize(archive->files());
   for (const lake::DataFile& one : archive->files()) {
     show_progress("Looking for these devices in the lake: " + plural(left--, "file") + " left");

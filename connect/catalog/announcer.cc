@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/lake/iceberg/holes.h"
 #include "common/lake/iceberg/table.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/topics.h"
@@ -23,7 +24,7 @@ std::optional<std::int64_t> oldest_row_ms(const lake::Contents& contents, const 
 
 // Readers then know what they may miss while the lake is down.
 void describe_restores(const lake::Progress& progress, const ops::Topic& topic, ops::KeptTopic& kept) {
-  const std::vector<lake::LostRows> lost = progress.eras.lost_rows(topic.id);
+  const std::vector<lake::LostRows> lost = lake::lost_by_restores(progress.eras, topic.id);
   kept.lost_until_ms = lost.empty() ? 0 : lost.back().noticed_ms;
   kept.epoch = -1;
   for (const auto& [partition, position] : progress.positions) kept.epoch = std::max(kept.epoch, position.epoch);

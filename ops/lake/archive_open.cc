@@ -3,14 +3,15 @@
 
 #include <algorithm>
 
+#include "common/lake/iceberg/holes.h"
 #include "common/lake/iceberg/table.h"
-#include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "ops/kafka/epochs.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/lake/archive_state.h"
 #include "ops/lake/batches.h"
+#include "ops/lake/holes.h"
 #include "ops/lake/offers.h"
 #include "ops/lake/table_position.h"
 #include "ops/model/format.h"
@@ -26,8 +27,6 @@ bool may_have_arrived(const lake::Selection& selection, const lake::DataFile& fi
   const std::int64_t committed_ms = table.clock.value() - table.age_ms + lake::stored_ms_of(file);
   return std::max(committed_ms, file.times.second / 1000) + wrong_clock_ms >= selection.from_ms;
 }
-
-std::string minute_in_utc(std::int64_t ms) { return text::format_iso8601(WallMillis{ms}).substr(0, 16) + 'Z'; }
 
 // Once there is a table, the log's ends are asked for after its version, so its positions cannot be ahead of them.
 class Opening {
@@ -145,7 +144,7 @@ Status Opening::open_best_table(const std::vector<Offer>& offers) {
 
 Status Opening::read_positions() {
   const lake::Progress& progress = state_.table->metadata.progress;
-  state_.lost = progress.eras.lost_rows(topic_.id);
+  state_.lost = lake::lost_by_restores(progress.eras, topic_.id);
   if (progress.is_stopped || !progress.eras.follows(topic_.id)) return Ok{};
   positions_ = progress.positions;
   if (positions_.size() > in_log_.size()) {  // Partitions may just have been added.
@@ -173,6 +172,7 @@ Status Opening::cut_partitions() {
   if (is_ahead && !state_.files.empty())
     note_missing_by_restore(Kind::restored, io::wall_now().value(),
                             "the lake cannot tell which; `edgelog status` has the remedy");
+  name_holes(lake::holes_of(state_.table->metadata.progress.eras, topic_.id), state_);
   // If the log gives everything, a damaged file must not fail the read.
   const auto has_no_rows = [](const Cut& cut) { return cut.rows_below == 0; };
   if (state_.lost.empty() && std::ranges::all_of(state_.cuts, has_no_rows)) state_.files.clear();
@@ -251,10 +251,8 @@ void Opening::note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_
     from_ms.reset();
     to_ms = std::max(to_ms, state_.missing->to_ms);
   }
-  const std::string period = from_ms ? fmt::format("between {} and {}", minute_in_utc(*from_ms), minute_in_utc(to_ms))
-                                     : "from before " + minute_in_utc(to_ms);
   state_.missing = MissingPeriod{Kind::deleted, from_ms.value_or(INT64_MIN), to_ms,
-                                 fmt::format("events of {} {} are missing", state_.topic, period), cause};
+                                 missing_sentence(state_.topic, from_ms.value_or(INT64_MIN), to_ms), cause};
 }
 
 void Opening::note_missing_by_restore(Kind kind, std::int64_t to_ms, const std::string& cause) {

@@ -7,9 +7,44 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/lake/iceberg/holes.h"
+#include "connect/lake/tables/arrivals.h"
 #include "connect/lake/writer/topic_copy.h"
 
 namespace edgelog::lake {
+namespace {
+
+// A partition may have been added while the lake was away.
+bool has_skipped(const std::optional<Position>& stored, const Resumption& next) {
+  return (stored ? next.missing : next.position.next) > 0;
+}
+
+// The partitions in which retention has taken unread records.
+struct SkippedOffsets {
+  void add(std::int32_t partition, const Position& position, const LogFacts& log) {
+    constexpr std::int64_t offsets_max = 100;  // Markers and late records may come first.
+    last_read[partition] = position.last;
+    if (log.first < log.end) survivors[partition] = {log.first, std::min(log.end, log.first + offsets_max)};
+  }
+
+  // A bound that cannot be found is the widest, and never holds up the table.
+  Hole hole(const Table& table, SideReader& log, const std::string& topic) const {
+    const std::int64_t now_ms = io::wall_now().value();
+    std::int64_t from_ms = earliest_arrival_ms(table, last_read).value_or(Hole::unknown_start);
+    if (from_ms > now_ms) from_ms = Hole::unknown_start;
+    std::set<std::int32_t> bounded;
+    std::int64_t to_ms = from_ms;
+    const Status read = log.read(topic, survivors, [&](std::int32_t partition, const rdkafka::Record& record) {
+      if (record.at_ms > from_ms && bounded.insert(partition).second) to_ms = std::max(to_ms, record.at_ms);
+    });
+    return {from_ms, read && bounded.size() == last_read.size() ? std::min(to_ms, now_ms) : now_ms};
+  }
+
+  OffsetByPartition last_read;
+  SideReader::Spans survivors;
+};
+
+}  // namespace
 
 Status TopicCopy::follow_log() {
   table_->discard_pending();
@@ -21,6 +56,8 @@ Status TopicCopy::compare_positions() {
   const auto facts = around_.log.facts(topic_, positions);
   if (!facts) return facts.error();
   std::vector<std::int32_t> replaced;
+  SkippedOffsets skipped;
+  const bool has_begun = !positions.empty();
   for (const auto& [partition, log] : *facts) {
     const auto stored = positions.contains(partition) ? std::optional(positions[partition]) : std::nullopt;
     const Resumption next = resume(stored, log);
@@ -31,9 +68,12 @@ Status TopicCopy::compare_positions() {
       continue;
     }
     note(partition, stored.value_or(Position{}), next);
+    if (has_skipped(stored, next) && has_begun) skipped.add(partition, next.position, log);
     positions[partition] = next.position;
     end_offsets_at_start_[partition] = log.end;
   }
+  if (!skipped.last_read.empty())
+    note_hole(table_->pending().eras, skipped.hole(table_->table(), around_.log, topic_), newest_file_ms());
   decide_on_replaced(replaced, *facts);
   if (around_.senders && !stopped_.empty()) {
     // A partition that was empty fits any log. Its new rows would belong to a topic that a restore is about to replace.

@@ -1,0 +1,20 @@
+#pragma once
+// A missing period that no repair brings back. Its kind is `unchecked`, so readers name it and go on.
+#include "common/lake/iceberg/holes.h"
+#include "ops/lake/archive.h"
+
+namespace edgelog::ops {
+
+inline constexpr const char* hole_cause =
+    "the log deleted them before the lake had stored them; choose a period before or after that";
+
+inline bool is_hole(const MissingPeriod& missing) { return missing.cause == hole_cause; }
+
+// Adds those that meet the selection to what the archive misses, as one period. Any other cause prevails.
+void name_holes(std::span<const lake::Hole> holes, Archive::State& state);
+
+// The wording of every missing period. A negative start is unknown.
+std::string missing_sentence(const std::string& topic, std::int64_t from_ms, std::int64_t to_ms);
+std::string minute_in_utc(std::int64_t ms);
+
+}  // namespace edgelog::ops
