@@ -1,5 +1,7 @@
 #include "tests/sim/edge/edge.h"
 
+#include <set>
+
 #include "tests/sim/edge/devices.h"
 #include "tests/sim/edge/gateway_node.h"
 
@@ -325,20 +327,37 @@ class World {
   bool healed_ = false;
 };
 
-}  // namespace
+template <class Value, class Counter>
+std::vector<Value> without_counters(const std::vector<Value>& all, const std::set<Counter>& left_out) {
+  std::vector<Value> rest;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (!left_out.contains(static_cast<Counter>(i))) rest.push_back(all[i]);
+  return rest;
+}
 
-Kind kind() {
-  return {"edge", fault_names(), check_names(), [](std::uint64_t seed, Trace& trace) {
-            World world(seed, trace, Copies::none);
-            return world.run();
+// Both kinds share one world. Each leaves to the other the faults and checks that its own plans never reach.
+Kind kind_without(const char* name, Copies copies, const std::set<Fault>& faults, const std::set<Check>& checks) {
+  return {name, without_counters(fault_names(), faults), without_counters(check_names(), checks),
+          [=](std::uint64_t seed, Trace& trace) {
+            SeedResult result = World(seed, trace, copies).run();
+            result.faults = without_counters(result.faults, faults);
+            result.checks = without_counters(result.checks, checks);
+            return result;
           }};
 }
 
+}  // namespace
+
+Kind kind() {
+  return kind_without("edge", Copies::none, {Fault::copies_lost},
+                      {Check::kept_is_refilled, Check::refill_is_stored_once, Check::deleted_stays_deleted});
+}
+
+// Its runs are too short to forget a source, never idle, and never have a thin link as their only fault.
 Kind refill_kind() {
-  return {"refill", fault_names(), check_names(), [](std::uint64_t seed, Trace& trace) {
-            World world(seed, trace, Copies::kept);
-            return world.run();
-          }};
+  return kind_without("refill", Copies::kept, {Fault::source_forgotten},
+                      {Check::idle_is_silent, Check::idle_site_learns, Check::each_byte_once, Check::door_is_prompt,
+                       Check::backlog_drains});
 }
 
 }  // namespace edgelog::sim::edge
