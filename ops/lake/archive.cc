@@ -108,8 +108,11 @@ void Archive::leave_to_log(std::vector<Range>& ranges) const {
 
 // The lake's writer skips the same records.
 bool Archive::repeats(const EventView& event) const {
-  const Cut& divided = state_->cut(event.partition.value());
-  return !divided.lost_reads.empty() && divided.lost_reads.has(event.header(text::refill_header));
+  const text::LostReads& lost = state_->cut(event.partition.value()).lost_reads;
+  if (lost.empty()) return false;
+  return lost.has(event.header(text::refill_header)) || lost.has(event.header(text::backlog_header)) ||
+         lost.repeats_by_content({event.offset, event.time_ms, event.key(), event.value()},
+                                 [&](const char* name) { return std::string(event.header(name)); });
 }
 
 Result<std::vector<lake::Piece>> Archive::pieces(const lake::DataFile& file) const {

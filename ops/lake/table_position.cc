@@ -16,7 +16,8 @@ LastRecord compare_last_record(Cluster& cluster, const PartitionInLog& log, cons
   const auto compare = [&](std::int64_t offset, std::int64_t time_ms, const record::RecordView& one) {
     const EventView event{.record = one};
     if (offset != position.last || lake::record_hash(time_ms, event.key(), event.value()) != position.hash) return;
-    found = event.header(text::refill_header).empty() ? LastRecord::same : LastRecord::refilled;
+    const bool is_first = event.header(text::refill_header).empty() && event.header(text::backlog_header).empty();
+    found = is_first ? LastRecord::same : LastRecord::refilled;
   };
   const auto batches = fetch_batches(cluster, {log.topic, log.range.partition, position.last}, 1);
   return batches && batches->visit_records(compare) ? found : LastRecord::other;
