@@ -34,8 +34,10 @@ bool CounterCourse::keeps_falling(std::int64_t span_ms) const {
 // A comma within a text splits it alike on both sides, so this needs no parser.
 std::uint64_t Changes::hash_of(std::string_view value) {
   std::uint64_t sum = 0;
-  for (std::string_view rest = value.size() < 2 ? "" : value.substr(1, value.size() - 2); !rest.empty();) {
-    std::string_view member = text::take_until(rest, ',');
+  text::skip(value, '{');
+  if (value.ends_with('}')) value.remove_suffix(1);
+  while (!value.empty()) {
+    std::string_view member = text::take_until(value, ',');
     const std::string_view name = text::take_until(member, ':');
     const auto number = text::to_number<double>(member);
     sum += fnv1a(name, number ? std::rotl(std::bit_cast<std::uint64_t>(*number), 32) : fnv1a(member));
