@@ -38,7 +38,9 @@ std::uint64_t Changes::hash_of(std::string_view value) {
   if (value.ends_with('}')) value.remove_suffix(1);
   while (!value.empty()) {
     std::string_view member = text::take_until(value, ',');
-    const std::string_view name = text::take_until(member, ':');
+    const std::string_view name(member.begin(), std::ranges::find(member, ':'));
+    member.remove_prefix(name.size());
+    text::skip(member, ':');
     const auto number = text::to_number<double>(member);
     sum += fnv1a(name, number ? std::rotl(std::bit_cast<std::uint64_t>(*number), 32) : fnv1a(member));
   }
