@@ -40,7 +40,7 @@ METERS = {
     'a phase is missing from a sum': ([8000, 8001, 5002, 5003, 5004, 8005, 8006, 8007, 8008], 8, 2),
     'stray negative for hours': ([8000, 8001, -1, -1, -1, -1, 8006, 8007, 8008, 8009], 9, 2),
     'a false start': ([8000, 8001, 0, 0.001, 8004, 8005, 8006, 8007], 7, 1),
-    'a huge rise just before a reset': ([8000, 8001, 8500, 0, 1, 2], 3, 1),
+    'a huge rise just before a reset': ([8000, 8001, 9000, 0, 1, 2], 3, 1),
     'replaced just now': ([8000, 8001, 3000], 1, 1),
     'heater switched on': ([50, 50.001, 50.002, 52, 54, 56], 6, 0),
     'kettle': ([5, 5, 5, 5.1, 5.1], 0.1, 0),
