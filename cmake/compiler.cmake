@@ -24,6 +24,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # In GCC's C++ -Wconversion does not include the signs.
   target_compile_options(edgelog_flags INTERFACE -Wno-deprecated-declarations -Wno-sign-conversion)
   target_compile_options(edgelog_flags INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # for ccache
+  if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG STREQUAL "-O0")
+    # Checking format strings would take a twentieth of the demo's build. All other presets check them.
+    target_compile_definitions(edgelog_flags INTERFACE FMT_CONSTEVAL=)
+  endif()
 endif()
 if(EDGELOG_SANITIZE)
   target_compile_options(edgelog_flags INTERFACE -fsanitize=${EDGELOG_SANITIZE} -fno-sanitize-recover=all)
