@@ -84,6 +84,7 @@ class QuietSite(SiteCase):
 
 
 @pytest.mark.full
+@pytest.mark.apart
 class BesideARelease(SiteCase):
     @classmethod
     def setUpClass(cls):

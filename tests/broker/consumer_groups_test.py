@@ -90,6 +90,7 @@ class UpgradeCase(harness.TestCase):
         return process.start()
 
 
+@pytest.mark.apart
 class Upgrade(UpgradeCase):
     def join(self, port):
         try:
@@ -121,6 +122,7 @@ class Upgrade(UpgradeCase):
         self.assertNotEqual(self.switch(2, released).child.wait(60), 0, 'the released version opened the data')
 
 
+@pytest.mark.apart
 class Mixing(UpgradeCase):
     def member(self, protocol):
         return self.start(protocol, 'env', f'PYTHONPATH={packages.confluent_kafka()}', f'GROUP_PROTOCOL={protocol}',

@@ -96,6 +96,7 @@ class Quotas(Brokers):
 
 
 @pytest.mark.full
+@pytest.mark.apart
 class Upgrade(Brokers):
     def test_the_first_quota_waits_for_the_last_broker_of_the_release(self):
         current, released = self.bin, self.args.old or build_release() or self.skipTest('needs the release in git, or --old')

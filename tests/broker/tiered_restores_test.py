@@ -282,6 +282,7 @@ class Tls(OneBroker):
 
 
 @pytest.mark.full
+@pytest.mark.apart
 class Upgrade(Base):
     def switch(self, index, programs, *flags):
         process = self.cluster.processes[index]

@@ -404,6 +404,7 @@ def test_on_apache_kafka():
 
 
 @pytest.mark.full
+@pytest.mark.apart
 def test_on_a_broker_of_0_6():
     released = harness.options.old or build_release('a06554df') or pytest.skip('needs 0.6 in git, or --old')
     with Fleet(broker_bin=released) as fleet:

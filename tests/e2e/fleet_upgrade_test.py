@@ -420,6 +420,7 @@ class Copies(UpgradeWorld):
         self.assertFalse(self.has_alert())
 
 
+@pytest.mark.apart
 class From06(BadVersions):
     def released_agent(self):
         released = self.args.old or build_release('a06554df', ('edgelog-agent',)) or self.skipTest('needs 0.6 in git, or --old')
