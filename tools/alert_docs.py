@@ -9,9 +9,13 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 HEAD = """# Alarms and alerts by severity, and what to do
 
-Each kind has one of [four classes](alerts.md#severity-the-four-classes).
-JSON, metrics and Alertmanager know it by its `kind` and `level`.
-`tools/alert_docs.py` makes this page from the program's own table.
+This page lists every alarm and alert that edgelog can raise, grouped into [four classes](alerts.md#severity-the-four-classes)
+by how soon you must act. Look up the title of your notification to see what to do.
+
+To match an alert in a script, use the `kind` column, which is its identifier in JSON and metrics.
+To route it in Alertmanager, use the `level` column, which becomes its `severity` label.
+
+`tools/alert_docs.py` generates this page from the source code.
 """
 HEADINGS = {'danger': 'Danger', 'today': 'Act today', 'later': 'Fix later', 'record': 'On record'}
 STRING = r'"(?:[^"\\]|\\.)*"'
