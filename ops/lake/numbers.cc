@@ -16,8 +16,8 @@ class NumberReader {
  public:
   using Visit = std::function<void(const ArchivedNumber&)>;
 
-  NumberReader(const Archive& archive, const std::vector<std::string>& fields, const Visit& visit)
-      : archive_(archive), fields_(fields), visit_(visit) {
+  NumberReader(const Archive& archive, const std::vector<std::string>& fields, const Visit& visit, Numerals numerals)
+      : archive_(archive), fields_(fields), visit_(visit), numerals_(numerals) {
     for (std::size_t i = lake::fixed::count; i < archive.columns().size(); ++i) {
       const lake::Column& column = archive.columns()[i];
       if (column.nested || column.field.empty() || column.field == "time_uncertain") continue;
@@ -52,13 +52,13 @@ class NumberReader {
     return has_cells(lake::fixed::misfits) || std::ranges::any_of(of_fields_, has_cells);
   }
 
-  // A text matters only because it may have replaced a misfit of the same name.
+  // A text that does not count may still have replaced a misfit of the same name.
   std::vector<std::size_t> columns_of(const lake::Piece& piece) const {
     std::vector<std::size_t> columns{lake::fixed::event_time, lake::fixed::site, lake::fixed::device,
                                      lake::fixed::misfits};
+    const bool needs_texts = numerals_ == Numerals::counted || piece.has_cells(lake::fixed::misfits);
     for (const std::size_t index : of_fields_)
-      if (archive_.columns()[index].type != lake::Type::text || piece.has_cells(lake::fixed::misfits))
-        columns.push_back(index);
+      if (archive_.columns()[index].type != lake::Type::text || needs_texts) columns.push_back(index);
     return columns;
   }
 
@@ -85,6 +85,7 @@ class NumberReader {
       case lake::Type::number: return emit(column.field, std::bit_cast<double>(*cell), json::Kind::number);
       case lake::Type::integer: return emit(column.field, static_cast<double>(*cell), json::Kind::number);
       case lake::Type::boolean: return emit(column.field, static_cast<double>(*cell), json::Kind::boolean);
+      case lake::Type::text: return visit_text(column.field, cells.text(*cell));
       case lake::Type::json:
         json_.clear(cells.text(*cell).size(), 1);
         return visit_value(column.field, {json::Kind::nested, cells.text(*cell), cells.text(*cell)});
@@ -112,7 +113,13 @@ class NumberReader {
     return members;
   }
 
+  void visit_text(std::string_view field, std::string_view written) const {
+    if (numerals_ == Numerals::skipped) return;
+    if (const auto number = text::to_number<double>(written)) emit(field, *number, json::Kind::number);
+  }
+
   void visit_value(const std::string& field, const json::Value& value) {
+    if (value.kind == json::Kind::string) return visit_text(field, value.text);
     if (value.kind == json::Kind::boolean) return emit(field, value.raw == "true" ? 1 : 0, value.kind);
     if (const auto number = text::to_number<double>(value.raw)) return emit(field, *number, value.kind);
     if (!value.raw.starts_with('{') || !leads_to_wanted(field)) return;
@@ -127,6 +134,7 @@ class NumberReader {
   const Archive& archive_;
   const std::vector<std::string>& fields_;
   const Visit& visit_;
+  const Numerals numerals_;
   std::vector<std::size_t> of_fields_;  // The columns that may hold a wanted field.
   json::Reader json_;
   std::string key_;  // This and the time are those of the row that is being visited.
@@ -136,8 +144,8 @@ class NumberReader {
 }  // namespace
 
 Status visit_numbers(const Archive& archive, const std::vector<std::string>& fields,
-                     const std::function<void(const ArchivedNumber&)>& visit) {
-  NumberReader reader(archive, fields, visit);
+                     const std::function<void(const ArchivedNumber&)>& visit, Numerals numerals) {
+  NumberReader reader(archive, fields, visit, numerals);
   for (const lake::DataFile& file : archive.files()) TRY(reader.read(file));
   return Ok{};
 }

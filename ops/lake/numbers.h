@@ -13,8 +13,11 @@ struct ArchivedNumber {
   bool is_state = false;  // It was true or false.
 };
 
+// Texts that spell a number, such as "21.5". A reader must treat them here as it does in the log.
+enum class Numerals : std::uint8_t { skipped, counted };
+
 // Reads only the columns of `fields`, or those of all fields if none is given. The order is not that of time.
 Status visit_numbers(const Archive& archive, const std::vector<std::string>& fields,
-                     const std::function<void(const ArchivedNumber&)>& visit);
+                     const std::function<void(const ArchivedNumber&)>& visit, Numerals numerals = Numerals::skipped);
 
 }  // namespace edgelog::ops

@@ -54,9 +54,10 @@ Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumb
   if (archive->missing() && missing.empty())
     missing = cluster.options().shows ? archive->missing()->sentence : archive->missing()->error().what;
   TRY(read_log_beyond(*archive, cluster, search, take));
-  return visit_numbers(*archive, search.fields, [&take](const ArchivedNumber& number) {
+  const auto take_row = [&take](const ArchivedNumber& number) {
     if (!number.is_state && std::isfinite(number.value)) take(number.key, number.field, {number.at_ms, number.value});
-  });
+  };
+  return visit_numbers(*archive, search.fields, take_row, Numerals::counted);
 }
 
 }  // namespace edgelog::ops::use
