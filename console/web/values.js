@@ -2,7 +2,7 @@
 import { label } from './ui.js';
 
 const units = { c: '°C', percent: '%', ppm: 'ppm', hpa: 'hPa', lux: 'lx', w: 'W', wh: 'Wh', m3: 'm³', va: 'VA', var: 'var', v: 'V', mv: 'mV', a: 'A', hz: 'Hz', dbm: 'dBm', db: 'dB' };
-const measures = /^(.*(?:temperature|setpoint|point|humidity|moisture|valve|battery|pressure|co2|illuminance|power|energy\w*|used|returned|volume|voltage|current|frequency|rssi|snr))_([a-z]+)$/;
+const measures = /^(.*(?:temperature|setpoint|point|humidity|moisture|valve|battery|pressure|co2|illuminance|power|energy\w*|used|returned|volume|voltage|current|frequency|rssi|snr))_([a-z0-9]+)$/;
 
 // temperature_c: {title: 'Temperature', unit: '°C'}. Nested names keep the device's own spelling.
 export function fieldOf(name) {
