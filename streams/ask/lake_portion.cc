@@ -2,7 +2,6 @@
 
 #include <cmath>
 #include <map>
-#include <numeric>
 
 #include "common/lake/rows/fixed_columns.h"
 #include "common/lake/scan/record_maker.h"
@@ -184,17 +183,15 @@ class PieceReader {
   Device& device_of(std::size_t row) {
     const Place place{cursors_[lake::fixed::site].value_or(row, -1), cursors_[lake::fixed::device].value_or(row, -1)};
     Latest& latest = latest_[static_cast<std::size_t>(place.second + 1)];
-    if (latest.device == nullptr || latest.site != place.first) latest = {place.first, &device_at(place)};
+    if (latest.device == nullptr || latest.site != place.first) latest = {place.first, &device_at(place, row)};
     return *latest.device;
   }
 
-  Device& device_at(Place place) {
-    const CellCursor &site = cursors_[lake::fixed::site], &name = cursors_[lake::fixed::device];
+  Device& device_at(Place place, std::size_t row) {
     const auto [found, is_new] = devices_.try_emplace(place);
     Device& device = found->second;
     if (!is_new) return device;
-    if (place.first >= 0) device.key.append(site.text(place.first)).append("/");
-    if (place.second >= 0) device.key.append(name.text(place.second));
+    device.key = lake::key_of(rows_, row);
     device.is_wanted = portion_.scope().sites.has(device.key) && portion_.scope().has_device(device.key);
     return device;
   }
@@ -230,12 +227,6 @@ class PieceReader {
   Event event_;                 // of the present row, without its key and value
 };
 
-Result<lake::Rows> read_whole_rows(const ops::Archive& archive, const lake::Piece& piece) {
-  std::vector<std::size_t> columns(archive.columns().size());
-  std::iota(columns.begin(), columns.end(), std::size_t{0});
-  return archive.read(piece, columns);
-}
-
 }  // namespace
 
 Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
@@ -248,7 +239,7 @@ Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const L
   Result<lake::Rows> whole = lake::Rows{};
   for (std::size_t row = 0; row < rows->count; ++row) {
     if (reader.take_typed(row)) continue;
-    if (whole->count == 0) whole = read_whole_rows(archive, piece);
+    if (whole->count == 0) whole = archive.read(piece, records.needed());
     if (!whole) return whole.error();
     ASSERT(whole->count == rows->count);  // An archive is one version of its table.
     reader.take_record(row, records.make(*whole, row));
