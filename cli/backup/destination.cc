@@ -83,6 +83,7 @@ Result<Destination> find_destination(const Path& root, const Request& request) {
   if (!chosen.is_series() || !lies_within(folder, chosen.target)) return chosen;
   chosen.kind = Destination::Kind::nightly_series;
   chosen.target = folder;
+  chosen.lake_recipients = keys;  // Every nightly file depends on that one copy, so only these keys may lock it.
   chosen.kept = {.files = std::max(days, request.keep.value_or(0)), .days = days};
   return chosen;
 }

@@ -149,6 +149,10 @@ class BackupRun {
             " It does not have the lake {}, which needs a folder on another disk, or `edgelog lake copy`.", local.name);
       else if (backup::is_paused(root_))
         text_ += fmt::format(" It does not have the lake {}, which waits for the take-over.", local.name);
+      else if (to_.lake_recipients.empty() && !to_.recipients.empty())
+        text_ += fmt::format(
+            " It does not have the lake {}, whose copy in this folder is encrypted only by encrypt_to in backup.toml.",
+            local.name);
       else
         copy_lake(local, file_bytes);
     }

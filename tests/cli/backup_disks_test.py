@@ -146,6 +146,18 @@ class WithLake(Nights):
         self.add(range(7, 8))
         self.assertEqual(self.values('doors'), list(range(8)))
 
+    def test_one_runs_key_does_not_lock_the_lake_of_plain_nightly_backups(self):
+        plain, key, _ = self.settings.read_text().rsplit('"', 2)
+        self.settings.write_text(plain.removesuffix('encrypt_to = ['))
+        self.back_up()
+        copy = {path: path.read_bytes() for path in self.disk.glob('*/*/*')}
+        self.add(range(3, 6))
+        told = self.back_up('--encrypt-to', key)
+        self.assertEqual(set(self.disk.glob('*/*/*')), set(copy))
+        self.assertTrue(all(path.read_bytes() == content for path, content in copy.items()))
+        self.assertIn('does not have the lake', told)
+        self.assertIn('1 new file', self.back_up())
+
     def test_the_copy_follows_an_erasure_but_no_loss(self):
         self.back_up()
         self.assertIn(f'The copy in {self.disk}', self.lake_command(self.writer, 'erase', 'doors', '--where', 'n=1', '--yes'))
