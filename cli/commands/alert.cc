@@ -328,10 +328,6 @@ Status alert_unmute(Call& call) {
   return call.done(title.empty() ? "Unmuted " + name : fmt::format("Unmuted {} at {}", title, name));
 }
 
-}  // namespace
-
-namespace {
-
 void add_alarm_lines(std::vector<std::string>& lines, const Notices& alarms, AlertClass alert_class) {
   std::map<std::pair<int, std::string>, std::set<std::string>> sites;  // by rank and title
   for (const auto& alarm : alarms)
@@ -356,20 +352,6 @@ void print_class(const Snapshot& snapshot, AlertClass alert_class) {
   for (const std::string& line : lines) print_line(printable(line));
 }
 
-}  // namespace
-
-void print_attention(const Snapshot& snapshot) {
-  const auto active = std::ranges::count_if(
-      snapshot.alerts, [](const Alert& alert) { return class_of_fault(alert.kind) > AlertClass::record; });
-  if (!snapshot.alarms.empty()) print_line(plural(std::ssize(snapshot.alarms), "open alarm"));
-  if (active > 0) print_line(plural(active, "active alert"));
-  if (active == 0 && snapshot.alarms.empty()) print_line("No active alerts");
-  for (const AlertClass each : {AlertClass::danger, AlertClass::today, AlertClass::later, AlertClass::record})
-    print_class(snapshot, each);
-}
-
-namespace {
-
 bool is_refilling(const Agent& agent) {
   return std::ranges::count(agent.report->streams, std::string_view("refilling"), &Stream::state) > 0;
 }
@@ -383,6 +365,16 @@ std::int64_t loss_noticed_ms(const Snapshot& snapshot) {
 }
 
 }  // namespace
+
+void print_attention(const Snapshot& snapshot) {
+  const auto active = std::ranges::count_if(
+      snapshot.alerts, [](const Alert& alert) { return class_of_fault(alert.kind) > AlertClass::record; });
+  if (!snapshot.alarms.empty()) print_line(plural(std::ssize(snapshot.alarms), "open alarm"));
+  if (active > 0) print_line(plural(active, "active alert"));
+  if (active == 0 && snapshot.alarms.empty()) print_line("No active alerts");
+  for (const AlertClass each : {AlertClass::danger, AlertClass::today, AlertClass::later, AlertClass::record})
+    print_class(snapshot, each);
+}
 
 // A site is done once it has been in contact since the log went back, and none of its streams refills.
 void print_refill(Call& call, const Snapshot& snapshot) {

@@ -52,7 +52,7 @@ Status site_list(Call& call) {
             count_text(site.alarms),
             site_devices_text(site),
             or_dash(building_labels(*site.building)),
-            site.dangers.empty() ? "-" : joined(site.dangers)};
+            or_dash(joined(site.dangers))};
   };
   return call.print_list(summarize_sites(*snapshot), "-urgency",
                          {"SITE", "STATE", "AGENTS", "ALARMS", "DEVICES", "LABELS", "DANGER"}, cells);

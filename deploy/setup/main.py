@@ -210,9 +210,9 @@ def setup(args: argparse.Namespace) -> None:
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
     renewal.begin(place, args.renew_secrets, args.join)
-    is_new_server = server.has_own_broker() and not server.BROKER.exists() and not args.join
-    default_lake.plan(args, is_new=server.has_own_broker() and not server.BROKER.exists())
-    has_new_backups = backups.configure(args.backup, is_new_server=is_new_server)
+    is_new = server.has_own_broker() and not server.BROKER.exists()
+    default_lake.plan(args, is_new=is_new)
+    has_new_backups = backups.configure(args.backup, is_new_server=is_new and not args.join)
     if args.join:
         place = wanted = joined(args.join, place, args.names)
     if server.has_lost_kafka_ca():
