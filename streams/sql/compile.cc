@@ -60,8 +60,18 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
   return "the dialect is SQLite's; a name with '-' or '.', or that is a keyword, needs \"double quotes\"";
 }
 
+// Whether the unknown column is consumption() of a field that no topic has.
+bool counts_unknown_field(const Query& query, const std::string& column) {
+  const auto is_counted = [&](const Field& field) {
+    return column.ends_with(fmt::format("({})", text::lower_case(field.name)));
+  };
+  const auto has_it = [&](const Source& source) { return std::ranges::any_of(source.declared, is_counted); };
+  return column.ends_with(')') && std::ranges::none_of(query.sources, has_it);
+}
+
 // For names that exist, but not in the way that the SELECT asks for them.
 std::string hint_for_name(const Query& query, std::string_view message) {
+  if (query.is_question() && counts_unknown_field(query, unknown_column_in(message))) return {};
   if (unknown_column_in(message).find("consumption(") != std::string::npos ||
       message.find("consumption_in_doubt") != std::string_view::npos || message.ends_with("function: consumption"))
     return "consumption() takes the plain name of a field of a topic in `from`, in the SELECT that reads that topic, "
