@@ -12,6 +12,8 @@ using Kind = Point::Kind;
 
 constexpr double huge_factor = 50;  // times the largest recent step
 constexpr double dip_floor = 0.9;   // of the last reading; above it, a fall is probably noise or an old message
+constexpr double hour_ms = 3'600'000;
+constexpr double hourly_climb_max = 0.02;  // of a large rise, so 2 kW
 
 // 100 kWh or 100 m³, if the name has a unit.
 std::optional<double> large_rise_of(std::string_view field) {
@@ -37,11 +39,13 @@ class Counter {
   void drop_pending_above(double value);
   void end_dip();
   bool may_have_restarted(std::size_t index) const;
+  bool restarted_in_pause() const;
   void follow_fall();
   void take_fall();
   void settle_fall(std::size_t index);
   void take_rise(std::size_t index);
   void confirm();
+  bool is_first_true_reading(const Point& point) const;
   void take_back(std::size_t points);
   void start_at(std::size_t index, Step step);
   void book(std::size_t index, Step step);
@@ -75,6 +79,7 @@ std::vector<Step> Counter::run() && {
 void Counter::take() {
   const double value = readings_[now_].value;
   if (pending_ > 0) drop_pending_above(value);
+  if (saw_zero_ && restarted_in_pause()) return start_at(now_, {value, Doubt::fall});
   if (value > top() && now_ <= started_at_ + history) end_dip();
   if (value >= top())
     take_rise(now_);
@@ -98,15 +103,18 @@ void Counter::drop_pending_above(double value) {
 }
 
 // A sum of three phases dips while one is missing, and a hub may send -1 for a while. The way back up is no use. A
-// smaller rise still counts, since a counter with a daily reset looks the same.
+// counter with a daily reset looks the same if the dip began at zero, and the rise is small or follows a silence.
 void Counter::end_dip() {
   const Reading reading = readings_[now_];
   const std::size_t points = trail_.dip_ended_by(reading.value);
   if (points == 0) return;
   const Pace pace = trail_.pace_until(reading.time_ms);
   const double rise = reading.value - top();
-  if (pace.was_silent || rise <= huge_factor * pace.largest) return;
-  if (is_large(rise, top())) take_back(points);
+  if (rise <= (pace.was_silent ? restart_factor : huge_factor) * pace.largest) return;
+  const Point& start = trail_[points - 1];
+  const bool began_at_zero = start.rise > 0 || (start.value >= 0 && start.value < reading.value / 4);
+  const bool may_be_use = began_at_zero && (pace.was_silent || !is_large(rise, top()));
+  if (!may_be_use) take_back(points);
   book(now_, {.doubt = Doubt::fall});
 }
 
@@ -117,6 +125,23 @@ bool Counter::may_have_restarted(std::size_t index) const {
   const Reading reading = readings_[index];
   const Pace pace = trail_.pace_until(reading.time_ms);
   return reading.value <= restart_factor * pace.usual || (pace.was_silent && !is_large(reading.value, top()));
+}
+
+// Zeros are stray if the meter leaps back, and a reset if it climbs back. A pause hides which it did. Then confirmed
+// zeros are a reset if a daily counter could have climbed to this reading, and a lifetime counter would read otherwise:
+// that one goes on at its pace, or boots from a saved value a few steps back. decisions/energy.md has the cost.
+bool Counter::restarted_in_pause() const {
+  constexpr std::size_t zeros_min = 1 + confirmations;
+  const Reading reading = readings_[now_];
+  if (now_ < zeros_min || reading.value <= 0 || !large_) return false;
+  const auto zeros = readings_.subspan(now_ - zeros_min, zeros_min);
+  if (std::ranges::any_of(zeros, [](const Reading& one) { return one.value != 0; })) return false;
+  const std::int64_t pause_ms = reading.time_ms - zeros.back().time_ms;
+  if (pause_ms <= zeros.back().time_ms - zeros.front().time_ms) return false;
+  const double hours = std::min(24.0, static_cast<double>(pause_ms) / hour_ms);
+  if (reading.value > hourly_climb_max * *large_ * hours) return false;
+  const Pace pace = trail_.pace_until(reading.value > top() ? reading.time_ms : trail_[0].time_ms);
+  return std::abs(reading.value - top()) > std::max(top() / 100, restart_factor * pace.largest);
 }
 
 void Counter::take_fall() {
@@ -159,11 +184,14 @@ void Counter::settle_fall(std::size_t index) {
   start_at(index, {fallen.value, trail_.pace_until(fallen.time_ms).was_silent ? Doubt::fall : Doubt::none});
 }
 
-// It only decides when a rise counts and whether it is marked, never whether it counts (M1).
+// For a meter above zero, it only decides when a rise counts and whether it is marked (M1).
 bool Counter::is_huge(double rise, std::int64_t time_ms) const {
   if (!is_large(rise, top())) return false;
   const Pace pace = trail_.pace_until(time_ms);
-  return rise > (pace.steps > 0 ? huge_factor * pace.largest : std::abs(top()));
+  if (pace.steps > 0) return rise > huge_factor * pace.largest;
+  // A running query knows only one earlier reading of a monthly meter, and could never confirm its rise.
+  const double days = std::max(1.0, static_cast<double>(time_ms - trail_[0].time_ms) / (24 * hour_ms));
+  return rise > std::abs(top()) && is_large(rise / days, top());
 }
 
 void Counter::take_rise(std::size_t index) {
@@ -194,10 +222,22 @@ void Counter::confirm() {
     Point& point = trail_[age];
     if (point.kind == Kind::huge && age < confirmations) return;
     if (!point.is_pending()) continue;
-    book(point.index, {point.rise, point.kind == Kind::huge ? Doubt::huge_rise : Doubt::none});
-    point.kind = Kind::counted;
+    if (is_first_true_reading(point)) {
+      book(point.index, {.doubt = Doubt::first_reading});
+      point = {readings_[point.index], point.index};
+    } else {
+      book(point.index, {point.rise, point.kind == Kind::huge ? Doubt::huge_rise : Doubt::none});
+      point.kind = Kind::counted;
+    }
     --pending_;
   }
+}
+
+// A hub sends 0 or -1 until it has heard the meter. A new meter also begins at 0, but does not count a large amount in
+// each hour of its first step and next to nothing in its second.
+bool Counter::is_first_true_reading(const Point& point) const {
+  const double hours = std::max(1.0, static_cast<double>(point.took_ms) / hour_ms);
+  return point.kind == Kind::huge && point.rise >= point.value && large_ && point.rise > *large_ * hours;
 }
 
 void Counter::take_back(std::size_t points) {

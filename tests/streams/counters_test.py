@@ -3,6 +3,7 @@
 import json
 import random
 
+from tests.cli.world import world
 from tests.streams import sql_test
 from tests.streams.sql_test import HOUR, WINDOW, record
 from tests.support import harness
@@ -78,6 +79,10 @@ class Counters(sql_test.Queries):
         self.expect([(sql + 'WHERE v % 10 = 5', [6.0, 3.0])], records, 'v = "number", w = "integer"', WINDOW)
         self.expect([(sql, [12.0, 18.0])], records, 'v = "number", w = "integer"', WINDOW + 'start = "2026-01-01T20:00:00Z"')
 
+    def test_a_new_meter_that_is_read_monthly_counts_from_its_first_month(self):
+        records = [record(at=n * 720 * HOUR, v_kwh=kwh) for n, kwh in enumerate((0, 335, 705))]
+        self.expect([('SELECT total(consumption(v_kwh)) AS r FROM t', [0.0, 335.0, 370.0])], records, 'v_kwh = "number"', WINDOW)
+
     def test_a_longer_silence_is_in_doubt(self):
         rows = self.query(SUMS, [record(v=100), record(at=96 * HOUR, v=110)], 'v = "number"', WINDOW + 'silence = "2d"')
         self.assertEqual([(row['used'], row['doubts']) for row in rows], [(0, 1), (0, 1)])
@@ -91,3 +96,10 @@ class Counters(sql_test.Queries):
             'v = "integer"',
             WINDOW,
         )
+
+
+def test_a_question_about_an_unknown_counter_lists_the_fields(tmp_path):
+    (tmp_path / 'main.csv').write_text('time,energy_kwh\n2026-01-01T00:00:00Z,5\n')
+    with world.opened(harness.options.bin, harness.options.log):
+        world.run('import', tmp_path / 'main.csv', '--site', 'home', '--topic', 'energy', '--yes')
+        assert 'energy_kwh' in world.run('query', 'SELECT sum(consumption(energy_wh)) FROM energy', code=2).stderr

@@ -1,6 +1,7 @@
 """Totals of real meters, whole and with pauses cut in.
 
-METERS=DIR names a checkout of patrickvorgers/Home-Assistant-Import-Energy-Data, whose samples are not part of this project.
+The recordings' folder `meters`, or METERS=DIR, has the samples of patrickvorgers/Home-Assistant-Import-Energy-Data, which
+are not part of this project. SEED=N cuts other pauses.
 """
 
 import collections
@@ -38,8 +39,9 @@ def series_in(path):
 def truth_of(series):
     """The last reading minus the first, plus what resets took. After a stray value, the next reading is back."""
     values = [value for _, value in series]
-    while len(values) > 1 and values[-1] == 0:  # Some exports end with 0 for a day without a reading.
-        values.pop()
+    # A final 0 is a missing reading or a reset. Either way nothing was used, and the total cannot be negative.
+    if values[-1] == 0:
+        values[-1] = values[-2]
     resets = (before for before, now, after in zip(values, values[1:], values[2:], strict=False)
               if now < before / 2 and after < before)
     return (values[-1] - values[0] + sum(resets)) / 1000
@@ -63,12 +65,13 @@ def total_by_key(rows, column):
 @pytest.fixture(scope='module')
 def meters():
     """By key, the readings and the true total."""
-    if 'METERS' not in os.environ:
-        harness.skip('METERS names no recordings of meters')
+    folder = Path(os.environ.get('METERS', harness.SHARED_DATA / 'meters'))
+    if not folder.is_dir():
+        harness.skip(f'no recordings in {folder}')
     chance, found = random.Random(int(os.environ.get('SEED', '1'))), {}
-    for path in sorted(Path(os.environ['METERS']).rglob('*_resolution.csv')):
+    for path in sorted(folder.rglob('*_resolution.csv')):
         if whole := series_in(path):
-            name = path.relative_to(os.environ['METERS'])
+            name = path.relative_to(folder)
             found[f'home/{name} whole'] = whole, truth_of(whole)
             found[f'home/{name} paused'] = with_pause(whole, chance), truth_of(whole)
     assert found
@@ -76,14 +79,11 @@ def meters():
 
 
 def check(meters, rows):
-    """Nothing tells a daily reset from stray zeros if a pause hides the climb back, so that may be in doubt instead."""
-    totals, doubts = total_by_key(rows, 'used_kwh'), total_by_key(rows, 'steps_in_doubt')
+    totals = total_by_key(rows, 'used_kwh')
     wrong = {key: (truth, totals[key]) for key, (_, truth) in meters.items()
              if totals[key] != pytest.approx(truth, rel=0.001, abs=1e-6)}
     print(f'{len(meters) - len(wrong)} of {len(meters)} totals are right; the others: {wrong}')
-    for key in wrong:
-        resets = sum(one[1] > 0 == other[1] for one, other in itertools.pairwise(meters[key][0]))
-        assert key.endswith('paused') and resets > 2 and doubts[key] > 1, wrong
+    assert not wrong
 
 
 def test_a_question_is_within_a_thousandth(meters, tmp_path):
@@ -94,14 +94,16 @@ def test_a_question_is_within_a_thousandth(meters, tmp_path):
         check(meters, world.rows('query', tomllib.loads(CHART.read_text())['sql']))
 
 
-def test_the_hours_of_the_shipped_query_are_within_a_thousandth(meters):
-    """A running query forgets a meter after 35 days, so only questions are right about those that are read less often."""
-    frequent = {key: meter for key, meter in meters.items()
-                if all(other[0] - one[0] < 35 * 86_400_000 for one, other in itertools.pairwise(meter[0]))}
+def test_the_hours_of_the_shipped_query_are_within_a_thousandth(meters, tmp_path):
+    """A meter that pauses for longer than the default `silence` gets a longer one, as docs/charts.md advises."""
+    patient = tmp_path / CHART.name
+    patient.write_text(CHART.read_text() + 'silence = "730d"\n')
     rows = []
-    for key, (series, _) in frequent.items():
+    for key, (series, _) in meters.items():
+        pause_ms = max(other[0] - one[0] for one, other in itertools.pairwise(series))
+        query = patient if pause_ms > 35 * 86_400_000 else CHART
         lines = '\n'.join(json.dumps({'key': key, 'time_ms': time, 'energy_wh': value}) for time, value in series)
-        done = subprocess.run([Path(harness.options.bin) / 'edgelog-streams', 'try', CHART], input=lines, text=True,
+        done = subprocess.run([Path(harness.options.bin) / 'edgelog-streams', 'try', query], input=lines, text=True,
                               capture_output=True, check=True)
         rows += map(json.loads, done.stdout.splitlines())
-    check(frequent, rows)
+    check(meters, rows)

@@ -62,6 +62,53 @@ TEST(Counter, ADailyResetTakesNothingBack) {
   EXPECT_EQ(total_of(hourly({0, 3, 5, 1, 3, 6, 1, 4, 7, 0, 2}), 1'000), 20);
 }
 
+// The last four readings follow a pause of 14 hours.
+std::vector<Reading> zeros_and_pause(double before, std::size_t zeros, double after) {
+  std::vector<double> kwh(history, before);
+  kwh.insert(kwh.end(), zeros, 0.0);
+  kwh.insert(kwh.end(), 4, after);
+  std::vector<Reading> readings = hourly(kwh);
+  for (Reading& reading : std::span(readings).last(4)) reading.time_ms += 14 * hour_ms;
+  return readings;
+}
+
+void expect_total(const std::vector<Reading>& readings, double kwh) {
+  for (const int hours : {1, 24, 1'000}) EXPECT_NEAR(total_of(readings, hours), kwh, 1e-6) << "by " << hours;
+}
+
+TEST(Counter, ADailyCounterClimbsBackDuringAPause) {
+  expect_total(zeros_and_pause(5.5, 7, 5), 5);
+  expect_total(zeros_and_pause(3.5, 7, 5.1), 5.1);
+  EXPECT_EQ(steps_of(zeros_and_pause(3.5, 7, 5.1), history + 7, "energy_wh")[0].doubt, Doubt::fall);
+}
+
+TEST(Counter, ALifetimeCounterResumesAfterZeros) {
+  expect_total(hourly({50.2, 0, 50.1, 50.1, 50.1, 50.1}), 0);
+  expect_total(zeros_and_pause(50.2, 7, 50.1), 0);
+  expect_total(zeros_and_pause(50.2, 7, 52), 1.8);
+  expect_total(zeros_and_pause(5.5, 7, 5.5), 0);
+  expect_total(zeros_and_pause(5.5, 1, 6), 0.5);
+}
+
+TEST(Counter, TheWayBackFromASmallDipIsNoUse) {
+  expect_total(hourly({50, 50.1, 30, 30.1, 30.2, 50.5, 50.6}), 0.6);
+  expect_total(hourly({50, 50.1, -1, -1, -1, -1, 50.6}), 0.6);
+}
+
+TEST(Counter, ADailyCounterThatReachesYesterdaysTotalHasNotDipped) {
+  expect_total(hourly({4, 4, 0, 2, 2, 2, 2, 2, 4}), 4);
+}
+
+TEST(Counter, AHubsPlaceholdersAreNoReadings) {
+  expect_total(hourly({0, 0, 0, 8001, 8002, 8003, 8004, 8005}), 4);
+  expect_total(hourly({-1, -1, -1, 8001, 8001, 8001, 8001, 8002}), 1);
+}
+
+TEST(Counter, ANewMeterCountsFromZero) {
+  expect_total(hourly({0, 0, 0, 11, 11, 11, 11}), 11);
+  expect_total(hourly({0, 0, 0, 300, 600, 900, 1200}), 1200);
+}
+
 TEST(Counter, HoursDaysAndMonthsGiveTheLastReadingMinusTheFirst) {
   for (unsigned seed = 0; seed < 100; ++seed) {
     std::mt19937 chance(seed);
