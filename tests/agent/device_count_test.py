@@ -26,6 +26,7 @@ pytestmark = pytest.mark.full
 WAYS = 'subscriber', 'proxy', 'alone', 'http'
 TOLERANCE_MS = 2000
 EARLY_MS, LATE_MS = 5000, 15_000  # A period allows twelve seconds for devices to return to Mosquitto.
+FLAPPING_SECONDS = 900  # The period of a cause that keeps returning stays open this long.
 NO_BATTERY = '''
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -136,8 +137,13 @@ class DeviceCount(harness.TestCase):
             time.sleep((EARLY_MS + LATE_MS) / 1000 + chance.uniform(2, 5))
         self.assertGreater(self.judge(), 0, 'no device has lost anything')
 
+    def periods_have_ended(self):
+        """An open period reaches to the time of the question, so it differs between two answers."""
+        return self.site.periods('unheard', 'lost') == self.site.periods('unheard', 'lost')
+
     def judge(self):
         """Returns the number of missing messages."""
+        until(self.periods_have_ended, 'the site reports the end of each period', FLAPPING_SECONDS + 120, pause=2)
         made = self.await_flow()
         stored, periods, missing = self.stored(), self.site.periods('unheard', 'lost'), 0
         for device in self.devices:
