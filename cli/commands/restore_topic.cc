@@ -4,6 +4,7 @@
 #include "cli/backup/saved_topic.h"
 #include "cli/commands/consent.h"
 #include "cli/commands/recovery.h"
+#include "cli/lake/kept_topics.h"
 #include "cli/lake/requests.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/deleted.h"
@@ -77,6 +78,16 @@ Consequences consequences_of_copy(const std::string& topic, const std::string& n
   return all;
 }
 
+// The copy has other offsets than the original, so a lake cannot tell which of its events it has stored.
+std::string hidden_history_text(const std::string& name) {
+  return fmt::format(
+      "A lake keeps {0}, and will take the copy for a new topic: charts and queries will NOT show the earlier "
+      "history, and the lake's table will hold the copied events twice. To get {0} back with its history, restore the "
+      "whole "
+      "server. To only read the events, give --as another name.",
+      name);
+}
+
 // Nothing else writes to the new topic, so its ends count its events.
 Status verify_copy(Cluster& cluster, const std::string& name, std::int64_t promised) {
   const auto ends = offsets_at(cluster, name, at_end);
@@ -100,7 +111,8 @@ Status restore_topic_command(Call& call) {
   TRY(check_name_is_free(cluster, name));
   backup::SavedTopic saved(*options, ByteProgress());
   TRY(saved.open(topic));
-  const Consequences consequences = consequences_of_copy(topic, name, saved.summary());
+  Consequences consequences = consequences_of_copy(topic, name, saved.summary());
+  if (name == topic && KeptTopics(cluster).find(name)) consequences.warn(hidden_history_text(name));
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   if (!consequences.asks(call) && !call.has("json")) TRY(print_lines(call, consequences.lines()));

@@ -67,6 +67,33 @@ class Succession(UnionTest):
         self.store(readings([3]))
         self.check([0, 1, 2, 3], rows=9)
 
+    def test_a_copy_of_the_lake_knows_the_deleted_topic_that_a_restore_brings_back(self):
+        self.lake.start()
+        self.store(readings(range(3)))
+        self.world.back_up()
+        self.create_again()
+        self.store(readings([10]))
+        self.world.edgelog('lake', 'copy', self.folder / 'copy', '--worker-config', self.lake.file)
+        self.replace_log(self.backup)
+        shutil.rmtree(self.lake.folder)
+        shutil.move(self.folder / 'copy', self.lake.folder)
+        self.lake.start()
+        self.store(readings([3]))
+        self.check([0, 1, 2, 3], rows=5)
+
+    def test_a_restore_of_one_topic_asks_before_it_leaves_its_history_hidden(self):
+        self.lake = self.archive(readings([0]))
+        self.store(readings([1, 2]))
+        restore = ('restore', self.world.back_up(), '--root', self.world.folder, '--topic', 'climate', '--as')
+        self.world.edgelog('topic', 'delete', 'climate', '--yes')
+        refused = self.world.run(*restore, 'climate')
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn('will NOT show the earlier history', refused.stdout + refused.stderr)
+        self.assertNotIn('earlier history', self.world.edgelog(*restore, 'climate-old'))
+        self.world.edgelog(*restore, 'climate', '--yes')
+        self.lake.catch_up('climate')
+        self.check([1, 2], rows=5)
+
     def test_a_namesake_of_the_same_length_is_noticed_and_unstored_events_are_named(self):
         self.lake.start()
         self.store(readings([0]))

@@ -129,6 +129,16 @@ Status TableCopier::publish(const TableFiles& source) {
   return Ok{};
 }
 
+// The succession is read first, so it never names a later topic than the copied table follows.
+Status copy_with_succession(bucket::Bucket& source, bucket::Bucket& destination, const CopyOptions& options,
+                            CopiedTable& table) {
+  const auto succession = source.get(succession_key(table.name));
+  if (!succession && !succession.failed_with(bucket::Kind::missing)) return succession.error();
+  TRY(TableCopier(source, destination, options, table).run());
+  if (succession) TRY(destination.put(succession_key(table.name), succession->bytes));
+  return Ok{};
+}
+
 Status copy_requests(bucket::Bucket& source, bucket::Bucket& destination) {
   const auto requests = load_requests(source);
   if (!requests) return requests.error();
@@ -157,7 +167,7 @@ Result<std::vector<CopiedTable>> copy_lake(bucket::Bucket& source, bucket::Bucke
   std::vector<CopiedTable> tables;
   for (const std::string& name : *names) {
     CopiedTable& table = tables.emplace_back(CopiedTable{name});
-    if (const Status copied = TableCopier(source, destination, options, table).run(); !copied)
+    if (const Status copied = copy_with_succession(source, destination, options, table); !copied)
       table.refusal = copied.error().what;
   }
   for (const std::string& name : *copied_names)

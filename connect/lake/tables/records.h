@@ -10,6 +10,8 @@
 namespace edgelog::lake {
 
 inline std::string request_key(const std::string& id) { return "erasures/" + id; }
+// The table's positions in deleted topics of its name; see connect/lake/writer/succession.h.
+inline std::string succession_key(const std::string& topic) { return "edgelog/succession/" + topic; }
 
 // They come back as repeated ones. Code::corrupt if one cannot be read, since its rows could then return.
 Result<std::vector<Request>> load_requests(bucket::Bucket& bucket, const bucket::Limits& limits = {});

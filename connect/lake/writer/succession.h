@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/lake/iceberg/metadata.h"
+#include "connect/lake/tables/records.h"
 #include "connect/lake/writer/side_reader.h"
 
 namespace edgelog::lake {
@@ -37,7 +38,7 @@ class Succession {
   Result<std::optional<Place>> find_undeleted(SideReader& log) const;
   bool describes(const Progress& progress) const;
   void forget(const Uuid& topic_id);
-  std::string key() const { return "edgelog/succession/" + topic_; }
+  std::string key() const { return succession_key(topic_); }
   std::string heading() const { return "edgelog-succession 1 " + table_uuid_; }
   Status store();
 
