@@ -177,7 +177,7 @@ Awaited awaited_after(const Visit& visit, const Search& search, const std::vecto
 // A cursor must not pass events that the lake will give later. But a follower who meets a restore is only warned: it
 // must get the live events, and the sites refill the log.
 Status refuse_to_pass_missing(Visit& visit, const Cursors& cursors, const std::optional<MissingPeriod>& missing) {
-  if (!missing || missing->kind == MissingPeriod::Kind::unchecked) return Ok{};
+  if (!missing || !missing->is_temporary()) return Ok{};
   const bool meets_restore = missing->kind == MissingPeriod::Kind::restored &&
                              std::ranges::any_of(cursors.applied(), &Bookmark::has_passed_lost_rows);
   return meets_restore ? Ok{} : refuse_if_missing(visit, missing);
@@ -274,7 +274,8 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   const std::vector<Range> whole = *ranges;
   TRY(cursors.apply("cursor", *ranges, &Range::from));
   TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
-  TRY(refuse_if_missing(visit, look_back.missing()));
+  if (!accepts_partial_file(visit)) TRY(refuse_if_missing(visit, look_back.missing()));
+  put_missing_period(out, visit, look_back.missing());
   out.put("end", cursors.of(whole, &Range::to));
   Scan scan(cluster, std::move(search), *ranges);
   const auto found = search_step(scan, INT32_MAX);

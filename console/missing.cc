@@ -24,8 +24,10 @@ void put_missing_period(Document& out, const Visit& visit, const std::optional<M
   });
 }
 
+bool accepts_partial_file(const Visit& visit) { return visit.request.parameter("partial") == "true"; }
+
 Status refuse_if_missing(Visit& visit, const std::optional<MissingPeriod>& missing) {
-  if (!missing) return Ok{};
+  if (!missing || !missing->makes_incomplete()) return Ok{};
   visit.failure_for_viewer = missing_period_text(visit, *missing);
   return Error{Code::io, visit.failure_for_viewer};
 }

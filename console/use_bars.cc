@@ -4,6 +4,7 @@
 #include "common/csv/writer.h"
 #include "common/meter/fields.h"
 #include "console/meters.h"
+#include "console/missing.h"
 #include "ops/use/calendar.h"
 
 namespace edgelog::ops::console {
@@ -144,7 +145,8 @@ Status write_use(Document& out, Visit& visit) {
 Status write_use_csv(Document& out, Visit& visit) {
   const auto chart = read_use_chart(visit);
   TRY(chart);
-  if (!chart->missing.empty()) return Error{Code::io, chart->missing};
+  if (!chart->missing.empty() && !accepts_partial_file(visit)) return Error{Code::io, chart->missing};
+  if (!chart->missing.empty()) out.put("missing", chart->missing);
   csv::Writer sheet(separator_of(visit.request));
   const std::string unit(chart->quantity->unit);
   for (const std::string& title : std::vector<std::string>{"start in " + chart->zone, unit, "remark",

@@ -61,7 +61,8 @@ Status read_archived(Cluster& cluster, const ImportRecord& own, const Findings& 
                      const TakeStored& take) {
   const auto archive = Archive::open(cluster, own.topic, rows_near(own, file, all), Prefer::log);
   TRY(archive);
-  if (const auto& missing = archive->missing(); missing && !is_hole(*missing)) return missing->error();
+  const auto& missing = archive->missing();
+  if (missing && missing->makes_incomplete() && !is_hole(*missing)) return missing->error();
   std::int64_t left = std::ssize(archive->files());
   for (const lake::DataFile& one : archive->files()) {
     show_progress("Looking for these devices in the lake: " + plural(left--, "file") + " left");

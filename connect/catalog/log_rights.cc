@@ -10,6 +10,7 @@
 #include "common/text/strings.h"
 #include "ops/lake/batches.h"
 #include "ops/lake/catalog_client.h"
+#include "ops/lake/offers.h"
 
 namespace edgelog::catalog {
 namespace {
@@ -38,6 +39,14 @@ Status check_may_fetch(ops::Cluster& cluster, const ops::Topic& topic) {
     if (fetched.error().code != Code::timeout) break;
   }
   return verdict;
+}
+
+// A compacted topic is not announced, since its table has values that the log's readers may no longer see.
+Status check_is_announced(ops::Cluster& cluster, const std::string& topic) {
+  const auto offers = ops::read_offers_or_denial(cluster);
+  if (!offers) return offers.error();
+  if (ops::offers_of(*offers, topic).empty()) return Error{Code::not_found, "it offers no union read of this topic"};
+  return Ok{};
 }
 
 }  // namespace
@@ -100,6 +109,7 @@ Result<LogRights::Permit> LogRights::ask_log(const http::Request& request, const
   const auto found = cluster.topic(topic);
   if (!found) return Error{Code::denied, found.error().what};
   TRY(check_may_fetch(cluster, *found));
+  TRY(check_is_announced(cluster, topic));
   return Permit{security.login ? security.login->user : "ANONYMOUS", found->id, io::boottime_now() + permit_lifetime};
 }
 

@@ -82,6 +82,7 @@ paths:
         - $ref: '#/components/parameters/other'
         - $ref: '#/components/parameters/device_time'
         - $ref: '#/components/parameters/uncertain'
+        - $ref: '#/components/parameters/partial'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/EventSheet'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -362,6 +363,7 @@ paths:
         - $ref: '#/components/parameters/last_day'
         - $ref: '#/components/parameters/zone'
         - $ref: '#/components/parameters/separator'
+        - $ref: '#/components/parameters/partial'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Sheet'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -914,6 +916,11 @@ components:
       in: query
       description: 'As in a download''s previous answer. If one changes, start again, since the header has grown.'
       schema: {type: boolean}
+    partial:
+      name: partial
+      in: query
+      description: 'If a period is missing, answer with the rest and with `missing`, instead of 503.'
+      schema: {type: boolean}
     uncertain:
       name: uncertain
       in: query
@@ -1148,6 +1155,7 @@ components:
       required: [csv]
       properties:
         csv: {type: string}
+        missing: {type: string, description: 'Only with `partial`: names the period that the file lacks.'}
     Notice:
       description: 'An alarm or a fault. Most optional members belong to alarms.'
       type: object

@@ -17,29 +17,35 @@ function save(name, parts) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-// `fetchParts(api, tell)` returns the pieces of the file, and may tell its progress.
+// `fetchParts(api, tell)` returns the pieces of the file, and may tell its progress. If an answer names a missing
+// period, the page and the file's name say so.
 export function download(name, fetchParts, redraw) {
   const onclick = async () => {
     if (job?.running) return job.stop.abort();
     const mine = (job = { running: true, stop: new AbortController(), text: 'Preparing the file' });
-    const format = { zone: zoneName(), separator };
+    const format = { zone: zoneName(), separator, partial: true };
     const tell = (text) => ((mine.text = text), redraw());
     const api = (path, query) => get(path, { ...query, ...format }, mine.stop.signal).catch(async (error) => {
       if (error.answer?.waiting) tell(error.message);
       else if (error.status !== 429) throw error;
       await new Promise((resume) => setTimeout(resume, 300));
       return api(path, query);
+    }).then((answer) => {
+      mine.missing ||= answer.missing?.text ?? answer.missing;
+      return answer;
     });
     redraw();
     try {
-      save(name, await fetchParts(api, tell));
+      const parts = await fetchParts(api, tell);
+      save(mine.missing ? `${name}-incomplete` : name, parts);
     } catch (error) {
       mine.error = !mine.stop.signal.aborted && error.message;
     }
     mine.running = false;
     if (job === mine) redraw();
   };
+  const outcome = job?.error ? status('critical', job.error) : job?.missing && status('warning', job.missing);
   return h('span', { class: 'download' },
-    h('span', { role: 'status' }, job?.running ? job.text : job?.error && status('critical', job.error)),
+    h('span', { role: 'status' }, job?.running ? job.text : outcome),
     h('button', { type: 'button', class: 'quiet', name: 'download', onclick }, job?.running ? 'Cancel' : 'Download CSV'));
 }

@@ -28,12 +28,17 @@ struct MissingPeriod {
     deleted,    // They lie below the log's start.
     restored,   // A restore has taken them.
     unchecked,  // The lake has not run since a restore, as in a rehearsal. It may have no more than the log.
+    hole,       // The log deleted them before the lake had stored them. Nothing brings them back.
+    possible,   // Nothing shows a loss, but the reader could not rule one out. It warns, and fails nothing.
   };
   Kind kind = Kind::deleted;
   std::int64_t from_ms = INT64_MIN, to_ms = INT64_MAX;
   std::string sentence;  // It names the topic and the period, and is fit for viewers.
   std::string cause;     // with the remedy
 
+  // Whether the lake is expected to give these events later, so that a reader should wait rather than go on.
+  bool is_temporary() const { return kind == Kind::deleted || kind == Kind::restored; }
+  bool makes_incomplete() const { return kind != Kind::possible; }
   Error error() const { return {Code::io, sentence + ": " + cause}; }
 };
 

@@ -49,6 +49,7 @@ class Opening {
   std::optional<std::int64_t> only_retention_ms();
   std::int64_t deleted_until_ms();
   bool was_restored_since(const KeptTopic& kept) const;
+  void note_possible_rollback(const KeptTopic& kept, const std::string& cause);
   void note_unstored_events();
   void note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_ms, const std::string& cause);
   void note_missing_by_restore(Kind kind, std::int64_t to_ms, const std::string& cause);
@@ -93,13 +94,11 @@ bool Opening::log_is_whole() const {
 
 // A broker denies a topic whether or not it exists. So there may be no lake, and the read must not fail.
 Status Opening::do_without_offers(const Error& why) {
-  const auto& warn = cluster_.options().warn;
-  if (why.code == Code::denied && !warn) return Ok{};
   TRY(read_log_ranges());
   note_missing({}, deleted_until_ms(), why.what);
   if (why.code != Code::denied || !state_.missing) return Ok{};
-  warn(fmt::format("{}; if a lake keeps them, let this login read {}", state_.missing->sentence, lakes_topic));
-  state_.missing.reset();
+  state_.missing->kind = Kind::possible;
+  state_.missing->cause = fmt::format("if a lake keeps them, let this login read {}", lakes_topic);
   return Ok{};
 }
 
@@ -133,6 +132,7 @@ Status Opening::open_best_table(const std::vector<Offer>& offers) {
     note_missing({}, deleted_until_ms(), cause);
     note_missing_by_restore(Kind::restored, best.lost_until_ms, cause);
     if (was_restored_since(best)) note_missing_by_restore(Kind::unchecked, io::wall_now().value(), cause);
+    note_possible_rollback(best, cause);
     return Ok{};
   }
   const KeptTopic& kept = opened->topics.at(state_.topic);
@@ -213,6 +213,20 @@ bool Opening::was_restored_since(const KeptTopic& kept) const {
     return kept.epoch >= 0 && log.epoch.value() - kept.epoch >= lake::restore_leap_min;
   };
   return std::ranges::any_of(in_log_, has_leapt);
+}
+
+// A rolled-back disk looks like any restart of a lone broker, and only the lake can tell them apart. In a cluster, the
+// other replicas keep the records.
+void Opening::note_possible_rollback(const KeptTopic& kept, const std::string& cause) {
+  const auto has_restarted = [&kept](const PartitionInLog& log) { return log.epoch.value() > kept.epoch; };
+  const bool is_unchecked = kept.epoch >= 0 && std::ranges::any_of(in_log_, has_restarted);
+  if (!is_unchecked || cluster_.brokers().size() > 1 || state_.missing_by_restore) return;
+  state_.missing_by_restore = MissingPeriod{
+      Kind::possible, INT64_MIN, io::wall_now().value(),
+      fmt::format("events of {} from before the broker's last start may be missing if its disk was rolled back",
+                  state_.topic),
+      cause};
+  if (!state_.missing) state_.missing = state_.missing_by_restore;
 }
 
 // Nothing if the settings are unknown, or if the topic also deletes by size.

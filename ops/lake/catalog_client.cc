@@ -13,6 +13,7 @@
 #include "common/text/host.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "ops/lake/offers.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops {
@@ -75,7 +76,7 @@ bool is_host_of_broker(const Cluster& cluster, const std::string& host) {
   });
 }
 
-// Over HTTPS, the catalog's certificate is checked against the brokers' CA.
+// An announcement vouches for nothing. The brokers' addresses do, and their CA, against which HTTPS is checked.
 Status check_announced(const Cluster& cluster, const std::string& url) {
   const bool is_encrypted = url.starts_with("https://");
   const bool is_origin = url.find_first_of("/?#@", sizeof "https://") == std::string::npos;
@@ -85,11 +86,11 @@ Status check_announced(const Cluster& cluster, const std::string& url) {
   const std::string host = curl::url_part(url, CURLUPART_HOST);
   const bool is_near = text::is_loopback(host) || is_host_of_broker(cluster, host);
   const bool is_anonymous = !security.login && security.tls.certificate_file.empty();
-  if (is_anonymous || (is_encrypted && is_near)) return Ok{};
+  if (is_near && (is_encrypted || is_anonymous)) return Ok{};
   return Error{Code::denied,
-               printable(fmt::format("the lake's catalog {0} gets no password, since it lacks TLS or is not on a "
-                                     "broker's host; if you trust it, set EDGELOG_CATALOG={0}",
-                                     url))};
+               printable(fmt::format("the announced catalog {} is not trusted and gets no password, since it {}; ask "
+                                     "your administrator for the catalog's address, and set EDGELOG_CATALOG to that",
+                                     url, is_near ? "lacks TLS" : "is not on a broker's host"))};
 }
 
 Result<lake::Metadata> read_newest_version(const lake::Folder& folder) {
@@ -122,6 +123,8 @@ Result<RemoteTable> open_table_at(const Cluster& cluster, const std::string& url
 
 Result<RemoteTable> open_remote_table(const Cluster& cluster, const std::string& lake,
                                       const std::vector<std::string>& urls, const std::string& topic) {
+  if (lake.find('/') != std::string::npos || lake == "..")  // It would lead the login to another path of that host.
+    return Error{Code::invalid, printable(lake) + " is not the name of a lake; check who may write " + lakes_topic};
   std::vector<std::string> tried = urls;
   const char* const variable = std::getenv("EDGELOG_CATALOG");
   std::string trusted = variable != nullptr ? variable : "";

@@ -31,7 +31,8 @@ void name_holes(std::span<const lake::Hole> holes, Archive::State& state) {
   if (state.missing)
     state.missing->sentence = sentence + ", and " + state.missing->sentence;
   else
-    state.missing = MissingPeriod{MissingPeriod::Kind::unchecked, from_ms, to_ms, sentence, hole_cause};
+    state.missing = MissingPeriod{MissingPeriod::Kind::hole, from_ms, to_ms, sentence,
+                                  "the log deleted them before the lake had stored them"};
 }
 
 }  // namespace edgelog::ops

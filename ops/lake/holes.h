@@ -1,14 +1,11 @@
 #pragma once
-// A missing period that no repair brings back. Its kind is `unchecked`, so readers name it and go on.
+// A missing period that no repair brings back. Readers name it and go on.
 #include "common/lake/iceberg/holes.h"
 #include "ops/lake/archive.h"
 
 namespace edgelog::ops {
 
-inline constexpr const char* hole_cause =
-    "the log deleted them before the lake had stored them; choose a period before or after that";
-
-inline bool is_hole(const MissingPeriod& missing) { return missing.cause == hole_cause; }
+inline bool is_hole(const MissingPeriod& missing) { return missing.kind == MissingPeriod::Kind::hole; }
 
 // Adds those that meet the selection to what the archive misses, as one period. Any other cause prevails.
 void name_holes(std::span<const lake::Hole> holes, Archive::State& state);

@@ -161,12 +161,12 @@ Status print_answer(const Question& question, const Query& outline, const Period
                           period.is_narrow() ? " of the sites, devices and times that the SELECT names" : ""));
   if (!undelivered.empty()) tell_user(question, undelivered);
   TRY(report(question, outline, period, answer));
-  if (question.save.empty()) return Ok{};
+  if (question.save.empty()) return period.check_complete();
   TRY(save_query(question.save, *file));
   tell_user(question,
             fmt::format("saved; to run it continuously into the topic {}: edgelog-streams --queries {} --data DIR",
                         question.result_topic, question.save));
-  return Ok{};
+  return period.check_complete();
 }
 
 // If the records that the WHERE names show that others matter too, it reads again.

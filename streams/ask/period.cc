@@ -276,6 +276,7 @@ std::vector<std::string> Period::notes() const {
     if (!counts_.has_results)
       add(inputs_[i].survey.hiding_fields());  // a query's author has chosen the names of its results
     if (inputs_[i].heard) add(inputs_[i].survey.stray_words());
+    if (const auto& missing = inputs_[i].missing; missing && !missing->makes_incomplete()) add({missing->error().what});
     if (!inputs_[i].missing_readings.empty())
       add({"consumption() may lack the readings before the period: " + inputs_[i].missing_readings});
   }

@@ -51,6 +51,8 @@ class Period {
   bool has_results() const { return counts_.has_results; }
   // Names a topic whose retention may have deleted the beginning of the period; empty if there is none.
   std::string shortened_topic() const;
+  // Fails, and names them, if events of the period are missing although read() has succeeded.
+  Status check_complete() const;
   // Whether read() has failed on the preferred side, at events that the other one may have too.
   bool may_read_other_side() const { return may_read_other_side_; }
 
@@ -63,7 +65,8 @@ class Period {
     std::vector<ops::Range> whole;
     std::vector<std::string> typed_fields;
     Names lake_fields;
-    std::string missing_readings;  // why the lake has not given those before the period
+    std::string missing_readings;               // why the lake has not given those before the period
+    std::optional<ops::MissingPeriod> missing;  // within the period
     FirstReadings first_readings;
     bool heard = false;  // The period has records of it.
     bool is_void = false, is_shortened = false;

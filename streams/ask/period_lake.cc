@@ -1,6 +1,4 @@
 // The lake's share of a period.
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "common/text/strings.h"
@@ -32,19 +30,28 @@ Result<ops::Archive> Period::open_archive(ops::Cluster& cluster, std::size_t sou
 Status Period::learn_from_archive(Pass& pass) {
   Input& input = inputs_[pass.source];
   const auto& missing = pass.archive.missing();
-  if (missing && missing->kind == ops::MissingPeriod::Kind::unchecked) {
-    fmt::print(stderr, "edgelog: {}\n", missing->error().what);
-  } else if (missing) {
-    if (missing->to_ms > pass.scope.times.from) return missing->error();
+  if (missing && missing->to_ms <= pass.scope.times.from) {
     input.missing_readings = missing->error().what;
+  } else if (missing) {
+    if (missing->is_temporary()) return missing->error();
+    if (!input.missing && missing->from_ms < pass.scope.times.to) input.missing = missing;
   }
   if (!pass.archive.has_table()) return Ok{};
-  input.is_shortened = pass.scope.times.from != no_time && pass.scope.times.from < pass.archive.complete_since_ms();
+  if (!input.heard)  // A pass around the period must not undo what the first has found.
+    input.is_shortened = pass.scope.times.from != no_time && pass.scope.times.from < pass.archive.complete_since_ms();
   input.lake_fields = fields_in(pass.archive.columns());
   for (const std::string& field : input.lake_fields)
     if (!input.survey.wants(field)) input.survey.learn_column(field, {});
   pass.has_enough = input.is_void;
   return Ok{};
+}
+
+Status Period::check_complete() const {
+  std::string periods;
+  for (const Input& input : inputs_)
+    if (input.missing && input.missing->makes_incomplete()) periods += "; " + input.missing->error().what;
+  if (periods.empty()) return Ok{};
+  return Error{Code::io, "the answer has only the events that could be read" + periods};
 }
 
 Status Period::read_lake(Pass& pass) {

@@ -168,3 +168,4 @@ def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     assert 'cannot check the file against the lake' in take('live', around_now)
     assert 'missing' in chart('own-lake', until='2024-01-31')['missing']
     estate.api('use-csv/own-lake', 'keeper', 503, until='2024-01-31')
+    assert 'missing' in estate.api('use-csv/own-lake', 'keeper', until='2024-01-31', partial='true')['missing']

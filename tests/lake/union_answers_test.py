@@ -5,8 +5,11 @@ import time
 import pytest
 from procs import write_text
 
+from tests.cli.browser import Browser, require_browser
+from tests.cli.estate import password_of
 from tests.lake.union import Follower
 from tests.lake.union_test import DAY_MS, UnionTest, readings
+from tests.support.harness import until
 
 pytestmark = pytest.mark.full
 
@@ -27,8 +30,11 @@ class Answers(UnionTest):
         for path in ('messages', 'series'):
             self.assertRegex(world.api(f'topics/climate/{path}', 'admin', key='north/hall')['missing']['text'], named)
         self.assertRegex(world.api('topics/climate/csv', 'admin', 503)['error'], named)
+        steps = [*world.steps('topics/climate/csv', 'admin', partial='true')]
+        self.assertEqual(sum(step['events'] for step in steps), 5)
+        self.assertRegex(steps[0]['missing']['text'], named)
         asked = world.run('query', 'SELECT count(*) AS n FROM climate', '--json')
-        self.assertEqual((asked.returncode, json.loads(asked.stdout)), (0, {'n': 5}))
+        self.assertEqual((asked.returncode, json.loads(asked.stdout)), (1, {'n': 5}))
         self.assertRegex(asked.stderr, named)
         self.assertEqual(len(Follower(world, 'climate').catch_up()), 5)
 
@@ -40,6 +46,21 @@ class Answers(UnionTest):
             self.assertEqual((asked.returncode, json.loads(asked.stdout)), (0, {'n': 1}))
             self.assertNotIn('missing', asked.stderr)
         world.import_file(write_text(self.folder / 'lost.csv', f'time,device,n\n{stamps[2]}:00Z,roof,2\n'), 'north', 'climate')
+
+    @pytest.mark.needs('axe_core')
+    def test_the_page_saves_what_exists_under_a_name_that_says_so(self):
+        require_browser()
+        self.archive(readings(range(3))).process.stop()
+        self.world.produce('climate', readings([3]))
+        page, file = Browser(self.folder / 'profile', self.folder), self.folder / 'climate-incomplete.csv'
+        self.addCleanup(page.driver.quit)
+        page.driver.get(f'{self.world.console.url}/#/topics/climate?tab=table')
+        page.tab_to('input[name=user]', f'admin\t{password_of("admin")}\n')
+        page.shows('are missing')
+        page.tab_to('[name=download]')
+        until(file.exists, 'the file is saved')
+        self.assertEqual(len(file.read_text().splitlines()), 2)
+        self.assertIn('are missing', page.run('return document.querySelector(".download").innerText'))
 
     def test_a_neighbours_fields_device_and_event_time_change_no_answer(self):
         world, now_ms = self.world, int(time.time() * 1000)

@@ -39,12 +39,13 @@ class Restores(UnionTest):
         self.assertEqual(self.charted(), count)
         self.assert_questions_find(range(count))
 
-    def assert_period_is_named(self, exit_code):
+    def assert_period_is_named(self, printed):
         for path in ('messages', 'series'):
             self.assertIn('was restored', self.world.api(f'topics/climate/{path}', 'admin', key='north/hall')['missing']['text'])
         self.assertIn('was restored', self.world.api('topics/climate/csv', 'admin', 503)['error'])
         asked = self.world.run('query', 'SELECT count(*) FROM climate')
-        self.assertEqual((asked.returncode, 'was restored' in asked.stderr), (exit_code, True), asked.stderr)
+        self.assertEqual((asked.returncode, 'was restored' in asked.stderr), (1, True), asked.stderr)
+        self.assertEqual(asked.stdout.split()[-1:], printed)
 
     def test_each_event_comes_once_while_retention_passes_a_refill(self):
         world, lake = self.world, self.lake
@@ -60,7 +61,7 @@ class Restores(UnionTest):
         world.restore(backup)
         world.produce('climate', refills[8] + readings([9]))  # below its former offset
 
-        self.assert_period_is_named(exit_code=0)  # as in a rehearsal
+        self.assert_period_is_named(printed=['5'])  # as in a rehearsal
         self.assertEqual(followed(hasty), [0, 1, 2, 8, 9])
         self.assertTrue(any('missing' in answer for answer in hasty.answers))
         lake.start(PAUSED).await_reason('paused')
@@ -72,7 +73,7 @@ class Restores(UnionTest):
         self.assertEqual(followed(patient), [*range(12)])
         lake.await_offer('climate', 'lost_until_ms')
         lake.process.stop()
-        self.assert_period_is_named(exit_code=1)
+        self.assert_period_is_named(printed=[])
         lake.start()
         self.store(readings([12]))
         for start in (4, 7, 9):
@@ -101,7 +102,7 @@ class Restores(UnionTest):
         self.assert_all_find(21)
         self.assertEqual(followed(follower), [*range(21)])
 
-    def test_a_disk_is_rolled_back(self):
+    def stop_after_a_snapshot(self):
         world, data = self.world, self.world.log.cluster.directory(0)
         self.store(readings(range(3)))
         world.log.cluster.processes[0].signal(signal.SIGSTOP)
@@ -110,11 +111,44 @@ class Restores(UnionTest):
         self.store(readings([3, 4, 5]))
         self.lake.process.stop()
         world.log.stop()
+        return self.folder / 'snapshot', data
+
+    def test_a_folder_is_replaced_by_its_older_copy(self):
+        snapshot, data = self.stop_after_a_snapshot()
         shutil.rmtree(data)
-        shutil.move(self.folder / 'snapshot', data)
-        world.start_log()
+        shutil.move(snapshot, data)
+        self.world.start_log()
+        self.assert_period_is_named(printed=['3'])
         self.store(readings([6]))
         self.assert_all_find(7)
+
+    def test_a_disk_is_rolled_back(self):
+        """The files keep their inodes, so the broker notices nothing."""
+        world, (snapshot, data) = self.world, self.stop_after_a_snapshot()
+        for file in [*data.rglob('*')]:
+            if file.is_file() and not (snapshot / file.relative_to(data)).exists():
+                file.unlink()
+        shutil.copytree(snapshot, data, dirs_exist_ok=True, ignore=shutil.ignore_patterns('*lock'))
+        world.start_log()
+        for path in ('messages', 'series', 'csv'):
+            self.assertIn('rolled back', world.api(f'topics/climate/{path}', 'admin', key='north/hall')['missing']['text'])
+        asked = world.run('query', 'SELECT count(*) FROM climate')
+        self.assertEqual((asked.returncode, 'rolled back' in asked.stderr), (0, True), asked.stderr)
+        self.lake.start(PAUSED).await_reason('paused')
+        self.assert_all_find(6)
+        self.lake.start()
+        self.store(readings([6]))
+        self.assert_all_find(7)
+
+    def test_a_restart_that_the_lake_has_seen_leaves_no_warning_on_a_quiet_topic(self):
+        world = self.world
+        self.store(readings(range(3)))
+        before = self.lake.epoch('climate')
+        world.log.stop()
+        world.start_log()
+        self.lake.await_offer('climate', 'epoch', above=before)
+        self.lake.process.stop()
+        self.assert_all_find(3)
 
     def test_the_logbook_has_lost_and_refilled_events_once(self):
         world, began = self.world, int(time.time() * 1000) - DAY_MS

@@ -1,6 +1,8 @@
 """Charts, searches, the logbook and questions reach back into the lake, with the rights of the log."""
 import json
+import socket
 import ssl
+import subprocess
 import sys
 import time
 import urllib.error
@@ -126,13 +128,22 @@ class Logins(UnionTest):
     def count_as(self, config, **environment):
         return self.world.run('query', 'SELECT count(*) FROM climate', EDGELOG_KAFKA_CONFIG=str(config), **environment)
 
-    def check_denied_login_is_told(self, user):
+    def deny_offers(self, user):
         deny_read = {'type': 2, 'name': OFFERS, 'pattern': 3, 'principal': f'User:{user}', 'host': '*', 'operation': 3,
                      'permission': 2}
         with self.world.log.connect('admin') as client:
             client.call('CreateAcls', 3, acls=[deny_read])
-        until(lambda: f'are missing; if a lake keeps them, let this login read {OFFERS}'
+
+    def check_denied_login_is_told(self, user):
+        self.deny_offers(user)
+        until(lambda: f'are missing: if a lake keeps them, let this login read {OFFERS}'
               in self.count_as(self.world.log.config(user)).stderr, 'the question names what it cannot read')
+        self.assertEqual(self.count_as(self.world.log.config(user)).returncode, 0)  # It cannot know that there is a lake.
+        self.deny_offers('console')
+        until(lambda: 'missing' in self.world.api('topics/climate/messages', 'admin'), 'the console names it too')
+        for path in ('messages', 'series', 'csv'):
+            self.assertIn(OFFERS, self.world.api(f'topics/climate/{path}', 'admin', key='north/hall')['missing']['text'])
+        self.assertEqual(len(Follower(self.world, 'climate').catch_up()), 2)
 
     def check_certificate_gets_a_remedy(self):
         world, log = self.world, self.world.log
@@ -205,9 +216,10 @@ class Edges(UnionTest):
         self.assertEqual((self.numbers(), self.numbers('north'), self.charted('north')), ([1, 2, 3], [3], 1))
 
     def test_a_compacted_topic_stays_as_it_is(self):
-        self.archive(readings(range(3)))
+        lake = self.archive(readings(range(3)))
         self.world.edgelog('topic', 'set', 'climate', 'cleanup.policy=compact', '--yes')
         until(lambda: self.numbers() == [], 'only the log answers')
+        self.assertEqual(self.fetch(lake, 'topics/climate/newest', basic('admin')), 404)
 
     def test_the_lake_pauses_before_the_disk_is_full_and_names_what_it_then_misses(self):
         world, lake = self.world, self.archive(readings(range(3)))
@@ -227,6 +239,30 @@ class Edges(UnionTest):
         offer = {'urls': [f'http://127.0.0.1:{lake.port}'], 'topics': [{'name': 'climate'}]}
         self.world.produce('edgelog.connect.lakes', [{'key': 'years', 'value': json.dumps(offer)}])
         self.assertIn('gets no password', self.world.api('topics/climate/messages', 'admin')['missing']['text'])
+
+    def test_an_announcement_alone_makes_no_catalog_trusted(self):
+        world, lake = self.world, self.archive(readings(range(3)))
+        lake.process.stop()
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        port = listener.getsockname()[1]
+
+        def announce(name, url):
+            offer = {'urls': [url], 'topics': [{'name': 'climate'}]}
+            world.produce(OFFERS, [{'key': 'years', 'value': None}, {'key': name, 'value': json.dumps(offer)}])
+            return world.edgelog('query', 'SELECT count(*) FROM climate', code=1)
+        # This spelling of the listener's address is neither a broker's nor a usual one of loopback.
+        self.assertRegex(announce('years', f'https://[::ffff:127.0.0.1]:{port}'), 'are missing.*not trusted.*EDGELOG_CATALOG')
+        self.assertRegex(announce('../other', f'https://localhost:{port}'), 'are missing.*not the name of a lake')
+        listener.setblocking(False)
+        self.assertRaises(BlockingIOError, listener.accept)
+
+    def test_no_password_goes_to_a_catalog_with_a_certificate_of_another_ca(self):
+        log, lake = self.world.log, self.archive(readings(range(3)))
+        log.certificate, log.key = self.folder / 'other.crt', self.folder / 'other.key'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=localhost',
+                        '-out', log.certificate, '-keyout', log.key], check=True, capture_output=True)
+        lake.start()
+        until(lambda: 'certificate' in self.world.edgelog('query', 'SELECT count(*) FROM climate', code=1), 'the refusal')
 
     def test_the_logbook_pairs_an_opening_in_the_lake_with_its_closing_in_the_log(self):
         world, began = self.world, int(time.time() * 1000) - 3 * DAY_MS
