@@ -131,20 +131,22 @@ Status WebhookSink::begin() {
 }
 
 // A restore gives offsets out again, and the receiver must not take the new records for repeats of the lost ones. An
-// event that its site has sent again has the key of its first place.
+// event that its site has sent again has the key of its first place. Any producer can name such a place, so it counts
+// only where the broker says that a restore took it. Otherwise the record gets a key that no other has had.
 Result<std::string> WebhookSink::idempotency_key(const Record& record) {
   constexpr std::int64_t restored_epoch_min = 1000;
   const Place& place = reader_.place(record.place);
+  const auto plain = [&](std::int64_t offset) { return fmt::format("{}-{}-{}", place.topic, place.partition, offset); };
+  const auto dated = [&](std::int64_t offset) { return fmt::format("{}-{}", plain(offset), record.at_ms); };
+  const std::int64_t reused_from = reused_from_[place];
   const auto former = text::former_places(reader_.header(record, text::refill_header));
-  const std::int64_t offset = former.empty() ? record.offset : former.front().offset;
-  bool is_reused = offset >= reused_from_[place];
-  if (is_reused && !former.empty()) {
-    const auto fork = reader_.went_back_to(place, former.front().epoch);
-    if (!fork) return fork.error();
-    is_reused = *fork != reused_from_[place] || former.front().epoch >= restored_epoch_min;
-  }
-  const std::string key = fmt::format("{}-{}-{}", place.topic, place.partition, offset);
-  return is_reused ? fmt::format("{}-{}", key, record.at_ms) : key;
+  if (former.empty()) return record.offset < reused_from ? plain(record.offset) : dated(record.offset);
+  const text::FormerPlace& first = former.front();
+  if (std::min(first.offset, record.offset) < reused_from) return dated(record.offset);
+  if (first.epoch >= restored_epoch_min) return dated(first.offset);
+  const auto fork = reader_.went_back_to(place, first.epoch);
+  if (!fork) return fork.error();
+  return *fork == reused_from ? plain(first.offset) : dated(first.offset);
 }
 
 Status WebhookSink::deliver(const Record& record) {

@@ -28,7 +28,9 @@ def a_webhook_gets_site_device_and_time(world: Connectors, _: Postgres) -> None:
              for body, headers in server.accepted[:2]]
     assert found == [('{"n":0}', 'K%C3%B6ln', 'gate/1%0D%0A', '2023-11-14T22:13:20.123Z', None),
                      ('{"n":1}', None, 'gate', '1970-01-01T00:00:01.000Z', '1')], found
-    assert [key for key, _ in server.seen] == ['doors-0-0', 'doors-0-1', 'doors-0-1'], server.seen
+    # This log was never restored, so the former place of the third is forged.
+    own_key = f'doors-0-2-{server.accepted[2][1]["X-Kafka-Timestamp"]}'
+    assert [key for key, _ in server.seen] == ['doors-0-0', 'doors-0-1', own_key], server.seen
 
 
 def the_latest_row_is_the_newest_reading(world: Connectors, postgres: Postgres) -> None:

@@ -22,6 +22,7 @@ from tests.broker.restore_test import QUERY, Site
 from tests.connect.databases import Postgres
 from tests.e2e.fleet import OneWayLink
 from tests.support import harness, lake_readers
+from tests.support.alerting import Webhook
 from tests.support.harness import wait_until
 
 BASE = 29_092
@@ -248,6 +249,33 @@ class OneServer(harness.TestCase):
                 path.rmdir() if path.is_dir() else path.unlink()
         shutil.copytree(self.copy, self.data, dirs_exist_ok=True)
         self.stack.broker.start()
+
+
+@pytest.mark.full
+class WebhookKeys(OneServer):
+    def test_a_refilled_event_has_its_first_key(self):
+        self.begin()
+        hook, site = self.enterContext(Webhook()), Site(self, SITES[0])
+        site.send(1)
+        site.drain()
+        self.back_up()
+        text = (f'brokers = ["{self.stack.brokers}"]\nadmin = "127.0.0.1:{harness.free_port()}"\n'
+                f'[sink.hook]\ntopics = ["doors"]\nurl = "{hook.url}"\n')
+        sink = self.start('connect', self.bin / 'edgelog-connect', '--config', write_text(self.folder / 'connect.toml', text))
+
+        def deliver(count):
+            site.send(count)
+            site.drain()
+            wait_until(lambda: site.sent - 1 in [post['n'] for post in hook.posts], 'the last event is posted', TIMEOUT)
+
+        deliver(3)
+        sink.stop()
+        self.restore()
+        sink.start()
+        deliver(3)
+        self.assertEqual({post['n'] for headers, post in hook.requests if headers['X-Edgelog-Refill']}, {1, 2, 3})
+        by_key = {headers['Idempotency-Key']: post['n'] for headers, post in hook.requests}
+        self.assertCountEqual(by_key.values(), range(site.sent))
 
 
 @pytest.mark.full
