@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <sys/file.h>
 
+#include "cli/backup/cut.h"
 #include "cli/backup/destination.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
@@ -58,16 +59,28 @@ Result<bool> agree_to_new_ca(const Call& call, const backup::Path& root, const e
   return consequences.agreed(call, "replace");
 }
 
-Status back_up_new_ca(const Call& call) {
+Status check_log_is_whole(Cluster& cluster) {
+  backup::Cut cut(cluster);
+  TRY(cut.take());
+  cut.finish();
+  if (cut.offline().empty()) return Ok{};
+  return Error{Code::io, fmt::format("it would lack {}; `edgelog status` says why",
+                                     plural(std::ssize(cut.offline()), "partition"))};
+}
+
+// A restore of this file puts the new key in force. So reasons to give up count only before the file is written.
+Status back_up_new_ca(Call& call) {
+  TRY(check_log_is_whole(call.cluster()));
   Call nested;
   nested.flags = call.flags;
   if (call.has("backup")) nested.words = {call.text("backup")};
   TRY(backup_command(nested));
-  if (nested.exit_code == 0) return Ok{};
-  return Error{Code::io, "it is incomplete"};
+  if (nested.exit_code != 0)
+    tell("That backup has the new key, so the replacement goes on. Correct what it lacks, and back up again.");
+  return Ok{};
 }
 
-Status prepare_new_ca(const Call& call, const Signer& signer) {
+Status prepare_new_ca(Call& call, const Signer& signer) {
   TRY(ca_step(signer, "prepare"));
   const Status saved = call.has("without-backup") ? Ok{} : back_up_new_ca(call);
   if (saved) return Ok{};
