@@ -13,13 +13,29 @@
 namespace edgelog::ops::cli {
 namespace {
 
+bool has_bucket_in_settings(const backup::Path& root) {
+  if (!io::file_exists(root / backup::broker_settings)) return false;
+  const auto remote = backup::remote_settings({}, root, {});
+  return remote && !remote->settings.url.empty();
+}
+
 // Only brokers with a bucket have anything to take over, and others need not run.
 bool may_have_bucket(const Call& call, const backup::Path& root) {
   if (call.has("brokers") || call.has("kafka-config")) return true;
   if (!io::file_exists(root / backup::broker_settings))
     return std::getenv("EDGELOG_BROKERS") != nullptr || std::getenv("EDGELOG_KAFKA_CONFIG") != nullptr;
-  const auto remote = backup::remote_settings({}, root, {});
-  return remote && !remote->settings.url.empty();
+  return has_bucket_in_settings(root);
+}
+
+// Scripts have never needed --yes for this, so only a person is asked.
+void add_end_of_pause(Consequences& consequences, const Call& call) {
+  constexpr const char* sentence =
+      "This starts the alarms, alerts, connectors and queries of this server. Stop the original first: without a "
+      "bucket nothing checks that, and both would send mail and write to your databases.";
+  if (::isatty(STDIN_FILENO) != 0 && !call.has("dry-run"))
+    consequences.warn(sentence);
+  else
+    consequences.tell(sentence);
 }
 
 Status add_take_over(Consequences& consequences, Call& call) {
@@ -40,9 +56,8 @@ Status add_take_over(Consequences& consequences, Call& call) {
 }
 
 // False: it was a dry run.
-Result<bool> take_over_history(Call& call) {
+Result<bool> take_over_history(Consequences& consequences, Call& call) {
   TRY(call.connect());
-  Consequences consequences;
   const auto known = deleted_histories(call.cluster());
   if (!known && known.error().code != Code::unsupported) return known.error();
   if (known)
@@ -81,10 +96,12 @@ Status await_lapse_of_claims(const std::function<Result<WallMillis>()>& in_use_u
 
 Status take_over_command(Call& call, const backup::Path& root) {
   const bool has_bucket = may_have_bucket(call, root);
-  const auto goes_on = has_bucket ? take_over_history(call) : Consequences().agreed(call, {});
+  const backup::Path pause = root / backup::settings_folder / worker::pause_file;
+  Consequences consequences;
+  if (io::file_exists(pause) && !has_bucket_in_settings(root)) add_end_of_pause(consequences, call);
+  const auto goes_on = has_bucket ? take_over_history(consequences, call) : consequences.agreed(call, "take over");
   if (!goes_on || !*goes_on) return goes_on ? Status(Ok{}) : goes_on.error();
   const std::string of_bucket = has_bucket ? " Any history in a bucket now belongs to this cluster." : "";
-  const backup::Path pause = root / backup::settings_folder / worker::pause_file;
   if (::unlink(pause.c_str()) != 0)
     return errno == ENOENT
                ? call.done("Nothing is paused on this server. A restore pauses only the server that read the file." +

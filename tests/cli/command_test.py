@@ -37,6 +37,20 @@ def on_terminal(*words, typed=''):
 
 
 class Arguments(unittest.TestCase):
+    def test_a_take_over_without_a_bucket_asks_a_person_but_no_script(self):
+        root = world.folder / 'restored'
+        pause, words = root / 'etc/edgelog/paused', ('restore', '--take-over', '--root', str(root))
+        pause.parent.mkdir(parents=True)
+        pause.with_name('broker.toml').touch()
+        pause.touch()
+        for typed, agrees in (('no\n', False), ('take over\n', True)):
+            code, shown = on_terminal(*words, typed=typed)
+            self.assertIn('Stop the original first', shown)
+            self.assertEqual((code == 0, pause.exists()), (agrees, not agrees))
+        pause.touch()
+        subprocess.run([world.bin / 'edgelog', *words], stdin=subprocess.DEVNULL, timeout=SECONDS, check=True)
+        self.assertFalse(pause.exists())
+
     def test_mistakes_name_their_remedy(self):
         for line, code, text in (
                 ('staus', 2, 'try status'), ('topic lsit', 2, 'try topic list\n'), ('status --wokers a', 2, 'mean --workers?'),
