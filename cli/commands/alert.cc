@@ -202,7 +202,7 @@ Status alert_ack(Call& call) {
   const bool may_name_losses = !takes && (ids.empty() || sites.contains(name));
   const auto losses = may_name_losses ? acknowledge_losses(call, name) : Result<std::int64_t>(0);
   TRY(losses);
-  if (ids.empty() && still_on > 0) return Error{Code::locked, left};
+  if (ids.empty() && *losses == 0 && still_on > 0) return Error{Code::locked, left};
   if (ids.empty() && *losses == 0)
     return Error{
         Code::not_found,

@@ -91,6 +91,11 @@ class Everyday(harness.TestCase):
         self.await_alarms('Smoke', 'Door forced', 'Door forced')
         until(lambda: len(self.cloud.rows('site', 'list')) == 2, 'both sites are listed')
         self.assertRegex(self.cloud.run('site', 'list').stdout, r'office\t.*\tSmoke\nhouse\t')
+        self.cloud.produce('edgelog.gaps', [('office', {'agent': 'office', 'stream': 'doors', 'reason': 'full', 'count': 3})])
+        done = self.cloud.run('alert', 'ack', 'office')
+        self.assertEqual(done.stdout, 'Acknowledged 1 cause of losses\n')
+        self.assertIn('1 alarm is still on', done.stderr)
+        self.assertIn('pass --force', self.cloud.run('alert', 'ack', 'office', code=1).stderr)
         advice = self.cloud.run('agent', 'move', 'house', '--site', 'villa').stderr
         self.assertRegex(advice, 'If it is enrolled, invite it again.*Rules and labels stay with the old name')
 
