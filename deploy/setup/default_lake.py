@@ -102,6 +102,13 @@ def make_planned(place: Place) -> None:
     plan_file().unlink()
 
 
+def without_lake(text: str, name: str) -> str:
+    """Comments behind the lake's last setting stay, since they are about what follows."""
+    head = rf'\[lake\.{re.escape(name)}[\].].*\n?'
+    comments, setting = r'(?:[ \t]*(?:#.*)?\n)*', r'[ \t]*[^\s#\[].*\n?'
+    return re.sub(rf'^{head}(?:{comments}(?:{head}|{setting}))*\n*', '', text, flags=re.M)
+
+
 def end(place: Place) -> None:
     """Other servers' lakes announce themselves again within seconds."""
     config, url = ETC / 'connect.toml', lake.own_settings(place).get('url')
@@ -111,8 +118,7 @@ def end(place: Place) -> None:
         machine.run('edgelog', 'topic', 'delete', union_read.OFFERS_TOPIC, '--yes', '--timeout', '2m')
     if not url:
         return
-    own_table = rf'^\[lake\.{lake.name_of(place)}[\].].*\n(?:(?![ \t]*\[).*\n?)*'
-    machine.edit(config, re.sub(own_table, '', config.read_text(), flags=re.M))
+    machine.edit(config, without_lake(config.read_text(), lake.name_of(place)))
     if workers.has_connectors():
         Service('connect').start(workers.admin_address('connect'))
     else:

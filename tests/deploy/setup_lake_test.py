@@ -25,6 +25,12 @@ from tests.connect.world import Connectors, free_port
 from tests.support import harness
 
 
+def test_ending_the_lake_keeps_the_comments_of_what_follows():
+    own = '[lake.a]\n# Ours\ntopics = [\n  "water",\n]\n\n# Its catalog\n[lake.a.catalog]\nlisten = "x"  # here\n\n'
+    for rest in ('', '# [sink.later]', '# Billing\n\n  # Ask first.\n[sink.b]\nurl = "y"\n', '# Other\n[lake.ab]\nurl = "z"\n'):
+        assert default_lake.without_lake(f'admin = "x"\n\n{own}{rest}', 'a') == f'admin = "x"\n\n{rest}'
+
+
 class SetupLake(harness.TestCase):
     def setUp(self):
         super().setUp()
