@@ -52,11 +52,18 @@ std::string shown_stream(const std::string& topic, const StreamSettings& stream)
                                 : stream.when_full == WhenFull::drop_newest ? "drop-newest"
                                                                             : "drop-oldest";
   return fmt::format(
-      "\n[stream.{}]\nlinger = \"{}\"\nbytes = \"{}\"\nage = \"{}\"\npriority = {}\nwhen_full = \"{}\"\n"
-      "keep_delivered = \"{}\"\n",
+      "\n[stream.{}]\nlinger = \"{}\"\nbytes = \"{}\"\nage = \"{}\"\npriority = {}\nwhen_full = \"{}\"\n",
       write_text(topic), config::write_duration(std::max(stream.linger, Duration{0})),
       config::write_bytes(config::ByteSize{stream.bytes_max}), config::write_duration(stream.age_max), stream.priority,
-      when_full, config::write_duration(stream.keep_delivered));
+      when_full);
+}
+
+// An agent of 0.7 refuses a bundle with this key, so it is a comment unless somebody has chosen a time.
+std::string shown_keep_delivered(const AgentConfig& own, const std::string& topic, Duration kept) {
+  const auto found = own.core.streams.find(topic);
+  const StreamSettings& in_file = found == own.core.streams.end() ? own.core.defaults : found->second;
+  const bool is_usual = kept == usual_keep_delivered && kept == in_file.keep_delivered;
+  return fmt::format("{}keep_delivered = \"{}\"\n", is_usual ? "# " : "", config::write_duration(kept));
 }
 
 std::string shown_line(std::string_view line) {
@@ -106,7 +113,8 @@ std::string shown_settings(const AgentConfig& own, const Plan& running, const fl
       for (const fleet::BundleInput& input : settings->inputs) ordered[input.name] = input.mapping.value_or("");
   for (const InputConfig& input : running.inputs) out += shown_input(input, ordered[input.name]);
   for (const auto& [topic, stream] : running.streams)
-    if (uplink::valid_event_topic(topic)) out += shown_stream(topic, stream);
+    if (uplink::valid_event_topic(topic))
+      out += shown_stream(topic, stream) + shown_keep_delivered(own, topic, stream.keep_delivered);
   return out + "\n# Only the site's own file can change these:\n" + shown_lines(printed);
 }
 

@@ -179,6 +179,17 @@ TEST_F(PlanTest, TheShownSettingsHoldNoSecretAndAreABundle) {
   EXPECT_THAT(without_secrets("uplink-secret proxy-secret hub-secret web-secret", own), Not(HasSubstr("secret")));
 }
 
+TEST_F(PlanTest, TheShownSettingsSetKeepDeliveredOnlyWhereItWasChosen) {
+  const auto shown = [&](const std::string& line) {
+    return shown_settings(own, *plan("[stream.doors]\n" + line), nullptr, "");
+  };
+  EXPECT_THAT(shown("priority = 1"),
+              testing::AllOf(HasSubstr("\n# keep_delivered"), Not(HasSubstr("\nkeep_delivered"))));
+  EXPECT_THAT(shown("keep_delivered = '1h'"), HasSubstr("\nkeep_delivered = \"1h\""));
+  own.core.streams["doors"].keep_delivered = seconds(7LL * 24 * 3600);
+  EXPECT_THAT(shown("keep_delivered = '3d'"), HasSubstr("\nkeep_delivered"));
+}
+
 TEST_F(PlanTest, NoBundleChangesWhoAnswersDevicesOrWhoMayLogIn) {
   InputConfig& input = own.inputs.front();
   input.kind = "mqtt-proxy";
