@@ -335,9 +335,9 @@ std::string read_plain_topic(const Table& table, std::string_view key) {
   return topic;
 }
 
-// A table that only names detectors keeps the topics of the mapping that it extends.
+// A table that only says how to read entities keeps the topics of the mapping that it extends.
 void read_entities(const Table& table, EntitiesRule& rule) {
-  const bool decides = table.has("detectors") || table.has("not_detectors");
+  const bool decides = table.has("literal") || table.has("detectors") || table.has("not_detectors");
   if (!decides || table.has("discovery") || table.has("statestream")) {
     rule.discovery = read_plain_topic(table, "discovery");
     rule.statestream = read_plain_topic(table, "statestream");

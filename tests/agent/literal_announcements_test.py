@@ -84,6 +84,11 @@ class Announcements(harness.TestCase):
                          'mapping = 1\nname = "own"\nextends = "homeassistant-4"\n[entities]\ndetectors = ["esp/flame"]\n')
         self.expect([FLAME, FLAME.replace('Boiler', 'Attic')], 'Attic/flame.*"heat_alarm":true', mapping=own)
 
+    def test_a_mapping_that_only_turns_literal_keeps_the_topics_of_its_base(self):
+        own = write_text(self.folder / 'own.toml',
+                         'mapping = 1\nname = "own"\nextends = "homeassistant-3"\n[entities]\nliteral = true\n')
+        self.expect([smoke('home/a', ids='1', name='Kitchen')], '/Kitchen/a.*"smoke":true', mapping=own)
+
     def test_a_removed_device_leaves_its_name_to_its_replacement(self):
         self.expect([smoke('home/a', ids='1', name='Kitchen'), 'homeassistant/binary_sensor/home/a/config {}\n',
                      smoke('home/b', ids='2', name='Kitchen')], '/Kitchen/b')
