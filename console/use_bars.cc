@@ -112,7 +112,8 @@ void write_total_cells(csv::Writer& sheet, const use::Total& total) {
   else
     sheet.text("");
   if (total.skips_replaced)
-    sheet.text("without the step of a replaced meter");
+    sheet.text(total.lacks_meter ? "in doubt, and without the step of a replaced meter"
+                                 : "without the step of a replaced meter");
   else
     sheet.text(total.in_doubt ? "in doubt" : "");
 }
