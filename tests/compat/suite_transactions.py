@@ -12,6 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.compat import kafka, packages
 from tests.compat.cases import Case
+from tests.compat.raw import Connection
 from tests.compat.suite_kills import JAVA, Client, knows_leaders
 
 PARTITIONS = 3
@@ -115,6 +116,19 @@ class TransactionCase(Case):
 class Transactions(TransactionCase):
     def test_librdkafka_copier(self):
         self.copy(self.librdkafka)
+
+    def test_only_the_coordinator_calls_a_committed_topic_unknown(self):
+        """Another broker may have just started, and franz-go gives up at that error."""
+        unknown_topic, group = 3, self.unique('group')
+        commit = {'group': group, 'generation': -1, 'topics': [{'name': 'absent', 'partitions': [{'index': 0, 'offset': 1}]}]}
+
+        def errors(api, version, **more):
+            for address in self.target.bootstrap.split(','):
+                with Connection(int(address.rpartition(':')[2])) as broker:
+                    broker.call('FindCoordinator', 1, key=group)
+                    yield broker.call(api, version, **commit, **more)['topics'][0]['partitions'][0]['error']
+        self.until(lambda: list(errors('OffsetCommit', 7)).count(unknown_topic) == 1, 'one broker to refuse the topic')
+        self.assertLessEqual(list(errors('TxnOffsetCommit', 3, transactional_id=group)).count(unknown_topic), 1)
 
     def test_a_dead_producer_blocks_readers_until_its_timeout(self):
         topic = self.unique('blocked')

@@ -62,9 +62,12 @@ void handle_txn_offset_commit(World& world, const Context& context, const wire::
   auto answer = [&world, kept = without_frame(context), response = std::move(response)](
                     ErrorCode failed, const std::vector<ErrorCode>& errors) mutable {
     auto next = errors.begin();
+    // A broker that is not the coordinator may have just started, and not know the topic yet.
+    const bool refuses_all = wire::may_pass(failed);
     for (auto& topic : response.topics)
       for (auto& each : topic.partitions)
-        if (each.error_code == ErrorCode::none) each.error_code = failed != ErrorCode::none ? failed : *next++;
+        if (refuses_all || each.error_code == ErrorCode::none)
+          each.error_code = failed != ErrorCode::none ? failed : *next++;
     world.metrics.offset_commits.add(errors.size());
     world.replies.send(kept, response);
   };
