@@ -172,6 +172,16 @@ Result<wire::ListGroupsResponse> list_groups_at(Cluster& cluster, NodeId node, I
   }
 }
 
+// A broker may list a group before it serves the group's offsets.
+Status describe_loaded_group(Cluster& cluster, NodeId node, Group& group, Instant deadline) {
+  while (true) {
+    Status described = describe_group(cluster, node, group);
+    if (described || described.error().code != Code::timeout || io::boottime_now() >= deadline) return described;
+    group.members.clear();
+    cluster.pause(milliseconds(100));
+  }
+}
+
 // Apache Kafka lists groups of newer kinds, but describes them only through requests of their own.
 Status refuse_other_kind(Cluster& cluster, const std::string& name) {
   for (const auto& [node, address] : cluster.brokers()) {
@@ -209,7 +219,8 @@ Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
       if (!row.group_type.empty()) group.type = row.group_type;
       group.of_gateways = row.protocol_type == "edgelog-gateway";
       if (row.group_type == "share") continue;  // has no offsets
-      if (const Status described = describe_group(cluster, node, group); !described) status = described;
+      if (const Status described = describe_loaded_group(cluster, node, group, deadline); !described)
+        status = described;
     }
   }
   for (auto& [name, group] : by_name) groups.push_back(std::move(group));
