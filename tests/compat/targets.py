@@ -62,7 +62,8 @@ class Apache(Target):
     def __init__(self):
         super().__init__()
         kafka.jars()
-        self.kafka = kafka.ApacheKafka(self.port, self.data)
+        # The scenarios' records have old timestamps, so a run of retention would delete them in the middle of a test.
+        self.kafka = kafka.ApacheKafka(self.port, self.data, **{'log.initial.task.delay.ms': 86_400_000})
 
     def start(self): self.kafka.start()
     def kill(self): self.kafka.kill()

@@ -38,12 +38,12 @@ def unpack(folder):
     subprocess.run(['tar', '-x', '-C', folder], input=archive.stdout, check=True)
 
 
-def run_released(suite, report):
+def run_released(suite, report, selection):
     tree = packages.made(f'release-{RELEASE}', unpack).resolve()
     path = f'tests/{suite.partition(":")[0].replace(".", "/")}_test.py'
     environment = {'PYTHONPATH': harness.PYTHONPATH.replace(str(harness.ROOT), str(tree)), 'EDGELOG_CACHE': str(packages.CACHE)}
     subprocess.run([sys.executable, '-m', 'pytest', '-q', path, f'--suite={suite}', f'--bin={harness.options.bin}',
-                    f'--junit-xml={report}'], cwd=tree, env=os.environ | environment, check=False)
+                    f'--junit-xml={report}', '-k', selection], cwd=tree, env=os.environ | environment, check=False)
     return list(ElementTree.parse(report).iter('testcase'))
 
 
@@ -51,7 +51,10 @@ def run_released(suite, report):
 @pytest.mark.parametrize('suite', NAMES)
 def test_only_the_listed_results_differ(suite, tmp_path):
     assert set(DIFFERENCES) <= set(NAMES)
-    cases = run_released(suite, tmp_path / 'report.xml')
+    listed = list(DIFFERENCES.get(suite, ()))
+    # Each listed test runs alone: one that fails can leave clients behind, which create topics on the next one's broker.
+    selections = [' and '.join(f'not {name}' for name in listed), *listed]
+    cases = [case for n, each in enumerate(selections) for case in run_released(suite, tmp_path / f'{n}.xml', each)]
     assert cases, f'{RELEASE} has no tests in {suite}'
     differing = {case.get('name') for case in cases if any(part.tag in ('failure', 'error', 'skipped') for part in case)}
-    assert differing == set(DIFFERENCES.get(suite, ())), 'mend the break, or correct tests/released/differences.toml'
+    assert differing == set(listed), 'mend the break, or correct tests/released/differences.toml'

@@ -207,8 +207,8 @@ class Edges(UnionTest):
         for words in ('admin, billing, console, lake, watch,', 'from now on: caretaker, north, south'):
             self.assertIn(words, told)
         lake.start()
-        store(3)
         lake.await_offer('climate')
+        store(3)
         until(lambda: self.numbers('north') == [2, 3], 'the viewer has what the log has')
         self.assertEqual((self.charted(), self.charted('north')), (3, 2))
         self.assertEqual(world.ask('SELECT count(*) AS n FROM climate', user='billing'), [{'n': 3}])

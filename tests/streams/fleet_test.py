@@ -21,6 +21,7 @@ END = (now() - HOUR) // DAY * DAY
 BEGIN = END - 18 * DAY
 PARTITIONS = {'office': 0, 'cut': 0, 'away': 0, 'school': 1}
 OFFLINE_SINCE = {'cut': END - 30 * HOUR - 20 * MINUTE, 'away': END - 14 * DAY - 20 * MINUTE}
+JUMP_KWH = 3000  # How much more a new meter shows than the one that it replaces.
 ROOMS = {f'{site}/freezer': (f'Kitchen of {site}', 1) for site in PARTITIONS}
 
 
@@ -33,17 +34,18 @@ def has_holidays(site, time):
 
 
 def meter(chance, site):
-    """Each reading has the true use since the last number, which no query reads."""
-    shown, used, time = 8000, 0, BEGIN
+    """Each reading has the true use and the jumps since the last number, which no query reads."""
+    shown, used, jumps, time = 8000, 0, 0, BEGIN
     for turn in range(1000):
         mishap = chance.choice(['zero', 'high', 'null', 'reset', 'replaced', 'silence']) if turn % 23 == 22 else None
         hours = 72 if mishap == 'silence' else 1
         time, step = time + hours * HOUR, hours * chance.randint(1, 2)
-        shown, used = {'reset': 0, 'replaced': shown + 3000}.get(mishap, shown) + step, used + step
+        shown, used = {'reset': 0, 'replaced': shown + JUMP_KWH}.get(mishap, shown) + step, used + step
+        jumps += mishap == 'replaced'
         kwh = {'zero': 0, 'high': 999_999, 'null': None}.get(mishap, shown)
-        yield Event('meters', f'{site}/meter', time, {'kwh': kwh, 'used': used})
+        yield Event('meters', f'{site}/meter', time, {'kwh': kwh, 'used': used, 'jumps': jumps})
         yield Event('energy', f'{site}/meter', time, {'energy_wh': kwh and kwh * 1000, 'used': used})
-        used = used if kwh is None or has_holidays(site, time) else 0
+        used, jumps = (used, jumps) if kwh is None or has_holidays(site, time) else (0, 0)
 
 
 def visit(chance, site, time):
@@ -136,6 +138,12 @@ class Fleet(live.TestCase):
                 time = self.sent[letter['topic'], letter['partition']][letter['offset']].time
                 yield None, time - HOUR, time + (DAY if name == 'who-is-inside' else 5 * MINUTE) + 1
 
+    def jumped_kwh(self, name, key, start):
+        """A rise that three readings confirm counts, in doubt, so it may fall into a window three hours later."""
+        site, end = site_of(key), start + HOUR if name == 'hourly-energy' else answers.local_day(start)[1]
+        near = [e for e in self.sent['meters', PARTITIONS[site]] if site_of(e.key) == site and start - 3 * HOUR <= e.time < end]
+        return JUMP_KWH * sum(e.value['jumps'] for e in near)
+
     def wrong(self, name, wanted):
         places, doubts, in_doubt = defaultdict(lambda: ([], [])), list(self.doubts(name)), {}
         for side, rows in enumerate((self.results[name].rows(), wanted)):
@@ -158,7 +166,8 @@ class Fleet(live.TestCase):
                 continue
             if in_doubt[key] or after_doubt:
                 excess = sum(row['used_kwh'] or 0 for row in found) - sum(row['used_kwh'] for row in true)
-                self.assertLess(excess, 300, 'a stumble was counted')
+                jumped = self.jumped_kwh(name, key, start) if in_doubt[key] else 0
+                self.assertLess(excess, jumped + 300, f'{name} counted a stumble of {key}: {found}, {true}')
             elif any(site in {None, site_of(key)} and first <= start < end for site, first, end in doubts):
                 self.excused[name] += 1
             else:
