@@ -98,8 +98,6 @@ void handle_offset_commit(World& world, const Context& context, const wire::Offs
           return coordinator.commit(context.at, held->commit, effects);
         },
         [&world, kept = without_frame(context), held](ErrorCode failed, const Errors& errors) {
-          // A broker that is not the coordinator may have just started, and not know the topic yet.
-          if (wire::may_pass(failed)) return refuse_all(world, kept, held->response, failed);
           for (std::size_t i = 0; i < held->places.size(); ++i) {
             const auto [topic, partition] = held->places[i];
             held->response.topics[topic].partitions[partition].error_code =
