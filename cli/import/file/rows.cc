@@ -109,8 +109,10 @@ Error LineRows::refuse(std::string_view why) const { return {Code::invalid, fmt:
 
 Result<bool> LineRows::next_line(std::string_view& line) {
   if (auto got = reader_.next(line_); !got || !*got) return got;
-  line = line_.text;
-  if (line_.fault.empty()) return true;
+  if (line_.fault.empty()) {
+    line = line_.text;
+    return true;
+  }
   if (line_.column == 0) return refuse(line_.fault);
   return refuse(fmt::format("{}; save the file as UTF-8{}", line_.fault, csv::encoding_advice));
 }
