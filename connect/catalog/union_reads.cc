@@ -1,7 +1,5 @@
 #include "connect/catalog/union_reads.h"
 
-#include <fmt/format.h>
-
 #include "common/base/log.h"
 #include "common/lake/iceberg/table.h"
 #include "common/text/numbers.h"
@@ -55,12 +53,18 @@ Result<std::string> UnionReads::read(const http::Request& request) {
   if (!permit) return permit.error();
   if (!lake_.lists(table.name)) return Error{Code::not_found, "it does not keep this topic"};
   reads_.note(request, permit->user, table, "reads files of");
-  if (path == ops::newest_version_name) return read_newest(table.name);
-  if (!path.starts_with("metadata/")) TRY(check_era(request, table.name, std::string(path)));
+  if (path == ops::newest_version_name) {
+    const auto newest = read_newest(table.name);
+    if (!newest) return newest.error();
+    return std::to_string(newest->version);
+  }
+  if (path.starts_with(ops::view_prefix)) return read_view(request, table.name, path.substr(ops::view_prefix.size()));
+  if (!path.starts_with("data/")) return Error{Code::denied, "a union read gets only the table's data files"};
+  TRY(check_era(request, table.name, std::string(path)));
   return read_file(request, key);
 }
 
-Result<std::string> UnionReads::read_newest(const std::string& topic) {
+Result<lake::Metadata> UnionReads::read_newest(const std::string& topic) {
   auto newest = lake::load_newest(store_, lake::topic_prefix(topic), limits_);
   if (!newest && newest.error().code == Code::exists)  // An erasure commits many versions at once.
     newest = lake::load_newest(store_, lake::topic_prefix(topic), limits_);
@@ -68,7 +72,27 @@ Result<std::string> UnionReads::read_newest(const std::string& topic) {
   const std::optional<lake::Version>& version = *newest;
   if (!version) return Error{Code::not_found, "it has no table of this topic yet; `edgelog status` says why"};
   eras_.at(topic).store(version->metadata.progress.eras);
-  return fmt::format("{}\n{}", version->metadata.version, version->json);
+  return version->metadata;
+}
+
+// Reader and catalog must mean the same topic, or the reader would take another topic's files for its own.
+Result<std::string> UnionReads::read_view(const http::Request& request, const std::string& topic,
+                                          std::string_view topic_id) {
+  auto permit = rights_.admit(request, topic);
+  const auto is_of_other_topic = [&] { return permit && text::hex(as_text(permit->topic_id)) != topic_id; };
+  if (is_of_other_topic()) {
+    rights_.forget();
+    permit = rights_.admit(request, topic);
+  }
+  if (!permit) return permit.error();
+  if (is_of_other_topic()) return Error{Code::denied, "the topic was created again; try again"};
+
+  auto metadata = read_newest(topic);
+  if (!metadata) return metadata.error();
+  metadata->snapshots.erase(metadata->snapshots.begin(), metadata->snapshots.end() - 1);
+  const auto contents = lake::Folder{&store_, lake::topic_prefix(topic), limits_}.read_contents(*metadata);
+  if (!contents) return storage_error(contents.error().what);
+  return ops::encode_view(ops::view_for_topic(permit->topic_id, std::move(*metadata), *contents));
 }
 
 // Before it refuses, it asks the table and the log again, since the topic may just have changed.

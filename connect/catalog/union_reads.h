@@ -1,6 +1,6 @@
 #pragma once
 // Serves a topic's table to those who may read the topic in the log; ops/lake/catalog_client.h has the requests. It
-// serves no rows of an earlier topic of the same name. Any thread.
+// neither serves nor describes the rows of an earlier topic of the same name. Any thread.
 #include "common/http/admin.h"
 #include "common/lake/iceberg/metadata.h"
 #include "connect/catalog/log_rights.h"
@@ -19,7 +19,8 @@ class UnionReads {
 
  private:
   Result<std::string> read(const http::Request& request);
-  Result<std::string> read_newest(const std::string& topic);
+  Result<lake::Metadata> read_newest(const std::string& topic);
+  Result<std::string> read_view(const http::Request& request, const std::string& topic, std::string_view topic_id);
   Status check_era(const http::Request& request, const std::string& topic, const std::string& file);
   Result<std::string> read_file(const http::Request& request, const std::string& key);
 

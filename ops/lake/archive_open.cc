@@ -103,17 +103,15 @@ Status Opening::do_without_offers(const Error& why) {
 }
 
 Status Opening::open_table(const Offer& offer) {
-  auto table = open_remote_table(cluster_, offer.lake, offer.urls, state_.topic);
+  auto table = open_remote_table(cluster_, offer.lake, offer.urls, topic_);
   if (!table) return table.error();
-  const lake::Eras& eras = table->metadata.progress.eras;
-  if (eras.empty())
+  if (table->metadata.progress.eras.empty())
     return Error{Code::io, fmt::format("no worker with union_read writes the lake {} yet", printable(offer.lake))};
   if (table->metadata.progress.has_results) return Ok{};
   state_.producer_column = lake::producer_column_in(table->metadata.columns);
-  for (const lake::DataFile* file : table->contents.files())
-    if (eras.has_file(topic_.id, lake::stored_ms_of(*file)) && state_.selection.may_be_in(*file) &&
-        may_have_arrived(state_.selection, *file, table->metadata))
-      state_.files.push_back(*file);
+  for (const lake::DataFile& file : table->files)
+    if (state_.selection.may_be_in(file) && may_have_arrived(state_.selection, file, table->metadata))
+      state_.files.push_back(file);
   std::ranges::stable_sort(state_.files, {}, &lake::DataFile::times);
   state_.table = std::move(*table);
   return Ok{};
@@ -181,8 +179,8 @@ Status Opening::cut_partitions() {
 
 void Opening::note_unstored_events() {
   std::optional<std::int64_t> newest_ms;
-  for (const lake::DataFile* file : state_.table->contents.files())
-    newest_ms = std::max(newest_ms.value_or(INT64_MIN), file->times.second / 1000);
+  for (const lake::DataFile& file : state_.table->files)
+    newest_ms = std::max(newest_ms.value_or(INT64_MIN), file.times.second / 1000);
   if (positions_.empty()) newest_ms.reset();
   const std::int64_t until_ms = deleted_until_ms();
   note_missing(newest_ms < until_ms ? newest_ms : std::nullopt, until_ms,

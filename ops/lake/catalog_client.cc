@@ -11,7 +11,6 @@
 #include "common/lake/rows/fixed_columns.h"
 #include "common/text/base64.h"
 #include "common/text/host.h"
-#include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "ops/lake/offers.h"
 #include "ops/model/format.h"
@@ -93,36 +92,32 @@ Status check_announced(const Cluster& cluster, const std::string& url) {
                                      url, is_near ? "lacks TLS" : "is not on a broker's host"))};
 }
 
-Result<lake::Metadata> read_newest_version(const lake::Folder& folder) {
-  const auto answer = folder.get(newest_version_name);
+Result<TableView> read_view(const lake::Folder& folder, const Uuid& topic_id) {
+  const auto answer = folder.get(std::string(view_prefix) + text::hex(as_text(topic_id)));
   if (!answer) return answer.error();
-  std::string_view json = *answer;
-  const auto version = text::number_in<std::int64_t>(text::take_until(json, '\n'));
-  auto metadata = lake::decode_metadata(json, version);
-  if (!metadata) return Error{Code::corrupt, folder.url("") + ": " + metadata.error().what};
+  auto view = decode_view(*answer);
+  if (!view) return Error{Code::corrupt, folder.url("") + ": " + view.error().what};
   const lake::Columns fixed = lake::fixed_columns();
-  if (std::ranges::mismatch(fixed, metadata->columns).in1 != fixed.end())
+  if (std::ranges::mismatch(fixed, view->metadata.columns).in1 != fixed.end())
     return Error{Code::corrupt, folder.url("") + " is not the table of a topic"};
-  metadata->snapshots.erase(metadata->snapshots.begin(), metadata->snapshots.end() - 1);
-  return metadata;
+  return view;
 }
 
 Result<RemoteTable> open_table_at(const Cluster& cluster, const std::string& url, const std::string& lake,
-                                  const std::string& topic) {
+                                  const Topic& topic) {
   const auto catalog = std::make_shared<CatalogBucket>(url, lake, cluster.options().security);
-  lake::Folder folder{catalog.get(), lake::topic_prefix(topic), {first_answer_timeout}};
-  auto metadata = read_newest_version(folder);
-  if (!metadata) return metadata.error();
+  lake::Folder folder{catalog.get(), lake::topic_prefix(topic.name), {first_answer_timeout}};
+  TRY(folder.get(newest_version_name));  // Unlike the view, it is quick however large the table is.
   folder.limits.timeout = file_timeout;
-  auto contents = folder.read_contents(*metadata);
-  if (!contents) return contents.error();
-  return RemoteTable{catalog, folder, std::move(*metadata), std::move(*contents)};
+  auto view = read_view(folder, topic.id);
+  if (!view) return view.error();
+  return RemoteTable{std::move(*view), catalog, folder};
 }
 
 }  // namespace
 
 Result<RemoteTable> open_remote_table(const Cluster& cluster, const std::string& lake,
-                                      const std::vector<std::string>& urls, const std::string& topic) {
+                                      const std::vector<std::string>& urls, const Topic& topic) {
   if (lake.find('/') != std::string::npos || lake == "..")  // It would lead the login to another path of that host.
     return Error{Code::invalid, printable(lake) + " is not the name of a lake; check who may write " + lakes_topic};
   std::vector<std::string> tried = urls;

@@ -1,5 +1,7 @@
 #include "ops/lake/offers.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/client/metadata.h"
@@ -23,15 +25,18 @@ KeptTopic kept_topic_in(const json::Object& table) {
   return kept;
 }
 
-void take_offer(const record::RecordView& stored, OffersByLake& offers) {
+// Returns false if there is no room for it. A record that names no catalog is no offer.
+bool take_offer(const record::RecordView& stored, OffersByLake& offers) {
   const std::string lake(as_text(stored.key.value_or(Bytes{})));
   offers.erase(lake);
   const auto root = json::Object::parse(as_text(stored.value.value_or(Bytes{})));
-  if (!root || offers.size() >= offers_max) return;
+  if (!root || !root->has("urls")) return true;
+  if (offers.size() >= offers_max) return false;
   Offer& offer = offers[lake];
   offer.lake = lake;
   for (const json::Value& url : root->array("urls", offered_urls_max)) offer.urls.emplace_back(url.text);
   for (const json::Object& table : root->objects("topics")) offer.topics[table.text("name")] = kept_topic_in(table);
+  return true;
 }
 
 // Code::not_found if there is no such topic.
@@ -53,7 +58,10 @@ Result<NodeId> leader_of_offers(Cluster& cluster) {
 Status fetch_offers(Cluster& cluster, OffersByLake& offers) {
   const auto leader = leader_of_offers(cluster);
   if (!leader) return leader.error();
-  const auto take = [&](std::int64_t, std::int64_t, const record::RecordView& one) { take_offer(one, offers); };
+  bool has_all = true;
+  const auto take = [&](std::int64_t, std::int64_t, const record::RecordView& one) {
+    has_all = take_offer(one, offers) && has_all;
+  };
   LogPlace place{lakes_topic, PartitionIndex{0}, 0, *leader};
   for (std::int64_t end = 1; place.offset < end;) {
     const auto batches = fetch_batches(cluster, place, 1 << 20);
@@ -63,7 +71,10 @@ Status fetch_offers(Cluster& cluster, OffersByLake& offers) {
     place.offset = std::max(place.offset + 1, batches->all.back().header.next_offset().value());
     end = batches->high_watermark;
   }
-  return Ok{};
+  if (has_all) return Ok{};
+  return Error{Code::invalid, fmt::format("{} announces more than {} lakes; check who may write it, and delete it, so "
+                                          "that your lakes create it again",
+                                          lakes_topic, offers_max)};
 }
 
 }  // namespace

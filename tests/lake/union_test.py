@@ -55,15 +55,22 @@ class UnionTest(harness.TestCase):
                          [{'events': len(numbers), 'n': sum(numbers)}])
 
     def fetch(self, lake, path, headers):
-        """Returns the status with which the catalog answers."""
+        return self.ask_catalog(lake, path, headers)[0]
+
+    def view_path(self):
+        with self.world.log.connect('admin') as client:
+            return 'topics/climate/view/' + client.call('Metadata', 12, topics=[{'name': 'climate'}])['topics'][0]['id']
+
+    def ask_catalog(self, lake, path, headers):
+        """Returns the status and the body."""
         secure = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.world.log.authority.file))
         request = urllib.request.Request(f'https://localhost:{lake.port}/union/{lake.name}/{path}',
                                          headers=headers | {'X-Sasl-Mechanism': self.world.log.mechanism})
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({}), secure).open(request, timeout=60) as reply:
-                return reply.status
+                return reply.status, reply.read()
         except urllib.error.HTTPError as refusal:
-            return refusal.code
+            return refusal.code, b''
 
 
 @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
@@ -177,7 +184,9 @@ class Edges(UnionTest):
         self.assertEqual(world.ask('SELECT n FROM climate', '--from', '1d'), [{'n': 6}])
 
     def test_a_recreated_topic_shows_nothing_of_its_predecessor(self):
-        world, lake = self.world, self.archive(readings(range(5)))
+        world, lake = self.world, self.archive([*readings(range(5)), {'key': 'vault/safe', 'value': '{"code":1}'}])
+        earlier_view = self.view_path()
+        self.assertIn(b'vault', self.ask_catalog(lake, earlier_view, basic('admin'))[1])
         earlier = next(lake.folder.glob('topics/climate/data/*/*.parquet')).relative_to(lake.folder)
         self.assertIn('The lake years keeps', world.edgelog('topic', 'delete', 'climate', '--yes'))
         world.edgelog('topic', 'create', 'climate', '--partitions', '1')
@@ -188,7 +197,20 @@ class Edges(UnionTest):
             lake.catch_up('climate')
         world.trim('climate')
         self.assertEqual((self.numbers(), self.charted()), ([*range(10, 30)], 20))
-        self.assertEqual(self.fetch(lake, earlier, basic('admin')), 403)
+        self.assertNotIn('code', world.ask('SELECT * FROM climate')[0])
+        _, view = self.ask_catalog(lake, self.view_path(), basic('admin'))
+        self.assertEqual((b'north' in view, b'vault' in view), (True, False))
+        metadata = [path.relative_to(lake.folder) for path in lake.folder.glob('topics/climate/metadata/*')]
+        self.assertEqual({self.fetch(lake, path, basic('admin')) for path in (earlier, earlier_view, *metadata)}, {403})
+
+    def test_stray_records_among_the_announcements_hide_no_lake_for_good(self):
+        world, _ = self.world, self.archive(readings(range(3)))
+        world.produce(OFFERS, [{'key': key, 'value': '{}'} for key in ('years', *map(str, range(101)))])
+        until(lambda: self.numbers() == [0, 1, 2], 'the lake announces itself again')
+        world.produce(OFFERS, [{'key': str(n), 'value': '{"urls":[]}'} for n in range(101)])
+        self.assertRegex(world.edgelog('query', 'SELECT count(*) FROM climate', code=1), 'are missing.*more than 100 lakes')
+        world.edgelog('topic', 'delete', OFFERS, '--yes')
+        until(lambda: self.numbers() == [0, 1, 2], 'the lake creates the topic again')
 
     def test_nobody_sees_more_until_it_is_turned_on_and_viewers_see_no_row_without_a_sender(self):
         world, lake = self.world, Lake(self.world, 'years', ['climate']).start('')
