@@ -60,7 +60,7 @@ void seal_next(State& state, Moment moment, Stream& stream) {
 }
 
 void recover_again(State& state, Moment moment, Stream& stream, const char* reason) {
-  ASSERT(stream.row.went_back && !stream.row.acknowledged.any());  // A13
+  ASSERT(stream.row.went_back && !stream.row.acknowledged.any());  // A14
   stream.state = Flowing{};
   begin_recovery(state, moment, stream, {reason});
 }
@@ -149,7 +149,7 @@ bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::Loo
   next.late_before = highest_own_index(stream, answer);
   next.log_start = loss->has_survivor ? Offset{0} : answer.log_start;
   next.deleted_at = stream.copies.deleted_at;
-  learn_producer(state, stream, next.wanted.producer, false);  // A13
+  learn_producer(state, stream, next.wanted.producer, false);  // A14
   stream.state = Refilling{next};
   seal_next(state, moment, stream);
   return true;

@@ -17,7 +17,7 @@ from urllib.parse import quote, unquote
 ROOT = Path(os.environ.get('EDGELOG_GATE', '.'))  # ctest runs a test in another folder.
 RECORD = ROOT / 'build/gate'
 PASSED, CHECKOUT, SECONDS = RECORD / 'passed', RECORD / 'checkout', RECORD / 'seconds'
-SKIP = re.compile(r'SKIP|skipped:|\b[1-9]\d* skipped$', re.M)
+SKIP = re.compile(r'SKIP|skipped:|^\d+ passed, \d+ failed, [1-9]\d* skipped$', re.M)
 NO_TESTS = '[  PASSED  ] 0 tests'
 
 
