@@ -107,16 +107,45 @@ class Succession(UnionTest):
         for words in (['delete', 'climate'], ['set', 'climate', '--retention', '1s']):
             self.assertIn('NOT yet stored the last 2 events', self.world.edgelog('topic', *words, '--dry-run'))
 
-    def test_an_undeleted_topic_has_its_years_also_after_a_namesake(self):
-        world, bucket = self.world, self.folder / 'tier'
-        world.log.stop()
-        world.log.cluster.processes[0].command += [f'--remote-url={bucket}', '--remote-upload-interval=1s']
-        world.log.start()
-        world.log.await_login()
-        world.edgelog('topic', 'set', 'climate', 'remote.storage.enable=true', '--yes')
+    def upload_every(self, interval):
+        log = self.world.log
+        log.stop()
+        broker = log.cluster.processes[0]
+        broker.command = [word for word in broker.command if not str(word).startswith('--remote-')]
+        broker.command += [f'--remote-url={self.folder / "tier"}', f'--remote-upload-interval={interval}']
+        log.start()
+        log.await_login()
+
+    def upload(self, records):
+        self.upload_every('1s')
+        self.world.edgelog('topic', 'set', 'climate', 'remote.storage.enable=true', '--yes')
         self.lake.start()
-        self.store(readings(range(3)))
+        self.store(records)
         until(self.is_uploaded, 'the upload', pause=1)
+
+    def undelete_without_last_events(self, namesake):
+        self.upload(readings(range(3)))
+        self.upload_every('1h')
+        self.store(readings([3, 4]))
+        if namesake:
+            self.create_again()
+            self.store(namesake)
+        self.world.edgelog('topic', 'delete', 'climate', '--yes')
+        self.world.edgelog('topic', 'undelete', 'climate')
+        self.store(readings([5, 6, 7]))
+        until(lambda: self.rows() >= 8 + len(namesake), 'the new rows')
+        self.assert_questions_find(range(8))
+        self.check([*range(8)], rows=8 + len(namesake))
+
+    def test_an_undeleted_topic_has_its_years_although_its_last_events_were_not_uploaded(self):
+        self.undelete_without_last_events(namesake=[])
+
+    def test_such_an_undeleted_topic_gets_no_rows_of_a_namesake(self):
+        self.undelete_without_last_events(namesake=readings(range(10, 16)))
+
+    def test_an_undeleted_topic_has_its_years_also_after_a_namesake(self):
+        world = self.world
+        self.upload(readings(range(3)))
         self.create_again()
         self.store(readings([10]))
         world.edgelog('topic', 'delete', 'climate', '--yes')

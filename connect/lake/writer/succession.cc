@@ -7,6 +7,7 @@
 #include "common/base/bytes.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "connect/lake/tables/arrivals.h"
 
 namespace edgelog::lake {
 namespace {
@@ -43,6 +44,15 @@ Result<bool> was_brought_back(SideReader& log, const std::string& topic) {
   const auto facts = log.facts(topic, at_creation);
   if (!facts) return facts.error();
   return std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.fork > 0; });
+}
+
+// The table then waits for a person.
+Result<bool> is_replaced(SideReader& log, const std::string& topic, const TablePositions& positions) {
+  const auto facts = log.facts(topic, positions);
+  if (!facts) return facts.error();
+  return std::ranges::any_of(positions, [&](const auto& at) {
+    return facts->contains(at.first) && resume(at.second, facts->at(at.first)).kind == Resumption::replaced;
+  });
 }
 
 }  // namespace
@@ -86,15 +96,45 @@ void Succession::forget(const Uuid& topic_id) {
   std::erase_if(earlier_, [&](const Place& place) { return place.topic_id == topic_id; });
 }
 
-// An undeleted topic has a new id.
-Result<std::optional<Succession::Place>> Succession::find_undeleted(SideReader& log) const {
-  for (const Place& place : earlier_) {
+// Whether the last record that came back, in some partition, has its row among those of that topic.
+Result<bool> Succession::has_rows_of_log(const Place& place, SideReader& log) const {
+  constexpr std::int64_t markers_max = 100;
+  const auto facts = log.facts(topic_, place.positions);
+  if (!facts) return facts.error();
+  SideReader::Spans spans;
+  for (const auto& [partition, in_log] : *facts)
+    if (const std::int64_t end = std::min(in_log.fork, in_log.end); end > in_log.first)
+      spans[partition] = {std::max(in_log.first, end - markers_max), end};
+  OffsetByPartition offsets;
+  std::map<std::int32_t, std::int64_t> arrivals_ms;
+  TRY(log.read(topic_, spans, [&](std::int32_t partition, const rdkafka::Record& record) {
+    offsets[partition] = record.offset;
+    arrivals_ms[partition] = record.at_ms;
+  }));
+  return std::ranges::any_of(offsets, [&](const auto& row) {
+    return earliest_arrival_ms(table_, {row}, place.topic_id) == arrivals_ms.at(row.first);
+  });
+}
+
+// An undeleted topic has a new id, and lacks what was not uploaded, which may be the records that the table read last.
+// If nothing shows which topic it was, it must not inherit positions: readers would skip its records below them.
+Result<std::optional<Succession::Place>> Succession::find_undeleted(const Uuid& new_id, SideReader& log,
+                                                                    const Progress& progress) const {
+  std::vector<Place> places = earlier_, with_rows;
+  places.push_back({followed_.topic_id, progress.positions});
+  for (const Place& place : places) {
     const auto facts = log.facts(topic_, place.positions);
     if (!facts) return facts.error();
     if (std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.same_record == true; }))
       return std::optional(place);
+    const auto has_rows = has_rows_of_log(place, log);
+    if (!has_rows) return has_rows.error();
+    if (*has_rows) with_rows.push_back(place);
   }
-  return std::optional<Place>();
+  if (with_rows.size() == 1) return std::optional(with_rows[0]);
+  const auto stops = is_replaced(log, topic_, progress.positions);
+  if (!stops) return stops.error();
+  return *stops ? std::optional<Place>() : Place{new_id, {}};
 }
 
 // Another cluster may be an empty server that is about to be restored. Its events would then be stored twice.
@@ -102,10 +142,11 @@ Result<std::optional<Succession::Place>> Succession::place_in(const TopicIdentit
                                                               const Progress& progress) const {
   const auto restored = std::ranges::find(earlier_, present.topic_id, &Place::topic_id);
   if (restored != earlier_.end()) return std::optional(*restored);
-  if (!describes(progress) || present.cluster_id != followed_.cluster_id) return std::optional<Place>();
+  if (!describes(progress)) return std::optional<Place>();
   const auto is_old = was_brought_back(log, topic_);
   if (!is_old) return is_old.error();
-  if (*is_old) return find_undeleted(log);
+  if (*is_old) return find_undeleted(present.topic_id, log, progress);
+  if (present.cluster_id != followed_.cluster_id) return std::optional<Place>();
   return std::optional(Place{present.topic_id, {}});
 }
 
@@ -116,6 +157,10 @@ Result<bool> Succession::turn_to(const TopicIdentity& present, SideReader& log, 
   if (!found) return found.error();
   const std::optional<Place>& place = *found;
   if (!place) return false;
+  if (progress.eras.follows(place->topic_id)) {
+    progress.eras.follow(present.topic_id, Eras::Evidence::same_records, newest_file_ms);
+    return false;
+  }
   if (describes(progress)) {
     forget(followed_.topic_id);
     earlier_.insert(earlier_.begin(), {followed_.topic_id, progress.positions});
@@ -125,6 +170,7 @@ Result<bool> Succession::turn_to(const TopicIdentity& present, SideReader& log, 
   forget(place->topic_id);
   progress.positions = place->positions;
   progress.eras.follow(place->topic_id, Eras::Evidence::other_records, newest_file_ms);
+  progress.eras.follow(present.topic_id, Eras::Evidence::same_records, newest_file_ms);
   return true;
 }
 

@@ -24,7 +24,7 @@ Status TopicCopy::follow_succession() {
   const auto id = around_.senders->topic_id(topic_);
   if (!id) return id.error();
   const TopicIdentity present{around_.senders->cluster_id(), *id};
-  Succession succession(around_.bucket, around_.limits, topic_, table_->table().metadata().uuid);
+  Succession succession(around_.bucket, around_.limits, topic_, table_->table());
   TRY(succession.load());
   const auto has_turned = succession.turn_to(present, around_.log, table_->pending(), newest_file_ms());
   if (!has_turned) return has_turned.error();
