@@ -43,3 +43,10 @@ def test_a_change_needs_the_names_of_what_it_affects(gate, tmp_path):
     assert 'matches none' in gate('begin', '^mistyped').stderr
     assert gate('begin', '^cli').returncode == 0
     assert (is_repeated(gate, 'cli.fleet'), is_repeated(gate, 'broker.disks')) == (True, False)
+
+
+def test_a_pass_with_an_edit_does_not_count_for_the_commit(gate, tmp_path):
+    (tmp_path / 'edit').write_text('new')
+    assert gate('run', 'cli.fleet', 'true').returncode == 1
+    (tmp_path / 'edit').unlink()
+    assert is_repeated(gate, 'cli.fleet')

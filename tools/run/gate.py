@@ -68,6 +68,9 @@ def run(name: str, command: list[str]) -> int:
         file.seek(0)
         output = file.read()
     print(output, end='')
+    if checkout_name() != CHECKOUT.read_text():
+        print('The checkout has changed since the gate began, so this result does not count. Start the gate again.')
+        return 1
     if code == 0 and not SKIP.search(output) and NO_TESTS not in output and not has_sanitizer_report():
         draft = RECORD / f'{record.name}.new'
         draft.write_text(json.dumps({'checkout': CHECKOUT.read_text(), 'output': output}))
