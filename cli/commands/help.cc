@@ -51,7 +51,7 @@ Status print_overview() {
   for (const HelpSection& section : help_sections) {
     print_line(fmt::format("\n{}:", section.title));
     for (const Command& command : commands())
-      if (&section_of(command) == &section) print_line(fmt::format("  {:<16}{}", command.name, command.help));
+      if (&section_of(command) == &section) print_line(fmt::format("  {:<15} {}", command.name, command.help));
   }
   print_line(
       "\nExamples:\n  edgelog agent list --show attention\n  edgelog consume doors --key ams/ --from 2h\n"

@@ -148,7 +148,7 @@ def make(bin_dir: Path, archive: Path, base_port: int, work: Path) -> None:
         config = agent_config(stack.data / 'first.toml', stack, 'site-1', 0, work / 'agent-1', stack.ports.mqtt,
                               f'kind = "socket"\nmapping = "plain-json"\npath = "{work}/s"')
         agent = Process('site-1', [bin_dir / 'edgelog-agent', '--config', config], stack.logs / 'site-1.log')
-        take(stack, 0, work / 'agent-1', lines_of('climate', 0, 700), stack.ports.mqtt)
+        take(stack, 0, work / 'agent-1', lines_of('climate', 0, 700), 1)
         agent.start()
         admin = f'http://127.0.0.1:{stack.ports.agent_admin(0)}'
         wait_until(lambda: metrics(admin).get('edgelog_agent_events_acknowledged_total', 0) > 0, 'some are sent', 60, [agent])

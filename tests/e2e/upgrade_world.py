@@ -124,7 +124,8 @@ class Installation(contextlib.ExitStack):
                                           self.folder / f'streams{i + 1}') for i in range(3)]
         wait_until(lambda: set(QUERIES) <= set(self.answer('topic', 'list', '--names').split()), 'the topics of the results',
                    TIMEOUT, self.streams)
-        self.connects = [self.start_worker('connect', i, '--config', self.write_connect_config()) for i in range(3)]
+        config = self.write_connect_config()
+        self.connects = [self.start_worker('connect', i, '--config', config) for i in range(3)]
         for k, name in enumerate(self.names):
             self.sites.append(site := self.make_site(k, name))
             self.callback(site.stop)
