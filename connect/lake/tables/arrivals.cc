@@ -47,8 +47,8 @@ struct ArrivalSearch {
 }  // namespace
 
 // The newest files come first, since a restore or another topic gives the same offsets out again.
-std::optional<std::int64_t> earliest_arrival_ms(const Table& table, OffsetByPartition rows,
-                                                const std::optional<Uuid>& topic_id) {
+Result<std::optional<std::int64_t>> earliest_arrival_ms(const Table& table, OffsetByPartition rows,
+                                                        const std::optional<Uuid>& topic_id) {
   std::vector<const DataFile*> files = table.files();
   std::erase_if(files, [&](const DataFile* file) {
     return topic_id && !table.metadata().progress.eras.has_file(*topic_id, stored_ms_of(*file));
@@ -57,10 +57,10 @@ std::optional<std::int64_t> earliest_arrival_ms(const Table& table, OffsetByPart
   files.resize(std::min(files.size(), searched_files_max));
   ArrivalSearch search{std::move(rows)};
   for (const DataFile* file : files) {
-    if (!search.read(table.folder(), table.metadata().columns, *file)) break;
-    if (search.wanted.empty()) return search.earliest_ms;
+    TRY(search.read(table.folder(), table.metadata().columns, *file));
+    if (search.wanted.empty()) return std::optional(search.earliest_ms);
   }
-  return std::nullopt;
+  return std::optional<std::int64_t>();
 }
 
 }  // namespace edgelog::lake

@@ -111,9 +111,12 @@ Result<bool> Succession::has_rows_of_log(const Place& place, SideReader& log) co
     offsets[partition] = record.offset;
     arrivals_ms[partition] = record.at_ms;
   }));
-  return std::ranges::any_of(offsets, [&](const auto& row) {
-    return earliest_arrival_ms(table_, {row}, place.topic_id) == arrivals_ms.at(row.first);
-  });
+  for (const auto& row : offsets) {
+    const auto stored_ms = earliest_arrival_ms(table_, {row}, place.topic_id);
+    if (!stored_ms) return stored_ms.error();
+    if (*stored_ms == arrivals_ms.at(row.first)) return true;
+  }
+  return false;
 }
 
 // An undeleted topic has a new id, and lacks what was not uploaded, which may be the records that the table read last.

@@ -30,7 +30,8 @@ struct SkippedOffsets {
   // A bound that cannot be found is the widest, and never holds up the table.
   Hole hole(const Table& table, SideReader& log, const std::string& topic) const {
     const std::int64_t now_ms = io::wall_now().value();
-    std::int64_t from_ms = earliest_arrival_ms(table, last_read).value_or(Hole::unknown_start);
+    const auto arrival_ms = earliest_arrival_ms(table, last_read);
+    std::int64_t from_ms = arrival_ms ? arrival_ms->value_or(Hole::unknown_start) : Hole::unknown_start;
     if (from_ms > now_ms) from_ms = Hole::unknown_start;
     std::set<std::int32_t> bounded;
     std::int64_t to_ms = from_ms;
