@@ -62,7 +62,7 @@ class Feed:
         if self.socket:
             self.socket.close()
         self.socket = socket.socket(socket.AF_UNIX)
-        self.socket.connect(str(self.path))
+        wait_until(lambda: self.socket.connect_ex(str(self.path)) == 0, 'the socket listens', 20)
         self.socket.setblocking(False)
         self.before = self.durable  # the answers count the lines of a connection
         self.rest, self.answers, self.blocked_since = b''.join(self.lines), b'', None

@@ -75,7 +75,7 @@ class Agent:
     def take(self, first, count, life, pause=0.0, chunk=20):
         """Gives it the events first..first+count-1; returns when all are durable."""
         with socket.socket(socket.AF_UNIX) as wire:
-            wire.connect(str(self.socket))
+            wait_until(lambda: wire.connect_ex(str(self.socket)) == 0, 'the socket listens', 30, [self.process])
             wire.settimeout(30)
             answers = wire.makefile('r')
             for begin in range(first, first + count, chunk):
