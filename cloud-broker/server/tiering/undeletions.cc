@@ -83,7 +83,7 @@ void Undeletions::build_partition(const std::shared_ptr<Job>& job, PartitionInde
   const PartitionId id{job->topic.value->id, index};
   if (auto created = world_.store.create(id, settings_of(job->topic.value->config)); !created)
     return done(std::move(created).error());
-  if (!job->tiers.contains(index)) return done(lead(id));
+  if (!job->tiers.contains(index)) return done(lead(*job, id));
   const Tier& kept = job->tiers.at(index);
   const auto is_needed = [whole = kept.whole, start = kept.start](const tier::Entry& page) {
     return page.end > start && (whole || page.base <= start);
@@ -99,15 +99,19 @@ void Undeletions::build_partition(const std::shared_ptr<Job>& job, PartitionInde
                                  entry.end.value() - 1, id.index.value());
     };
     tier::CatchUp::start(bucket_, world_.store, {id, std::move(*manifest), own.whole, {world_.settings.node}, on_loss},
-                         [this, id, done](const Status& built) { done(built ? lead(id) : built); });
+                         [this, job, id, done](const Status& built) { done(built ? lead(*job, id) : built); });
   });
 }
 
-// Clients refuse a leader whose epoch is below that of the records which they have read.
-Status Undeletions::lead(const PartitionId& id) {
+// Readers notice a lost end only under a higher epoch than they have seen. The bucket lacks the deleted topic's last
+// epochs, those of an earlier undelete too, so each undelete takes a longer step. All stay below a restore's leap.
+Status Undeletions::lead(const Job& job, const PartitionId& id) {
+  constexpr std::int32_t step_per_undelete = 50, step_max = 500;
+  const auto undeletes = static_cast<std::int32_t>(previous_ids(job.topic.value->config).size());
+  const std::int32_t step = std::min(undeletes * step_per_undelete, step_max);
   Partition* const partition = world_.store.find(id);
   if (partition == nullptr) return Error{Code::io, "a partition was removed meanwhile"};
-  const LeaderEpoch epoch{std::max(partition->term(), partition->position().epoch).value() + 1};
+  const LeaderEpoch epoch{std::max(partition->term(), partition->position().epoch).value() + step};
   partition->note_vote(epoch, world_.settings.node);
   partition->begin_epoch(epoch, {world_.settings.node});
   return Ok{};

@@ -34,7 +34,7 @@ class Undeletions {
   };
   MetadataDecision plan_topic(const Aside& aside, const std::string& name) const;
   void build_partition(const std::shared_ptr<Job>& job, PartitionIndex index, const tier::Bucket::Done<Ok>& done);
-  Status lead(const PartitionId& id);
+  Status lead(const Job& job, const PartitionId& id);
   void publish(const std::shared_ptr<Job>& job);
   void end(Job& job, wire::ErrorCode error, std::string message);
 
