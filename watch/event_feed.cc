@@ -5,8 +5,7 @@
 #include "common/base/log.h"
 #include "common/text/base64.h"
 #include "common/text/numbers.h"
-#include "common/text/strings.h"
-#include "ops/kafka/topics.h"
+#include "ops/kafka/undeleted.h"
 #include "ops/model/losses.h"
 #include "ops/model/object.h"
 
@@ -33,26 +32,6 @@ bool is_past_old_events(const EventFeed::Place& place) {
   for (std::size_t i = 0; i < std::min(place.old.size(), place.next.size()); ++i)
     if (place.next[i] < place.old[i]) return false;
   return true;
-}
-
-struct Undeletion {
-  std::string deleted_id;  // Empty for a topic that was not undeleted.
-  Offsets ends;            // Of what came back, by partition.
-};
-
-// docs/internals/formats.md describes the setting.
-Result<Undeletion> undeletion_of(Cluster& cluster, const Topic& topic) {
-  const auto settings = topic_settings(cluster, topic.name);
-  if (!settings && settings.error().code == Code::timeout) return settings.error();
-  Undeletion undeletion;
-  const TopicSetting* const ids = settings ? find_named(*settings, "edgelog.previous.ids") : nullptr;
-  if (!ids) return undeletion;
-  std::string_view last = std::string_view(ids->value).substr(ids->value.rfind(',') + 1);
-  const std::string id = text::from_hex(text::take_until(last, ':')).value_or("");
-  if (last.empty()) return undeletion;  // The events were set aside for another cause, such as the end of tiering.
-  undeletion.deleted_id = text::base64url(as_bytes(id));
-  while (!last.empty()) undeletion.ends.push_back(text::number_in<std::int64_t>(text::take_until(last, ':')));
-  return undeletion;
 }
 
 // New events take the offsets of those that did not come back.
@@ -124,10 +103,10 @@ bool EventFeed::has_read_old_events(const std::string& topic) const {
 // new topic, since a repeated alarm does less harm than a missed one.
 Status EventFeed::find_place(const Topic& topic) {
   const bool has_run = has_read_all_ || !saved_.empty() || places_.contains(topic.name);
-  const auto undeletion = has_run ? undeletion_of(cluster_, topic) : Result<Undeletion>(Undeletion{});
+  const auto undeletion = has_run ? undeletion_of(cluster_, topic.name) : Result<Undeletion>(Undeletion{});
   if (!undeletion) return undeletion.error();
   const auto former = std::ranges::find_if(places_, [&](const auto& entry) {
-    return !undeletion->deleted_id.empty() && entry.second.id == undeletion->deleted_id;
+    return !undeletion->ends.empty() && entry.second.id == text::base64url(undeletion->previous_ids.back());
   });
   if (former == places_.end())
     add_place(topic);

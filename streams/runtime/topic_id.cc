@@ -2,13 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "common/base/log.h"
 #include "common/text/base64.h"
-#include "common/text/strings.h"
 #include "ops/kafka/options.h"
-#include "ops/kafka/topics.h"
+#include "ops/kafka/undeleted.h"
 
 namespace edgelog::streams {
 namespace {
@@ -22,13 +19,9 @@ Result<ops::Topic> described_topic(const KafkaSettings& kafka, const std::string
   TRY(cluster.refresh(topic));
   auto found = cluster.topic(topic);
   TRY(found);
-  // An undeleted topic has a new id, but continues the first one of this setting.
-  const auto settings = ops::topic_settings(cluster, topic);
-  if (!settings && settings.error().code == Code::timeout) return settings.error();
-  if (const auto* const ids = settings ? ops::find_named(*settings, "edgelog.previous.ids") : nullptr) {
-    const std::string first = text::from_hex(ids->value.substr(0, 2 * found->id.size())).value_or("");
-    if (first.size() == found->id.size()) std::ranges::copy(as_bytes(first), found->id.begin());
-  }
+  const auto undeletion = ops::undeletion_of(cluster, topic);
+  if (!undeletion) return undeletion.error();
+  if (!undeletion->previous_ids.empty()) found->id = undeletion->previous_ids.front();
   return found;
 }
 
