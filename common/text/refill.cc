@@ -102,6 +102,7 @@ LostReads::LostReads(std::string_view text) {
   while (!text.empty()) {
     const std::string_view item = take_until(text, ',');
     if (const auto n = split_numbers<5>(item)) ranges_.push_back({(*n)[0], (*n)[1], (*n)[2], (*n)[3], (*n)[4]});
+    if (const auto n = split_numbers<3>(item)) returned_.push_back({(*n)[0], (*n)[1], (*n)[2]});
     if (const auto n = split_numbers<2>(item)) input_ends_[(*n)[0]] = (*n)[1];
     last_.read_item(item);
   }
@@ -123,6 +124,7 @@ void LostReads::add(const Restore& restore) {
   const std::int64_t first_epoch = std::max(after_former, read_in - leap_min + 1);
   const std::int64_t last_epoch = leapt ? read_in + leap_min - 1 : read_in;
   last_.lose_from(restore.fork);
+  for (Returned& returned : returned_) returned.to = std::min(returned.to, restore.fork);
   // An older backup also takes what had survived the earlier restores.
   for (Range& range : ranges_) {
     if (range.first_offset == range.end_offset) range.end_offset = std::min(range.end_offset, read_until);
@@ -151,6 +153,10 @@ bool LostReads::has(std::string_view refill_value) const {
   return false;
 }
 
+bool LostReads::has_returned(std::int64_t offset) const {
+  return std::ranges::any_of(returned_, [=](const Returned& one) { return one.from <= offset && offset < one.to; });
+}
+
 bool LostReads::has_any_of(std::string_view places) const {
   std::string bounds(take_until(places, '@'));
   std::ranges::replace(bounds, '~', ':');
@@ -169,6 +175,7 @@ std::string LostReads::text() const {
   for (const Range& range : ranges_)
     append_item(list, {range.first_epoch, range.last_epoch, range.first_offset, range.end_offset, range.input});
   for (const auto& [input, end] : input_ends_) append_item(list, {input, end});
+  for (const Returned& returned : returned_) append_item(list, {returned.from, returned.to, returned.at_ms});
   last_.append_items(list);
   return list;
 }

@@ -55,6 +55,12 @@ class LostReads {
     std::int64_t fork = 0, next = 0;  // The log went back to `fork`, and the reader had read everything below `next`.
   };
 
+  // The offsets [from, to) have lost records again, since a newer backup was restored.
+  struct Returned {
+    std::int64_t from = 0, to = 0;
+    std::int64_t at_ms = 0;  // By a clock of the reader's choice.
+  };
+
   // Returns the value of a header, or an empty string.
   using HeaderOf = std::function<std::string(const char* name)>;
 
@@ -73,6 +79,9 @@ class LostReads {
   bool take_repeat(const ReadRecord& record, const HeaderOf& header_of);
   // Whether take_repeat() knows, or knew, this record by its content.
   bool repeats_by_content(const ReadRecord& record, const HeaderOf& header_of) const;
+  void add_returned(const Returned& returned) { returned_.push_back(returned); }
+  bool has_returned(std::int64_t offset) const;
+  std::int64_t last_return_ms() const { return returned_.empty() ? -1 : returned_.back().at_ms; }
   // True until the first restore.
   bool empty() const { return ranges_.empty(); }
   // It has no spaces.
@@ -87,6 +96,7 @@ class LostReads {
 
   LastReads last_;
   std::vector<Range> ranges_;
+  std::vector<Returned> returned_;
   std::map<std::int64_t, std::int64_t> input_ends_;
 };
 

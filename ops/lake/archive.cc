@@ -110,6 +110,7 @@ void Archive::leave_to_log(std::vector<Range>& ranges) const {
 bool Archive::repeats(const EventView& event) const {
   const text::LostReads& lost = state_->cut(event.partition.value()).lost_reads;
   if (lost.empty()) return false;
+  if (lost.has_returned(event.offset)) return true;
   return lost.has(event.header(text::refill_header)) || lost.has(event.header(text::backlog_header)) ||
          lost.repeats_by_content({event.offset, event.time_ms, event.key(), event.value()},
                                  [&](const char* name) { return std::string(event.header(name)); });

@@ -1,6 +1,7 @@
 """A table with union read follows its topic through deletions, restores and undeletes, and asks only in another log."""
 import json
 import shutil
+import time
 
 import pytest
 
@@ -24,13 +25,13 @@ class Succession(UnionTest):
         self.world.edgelog('topic', 'delete', 'climate', '--yes')
         self.world.edgelog('topic', 'create', 'climate', '--partitions', '1')
 
-    def replace_log(self, backup=None):
+    def replace_log(self, backup=None, *flags):
         log = self.world.log
         self.lake.process.stop()
         log.stop()
         shutil.rmtree(log.cluster.directory(0))
         if backup:
-            done = self.call('edgelog', 'restore', backup, '--root', self.world.folder, '--data', log.cluster.directory(0))
+            done = self.call('edgelog', 'restore', backup, '--root', self.world.folder, '--data', log.cluster.directory(0), *flags)
             self.assertEqual(done.returncode, 0, done.stderr)
         log.start()
         log.await_login()
@@ -152,6 +153,58 @@ class Succession(UnionTest):
         world.edgelog('topic', 'undelete', 'climate')
         self.store(readings([3]))
         self.check([0, 1, 2, 3], rows=5)
+
+    def delete_and_undelete(self):
+        self.world.edgelog('topic', 'delete', 'climate', '--yes')
+        self.world.edgelog('topic', 'undelete', 'climate')
+
+    def store_row(self, number, rows):
+        self.world.produce('climate', readings([number]))
+        until(lambda: self.rows() >= rows, self.lake.process.tail)
+
+    def upload_four_of_six(self):
+        self.upload(readings(range(4)))
+        self.upload_every('1h')
+        self.store(readings([4, 5]))
+
+    def test_an_undeleted_topic_gets_no_rows_of_a_predecessor_with_an_equal_record(self):
+        now_ms = int(time.time() * 1000)
+        self.lake.start()
+        self.store(readings([0, 1, 2], timestamp=now_ms))
+        self.create_again()
+        self.upload(readings([10, 11, 2, 12], timestamp=now_ms))
+        self.delete_and_undelete()
+        self.store_row(13, rows=8)
+        self.check([2, 10, 11, 12, 13], rows=8)
+
+    def test_an_undeleted_topic_has_its_years_although_the_lake_has_none_of_its_records(self):
+        self.upload(readings(range(3)))
+        self.lake.process.stop()
+        self.world.produce('climate', readings([3, 4]))
+        self.world.trim('climate', {0: 3})
+        until(self.is_uploaded, 'the upload', pause=1)
+        self.delete_and_undelete()
+        self.lake.start()
+        self.store_row(5, rows=6)
+        self.check([*range(6)], rows=6)
+
+    def test_a_topic_is_undeleted_twice_without_an_upload_between(self):
+        self.upload_four_of_six()
+        for number in (6, 7):
+            self.delete_and_undelete()
+            self.store_row(number, rows=number + 1)
+        self.check([*range(8)], rows=8)
+
+    def test_a_restore_returns_the_events_that_an_undelete_lacked(self):
+        self.upload_four_of_six()
+        backup = self.world.back_up()
+        self.delete_and_undelete()
+        self.store_row(6, rows=7)
+        self.replace_log(backup, '--url', self.folder / 'tier', '--keep', 'file')
+        self.lake.start()
+        self.store_row(7, rows=8)
+        self.assert_questions_find(range(8))
+        self.check([*range(8)], rows=8)
 
     def test_no_partition_stores_the_events_of_a_server_that_started_empty(self):
         self.world.edgelog('topic', 'set', 'climate', '--partitions', '2', '--yes')

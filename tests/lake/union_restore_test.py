@@ -102,6 +102,41 @@ class Restores(UnionTest):
         self.assert_all_find(21)
         self.assertEqual(followed(follower), [*range(21)])
 
+    def restore_and_store(self, backup, numbers):
+        self.lake.process.stop()
+        self.world.restore(backup)
+        former_epoch = self.lake.epoch('climate')
+        self.lake.start()
+        until(lambda: self.lake.epoch('climate') != former_epoch, self.lake.process.tail)
+        self.store(readings(numbers))
+
+    def restore_older_and_then_newer(self, events_between):
+        """More events return than the 100 that the lake knows by their content."""
+        self.store(readings(range(2)))
+        older = self.world.back_up('older')
+        self.store(readings(range(2, 110)))
+        newer = self.world.back_up('newer')
+        self.store(readings([110]))
+        count = 111 + events_between
+        self.restore_and_store(older, range(111, count))
+        self.restore_and_store(newer, [count])
+        self.assert_all_find(count + 1)
+        self.world.log.stop()
+        self.world.start_log()
+        self.store(readings([count + 1]))
+        self.assert_all_find(count + 2)
+        self.restore_and_store(older, [count + 2])
+        self.assert_all_find(count + 3)
+
+    def test_a_newer_backup_follows_an_older_one_at_once(self):
+        self.restore_older_and_then_newer(events_between=0)
+
+    def test_a_newer_backup_follows_an_older_one_after_a_few_events(self):
+        self.restore_older_and_then_newer(events_between=3)
+
+    def test_a_newer_backup_follows_an_older_one_whose_log_has_outgrown_it(self):
+        self.restore_older_and_then_newer(events_between=120)
+
     def stop_after_a_snapshot(self):
         world, data = self.world, self.world.log.cluster.directory(0)
         self.store(readings(range(3)))

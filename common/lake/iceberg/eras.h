@@ -44,6 +44,7 @@ class Eras {
   // No worker with union_read has opened the table.
   bool empty() const { return topics_.empty(); }
   bool follows(const Uuid& topic_id) const { return has_file(topic_id, INT64_MAX); }
+  bool are_one_topic(const Uuid& one, const Uuid& other) const { return first_id_of(one) == first_id_of(other); }
   bool has_file(const Uuid& topic_id, std::int64_t stored_ms) const;
   // When the era of such a file began. No new file may be dated before the last one.
   std::int64_t start_ms(std::int64_t stored_ms = INT64_MAX) const;

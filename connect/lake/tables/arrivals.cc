@@ -47,20 +47,16 @@ struct ArrivalSearch {
 }  // namespace
 
 // The newest files come first, since a restore or another topic gives the same offsets out again.
-Result<std::optional<std::int64_t>> earliest_arrival_ms(const Table& table, OffsetByPartition rows,
-                                                        const std::optional<Uuid>& topic_id) {
+std::optional<std::int64_t> earliest_arrival_ms(const Table& table, OffsetByPartition rows) {
   std::vector<const DataFile*> files = table.files();
-  std::erase_if(files, [&](const DataFile* file) {
-    return topic_id && !table.metadata().progress.eras.has_file(*topic_id, stored_ms_of(*file));
-  });
   std::ranges::sort(files, std::greater(), [](const DataFile* file) { return stored_ms_of(*file); });
   files.resize(std::min(files.size(), searched_files_max));
   ArrivalSearch search{std::move(rows)};
   for (const DataFile* file : files) {
-    TRY(search.read(table.folder(), table.metadata().columns, *file));
-    if (search.wanted.empty()) return std::optional(search.earliest_ms);
+    if (!search.read(table.folder(), table.metadata().columns, *file)) break;
+    if (search.wanted.empty()) return search.earliest_ms;
   }
-  return std::optional<std::int64_t>();
+  return std::nullopt;
 }
 
 }  // namespace edgelog::lake

@@ -6,9 +6,7 @@ namespace edgelog::lake {
 
 using OffsetByPartition = std::map<std::int32_t, std::int64_t>;
 
-// The earliest arrival_time of these rows. Nothing if one is not in the newest files.
-// With a `topic_id`, only the files of that topic count.
-Result<std::optional<std::int64_t>> earliest_arrival_ms(const Table& table, OffsetByPartition rows,
-                                                        const std::optional<Uuid>& topic_id = {});
+// The earliest arrival_time of these rows. Nothing if one is not in the newest files, or a file cannot be read.
+std::optional<std::int64_t> earliest_arrival_ms(const Table& table, OffsetByPartition rows);
 
 }  // namespace edgelog::lake

@@ -4,8 +4,9 @@
 
 #include <algorithm>
 
+#include "ops/kafka/epochs.h"
 #include "ops/kafka/options.h"
-#include "ops/kafka/topics.h"
+#include "ops/kafka/undeleted.h"
 #include "ops/lake/batches.h"
 
 namespace edgelog::lake {
@@ -27,6 +28,16 @@ Result<Uuid> Senders::topic_id(const std::string& topic) {
   const auto found = cluster_.topic(topic);
   if (!found) return found.error();
   return found->id;
+}
+
+Result<std::vector<Uuid>> Senders::previous_ids(const std::string& topic) {
+  const auto undeletion = ops::undeletion_of(cluster_, topic);
+  if (!undeletion) return undeletion.error();
+  return undeletion->previous_ids;
+}
+
+Result<std::int64_t> Senders::end_of_epoch(const std::string& topic, std::int32_t partition, std::int64_t epoch) {
+  return ops::end_of_epoch(cluster_, topic, PartitionIndex{partition}, LeaderEpoch{static_cast<std::int32_t>(epoch)});
 }
 
 Result<std::vector<Senders::Run>> Senders::runs(const std::string& topic, PartitionIndex partition, std::int64_t from,

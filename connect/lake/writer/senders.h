@@ -20,6 +20,10 @@ class Senders {
   Result<Uuid> topic_id(const std::string& topic);
   // As of the last topic_id().
   const std::string& cluster_id() const { return cluster_.id(); }
+  // The topics that an undeleted one continues, the oldest first.
+  Result<std::vector<Uuid>> previous_ids(const std::string& topic);
+  // The offset at which the log leaves that leader epoch, or -1 if it has never reached it.
+  Result<std::int64_t> end_of_epoch(const std::string& topic, std::int32_t partition, std::int64_t epoch);
 
   struct Run {
     std::int64_t end = 0;                       // It has the offsets below this one.

@@ -7,7 +7,6 @@
 #include "common/base/bytes.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "connect/lake/tables/arrivals.h"
 
 namespace edgelog::lake {
 namespace {
@@ -34,8 +33,7 @@ TablePositions positions_in(std::string_view line) {
   return positions;
 }
 
-// Whether a restore or an undelete has given the topic records. Equal records prove nothing: somebody may have
-// imported a corrected file whose last row is the same.
+// Whether a restore or an undelete has given the topic records.
 Result<bool> was_brought_back(SideReader& log, const std::string& topic) {
   const auto ends = log.ends(topic);
   if (!ends) return ends.error();
@@ -46,12 +44,14 @@ Result<bool> was_brought_back(SideReader& log, const std::string& topic) {
   return std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.fork > 0; });
 }
 
-// The table then waits for a person.
-Result<bool> is_replaced(SideReader& log, const std::string& topic, const TablePositions& positions) {
+// Whether the positions either fit the log for certain, or stop the table until a person decides.
+Result<bool> can_be_compared(SideReader& log, const std::string& topic, const TablePositions& positions) {
   const auto facts = log.facts(topic, positions);
   if (!facts) return facts.error();
   return std::ranges::any_of(positions, [&](const auto& at) {
-    return facts->contains(at.first) && resume(at.second, facts->at(at.first)).kind == Resumption::replaced;
+    const auto in_log = facts->find(at.first);
+    return in_log != facts->end() &&
+           (in_log->second.same_record == true || resume(at.second, in_log->second).kind == Resumption::replaced);
   });
 }
 
@@ -63,7 +63,7 @@ Status Succession::load() {
   if (!object) return object.error();
   stored_ = std::move(object->bytes);
   std::string_view lines = stored_;
-  if (text::take_until(lines, '\n') != heading()) return Ok{};  // The table was rebuilt.
+  if (text::take_until(lines, '\n') != heading_) return Ok{};  // The table was rebuilt.
   followed_.topic_id = take_topic_id(lines);
   followed_.cluster_id = text::take_until(lines, '\n');
   while (!lines.empty()) {
@@ -76,7 +76,7 @@ Status Succession::load() {
 
 Status Succession::store() {
   std::string lines =
-      fmt::format("{}\n{}\t{}\n", heading(), text::hex(as_text(followed_.topic_id)), followed_.cluster_id);
+      fmt::format("{}\n{}\t{}\n", heading_, text::hex(as_text(followed_.topic_id)), followed_.cluster_id);
   for (const Place& place : earlier_) {
     lines += text::hex(as_text(place.topic_id));
     for (const auto& [partition, at] : place.positions)
@@ -96,61 +96,32 @@ void Succession::forget(const Uuid& topic_id) {
   std::erase_if(earlier_, [&](const Place& place) { return place.topic_id == topic_id; });
 }
 
-// Whether the last record that came back, in some partition, has its row among those of that topic.
-Result<bool> Succession::has_rows_of_log(const Place& place, SideReader& log) const {
-  constexpr std::int64_t markers_max = 100;
-  const auto facts = log.facts(topic_, place.positions);
-  if (!facts) return facts.error();
-  SideReader::Spans spans;
-  for (const auto& [partition, in_log] : *facts)
-    if (const std::int64_t end = std::min(in_log.fork, in_log.end); end > in_log.first)
-      spans[partition] = {std::max(in_log.first, end - markers_max), end};
-  OffsetByPartition offsets;
-  std::map<std::int32_t, std::int64_t> arrivals_ms;
-  TRY(log.read(topic_, spans, [&](std::int32_t partition, const rdkafka::Record& record) {
-    offsets[partition] = record.offset;
-    arrivals_ms[partition] = record.at_ms;
-  }));
-  for (const auto& row : offsets) {
-    const auto stored_ms = earliest_arrival_ms(table_, {row}, place.topic_id);
-    if (!stored_ms) return stored_ms.error();
-    if (*stored_ms == arrivals_ms.at(row.first)) return true;
+// Only ids count here. Equal records prove nothing, since a corrected import may end with the same row.
+std::optional<Succession::Place> Succession::known_place(const TopicIdentity& present, const Progress& progress) const {
+  std::vector<Uuid> ids = present.previous_ids;
+  ids.push_back(present.topic_id);
+  for (; !ids.empty(); ids.pop_back()) {
+    if (progress.eras.follows(ids.back())) return Place{ids.back(), progress.positions};
+    for (const Place& place : earlier_)
+      if (progress.eras.are_one_topic(place.topic_id, ids.back())) return place;
   }
-  return false;
-}
-
-// An undeleted topic has a new id, and lacks what was not uploaded, which may be the records that the table read last.
-// If nothing shows which topic it was, it must not inherit positions: readers would skip its records below them.
-Result<std::optional<Succession::Place>> Succession::find_undeleted(const Uuid& new_id, SideReader& log,
-                                                                    const Progress& progress) const {
-  std::vector<Place> places = earlier_, with_rows;
-  places.push_back({followed_.topic_id, progress.positions});
-  for (const Place& place : places) {
-    const auto facts = log.facts(topic_, place.positions);
-    if (!facts) return facts.error();
-    if (std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.same_record == true; }))
-      return std::optional(place);
-    const auto has_rows = has_rows_of_log(place, log);
-    if (!has_rows) return has_rows.error();
-    if (*has_rows) with_rows.push_back(place);
-  }
-  if (with_rows.size() == 1) return std::optional(with_rows[0]);
-  const auto stops = is_replaced(log, topic_, progress.positions);
-  if (!stops) return stops.error();
-  return *stops ? std::optional<Place>() : Place{new_id, {}};
+  return std::nullopt;
 }
 
 // Another cluster may be an empty server that is about to be restored. Its events would then be stored twice.
 Result<std::optional<Succession::Place>> Succession::place_in(const TopicIdentity& present, SideReader& log,
                                                               const Progress& progress) const {
-  const auto restored = std::ranges::find(earlier_, present.topic_id, &Place::topic_id);
-  if (restored != earlier_.end()) return std::optional(*restored);
-  if (!describes(progress)) return std::optional<Place>();
+  if (auto known = known_place(present, progress)) return known;
+  const std::optional<Place> undecided, from_start = Place{present.topic_id, {}};
+  if (!describes(progress)) return undecided;
   const auto is_old = was_brought_back(log, topic_);
   if (!is_old) return is_old.error();
-  if (*is_old) return find_undeleted(present.topic_id, log, progress);
-  if (present.cluster_id != followed_.cluster_id) return std::optional<Place>();
-  return std::optional(Place{present.topic_id, {}});
+  if (!*is_old || !present.previous_ids.empty())
+    return present.cluster_id == followed_.cluster_id ? from_start : undecided;
+  // An unknown topic must not inherit positions unchecked, or readers would skip its records below them.
+  const auto is_checked = can_be_compared(log, topic_, progress.positions);
+  if (!is_checked) return is_checked.error();
+  return *is_checked ? undecided : from_start;
 }
 
 Result<bool> Succession::turn_to(const TopicIdentity& present, SideReader& log, Progress& progress,

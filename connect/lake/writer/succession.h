@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "common/lake/iceberg/table.h"
+#include "common/lake/iceberg/metadata.h"
 #include "connect/lake/tables/records.h"
 #include "connect/lake/writer/side_reader.h"
 
@@ -14,12 +14,13 @@ namespace edgelog::lake {
 struct TopicIdentity {
   std::string cluster_id;
   Uuid topic_id{};
+  std::vector<Uuid> previous_ids = {};  // If it was undeleted.
 };
 
 class Succession {
  public:
-  Succession(bucket::Bucket& bucket, bucket::Limits limits, std::string topic, const Table& table)
-      : bucket_(bucket), limits_(limits), topic_(std::move(topic)), table_(table) {}
+  Succession(bucket::Bucket& bucket, bucket::Limits limits, std::string topic, const std::string& table_uuid)
+      : bucket_(bucket), limits_(limits), topic_(std::move(topic)), heading_("edgelog-succession 1 " + table_uuid) {}
 
   Status load();
   // Gives `progress` the era and the positions of the topic that now has the name, if it is new or has come back.
@@ -35,18 +36,15 @@ class Succession {
   };
 
   Result<std::optional<Place>> place_in(const TopicIdentity& present, SideReader& log, const Progress& progress) const;
-  Result<std::optional<Place>> find_undeleted(const Uuid& new_id, SideReader& log, const Progress& progress) const;
-  Result<bool> has_rows_of_log(const Place& place, SideReader& log) const;
+  std::optional<Place> known_place(const TopicIdentity& present, const Progress& progress) const;
   bool describes(const Progress& progress) const;
   void forget(const Uuid& topic_id);
   std::string key() const { return succession_key(topic_); }
-  std::string heading() const { return "edgelog-succession 1 " + table_.metadata().uuid; }
   Status store();
 
   bucket::Bucket& bucket_;
   bucket::Limits limits_;
-  std::string topic_;
-  const Table& table_;
+  std::string topic_, heading_;
   std::string stored_;  // The object's text.
   TopicIdentity followed_;
   std::vector<Place> earlier_;  // The latest first.

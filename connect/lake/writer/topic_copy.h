@@ -76,6 +76,9 @@ class TopicCopy {
   Status open_without_topic();
   Status follow_log();
   Status follow_succession();
+  Status follow_returned_records(const Uuid& topic_id);
+  Status find_returned_records(std::int32_t partition, const LogFacts& log, std::span<const LostRows> losses);
+  void skip_returned_records(std::int32_t partition, const LogFacts& returned);
   Status compare_positions();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);

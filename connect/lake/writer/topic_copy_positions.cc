@@ -30,8 +30,7 @@ struct SkippedOffsets {
   // A bound that cannot be found is the widest, and never holds up the table.
   Hole hole(const Table& table, SideReader& log, const std::string& topic) const {
     const std::int64_t now_ms = io::wall_now().value();
-    const auto arrival_ms = earliest_arrival_ms(table, last_read);
-    std::int64_t from_ms = arrival_ms ? arrival_ms->value_or(Hole::unknown_start) : Hole::unknown_start;
+    std::int64_t from_ms = earliest_arrival_ms(table, last_read).value_or(Hole::unknown_start);
     if (from_ms > now_ms) from_ms = Hole::unknown_start;
     std::set<std::int32_t> bounded;
     std::int64_t to_ms = from_ms;
@@ -119,7 +118,8 @@ void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
   if (std::ranges::find(around_.settings.start_over, word) == around_.settings.start_over.end()) {
     stopped_ = fmt::format(
         "{0}, partition {1}: the log does not have the records that the table has read: was the topic deleted, or is "
-        "this another log? To keep the rows and add the topic from its start, set start_over = [\"{2}\"] in [lake.{3}] "
+        "this another log? To keep the rows and add the topic from its start, which repeats any events that both have, "
+        "set start_over = [\"{2}\"] in [lake.{3}] "
         "and restart. To begin a new table, move {4} away, out of the lake",
         topic_, fmt::join(replaced, ", "), word, around_.settings.name, table_->table().folder().url(""));
     if (stopped_ != before) LOG(error, "{}: {}", around_.settings.name, stopped_);

@@ -23,8 +23,10 @@ std::int64_t TopicCopy::newest_file_ms() const {
 Status TopicCopy::follow_succession() {
   const auto id = around_.senders->topic_id(topic_);
   if (!id) return id.error();
-  const TopicIdentity present{around_.senders->cluster_id(), *id};
-  Succession succession(around_.bucket, around_.limits, topic_, table_->table());
+  const auto previous_ids = around_.senders->previous_ids(topic_);
+  if (!previous_ids) return previous_ids.error();
+  const TopicIdentity present{around_.senders->cluster_id(), *id, *previous_ids};
+  Succession succession(around_.bucket, around_.limits, topic_, table_->table().metadata().uuid);
   TRY(succession.load());
   const auto has_turned = succession.turn_to(present, around_.log, table_->pending(), newest_file_ms());
   if (!has_turned) return has_turned.error();
@@ -34,6 +36,7 @@ Status TopicCopy::follow_succession() {
     table_->pending().missing_at = io::wall_now();  // The former topic may have had records that were not read.
     ++table_->pending().restores;
   }
+  TRY(follow_returned_records(*id));
   TRY(compare_positions());
   return stopped_.empty() ? succession.confirm(present) : Ok{};
 }
