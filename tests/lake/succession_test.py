@@ -31,7 +31,8 @@ class Succession(UnionTest):
         log.stop()
         shutil.rmtree(log.cluster.directory(0))
         if backup:
-            done = self.call('edgelog', 'restore', backup, '--root', self.world.folder, '--data', log.cluster.directory(0), *flags)
+            done = self.call('edgelog', 'restore', backup, '--root', self.world.folder, '--data', log.cluster.directory(0),
+                             *flags)
             self.assertEqual(done.returncode, 0, done.stderr)
         log.start()
         log.await_login()

@@ -137,6 +137,19 @@ class Restores(UnionTest):
     def test_a_newer_backup_follows_an_older_one_whose_log_has_outgrown_it(self):
         self.restore_older_and_then_newer(events_between=120)
 
+    def test_the_newer_backup_has_an_epoch_that_the_lake_has_not_seen(self):
+        self.store(readings(range(2)))
+        older = self.world.back_up('older')
+        self.store(readings([2, 3]))
+        self.lake.process.stop()
+        self.world.log.stop()
+        self.world.start_log()
+        self.world.produce('climate', readings([4]))
+        newer = self.world.back_up('newer')
+        self.restore_and_store(older, [5])
+        self.restore_and_store(newer, [6])
+        self.assert_all_find(7)
+
     def stop_after_a_snapshot(self):
         world, data = self.world, self.world.log.cluster.directory(0)
         self.store(readings(range(3)))

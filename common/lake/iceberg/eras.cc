@@ -21,9 +21,9 @@ LostRows lost_rows_in(std::string_view word) {
 
 }  // namespace
 
-bool LostRows::came_after(std::int64_t epoch) const {
+std::int64_t LostRows::last_epoch_before() const {
   const bool has_leapt = noticed_in_epoch - read_in_epoch >= restore_leap_min;
-  return epoch >= 0 && epoch < read_in_epoch + (has_leapt ? restore_leap_min : 1);
+  return read_in_epoch + (has_leapt ? restore_leap_min - 1 : 0);
 }
 
 std::string Eras::first_id_of(const Uuid& topic_id) const {

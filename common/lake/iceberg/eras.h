@@ -22,8 +22,9 @@ struct LostRows {
   std::int64_t noticed_ms = 0;                // By the wall clock. The rows arrived before.
   std::int64_t stored_before_ms = INT64_MAX;  // Later files have other rows at these offsets.
 
-  // Whether the partition had this leader epoch before the restore.
-  bool came_after(std::int64_t epoch) const;
+  // The highest leader epoch that the partition may have had before the restore.
+  std::int64_t last_epoch_before() const;
+  bool came_after(std::int64_t epoch) const { return epoch >= 0 && epoch <= last_epoch_before(); }
   bool operator==(const LostRows&) const = default;
 };
 

@@ -37,7 +37,7 @@ Status TopicCopy::find_returned_records(std::int32_t partition, const LogFacts& 
   if (log.fork < 0 && !has_epoch_fallen) return Ok{};
   for (; !losses.empty(); losses = losses.subspan(1)) {
     const LostRows& lost = losses.front();
-    const auto end = around_.senders->end_of_epoch(topic_, partition, lost.read_in_epoch);
+    const auto end = around_.senders->end_of_epoch(topic_, partition, lost.last_epoch_before());
     if (!end) return end.error();
     if (*end <= std::max(lost.from, log.first) || (*end != log.fork && !has_epoch_fallen)) continue;
     const std::int64_t fork = std::ranges::min(losses, {}, &LostRows::from).from;
