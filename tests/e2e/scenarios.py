@@ -305,6 +305,20 @@ def two_from_one_image(args):
         return {**account(world), 'unanswered': flying}
 
 
+def freeze_with_batches_in_flight(world, agent, retries=2):
+    """After the log's restart, the agent may be checking it (rule 9), and then sends no batch until the log answers."""
+    freeze(world.log)
+    agent.take(agent.given, 100, 1, pause=0.05)
+    try:
+        agent.await_in_flight()
+    except Trouble:
+        if not retries:
+            raise
+        thaw(world.log)
+        agent.await_sent()
+        freeze_with_batches_in_flight(world, agent, retries - 1)
+
+
 def log_goes_back(args):
     with World(args, 'log-goes-back', ['told']) as world:
         agent = world.agents[0].start()
@@ -315,13 +329,11 @@ def log_goes_back(args):
         world.log.start()
         agent.take(100, 100, 1)
         agent.await_sent()
-        freeze(world.log)
-        agent.take(200, 100, 1, pause=0.05)
-        agent.await_in_flight()
+        freeze_with_batches_in_flight(world, agent)
         world.log.kill()
         copy(world.dir / 'old-log', world.log.data)
         world.log.start()
-        agent.take(300, 50, 1)
+        agent.take(agent.given, 50, 1)
         agent.await_sent()
         result = account(world)
         result['good'] = result['good'] and not result['gaps']
