@@ -318,9 +318,10 @@ Status LogStore::tend() {
   return status;
 }
 
+// SQLite reports the count of the file's header unchecked, and a damaged one may exceed the file.
 std::int64_t LogStore::free_inside() {
-  const auto pages = database_.pragma("PRAGMA freelist_count");
-  return pages ? *pages * page_bytes_ : 0;
+  const auto free = database_.pragma("PRAGMA freelist_count"), all = database_.pragma("PRAGMA page_count");
+  return free && all && *free >= 0 && *free < *all ? *free * page_bytes_ : 0;
 }
 
 bool LogStore::can_shrink() {
