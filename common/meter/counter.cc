@@ -13,18 +13,28 @@ using Kind = Point::Kind;
 constexpr double huge_factor = 50;  // times the largest recent step
 constexpr double dip_floor = 0.9;   // of the last reading; above it, a fall is probably noise or an old message
 constexpr double hour_ms = 3'600'000;
-constexpr double hourly_climb_max = 0.02;  // of a large rise, so 2 kW
+constexpr double daily_counter_kw_max = 2;
+
+// One kWh in the field's unit, if its name says that it counts energy.
+std::optional<double> one_kwh_of(std::string_view field) {
+  if (field.ends_with("kwh")) return 1;
+  return field.ends_with("_wh") ? std::optional(1'000.0) : std::nullopt;
+}
 
 // 100 kWh or 100 m³, if the name has a unit.
 std::optional<double> large_rise_of(std::string_view field) {
-  if (field.ends_with("kwh") || field.ends_with("m3")) return 100;
-  return field.ends_with("_wh") ? std::optional(100'000.0) : std::nullopt;
+  if (const auto kwh = one_kwh_of(field)) return 100 * *kwh;
+  return field.ends_with("m3") ? std::optional(100.0) : std::nullopt;
 }
 
 class Counter {
  public:
   Counter(std::span<const Reading> readings, std::size_t first_own, std::string_view field)
-      : readings_(readings), first_own_(first_own), large_(large_rise_of(field)), steps_(readings.size() - first_own) {}
+      : readings_(readings),
+        first_own_(first_own),
+        one_kwh_(one_kwh_of(field)),
+        large_(large_rise_of(field)),
+        steps_(readings.size() - first_own) {}
 
   std::vector<Step> run() &&;
 
@@ -55,7 +65,7 @@ class Counter {
 
   const std::span<const Reading> readings_;
   const std::size_t first_own_;
-  const std::optional<double> large_;
+  const std::optional<double> one_kwh_, large_;
   std::vector<Step> steps_;
   std::size_t now_ = 0, started_at_ = 0;
   Trail trail_;
@@ -133,13 +143,13 @@ bool Counter::may_have_restarted(std::size_t index) const {
 bool Counter::restarted_in_pause() const {
   constexpr std::size_t zeros_min = 1 + confirmations;
   const Reading reading = readings_[now_];
-  if (now_ < zeros_min || reading.value <= 0 || !large_) return false;
+  if (now_ < zeros_min || reading.value <= 0 || !one_kwh_) return false;
   const auto zeros = readings_.subspan(now_ - zeros_min, zeros_min);
   if (std::ranges::any_of(zeros, [](const Reading& one) { return one.value != 0; })) return false;
   const std::int64_t pause_ms = reading.time_ms - zeros.back().time_ms;
   if (pause_ms <= zeros.back().time_ms - zeros.front().time_ms) return false;
   const double hours = std::min(24.0, static_cast<double>(pause_ms) / hour_ms);
-  if (reading.value > hourly_climb_max * *large_ * hours) return false;
+  if (reading.value > daily_counter_kw_max * hours * *one_kwh_) return false;
   const Pace pace = trail_.pace_until(reading.value > top() ? reading.time_ms : trail_[0].time_ms);
   return std::abs(reading.value - top()) > std::max(top() / 100, restart_factor * pace.largest);
 }

@@ -90,6 +90,12 @@ TEST(Counter, ALifetimeCounterResumesAfterZeros) {
   expect_total(zeros_and_pause(5.5, 1, 6), 0.5);
 }
 
+TEST(Counter, AFlatsWaterMeterResumesAfterZerosAndAPause) {
+  std::vector<Reading> readings = zeros_and_pause(20, 7, 20.4);
+  for (Reading& reading : readings) reading.value /= 1'000;
+  EXPECT_NEAR(steps_of(readings, history + 7, "volume_m3")[0].used.value_or(0), 0.4, 1e-6);
+}
+
 TEST(Counter, TheWayBackFromASmallDipIsNoUse) {
   expect_total(hourly({50, 50.1, 30, 30.1, 30.2, 50.5, 50.6}), 0.6);
   expect_total(hourly({50, 50.1, -1, -1, -1, -1, 50.6}), 0.6);
