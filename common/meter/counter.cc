@@ -237,7 +237,7 @@ void Counter::confirm() {
       point = {readings_[point.index], point.index};
     } else {
       book(point.index, {point.rise, point.kind == Kind::huge ? Doubt::huge_rise : Doubt::none});
-      point.kind = Kind::counted;
+      point.kind = point.kind == Kind::huge ? Kind::leap : Kind::counted;
     }
     --pending_;
   }
@@ -254,6 +254,7 @@ void Counter::take_back(std::size_t points) {
   for (; points > 0 && trail_.size() > 1; --points) {
     const Point point = trail_[0];
     trail_.pop();
+    if (point.kind == Kind::leap && point.index >= first_own_) steps_[point.index - first_own_].doubt = Doubt::none;
     if (point.is_pending())
       --pending_;
     else if (point.rise > 0)

@@ -15,10 +15,11 @@ Pace Trail::pace_until(std::int64_t time_ms) const {
     if (point.kind == Point::Kind::start) continue;
     const auto its_time = static_cast<double>(point.took_ms);
     ++pace.steps;
-    used += point.rise;
-    took += its_time;
     longest = std::max(longest, its_time);
     pace.largest = std::max(pace.largest, point.rise);
+    if (point.kind == Point::Kind::leap) continue;
+    used += point.rise;
+    took += its_time;
     if (point.rise > 0 && (smallest == 0 || point.rise < smallest)) smallest = point.rise;
   }
   pace.usual = took > 0 ? std::max(smallest, used * pause / took) : smallest;
@@ -30,8 +31,11 @@ Pace Trail::pace_until(std::int64_t time_ms) const {
 std::size_t Trail::taken_back_by(double value, std::size_t index) const {
   for (std::size_t count = 1; count < size_; ++count) {
     const Point &risen = (*this)[count - 1], &before = (*this)[count];
-    if (risen.kind == Point::Kind::start || index - risen.index > confirmations) break;
+    if (risen.kind == Point::Kind::start) break;
     if (before.value > value) continue;
+    // A stray value may outlast its confirmation, but then the meter resumes just above its old level.
+    const bool ends_leap = risen.kind == Point::Kind::leap && value - before.value < risen.rise / 10;
+    if (index - risen.index > confirmations && !ends_leap) break;
     // A counter with a daily reset also returns to where it was a few readings ago.
     const bool had_just_begun = before.value <= value / 2 || (before.kind == Point::Kind::start && before.index > 0);
     return had_just_begun && value < (*this)[0].value / 2 ? 0 : count;

@@ -13,6 +13,7 @@ struct Point : Reading {
     start,    // The meter begins here, or begins again.
     counted,  // It rose or stood still.
     huge,     // Its rise waits for confirmation.
+    leap,     // Its rise was huge, and counts. It is no usual step.
     waiting,  // Its rise is large, and waits with a huge one before it.
   };
 

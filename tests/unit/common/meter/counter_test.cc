@@ -58,6 +58,20 @@ TEST(Counter, AHugeRiseCountsInItsPlaceOnceThreeReadingsConfirmIt) {
   EXPECT_EQ(std::pair(late.used.value_or(0), late.doubt), std::pair(999'000.0, Doubt::huge_rise));
 }
 
+TEST(Counter, AStrayValueThatOutlastsItsConfirmationIsTakenBack) {
+  for (std::size_t strays = 4; strays <= 7; ++strays) {
+    std::vector<double> kwh{8000, 8001, 8002};
+    kwh.insert(kwh.end(), strays, 65'535);
+    kwh.insert(kwh.end(), {8003, 8004, 8005, 8006, 8007, 8008});
+    for (int hours = 1; hours <= 20; ++hours) EXPECT_EQ(total_of(hourly(kwh), hours), 8) << strays << " by " << hours;
+    EXPECT_FALSE(steps_of(hourly(kwh), 0, "energy_wh")[3].in_doubt());
+  }
+}
+
+TEST(Counter, AHugeRiseMakesNoLaterFallLookLikeAReset) {
+  EXPECT_EQ(total_of(hourly({8000, 8001, 65'535, 65'535, 65'535, 65'535, 3000, 3001}), 1'000), 57'536);
+}
+
 TEST(Counter, ADailyResetTakesNothingBack) {
   EXPECT_EQ(total_of(hourly({0, 3, 5, 1, 3, 6, 1, 4, 7, 0, 2}), 1'000), 20);
 }
