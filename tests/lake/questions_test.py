@@ -17,6 +17,7 @@ QUESTIONS = [
     ['SELECT count(*), sum(n), count(t_c), max(t_c), sum("on"), count(DISTINCT name), sum(time_uncertain) FROM {}'],
     ['SELECT site, device, sum(n), latest(name), max(event_time), min(arrival_time) FROM {} GROUP BY 1, 2'],
     ['SELECT mixed, count(*) FROM {} GROUP BY 1'],
+    ['SELECT key, count(lux), max(lux) FROM {} GROUP BY 1'],
     ["SELECT id, sum(place ->> 'floor') FROM {} GROUP BY 1"],
     ["SELECT n, t_c, \"on\", name, mixed, id, place FROM {} WHERE key = 'rot/hall'"],
     ["SELECT * FROM {} WHERE site = 'rot' AND date(event_time) < '2026-01-09'"],
@@ -33,7 +34,8 @@ def events(chance, numbers):
     for n in numbers:
         late = chance.choice([0] * 9 + [chance.randrange(300) * HOUR + n])
         values = {'t_c': [21, 19.5, 'unavailable', '20.25'], 'on': [True, False], 'name': ['a "b"', 'é', ''],
-                  'mixed': [7, 0.5, 'E01', True, [1]], 'id': [1, 2, 3, 2**53 + 1, 10**16, 10**25 + 1], 'place': [{'floor': 3}]}
+                  'mixed': [7, 0.5, 'E01', True, [1]], 'id': [1, 2, 3, 2**53 + 1, 10**16, 10**25 + 1], 'place': [{'floor': 3}],
+                  'lux': [5, 'unavailable', 3.4028235e38]}
         event = {name: chance.choice(each) for name, each in values.items() if chance.random() < 0.7}
         event |= {'n': n, 'wh': 1_000 + n - late // HOUR} | ({'site': 'ams'} if n % 41 == 0 else {})
         headers = [('edgelog.time', str(START + n * HOUR - late)), ('edgelog.clock', 'ok')] if late else []

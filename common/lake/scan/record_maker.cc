@@ -20,10 +20,11 @@ std::optional<std::string_view> text_in(const Rows& rows, std::size_t column, st
   return cell ? std::optional(rows.columns[column].text(*cell)) : std::nullopt;
 }
 
-// A long identifier keeps all its digits, so that a search finds it.
+// An identifier of 64 bits keeps all its digits, so that a search finds it. A double holds hardly any longer one
+// exactly, so a larger number is a reading, such as a sensor's 3.4e38, and must not look like an identifier.
 std::string number_json(double number) {
   const double size = std::fabs(number);
-  return size >= 1e-7 && size < 1e40 ? plain_number(number) : fmt::format("{}", number);
+  return size >= 1e-7 && size < 1e21 ? plain_number(number) : fmt::format("{}", number);
 }
 
 void append_cell(std::string& out, Type type, const Cells& cells, std::int64_t cell) {
