@@ -37,7 +37,7 @@ class CatalogBucket final : public bucket::Bucket {
     if (range) target += fmt::format("?offset={}&length={}", range->offset, range->length);
     bucket::Reply reply = transport_.exchange({"GET", target, headers_}, {}, limits);
     if (reply.problem != bucket::Reply::Problem::none)
-      return failure(reply.reason + "; `edgelog status` shows whether edgelog-connect runs");
+      return failure(reply.reason + "; `edgelog status` shows whether edgelog-connect runs, or is paused by a restore");
     if (reply.status != 200) return failure(refusal_in(reply));
     return bucket::Object{std::move(reply.body), {}};
   }
