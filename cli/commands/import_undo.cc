@@ -82,12 +82,18 @@ Status import_undo(Call& call) {
   TRY(call.connect());
   const auto records = preview_undo(call);
   TRY(records);
-  std::int64_t events = 0;
-  for (const ImportRecord& record : *records) events += std::max<std::int64_t>(0, record.events);
-  const std::string what = fmt::format("{} with {}", plural(std::ssize(*records), "import"), plural(events, "event"));
+  std::int64_t imports = 0, events = 0;
+  for (const ImportRecord& record : *records) {
+    if (record.undone) continue;
+    ++imports;
+    events += std::max<std::int64_t>(0, record.events);
+  }
+  const std::string what = fmt::format("{} with {}", plural(imports, "import"), plural(events, "event"));
+  const std::string nothing = "There is nothing left to undo.";
   if (call.has("dry-run"))
-    return call.done(fmt::format("This would undo {}. Nothing was changed.", what), {{"events", events}});
-  if (!call.has("yes"))
+    return call.done(imports == 0 ? nothing : fmt::format("This would undo {}. Nothing was changed.", what),
+                     {{"events", events}});
+  if (imports > 0 && !call.has("yes"))
     TRY(confirm(fmt::format("This undoes {}. Only the files can bring them back.", what), records->front().site));
   call.concerned = "undo of " + what;
   for (const ImportRecord& record : *records) {
@@ -96,7 +102,7 @@ Status import_undo(Call& call) {
   }
   TRY(erase_from_lakes(call.cluster(), *records,
                        call.has("timeout") ? call.cluster().options().timeout : seconds(600)));
-  return call.done(fmt::format("Undid {}.", what), {{"events", events}});
+  return call.done(imports == 0 ? nothing : fmt::format("Undid {}.", what), {{"events", events}});
 }
 
 }  // namespace edgelog::ops::cli

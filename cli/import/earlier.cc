@@ -43,9 +43,31 @@ void Earlier::add_absent(const ImportRecord& other) {
     if (found == other.periods.end()) found = other.periods.find(ImportRecord::any_device);
     if (found == other.periods.end()) continue;
     const Period& period = found->second;
-    if (!period.meets(device.period)) continue;
-    devices_[name][other.id] = {period, true};
-    ++meetings_;
+    const bool meets_file = period.meets(device.period);
+    if (!meets_file && !other.last_intervals.contains(found->first)) continue;
+    Source& source = devices_[name][other.id];
+    source.period = period;
+    if (meets_file && !std::exchange(source.meets_file, true)) ++meetings_;
+  }
+  add_intervals(other);
+}
+
+void Earlier::add_intervals(const ImportRecord& other) {
+  if (other.last_intervals.empty()) return;
+  for (auto& [name, sources] : devices_) {
+    const auto found = sources.find(other.id);
+    if (found == sources.end()) continue;
+    const Findings::Device& device = file_.devices.find(name)->second;
+    const auto last = other.last_intervals.find(device_hash(name));
+    const auto whole = other.periods.find(device_hash(name));
+    if (device.intervals.empty() || last == other.last_intervals.end() || whole == other.periods.end()) continue;
+    Source& source = found->second;
+    const Period stored = source.period, own = device.period;
+    // The import may have skipped its last row, or stopped before it.
+    source.last = stored.last_ms == whole->second.last_ms ? last->second : LastInterval{stored.last_ms + 1};
+    const bool reaches_file = Period{stored.last_ms, source.last->end_ms - 1}.has(own.first_ms);
+    const bool is_reached = Period{own.last_ms, device.intervals.end_of(own.last_ms) - 1}.has(stored.first_ms);
+    if ((reaches_file || is_reached) && !std::exchange(source.meets_file, true)) ++meetings_;
   }
 }
 
@@ -74,9 +96,27 @@ std::string Earlier::repeated_device() const {
 
 bool Earlier::overlaps(const FileEvent& event) const {
   const auto sources = devices_.find(event.device);
-  return sources != devices_.end() && std::ranges::any_of(sources->second, [&](const auto& source) {
-           return source.second.meets_file && source.second.period.has(event.time_ms);
+  return sources != devices_.end() && std::ranges::any_of(sources->second, [&](const auto& entry) {
+           const Source& source = entry.second;
+           if (!source.meets_file || !source.last) return source.meets_file && source.period.has(event.time_ms);
+           return event.time_ms < source.last->end_ms && end_of(event) > source.period.first_ms;
          });
+}
+
+std::string_view Earlier::import_revised_by(const FileEvent& event) const {
+  const auto sources = devices_.find(event.device);
+  if (sources == devices_.end()) return {};
+  for (const auto& [id, source] : sources->second) {
+    if (!source.last || source.last->hash == 0 || source.period.last_ms != event.time_ms) continue;
+    const std::int64_t length_ms = end_of(event) - event.time_ms;
+    const bool is_part = length_ms > 1 && 2 * length_ms < source.last->end_ms - event.time_ms;
+    if (!is_part && source.last->hash != Intervals::hash_of(event.value)) return id;
+  }
+  return {};
+}
+
+std::int64_t Earlier::end_of(const FileEvent& event) const {
+  return file_.devices.find(event.device)->second.intervals.end_of(event.time_ms);
 }
 
 }  // namespace edgelog::ops::importing

@@ -27,6 +27,8 @@ class Earlier {
   void add_other(const StoredEvent& event);
   // An import that is not in the log: one that retention has deleted, or an earlier file of the same command.
   void add_absent(const ImportRecord& other);
+  // After the events. Where both have the use of intervals, the import's periods last until the end of an interval.
+  void add_intervals(const ImportRecord& other);
   // The changes of an earlier file of the same command.
   void add_changes(const std::string& device, const Changes& changes);
   // The devices of any other import of the site are not new.
@@ -35,6 +37,8 @@ class Earlier {
   ImportProgress progress() const { return progress_; }
   std::optional<PartitionIndex> partition() const { return partition_; }
   bool overlaps(const FileEvent& event) const;
+  // The id of an import that ends with the same interval and another value, or nothing.
+  std::string_view import_revised_by(const FileEvent& event) const;
   // How many pairs of a device and a source of events meet the file. Without any, nothing overlaps.
   std::int64_t meetings() const { return meetings_; }
   std::vector<std::string> new_devices() const;
@@ -47,8 +51,11 @@ class Earlier {
   struct Source {
     Period period;
     bool meets_file = false;
+    std::optional<LastInterval> last = {};  // only if the file has intervals of the device too
   };
   using Sources = std::map<std::string, Source, std::less<>>;
+
+  std::int64_t end_of(const FileEvent& event) const;
 
   const ImportRecord& own_;
   const Findings& file_;

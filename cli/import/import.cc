@@ -164,6 +164,8 @@ Status Import::Run::read_earlier_imports(Cluster& cluster, const Imports& all) {
       TRY(take_over(other, has_expired));
     else if (has_expired && other.events > 0 && !options.again)
       earlier->add_absent(other);
+    else
+      earlier->add_intervals(other);
   }
   return Ok{};
 }
@@ -225,11 +227,14 @@ Status Import::Run::count_overlap() {
   std::int64_t events = 0;
   Period period;
   std::set<std::string, std::less<>> devices;
+  std::string revision;
   const auto count = [&](const FileEvent& event, std::int64_t) -> Status {
     if (!earlier->overlaps(event)) return Ok{};
     ++events;
     period.add(event.time_ms);
     if (!devices.contains(event.device)) devices.emplace(event.device);
+    if (const std::string_view id = earlier->import_revised_by(event); !id.empty())
+      revision = describe_revision(event, id, options.file.zone);
     return Ok{};
   };
   TRY(read_rest("Comparing", count));
@@ -243,9 +248,11 @@ Status Import::Run::count_overlap() {
                  fmt::format("{} has already received {}; add --overlap skip to leave out that period of each device, "
                              "or --overlap add to keep both",
                              options.topic, overlap)};
-  if (options.overlap == "skip") counts.skipped = events;
+  const bool skips = options.overlap == "skip";
+  if (skips) counts.skipped = events;
   say(fmt::format("{} has already received {}. {}", options.topic, overlap,
-                  options.overlap == "skip" ? "That period is skipped." : "Both are kept."));
+                  skips ? "That period is skipped." : "Both are kept."));
+  if (skips && !revision.empty()) say(revision);
   return Ok{};
 }
 

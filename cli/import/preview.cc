@@ -28,7 +28,8 @@ std::string time_role_text(const EventFile& file) {
   if (file.day_order() != csv::DayOrder::unknown)
     text += file.day_order() == csv::DayOrder::day_first ? ", day first" : ", month first";
   if (file.roles().is_utc) text += ", in UTC";
-  return file.findings().has_local_times ? fmt::format("{}, in {}", text, file.options().zone) : text;
+  if (file.findings().has_local_times) text += ", in " + file.options().zone;
+  return file.options().shift.empty() ? text : fmt::format("{}, shifted by {}", text, file.options().shift);
 }
 
 std::string device_role_text(const EventFile& file) {
@@ -37,6 +38,26 @@ std::string device_role_text(const EventFile& file) {
   if (roles.device.empty()) return file.options().name.empty() ? "one, named after the file" : "one";
   if (roles.device[0] == series_column) return "the measurement and its tags";
   return fmt::format("\"{}\"", fmt::join(roles.device, "\" and \""));
+}
+
+// Each doubt is told once, however many meters raise it.
+void add_doubts_of_meters(std::vector<std::string>& lines, const EventFile& file) {
+  std::string rising, at_midnight;
+  for (const auto& [name, device] : file.findings().devices)
+    for (const auto& [quantity, meter] : device.meters) {
+      if (rising.empty() && meter.interval.keeps_rising())
+        rising = fmt::format(
+            R"(Warning: {} is the use of each interval, but for "{}" it keeps rising and never falls. If the file has )"
+            "the meter's readings, give --field the name {} instead.",
+            quantity->interval, name, quantity->counter);
+      if (at_midnight.empty() && meter.is_read_at_midnight && meter.counter.readings() > 1)
+        at_midnight = fmt::format(
+            R"(All readings of "{}" are at midnight, so the use of each day or month will appear in the next one. To )"
+            "keep it in its own, add --shift -1s, and first undo the import if it is already written.",
+            name);
+    }
+  if (!rising.empty()) lines.push_back(rising);
+  if (!at_midnight.empty() && file.options().shift.empty()) lines.push_back(at_midnight);
 }
 
 void add_doubts(std::vector<std::string>& lines, const EventFile& file) {
@@ -93,12 +114,21 @@ std::vector<std::string> describe_file(const EventFile& file, const std::string&
   if (found.events > 0) lines.emplace_back("It begins with:");
   for (const auto& [device, time_ms, value] : found.examples)
     lines.push_back(fmt::format("  {}  {}/{}  {:.400}", moment_text(time_ms, zone), site, device, value));
+  add_doubts_of_meters(lines, file);
   add_doubts(lines, file);
   return lines;
 }
 
 std::string describe_new_devices(std::vector<std::string> names) {
   return fmt::format("New devices: {}.", first_of(std::move(names), 20));
+}
+
+std::string describe_revision(const FileEvent& event, std::string_view id, const std::string& zone) {
+  return fmt::format(
+      R"(The skipped row of "{0}" at {1} differs from the last row of the import {2}, whose interval may have been )"
+      "unfinished. To replace that row, run `edgelog import --undo {2}`, and undo this file's import too if it is "
+      "written. Then import this file, and after it the older one with --overlap skip.",
+      event.device, moment_text(event.time_ms, zone), id);
 }
 
 std::string describe_new_site(const std::string& site, const std::vector<std::string>& known) {

@@ -31,17 +31,21 @@ ImportRecord record_in(const std::string& id, const Object& told) {
                       .zone = told.text("zone"),
                       .meters = std::string(told.value("meters").raw),
                       .makes_total = told.is_true("total")};
-  const auto numbers = told.array("periods", 3 * recorded_devices_max);
+  auto numbers = told.array("periods", 3 * recorded_devices_max);
   const auto number = [&](std::size_t at) { return text::number_in<std::int64_t>(numbers[at].raw); };
   for (std::size_t i = 0; i + 2 < numbers.size(); i += 3)
     record.periods[static_cast<std::uint32_t>(number(i))] = {number(i + 1), number(i + 2)};
+  numbers = told.array("last_intervals", 3 * recorded_devices_max);
+  for (std::size_t i = 0; i + 2 < numbers.size(); i += 3)
+    record.last_intervals[static_cast<std::uint32_t>(number(i))] = {number(i + 1),
+                                                                    static_cast<std::uint32_t>(number(i + 2))};
   return record;
 }
 
 std::string meters_json(const Findings& findings) {
   std::vector<std::string> meters;
   for (const auto& [name, device] : findings.devices)
-    for (const auto& [quantity, course] : device.meters)
+    for (const auto& [quantity, meter] : device.meters)
       if (meters.size() < recorded_devices_max)
         meters.push_back(json::Builder().text("device", name).text("field", quantity->counter).json());
   return fmt::format("[{}]", fmt::join(meters, ","));
@@ -75,6 +79,9 @@ ImportRecord record_for(const std::string& site, const std::string& topic, const
         record.periods[findings.devices.size() > recorded_devices_max ? ImportRecord::any_device : device_hash(name)];
     period.add(device.period.first_ms);
     period.add(device.period.last_ms);
+    const Intervals& intervals = device.intervals;
+    if (intervals.last_start_ms() == device.period.last_ms && findings.devices.size() <= recorded_devices_max)
+      record.last_intervals[device_hash(name)] = {intervals.end_of(device.period.last_ms), intervals.last_hash()};
   }
   return record;
 }
@@ -107,6 +114,9 @@ Status write_record(Cluster& cluster, const ImportRecord& record) {
   std::vector<std::string> periods;
   for (const auto& [device, period] : record.periods)
     periods.push_back(fmt::format("{},{},{}", device, period.first_ms, period.last_ms));
+  std::vector<std::string> last_intervals;
+  for (const auto& [device, interval] : record.last_intervals)
+    last_intervals.push_back(fmt::format("{},{},{}", device, interval.end_ms, interval.hash));
   json::Builder value;
   value.integer("v", 1).text("site", record.site).text("topic", record.topic).text("topic_id", record.topic_id);
   value.integer("partition", record.partition.value()).integer("offset", record.offset).integer("round", record.round);
@@ -114,6 +124,7 @@ Status write_record(Cluster& cluster, const ImportRecord& record) {
   value.integer("imported_ms", record.imported_ms).text("zone", record.zone);
   value.boolean("total", record.makes_total).boolean("undone", record.undone);
   if (!record.meters.empty()) value.raw("meters", record.meters);
+  if (!last_intervals.empty()) value.array("last_intervals", last_intervals);
   TRY(ensure_table(cluster, watch_topic));
   TableWriter writer(cluster, watch_topic);
   writer.put(std::string(uplink::import_key_prefix) + record.id, value.json());

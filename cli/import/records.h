@@ -10,6 +10,12 @@ namespace edgelog::ops::importing {
 // The last record of each batch has it: how many events of the file are dealt with, and how many of them are stored.
 inline constexpr std::string_view progress_header = "edgelog.imported";
 
+// The interval that begins at the last time of a device's period.
+struct LastInterval {
+  std::int64_t end_ms = 0;  // the first moment after it
+  std::uint32_t hash = 0;   // Intervals::last_hash()
+};
+
 struct ImportRecord {
   static constexpr std::uint32_t any_device = 0;
 
@@ -24,6 +30,7 @@ struct ImportRecord {
   std::string zone = {};
   std::string meters = {};  // a JSON array for the console; empty for those of 0.7
   bool makes_total = false, undone = false;
+  std::map<std::uint32_t, LastInterval> last_intervals = {};  // by device_hash(), of devices with the use of intervals
 
   ProducerId producer() const;
   Period period() const;

@@ -50,6 +50,9 @@ lake::Request request_for(const ImportRecord& record, const cli::ErasureTopic& e
 }  // namespace
 
 Result<std::vector<std::string>> describe_undo(Cluster& cluster, const ImportRecord& record, const Imports& all) {
+  if (record.undone)
+    return std::vector{
+        fmt::format("The import {} is already undone. This only checks that no lake still has its rows.", record.id)};
   std::vector<Group> groups;
   TRY(read_all_groups(cluster, groups));
   std::vector<std::string> lines{

@@ -35,6 +35,13 @@ std::string reader_sentence(const std::string& group, const std::string& topics)
   return fmt::format("The consumer group {} has read {}, and may keep a copy.", group, topics);
 }
 
+std::string advice_on_silence(const ErasureTopic& topic, const std::string& id) {
+  const auto request = topic.requests().find(id);
+  const bool has_period = request != topic.requests().end() && (request->second.from || request->second.to);
+  return fmt::format("see the status page of edgelog-connect{}",
+                     has_period ? "; a worker before 0.6 ignores --from and --to" : "");
+}
+
 }  // namespace
 
 Status Lakes::find(Duration timeout) {
@@ -104,10 +111,8 @@ Status Lakes::await(const std::vector<Awaited>& awaited, Duration timeout) {
     show_progress(
         printable(fmt::format("Waiting for the lake {} to rewrite the files of {}", silent->lake, silent->table)));
     if (io::boottime_now() < std::min(until, unhindered + seconds(60))) continue;
-    const std::string cause =
-        !read              ? read.error().what
-        : obstacle.empty() ? "see the status page of edgelog-connect; a worker before 0.6 ignores --from and --to"
-                           : obstacle;
+    std::string cause = read ? obstacle : read.error().what;
+    if (cause.empty()) cause = advice_on_silence(topic_, silent->id);
     return Error{Code::timeout,
                  printable(fmt::format(
                      "the lake {} has not finished, so the rows of {} may still be there: {}. The request is stored, "

@@ -4,12 +4,14 @@ import json
 import os
 import pty
 import re
+import signal
 import subprocess
+from datetime import datetime, timedelta
 
 import pytest
 from procs import write_text
 
-from tests.cli.import_files_test import events, ms, run
+from tests.cli.import_files_test import AMSTERDAM, TOPICS, events, ms, run
 from tests.cli.world import BASE, SECONDS, until, world
 from tests.support import lake_readers
 
@@ -20,6 +22,9 @@ pytestmark = [
 ]
 
 COUNTER = '--field', 'kwh=energy_wh*1000'
+USE = '--field', 'kwh=used_wh', '--name', 'main'
+MONTHS = [f'2024-{month:02}-01' for month in range(1, 7)]
+SESSIONS = [0, 0, 0, 2, 4, 6, 0, 0, 0, 0, 3, 6, 9] + [0] * 11
 
 
 def table(values, hours=24, first=0):
@@ -30,6 +35,15 @@ def export(name, days, daily=10):
     return write_text(world.folder / f'{name}.csv', table([5000 + daily * n for n in days], first=days[0]))
 
 
+def every(hours, first, count):
+    return [datetime.fromisoformat(first) + timedelta(hours=hours * n) for n in range(count)]
+
+
+def dated(name, times, values=None):
+    rows = zip(times, values or [10] * len(times), strict=True)
+    return write_text(world.folder / f'{name}.csv', 'time,kwh\n' + ''.join(f'{time},{value}\n' for time, value in rows))
+
+
 def take(topic, *words, site='ams', code=0):
     return world.run('import', *words, '--site', site, '--topic', topic, '--yes', code=code).stderr
 
@@ -38,16 +52,86 @@ def stored(topic):
     return [row['value'] for row in world.rows('consume', topic, '--from', 'start')]
 
 
-@pytest.mark.parametrize(('values', 'hours'), [([0, 3, 2, 5] * 9, 6), ([9, 12, 8, 11, 13, 7] * 3, 24)])
+@pytest.mark.parametrize(('values', 'hours'), [([0, 3, 2, 5] * 9, 6), ([9, 12, 8, 11, 13, 7] * 3, 24),
+                                               ([0, 0, 0, 0, 1, 3, 5, 6, 2, 0, 0, 0] * 9, 2),
+                                               ([0, 0, 3, 0, 1, 2, 4, 0, 0, 2, 0, 5, 1, 0] * 9, 1)])
 def test_the_use_of_intervals_is_no_counter(values, hours):
     assert 'used_wh' in run(table(values, hours), *COUNTER, '--yes', code=2).stderr.splitlines()[-1]
     assert sum(value['used_wh'] for *_, value in events(table(values, hours), '--field', 'kwh=used_wh')) == sum(values)
 
 
 @pytest.mark.parametrize(('values', 'hours'), [([1, 3, 5, 9] * 9, 6), ([0, 9] * 9, 12), (range(40, 0, -1), -1),
-                                               ([n * (n % 9 > 0) for n in range(99)], 1)])
-def test_a_counter_may_start_again_daily_run_backwards_or_stumble(values, hours):
+                                               ([n * (n % 9 > 0) for n in range(99)], 1),
+                                               (SESSIONS * 9, 1), (SESSIONS[::-1] * 9, -1)])
+def test_a_counter_may_start_again_run_backwards_or_stumble(values, hours):
     run(table(values, hours), *COUNTER, '--dry-run')
+
+
+def test_readings_as_the_use_of_intervals_get_a_warning():
+    assert re.search('Warning: used_wh .* energy_wh', run(table(range(500, 512)), *USE, '--dry-run').stdout)
+    assert 'Warning' not in run(table([*range(500, 512), 400]), *USE, '--dry-run').stdout
+
+
+def test_a_shift_keeps_the_use_of_january_in_january():
+    file = dated('main', MONTHS[:3], [10_000, 10_900, 11_600])
+    assert '--shift -1s' in take('unshifted', file, *COUNTER, *AMSTERDAM)
+    assert '--shift' not in take('shifted', file, *COUNTER, *AMSTERDAM, '--shift', '-1s')
+    take('shifted', file, *COUNTER, *AMSTERDAM, '--shift=-1s')
+    rows = world.rows('query', "SELECT strftime('%m', event_time) AS month, sum(consumption(energy_wh)) / 1000 AS kwh "
+                      'FROM shifted GROUP BY 1', *AMSTERDAM)
+    assert {row['month']: row['kwh'] for row in rows if row['kwh']} == {'01': 900, '02': 700}
+    assert '--shift' not in run(table(range(9), 12), *COUNTER, '--dry-run').stdout
+    assert '--shift: expected' in run(table(range(9)), '--shift', '15', code=2).stderr
+
+
+def test_a_shift_follows_the_zone():
+    file = 'time,n\n2024-03-31 03:00,1\n'
+    assert events(file, *AMSTERDAM, '--shift', '-15m')[0][1] == ms('2024-03-31T01:45+01:00')
+
+
+@pytest.mark.parametrize(('first', 'second', 'kept'), [
+    (MONTHS[:3], every(24, '2024-03-01', 40), 9), (MONTHS[:3], every(24, '2024-03-10', 31), 9),
+    (MONTHS[:3], every(1, '2024-03-31 20:00', 6), 2), (every(24, '2024-03-10', 9), MONTHS[:3], 2),
+    (every(24, '2024-03-10', 9), MONTHS, 5)])
+def test_an_overlap_counts_until_the_end_of_an_interval(first, second, kept):
+    files = dated('first', first), dated('second', second)
+    topic = next(TOPICS)
+    assert '--overlap' in take(topic, *files, *USE, *AMSTERDAM, code=1)
+    take(topic, files[0], *USE, *AMSTERDAM)
+    assert '--overlap' in take(topic, files[1], *USE, *AMSTERDAM, code=1)
+    for _ in range(2):
+        assert 'differs' not in take(topic, files[1], *USE, *AMSTERDAM, '--overlap', 'skip')
+        assert len(stored(topic)) == len(first) + kept
+
+
+@pytest.mark.parametrize(('first', 'second'), [
+    (MONTHS[:3], every(1, '2024-04-01', 3)), (['2023-01-01', '2023-02-01'], every(24, '2023-03-01', 3)),
+    (every(24, '2024-03-29', 3), every(1, '2024-04-01', 3)), (every(6, '2024-03-30', 5), every(6, '2024-03-31 06:00', 3)),
+    (['2024-01-31T23:00Z', '2024-02-29T23:00Z'], ['2024-03-31T22:00Z']), (MONTHS[:3:2], MONTHS[3:]),
+    (['2024-01-05', '2024-02-06', '2024-03-09'], ['2024-04-07', '2024-05-08']),
+    (['2024-01-31', '2024-02-29', '2024-03-31'], every(24, '2024-04-01', 3))])
+@pytest.mark.parametrize('order', [1, -1])
+def test_a_file_may_begin_where_the_last_interval_ends(first, second, order):
+    topic = next(TOPICS)
+    for times in (first, second)[::order]:
+        take(topic, dated('next', times), *USE, *(() if 'Z' in str(times[0]) else AMSTERDAM))
+    assert len(stored(topic)) == len(first) + len(second)
+
+
+def test_a_counter_may_begin_within_the_last_interval():
+    take('counted', dated('bills', MONTHS[:3]), *USE, *AMSTERDAM)
+    take('counted', dated('main', every(24, '2024-03-05', 3)), *COUNTER, *AMSTERDAM)
+
+
+def test_a_skipped_row_that_completes_an_interval_is_named():
+    flags = *USE, *AMSTERDAM, '--overlap', 'skip'
+    early, late = dated('early', MONTHS[:3], [310, 280, 90]), dated('late', MONTHS[2:4], [310, 300])
+    (name,) = re.findall(r'--undo (\w+)', take('revised', early, *flags))
+    assert 'differs' not in take('revised', dated('same', MONTHS[:3], [1, 280, 90]), *flags)
+    assert re.search(f'2024-03-01.* differs .*--undo {name}', take('revised', late, *flags))
+    take('revised', early, late, *flags, '--undo')
+    take('revised', late, early, *flags)
+    assert [value['used_wh'] for value in stored('revised')] == [310, 300, 310, 280]
 
 
 def test_an_undone_import_is_skipped_and_its_file_imports_again():
@@ -62,6 +146,8 @@ def test_an_undone_import_is_skipped_and_its_file_imports_again():
         assert len(stored('undone')) == 6
         take('undone', file, *COUNTER, '--undo')
         assert stored('undone') == [{'n': 1}]
+    again = world.run('import', '--undo', listed['id'])
+    assert re.search('(?s)already undone.*nothing left to undo', again.stderr + again.stdout)
     assert 'not imported with these flags' in take('undone', file, '--undo', code=1)
     assert world.rows('query', 'SELECT count(*) AS n FROM undone') == [{'n': 1}]
 
@@ -69,7 +155,7 @@ def test_an_undone_import_is_skipped_and_its_file_imports_again():
 def test_the_lake_loses_an_undone_import_and_keeps_the_next():
     lake_readers.require()
     world.topic('kept', [('ams/live', {'energy_wh': 1})])
-    world.start('connect', world.bin / 'edgelog-connect', '--config', write_text(
+    worker = world.start('connect', world.bin / 'edgelog-connect', '--config', write_text(
         world.folder / 'connect.toml', f'brokers = ["{world.brokers}"]\nadmin = "127.0.0.1:{BASE + 810}"\n'
         f'[lake.all]\ntopics = ["kept"]\nurl = "{world.folder}/lake"\ncommit_every = "100ms"\n'))
     folder = world.folder / 'lake/topics/kept'
@@ -81,6 +167,13 @@ def test_the_lake_loses_an_undone_import_and_keeps_the_next():
     file = export('main', range(5))
     (name,) = re.findall(r'--undo (\w+)', take('kept', file, *COUNTER))
     until(lambda: rows() == 8, rows)
+    os.kill(worker.pid, signal.SIGSTOP)
+    try:
+        said = world.run('import', '--undo', name, '--yes', '--timeout', '5s', code=1).stderr
+    finally:
+        os.kill(worker.pid, signal.SIGCONT)
+    assert 'the lake all has not finished' in said
+    assert '--from' not in said
     world.run('import', '--undo', name, '--yes')
     assert rows() == 3
     take('kept', file, *COUNTER)

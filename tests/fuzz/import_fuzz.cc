@@ -36,7 +36,7 @@ FileOptions options_of(int descriptor, std::uint8_t form, std::uint8_t roles) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  constexpr std::int64_t now_ms = 1'800'000'000'000, day_ms = 86'400'000;
+  constexpr std::int64_t now_ms = 1'800'000'000'000;
   static const int descriptor = ::memfd_create("import", 0);
   if (size < 2) return 0;
   ASSERT(::ftruncate(descriptor, 0) == 0);

@@ -16,10 +16,16 @@ void CounterCourse::add(std::int64_t time_ms, double value) {
   const std::int64_t step_ms = time_ms - std::exchange(last_ms_, time_ms);
   if (readings_++ == 0 || step_ms == 0) return;
   if (step_ms < 0) std::swap(earlier, later);
-  if (later > earlier) ++rises_;
+  if (later > earlier) {
+    ++rises_;
+    // A file that is sorted newest first has the rises of a session behind its reset.
+    if (++rises_since_fall_ == rises_before_reset && step_ms < 0 && fell_to_zero_) ++resets_;
+  }
   if (earlier - later <= std::abs(earlier) / 1'000) return;  // A last digit may flicker.
   ++falls_;
-  if (later == 0) ++falls_to_zero_;
+  fell_to_zero_ = later == 0;
+  if (fell_to_zero_) ++falls_to_zero_;
+  if (std::exchange(rises_since_fall_, 0) >= rises_before_reset && step_ms > 0 && fell_to_zero_) ++resets_;
 }
 
 // The use of each interval falls about as often as it rises.
@@ -28,7 +34,8 @@ bool CounterCourse::keeps_falling(std::int64_t span_ms) const {
   const std::int64_t days = span_ms / 86'400'000;
   const bool starts_again = falls_to_zero_ == falls_ || 2 * rises_ >= 3 * falls_;
   const bool resets_daily = falls_ <= days + 1 && readings_ >= 2 * days && starts_again;
-  return !resets_daily;
+  const bool resets_each_session = 2 * resets_ >= falls_ && 4 * falls_to_zero_ >= 3 * falls_;
+  return !resets_daily && !resets_each_session;
 }
 
 // A comma within a text splits it alike on both sides, so this needs no parser.

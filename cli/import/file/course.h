@@ -7,20 +7,27 @@
 
 namespace edgelog::ops::importing {
 
-// Whether one device's values in a field for counters behave like a counter's.
+// Whether one device's values in a meter's field behave like a counter's.
 class CounterCourse {
  public:
   // In the order of the file, which may be newest first.
   void add(std::int64_t time_ms, double value);
-  // Stray values, replaced meters and a daily reset do not count as that. `span_ms` is that of the readings.
+  // Stray values, replaced meters and a reset for each day or session do not count as that. `span_ms` is that of the
+  // readings.
   bool keeps_falling(std::int64_t span_ms) const;
+  bool keeps_rising() const { return readings_ >= 12 && rises_ >= 6 && falls_ == 0; }
   std::int64_t falls() const { return falls_; }
   std::int64_t readings() const { return readings_; }
 
  private:
+  static constexpr std::int64_t rises_before_reset = 3;
+
   std::int64_t last_ms_ = 0;
   double last_ = 0;
   std::int64_t readings_ = 0, rises_ = 0, falls_ = 0, falls_to_zero_ = 0;
+  std::int64_t resets_ = 0;            // falls to zero after several rises
+  std::int64_t rises_since_fall_ = 0;  // in the order of the file
+  bool fell_to_zero_ = false;
 };
 
 // The events of one device that differ from the one before them: those at both ends of the file, where another export

@@ -5,8 +5,10 @@
 
 #include <set>
 
+#include "common/config/quantity.h"
 #include "common/csv/advice.h"
 #include "common/text/iso8601.h"
+#include "common/text/strings.h"
 
 namespace edgelog::ops::importing {
 namespace {
@@ -52,8 +54,22 @@ Status EventFile::read_time_flags() {
   return Ok{};
 }
 
+Status EventFile::read_shift() {
+  if (options_.shift.empty()) return Ok{};
+  std::string_view amount = options_.shift;
+  const bool is_back = amount.starts_with('-');
+  text::skip(amount, is_back ? '-' : '+');
+  const auto shift = config::parse_duration(amount);
+  if (!shift || milliseconds(to_millis(*shift)) != *shift)
+    return Error{Code::invalid,
+                 fmt::format(R"(--shift: expected a duration such as -1s, -15m, 1h or -1d, got "{}")", options_.shift)};
+  shift_ms_ = is_back ? -to_millis(*shift) : to_millis(*shift);
+  return Ok{};
+}
+
 Status EventFile::read_flags() {
   TRY(read_time_flags());
+  TRY(read_shift());
   if (!options_.encoding.empty()) {
     auto named = text::Encoding::named(options_.encoding);
     if (!named) return Error{Code::invalid, "--encoding: " + named.error().what};
@@ -135,13 +151,15 @@ Status EventFile::survey(const Progress& progress) {
   }
   surveyed_ = std::exchange(found_, {});
   surveyed_.changes.finish();
+  for (auto& [name, device] : surveyed_.devices) device.intervals.finish(zone_, now_ms_);
   return columns_.check();
 }
 
 Status EventFile::check_counters() const {
   for (const auto& [name, device] : surveyed_.devices)
-    for (const auto& [quantity, course] : device.meters)
-      if (course.keeps_falling(device.period.last_ms - device.period.first_ms))
+    for (const auto& [quantity, meter] : device.meters)
+      if (const CounterCourse& course = meter.counter;
+          course.keeps_falling(device.period.last_ms - device.period.first_ms))
         return Error{
             Code::invalid,
             fmt::format(

@@ -6,6 +6,7 @@
 #include "cli/import/file/columns.h"
 #include "cli/import/file/counted_hours.h"
 #include "cli/import/file/course.h"
+#include "cli/import/file/intervals.h"
 #include "cli/import/file/times.h"
 
 namespace edgelog::ops::importing {
@@ -29,10 +30,15 @@ struct FileEvent {
 // What one pass over the file has found.
 struct Findings {
   static constexpr std::size_t devices_max = 100'000, faults_shown_max = 40;
+  struct Meter {
+    CounterCourse counter, interval;  // by the field that has the values
+    bool is_read_at_midnight = true;  // the counter, each time
+  };
   struct Device {
     Period period;
     RepeatedHour hour;
-    std::map<const meter::Quantity*, CounterCourse> meters;  // The use of intervals has no course.
+    std::map<const meter::Quantity*, Meter> meters;
+    Intervals intervals;  // of the events that have the use of an interval
   };
   struct Example {
     std::string device;
@@ -82,6 +88,7 @@ class EventFile {
  private:
   Status read_flags();
   Status read_time_flags();
+  Status read_shift();
   Status read_bound(const std::string& given, std::string_view flag, std::int64_t& bound) const;
   Status pass(const Take& take, const Progress& progress, std::int64_t rows_max);
   Result<bool> settle(bool is_whole);
@@ -93,7 +100,7 @@ class EventFile {
   std::optional<std::int64_t> counted_time();
   Status read_time();
   Status append_cell(Column& column, const Cell& cell);
-  void note_meters(Findings::Device& device, std::int64_t time_ms);
+  void note_meters(Findings::Device& device, std::int64_t time_ms, std::string_view value);
   bool is_empty_row() const;
   Status give_event(const Take& take);
   Error refuse(Code code, std::string_view why) const;
@@ -102,7 +109,7 @@ class EventFile {
   const std::int64_t now_ms_;
   std::optional<text::Encoding> encoding_;
   MomentsOfLocal zone_;
-  std::int64_t from_ms_ = INT64_MIN, to_ms_ = INT64_MAX;
+  std::int64_t from_ms_ = INT64_MIN, to_ms_ = INT64_MAX, shift_ms_ = 0;
   std::filesystem::file_time_type modified_;
   Rows::Shape shape_;
   Roles roles_;
@@ -122,7 +129,7 @@ class EventFile {
   std::vector<std::pair<Column*, const Cell*>> values_;
   std::size_t empty_cells_ = 0;
   std::vector<const Column*> metered_;  // the columns of meters that gave the present event a number
-  std::int64_t local_ms_ = 0;
+  std::int64_t local_ms_ = 0, offset_minutes_ = 0;
   LocalMoments moments_;
   std::string device_;
   EventMembers members_;

@@ -88,7 +88,9 @@ Status EventFile::read_time() {
                  " does not say its time zone; add --zone, such as --zone Europe/Amsterdam or --zone UTC");
   found_.has_local_times = found_.has_local_times || time.is_local;
   local_ms_ = time.ms;
+  offset_minutes_ = time.offset_minutes;
   moments_ = time.is_local ? zone_(time.ms) : LocalMoments{time.ms, time.ms};
+  moments_ = {moments_.before_ms + shift_ms_, moments_.after_ms + shift_ms_};
   if (moments_.before_ms < 0) return about(Code::invalid, " is before 1970");
   if (moments_.before_ms > now_ms_ + lead_ms_max) return about(Code::invalid, " is in the future");
   return Ok{};
@@ -107,12 +109,19 @@ Status EventFile::append_cell(Column& column, const Cell& cell) {
   return refuse(Code::corrupt, why + "the rows before it; add --decimal, or --text for a column that has no numbers");
 }
 
-void EventFile::note_meters(Findings::Device& device, std::int64_t time_ms) {
+void EventFile::note_meters(Findings::Device& device, std::int64_t time_ms, std::string_view value) {
+  bool has_interval = false;
   for (const Column* column : metered_) {
-    CounterCourse& course = device.meters[column->quantity];
-    if (column->field->name() == column->quantity->counter)
-      course.add(time_ms, text::to_number<double>(column->field->last_number()).value_or(0));
+    Findings::Meter& meter = device.meters[column->quantity];
+    const bool is_counter = column->field->name() == column->quantity->counter;
+    (is_counter ? meter.counter : meter.interval)
+        .add(time_ms, text::to_number<double>(column->field->last_number()).value_or(0));
+    has_interval = has_interval || !is_counter;
+    if (is_counter && meter.is_read_at_midnight)
+      meter.is_read_at_midnight =
+          zone_ ? is_midnight(time_ms, zone_) : (time_ms + offset_minutes_ * 60'000) % day_ms == 0;
   }
+  if (has_interval) device.intervals.add(time_ms, value);
 }
 
 // In a list of happenings, such as a door's, the time alone is news.
@@ -143,7 +152,7 @@ Status EventFile::give_event(const Take& take) {
   const std::int64_t time_ms = device->second.hour.choose(local_ms_, moments_);
   device->second.period.add(time_ms);
   found_.period.add(time_ms);
-  if (!take) note_meters(device->second, time_ms);
+  if (!take) note_meters(device->second, time_ms, value);
   if (!take && roles_.is_named_by_file) found_.changes.add(time_ms, value);
   ++found_.events;
   if (moments_.before_ms != moments_.after_ms) ++found_.clock_changes;

@@ -12,7 +12,7 @@ struct FileOptions {
   std::string path;
   std::string format = {}, separator = {}, encoding = {}, columns = {};
   std::vector<std::string> time = {};
-  std::string zone = {}, dates = {}, from = {}, to = {};
+  std::string zone = {}, dates = {}, from = {}, to = {}, shift = {};
   std::vector<std::string> device = {};
   std::string name = {};
   bool wide = false;

@@ -102,7 +102,7 @@ csv::Reading TimeReader::read(std::span<const std::string_view> cells, RowTime& 
       return csv::Reading::good;
     }
     if (const auto iso = text::parse_iso8601(cells[0])) {
-      time = {iso->wall().value(), !iso->offset_minutes};
+      time = {iso->wall().value(), !iso->offset_minutes, iso->offset_minutes.value_or(0)};
       return csv::Reading::good;
     }
   }
@@ -115,7 +115,7 @@ csv::Reading TimeReader::read(std::span<const std::string_view> cells, RowTime& 
     whole.join(part);
   }
   if (!whole.day) return csv::Reading::other;
-  time = {whole.wall()->value(), !whole.offset_minutes};
+  time = {whole.wall()->value(), !whole.offset_minutes, whole.offset_minutes.value_or(0)};
   return csv::Reading::good;
 }
 

@@ -15,6 +15,7 @@ TimeKind time_kind_of(std::string_view cell);
 struct RowTime {
   std::int64_t ms = 0;
   bool is_local = false;
+  std::int64_t offset_minutes = 0;  // from UTC, as the row states it
 };
 
 // Of +02:00, -0500, UTC+2 or GMT+02:00, which are ahead of UTC by so many minutes all year.
