@@ -36,7 +36,7 @@ def audience(users: list[User], topics: list[str]) -> list[str]:
         viewers = [user['name'] for user in users if may_view(user, topic)]
         lines += [f'  {topic}',
                   f"    All rows that the lake has or will have: {', '.join(readers)}, and holders of the console's events token",
-                  f'    Rows of their own sites, except those stored while union read was off: {", ".join(viewers) or "no viewer"}']
+                  f'    Rows of their own sites, except those stored without union read: {", ".join(viewers) or "no viewer"}']
     return lines
 
 
