@@ -39,6 +39,18 @@ Status add_unlisted_meters(Visit& visit, Cluster& cluster, SiteMeters& found) {
   return Ok{};
 }
 
+bool is_in_total(const ImportSummary& import, const SiteMeters& found) {
+  return import.meters &&
+         std::ranges::any_of(*import.meters, [&](const Meter& one) { return found.meters.at(one).makes_total; });
+}
+
+// An offset has many spellings, and people and browsers read this one.
+std::string usual_name_of(const std::string& zone) {
+  const auto minutes = fixed_offset_minutes(zone);
+  if (!minutes) return zone;
+  return fmt::format("UTC{}{:02}:{:02}", *minutes < 0 ? '-' : '+', std::abs(*minutes) / 60, std::abs(*minutes) % 60);
+}
+
 Status check_room_for(const Visit& visit, const MeterMark& mark) {
   MeterMarks::OfSite marks = visit.console.devices.meter_marks(mark.site);
   const std::size_t replacements = marks[mark.meter].replaced.size() + (mark.replaced_ms && mark.is_set ? 1 : 0);
@@ -66,7 +78,6 @@ void MeterDirectory::add_imports(SiteMeters& found) const {
     const auto [id, import] = at->second;
     if (!find_named(all_->topics, import->topic)) continue;
     found.version += fmt::format("{} {} ", id, import->events);
-    if (!moments_in_zone(found.zone)) found.zone = import->zone;
     if (!import->meters && sees_meter_topic(visit_, import->topic)) found.unlisted.push_back(import);
     for (const Meter& one : import->meters.value_or(std::vector<Meter>())) {
       SiteMeters::Known& known = found.meters[one];
@@ -74,6 +85,34 @@ void MeterDirectory::add_imports(SiteMeters& found) const {
       known.imported_until_ms = std::max(known.imported_until_ms, import->last_ms);
     }
   }
+}
+
+void MeterDirectory::add_marks(SiteMeters& found) const {
+  for (const auto& [one, marks] : visit_.console.devices.meter_marks(found.site)) {
+    if (!found.meters.contains(one) && marks.makes_total != true && marks.replaced.empty()) continue;
+    SiteMeters::Known& known = found.meters[one];
+    known.makes_total = marks.makes_total.value_or(known.makes_total);
+    known.replaced = marks.replaced;
+  }
+}
+
+// A bill is dated at midnight, so another zone can move it into the month before. A later import must not do that.
+std::string MeterDirectory::zone_of_imports(const SiteMeters& found) const {
+  const auto rank = [&](const ImportSummary& one) { return std::pair(!is_in_total(one, found), one.imported_ms); };
+  const ImportSummary* best = nullptr;
+  for (auto [at, end] = imports_.equal_range(found.site); at != end; ++at) {
+    const ImportSummary& import = *at->second.second;
+    if (!find_named(all_->topics, import.topic) || !moments_in_zone_or_offset(import.zone)) continue;
+    if (!best || rank(import) < rank(*best)) best = &import;
+  }
+  return best ? usual_name_of(best->zone) : "";
+}
+
+std::string MeterDirectory::zone_of_site(const Building& site, const SiteMeters& found) const {
+  if (site.labels && moments_in_zone(zone_of(*site.labels))) return zone_of(*site.labels);
+  if (std::string zone = sees_imports_of(visit_, site.name) ? zone_of_imports(found) : ""; !zone.empty()) return zone;
+  const std::string asked(visit_.request.parameter("zone"));
+  return moments_in_zone(asked) ? asked : "UTC";
 }
 
 // A part of a total must not pass for the whole.
@@ -88,17 +127,10 @@ void MeterDirectory::hide_other_topics(SiteMeters& found) const {
 }
 
 SiteMeters MeterDirectory::of_site(const Building& site) const {
-  SiteMeters found{site.name, site.labels ? zone_of(*site.labels) : ""};
+  SiteMeters found{site.name, ""};
   if (sees_imports_of(visit_, site.name)) add_imports(found);
-  if (!moments_in_zone(found.zone)) found.zone = visit_.request.parameter("zone");
-  if (!moments_in_zone(found.zone)) found.zone = "UTC";
-  if (!sees_marks_of(visit_, site.name)) return found;
-  for (const auto& [one, marks] : visit_.console.devices.meter_marks(site.name)) {
-    if (!found.meters.contains(one) && marks.makes_total != true && marks.replaced.empty()) continue;
-    SiteMeters::Known& known = found.meters[one];
-    known.makes_total = marks.makes_total.value_or(known.makes_total);
-    known.replaced = marks.replaced;
-  }
+  if (sees_marks_of(visit_, site.name)) add_marks(found);
+  found.zone = zone_of_site(site, found);
   hide_other_topics(found);
   return found;
 }

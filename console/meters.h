@@ -31,6 +31,9 @@ class MeterDirectory {
 
  private:
   void add_imports(SiteMeters& found) const;
+  void add_marks(SiteMeters& found) const;
+  std::string zone_of_imports(const SiteMeters& found) const;
+  std::string zone_of_site(const Building& site, const SiteMeters& found) const;
   void hide_other_topics(SiteMeters& found) const;
 
   const Visit& visit_;

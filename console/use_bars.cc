@@ -29,7 +29,7 @@ Result<use::Calendar> asked_calendar(const http::Request& request, const std::st
   const text::Date usual[] = {*last, text::date_of(days_of(*last) - 29), use::month_after(*last, -11)};
   const auto first = since.empty() ? usual[static_cast<std::size_t>(unit->second)] : use::parse_date(since);
   if (!first) return Error{Code::invalid, "since: expected a day such as 2026-01-01."};
-  return use::calendar_of(unit->second, *first, *last, moments_in_zone(zone));
+  return use::calendar_of(unit->second, *first, *last, moments_in_zone_or_offset(zone));
 }
 
 Result<std::vector<use::MeterUse>> asked_meters(const Visit& visit, SiteMeters& known, std::string_view field) {

@@ -39,7 +39,7 @@ void plan_site_use(SiteUse& row, const SiteMeters& known, const std::string& sig
   if (row.meters.empty()) return;
   const text::Date today = use::date_in_zone(io::wall_now().value(), known.zone);
   const auto months =
-      use::calendar_of(use::Unit::month, use::month_after(today, -1), today, moments_in_zone(known.zone));
+      use::calendar_of(use::Unit::month, use::month_after(today, -1), today, moments_in_zone_or_offset(known.zone));
   std::string depends_on = fmt::format("{} {} {}", known.zone, months->labels[0], known.version);
   for (use::MeterUse& one : row.meters) {
     one.spans = months->spans;

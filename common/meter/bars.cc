@@ -6,8 +6,6 @@
 namespace edgelog::meter {
 namespace {
 
-constexpr std::int64_t long_pause_ms = 2 * 86'400'000;
-
 void sort_by_time(std::vector<Reading>& readings) {
   if (!std::ranges::is_sorted(readings, {}, &Reading::time_ms))
     std::ranges::stable_sort(readings, {}, &Reading::time_ms);
@@ -26,7 +24,8 @@ bool has_enough(const std::vector<Reading>& readings, std::size_t wanted) {
 }
 
 std::string_view name_of(Doubt doubt) {
-  constexpr std::string_view names[] = {"", "first_reading", "huge_rise", "unconfirmed", "fall", "correction"};
+  constexpr std::string_view names[] = {"",     "first_reading", "huge_rise", "unconfirmed",
+                                        "fall", "correction",    "overlap"};
   return names[static_cast<std::size_t>(doubt)];
 }
 
@@ -80,25 +79,21 @@ void note_silence(Bar& bar, Span passed, std::span<const Reading> counter, std::
   if (heard.to_ms > 0 && heard.to_ms < passed.to_ms) add_remark(bar, {"silence", heard.from_ms});
 }
 
-// An export gives only starts, so the nearer neighbour tells how long an interval is.
-std::int64_t length_of(std::span<const Reading> intervals, std::size_t i) {
-  if (intervals.size() < 2) return 0;
-  const auto gap_before = [&](std::size_t at) { return intervals[at].time_ms - intervals[at - 1].time_ms; };
-  return std::min(gap_before(std::max<std::size_t>(i, 1)), gap_before(std::min(i + 1, intervals.size() - 1)));
-}
-
 // Unlike a counter, intervals never make up for the days that they lack.
 void add_intervals(Bar& bar, Span span, std::span<const Reading> intervals, Span covered) {
   std::int64_t known_ms = span.from_ms;
   for (std::size_t i = first_from(intervals, span.from_ms), end = first_from(intervals, span.to_ms); i < end; ++i) {
     const auto [at_ms, used] = intervals[i];
-    if (at_ms >= covered.from_ms && at_ms < covered.to_ms) continue;
+    const IntervalShare share = share_of(intervals, at_ms, covered);
+    if (share.uncovered == 0) continue;
     if (at_ms >= covered.to_ms) known_ms = std::max(known_ms, covered.to_ms);
-    bar.used = bar.used.value_or(0) + used;
-    const std::int64_t length_ms = length_of(intervals, i);
-    if (length_ms > 0 && at_ms - known_ms > std::max(long_pause_ms, 2 * length_ms)) add_remark(bar, {"gap", at_ms});
-    if (at_ms < covered.from_ms && at_ms + length_ms * 9 / 10 > covered.from_ms + long_pause_ms)
-      add_remark(bar, {"overlap", at_ms, used});
+    bar.used = bar.used.value_or(0) + used * share.uncovered;
+    if (share.length_ms > 0 && at_ms - known_ms > std::max(long_pause_ms, 2 * share.length_ms))
+      add_remark(bar, {"gap", at_ms});
+    if (share.in_doubt())
+      add_remark(bar, {name_of(Doubt::overlap), at_ms, used});
+    else if (used != 0 && share.length_ms > (span.to_ms - span.from_ms) * 5 / 4)  // Months and days differ by less.
+      add_remark(bar, {"long_interval", at_ms, used});
     known_ms = at_ms;
   }
 }
@@ -107,25 +102,36 @@ void add_intervals(Bar& bar, Span span, std::span<const Reading> intervals, Span
 
 void Readings::add_counter(Reading reading) {
   constexpr std::size_t outside_max = 1'024;
+  last_reading_ms_ = std::max(last_reading_ms_, reading.time_ms);
   if (reading.time_ms >= period_.from_ms && reading.time_ms < period_.to_ms) return own_.push_back(reading);
   (reading.time_ms < period_.from_ms ? earlier_ : later_).push_back(reading);
   if (earlier_.size() + later_.size() > outside_max) trim_outside();
 }
 
 void Readings::add_interval(Reading reading) {
-  if (reading.time_ms >= period_.from_ms && reading.time_ms < period_.to_ms) intervals_.push_back(reading);
+  if (reading.time_ms < period_.from_ms) {
+    if (!interval_before_ || reading.time_ms > interval_before_->time_ms) interval_before_ = reading;
+  } else if (reading.time_ms >= period_.to_ms) {
+    if (!interval_after_ || reading.time_ms < interval_after_->time_ms) interval_after_ = reading;
+  } else {
+    intervals_.push_back(reading);
+  }
 }
 
 // A counter covers intervals only if it also has a later reading. So a meter without a counter needs no search of its
-// past, provided that the later readings are added first.
+// past beyond one interval, provided that the later readings are added first.
 bool Readings::wants_earlier() const {
+  if (!intervals_.empty() && !interval_before_) return true;
   const bool may_cover_intervals = !intervals_.empty() && !later_.empty();
   return (!own_.empty() || may_cover_intervals) && !has_enough(earlier_, history);
 }
 
 bool Readings::wants_later() const {
-  return (!own_.empty() || !intervals_.empty()) && !has_enough(later_, confirmations);
+  if (!intervals_.empty() && (!interval_after_ || last_reading_ms_ < interval_after_->time_ms)) return true;
+  return !own_.empty() && !has_enough(later_, confirmations);
 }
+
+bool Readings::wants_intervals() const { return !intervals_.empty() && !(interval_before_ && interval_after_); }
 
 void Readings::trim_outside() {
   sort_by_time(later_);
@@ -144,7 +150,9 @@ std::vector<Bar> Readings::bars(std::span<const Span> spans, std::string_view fi
   counter.insert(counter.begin(), earlier_.begin(), earlier_.end());
   counter.insert(counter.end(), later_.begin(), later_.end());
   const std::vector<Step> steps = steps_of(counter, 0, field);
-  const Span covered = counter.empty() ? Span{} : Span{counter.front().time_ms, counter.back().time_ms};
+  const Span covered = counter.empty() ? Span{} : Span{counter.front().time_ms, last_reading_ms_};
+  if (interval_before_) intervals_.insert(intervals_.begin(), *interval_before_);
+  if (interval_after_) intervals_.push_back(*interval_after_);
   sort_by_time(intervals_);
 
   std::vector<Bar> all;

@@ -2,18 +2,13 @@
 // A meter's use by hour, day or month, from its counter and from the use of intervals. Pure.
 #include <set>
 
-#include "common/meter/counter.h"
+#include "common/meter/intervals.h"
 
 namespace edgelog::meter {
 
-// [from_ms, to_ms)
-struct Span {
-  std::int64_t from_ms = 0, to_ms = 0;
-};
-
 // Why a bar may not be what was used in its time.
 struct Remark {
-  std::string_view kind;  // the name of a Doubt, "pause", "silence" or "replaced"
+  std::string_view kind;  // the name of a Doubt, "pause", "silence", "gap", "long_interval" or "replaced"
   std::int64_t at_ms = 0;
   double size = 0;  // how much the counter has changed there
 };
@@ -36,9 +31,11 @@ class Readings {
   // Whether readings further from the period could change its bars.
   bool wants_earlier() const;
   bool wants_later() const;
+  // Whether intervals among those readings could.
+  bool wants_intervals() const;
 
   // `spans` ascend within the period. A step belongs to the bar of its second reading, and those at the times in
-  // `replaced` count nothing. An interval belongs to the bar of its start, unless the counter covers that moment.
+  // `replaced` count nothing. The share of an interval that counts belongs to the bar of the interval's start.
   std::vector<Bar> bars(std::span<const Span> spans, std::string_view field, const std::set<std::int64_t>& replaced,
                         std::int64_t now_ms) &&;
 
@@ -47,6 +44,8 @@ class Readings {
 
   Span period_;
   std::vector<Reading> earlier_, own_, later_, intervals_;
+  std::optional<Reading> interval_before_, interval_after_;  // They tell how long the first and the last one are.
+  std::int64_t last_reading_ms_ = INT64_MIN;
 };
 
 }  // namespace edgelog::meter

@@ -26,6 +26,7 @@ enum class Doubt : std::uint8_t {
   unconfirmed,    // The readings end before they show what this one was. It is not counted yet.
   fall,           // The meter was replaced or started again, so some use may be missing.
   correction,     // It takes back what an earlier period has counted.
+  overlap,        // Only a share of an interval counts, because the counter covers the rest.
 };
 
 struct Step {

@@ -29,7 +29,8 @@ const explanations = {
   fall: () => 'The meter fell or started again, so this bar may lack some use, or count it twice.',
   pause: (size) => `This reading brings the ${size} since the one before it, so this bar has use of earlier ones.`,
   gap: () => 'The days before this have no figures, so this bar lacks their use.',
-  overlap: (size) => `The meter’s readings begin within this interval of ${size}, so a part of it counts twice.`,
+  overlap: (size) => `The meter’s readings cover a part of this interval of ${size}. Its share for the rest of the time is an estimate.`,
+  long_interval: (size) => `These ${size} were used in an interval that is longer than the bar, so this bar has use of later ones.`,
   silence: () => 'The readings stop here for days, so this bar lacks the rest of its time.',
   replaced: (size) => `Marked as a replaced meter, so the step of ${size} is left out. Queries and their results ignore this mark.`,
 };
@@ -37,7 +38,7 @@ const explanations = {
 function steps({ steps: all, keys, field, unit }, site, mayAct, context) {
   const mark = ({ key, topic, at_ms }, set) => ['meter', { site, key, topic, field, replaced_ms: at_ms, set }];
   const when = (step) => `${time.date(step.at_ms)}${keys.length > 1 ? `, ${nameOf(step, site)}` : ''}`;
-  const rises = all.filter((step) => step.size > 0 && !['replaced', 'overlap'].includes(step.kind));
+  const rises = all.filter((step) => step.size > 0 && !['replaced', 'overlap', 'long_interval'].includes(step.kind));
   const unmark = (step) => markButton('Count it', () => ({ title: 'Count this step again', confirm: 'Save', act: () => mark(step, false) }), context);
   const replaced = () => ({ title: 'Mark a replaced meter', confirm: 'Leave it out',
     text: 'The console then leaves this step out. Queries still count it. If the step is not listed, show only its day first.',
@@ -85,7 +86,7 @@ function chartOf(data, site, { key, topic, field }, lastDay, context) {
   const { route: { query }, redraw } = context, path = encodeURIComponent(site);
   const asked = { meter: key, topic, quantity: field, by: query.by ?? 'month', since: query.since, until: query.until ?? (query.since ? undefined : lastDay) };
   const { answer, failure } = follow('bars', `use/${path}`, { ...asked, zone: browserZone }, redraw), problem = failure || answer?.missing;
-  if (answer) useZone(answer.bars_zone);
+  if (answer) useZone(answer.bars_zone.replace(/^UTC(?=[+-])/, ''));
   const running = asked.by === 'month' && answer?.bars.find((bar) => bar.to_ms > answer.now_ms && bar.use.used !== null && bar.year_before.used !== null);
   const days = running && follow('days', `use/${path}`, { ...asked, by: 'day', ...daysOf(running.label), zone: browserZone }, redraw).answer;
   return h('div', { class: 'tall usage' },

@@ -2,7 +2,9 @@
 // What a clock on the wall means in a named zone. Any thread.
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace edgelog::ops {
 
@@ -15,5 +17,10 @@ using MomentsOfLocal = std::function<LocalMoments(std::int64_t local_ms)>;
 
 // Returns an empty function unless `zone` is a known name such as "Europe/Amsterdam".
 MomentsOfLocal moments_in_zone(const std::string& zone);
+
+// Of +02:00, -0500, UTC+2 or GMT+02:00, which are ahead of UTC by so many minutes all year.
+std::optional<std::int64_t> fixed_offset_minutes(std::string_view zone);
+// For the zone of an import, which may also be such an offset.
+MomentsOfLocal moments_in_zone_or_offset(const std::string& zone);
 
 }  // namespace edgelog::ops

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "common/csv/written_time.h"
 #include "ops/adapters/local_times.h"
 
 namespace edgelog::ops {
@@ -36,6 +37,21 @@ MomentsOfLocal moments_in_zone(const std::string& zone) {
     return LocalMoments{found.pre.time_since_epoch().count() * 1000 + local_ms % 1000,
                         found.post.time_since_epoch().count() * 1000 + local_ms % 1000};
   };
+}
+
+std::optional<std::int64_t> fixed_offset_minutes(std::string_view zone) {
+  if (zone.starts_with("UTC") || zone.starts_with("GMT")) zone.remove_prefix(3);
+  if (!zone.starts_with('+') && !zone.starts_with('-')) return std::nullopt;
+  std::string offset(zone);
+  if (offset.size() == 2 || offset.find(':') == 2) offset.insert(1, 1, '0');
+  const auto written = csv::read_written_time("00:00" + offset);
+  return written ? written->clock->offset_minutes : std::nullopt;
+}
+
+MomentsOfLocal moments_in_zone_or_offset(const std::string& zone) {
+  const auto minutes = fixed_offset_minutes(zone);
+  if (!minutes) return moments_in_zone(zone);
+  return [ahead_ms = *minutes * 60'000](std::int64_t ms) { return LocalMoments{ms - ahead_ms, ms - ahead_ms}; };
 }
 
 TimeText times_in_zone(const std::string& zone, const std::string& format) {

@@ -19,6 +19,7 @@ ImportSummary import_summary_of(const Object& record) {
                         .topic = record.text("topic"),
                         .zone = record.text("zone"),
                         .events = record.count("events"),
+                        .imported_ms = record.count("imported_ms"),
                         .makes_total = record.is_true("total")};
   const auto periods = record.array("periods");
   for (std::size_t last = 2; last < periods.size(); last += 3)

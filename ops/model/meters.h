@@ -19,7 +19,7 @@ struct Meter {
 // An import that is not undone.
 struct ImportSummary {
   std::string site, topic, zone;
-  std::int64_t events = 0, last_ms = 0;
+  std::int64_t events = 0, last_ms = 0, imported_ms = 0;
   bool makes_total = false;
   std::optional<std::vector<Meter>> meters = {};  // Version 0.7 did not record them.
 };

@@ -53,6 +53,7 @@ text::Date month_after(text::Date date, std::int64_t months) {
 }
 
 text::Date date_in_zone(std::int64_t ms, const std::string& zone) {
+  if (const auto minutes = fixed_offset_minutes(zone)) return date_in_zone(ms + *minutes * 60'000, "UTC");
   return parse_date(times_in_zone(zone, "%Y-%m-%d")(ms)).value_or(text::Date{1972, 1, 1});
 }
 

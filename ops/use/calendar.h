@@ -22,7 +22,7 @@ Result<Calendar> calendar_of(Unit unit, text::Date first, text::Date last, const
 
 // The first day of the month that comes so many months after that of `date`.
 text::Date month_after(text::Date date, std::int64_t months);
-// `zone` is a known name.
+// `zone` is a known name or an offset.
 text::Date date_in_zone(std::int64_t ms, const std::string& zone);
 // Of 2026-01-31, from 1972 on.
 std::optional<text::Date> parse_date(std::string_view written);

@@ -44,6 +44,10 @@ Status read_log_beyond(const Archive& archive, Cluster& cluster, const NumberSea
   return Ok{};
 }
 
+bool affects(const MissingPeriod& missing, meter::Span shown) {
+  return missing.is_temporary() || (missing.from_ms < shown.to_ms && missing.to_ms > shown.from_ms);
+}
+
 }  // namespace
 
 Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, std::string& missing) {
@@ -51,7 +55,7 @@ Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumb
       .within = search.sites, .keys = search.keys, .from_ms = search.period.from_ms, .to_ms = search.period.to_ms};
   const auto archive = Archive::open(cluster, search.topic, selection, Prefer::lake);
   TRY(archive);
-  if (archive->missing() && missing.empty())
+  if (archive->missing() && missing.empty() && affects(*archive->missing(), search.shown))
     missing = cluster.options().shows ? archive->missing()->sentence : archive->missing()->error().what;
   TRY(read_log_beyond(*archive, cluster, search, take));
   const auto take_row = [&take](const ArchivedNumber& number) {

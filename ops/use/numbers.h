@@ -11,6 +11,7 @@ struct NumberSearch {
   std::vector<std::string> keys;  // of those sites, sorted; empty: all
   std::vector<std::string> fields;
   meter::Span period;
+  meter::Span shown = period;  // Elsewhere, events that are lost for good do not count as missing.
 };
 
 using TakeNumber = std::function<void(std::string_view key, std::string_view field, meter::Reading reading)>;

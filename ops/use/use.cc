@@ -26,9 +26,9 @@ class Collector {
     for (const Part& part : parts) {
       slots_.push_back({part, meter::quantity_of(part.use->meter.field), meter::Readings(part.period())});
       ASSERT(slots_.back().quantity);
-      near_ = {std::min(near_.from_ms, part.period().from_ms - margin_ms),
-               std::max(near_.to_ms, part.period().to_ms + margin_ms)};
+      shown_ = {std::min(shown_.from_ms, part.period().from_ms), std::max(shown_.to_ms, part.period().to_ms)};
     }
+    near_ = {shown_.from_ms - margin_ms, shown_.to_ms + margin_ms};
   }
 
   // Appends the bars. Returns false instead if the readings are too many.
@@ -62,7 +62,7 @@ class Collector {
       sites.insert(slot.part.use->site);
       keys.insert(slot.part.use->meter.key);
       fields.emplace(slot.quantity->counter);
-      if (is_near(period.from_ms)) fields.emplace(slot.quantity->interval);
+      if (is_near(period.from_ms) || slot.readings.wants_intervals()) fields.emplace(slot.quantity->interval);
     }
     if (by_key.empty() || period.from_ms >= period.to_ms) return Ok{};
     const TakeNumber take = [&](std::string_view key, std::string_view field, meter::Reading reading) {
@@ -72,7 +72,8 @@ class Collector {
                               {sites.begin(), sites.end()},
                               {keys.begin(), keys.end()},
                               {fields.begin(), fields.end()},
-                              period};
+                              period,
+                              shown_};
     return read_numbers(cluster_, search, take, missing_);
   }
 
@@ -89,7 +90,7 @@ class Collector {
   Cluster& cluster_;
   std::string& missing_;
   std::vector<Slot> slots_;
-  meter::Span near_{INT64_MAX, INT64_MIN};
+  meter::Span shown_{INT64_MAX, INT64_MIN}, near_;
   std::size_t held_ = 0;
 };
 

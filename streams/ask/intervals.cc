@@ -32,12 +32,6 @@ bool has_met_intervals(const Survey& survey, std::string_view sql) {
                              [&](const std::string& field) { return survey.has_field(field); });
 }
 
-bool has_met_counters(const Survey& survey, std::string_view sql) {
-  return std::ranges::any_of(interval_fields_of(sql), [&](const std::string& field) {
-    return survey.has_field(meter::quantity_of(field)->counter);
-  });
-}
-
 void learn_counters(Survey& survey, std::string_view sql) {
   for (const std::string& field : interval_fields_of(sql))
     if (survey.has_field(field)) survey.learn_column(meter::quantity_of(field)->counter, {bits_of(Form::whole)});

@@ -1,6 +1,6 @@
 #pragma once
-// In a question, consumption(energy_wh) also counts used_wh, as the console does: an interval counts unless the meter's
-// counter covers its start. The same goes for the other pairs of fields in common/meter/fields.h.
+// In a question, consumption(energy_wh) also counts used_wh, as the console does: an interval counts for the time that
+// the counter does not cover. The same goes for the other pairs of fields in common/meter/fields.h.
 #include "streams/ask/survey.h"
 #include "streams/engine/counter_columns.h"
 
@@ -8,9 +8,8 @@ namespace edgelog::streams {
 
 // The fields of intervals that belong to the counters of this SELECT.
 std::vector<std::string> interval_fields_of(std::string_view sql);
-// Whether the survey has met one of those fields, or one of their counters.
+// Whether the survey has met one of those fields.
 bool has_met_intervals(const Survey& survey, std::string_view sql);
-bool has_met_counters(const Survey& survey, std::string_view sql);
 // Gives a topic that has only intervals the column of their counter.
 void learn_counters(Survey& survey, std::string_view sql);
 

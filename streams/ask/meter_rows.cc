@@ -71,8 +71,10 @@ std::vector<Intervals> intervals_of_meter(const Source& source, const MeterRows&
     };
     const auto first = std::ranges::find_if(places, has_reading);
     if (first == places.end()) continue;
-    one.first_reading = first->time;
-    one.last_reading = std::find_if(places.rbegin(), places.rend(), has_reading)->time;
+    one.covered = {first->time, std::find_if(places.rbegin(), places.rend(), has_reading)->time};
+    for (const TimedRow& place : places)
+      if (const auto used = counter_reading(meter_row_at(meter, 0, place), one.field))
+        one.all.push_back({place.time, *used});
   }
   return all;
 }

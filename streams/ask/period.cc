@@ -117,7 +117,7 @@ Status Period::read_around(ops::Cluster& cluster, std::size_t source, const std:
     return times.from < times.to ? read_scope(cluster, source, scope, suffices) : Ok{};
   };
   TRY(read_times({no_time, input.scope.read.from}));
-  return has_met_counters(input.survey, question_.sql) ? read_times({input.scope.read.to, end_of_time}) : Ok{};
+  return read_times({input.scope.read.to, end_of_time});
 }
 
 // All earlier events of the meters whose first step has no beginning yet, such as those that are read once a year.

@@ -40,8 +40,11 @@ std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source&
 
 void add_intervals(std::span<const StoredRow> rows, const Intervals& intervals, std::vector<meter::Step>& steps) {
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    if (rows[i].time() >= intervals.first_reading && rows[i].time() < intervals.last_reading) continue;
-    if (const auto used = counter_reading(rows[i], intervals.field)) steps[i].used = steps[i].used.value_or(0) + *used;
+    const auto used = counter_reading(rows[i], intervals.field);
+    if (!used) continue;
+    const meter::IntervalShare share = meter::share_of(intervals.all, rows[i].time(), intervals.covered);
+    if (share.uncovered > 0) steps[i].used = steps[i].used.value_or(0) + *used * share.uncovered;
+    if (share.in_doubt()) steps[i].doubt = meter::Doubt::overlap;
   }
 }
 

@@ -58,13 +58,13 @@ def test_hours_days_and_months_agree_with_a_question_across_a_change_of_the_cloc
 def test_quarterly_readings_give_a_whole_year_and_intervals_count_only_beyond_them():
     months = '2023-12', '2024-03', '2024-06', '2024-09', '2024-12'
     import_rows('own-b', [(ms(f'{month}-01'), 5000 + 900 * n) for n, month in enumerate(months)], '--total')
-    import_rows('own-b', [(ms(f'{month}-15'), 7) for month in ('2023-11', '2024-04', '2025-01')], '--overlap', 'add',
+    import_rows('own-b', [(ms(day), 7) for day in ('2023-10-15', '2023-10-16', '2024-04-15', '2024-04-16')], '--overlap', 'add',
                 field='used_wh')
     await_import('own-b', 'keeper')
     assert sum(bars('own-b', until='2024-12-31').values()) == 3600
     assert bars('own-b', by='day', until='2024-04-30') == {}
     assert sum(bars('own-b', since='2023-01-01', until='2025-12-31').values()) == 3614
-    for until_day in ('2023-11-30', '2024-04-30', '2024-12-31', '2025-12-31'):
+    for until_day in ('2023-10-31', '2024-04-30', '2024-12-31', '2025-12-31'):
         for since in ('2023-01-01', until_day[:8] + '01'):
             shown = sum(bars('own-b', since=since, until=until_day).values())
             for more in ((), ('--window', '1mo')):
@@ -85,6 +85,61 @@ def test_a_bar_with_days_of_another_month_or_a_part_twice_is_in_doubt():
     import_rows('own-d', [(ms('2024-03-10') + n * DAY, 500 + n) for n in range(99) if not 35 < n < 55])
     await_import('own-d', 'keeper')
     assert {'overlap', 'pause'} <= {step['kind'] for step in chart('own-d', until='2024-05-31')['steps']}
+
+
+@pytest.mark.parametrize('site, bills, first, days, months', [
+    ('own-begins', 3, '2025-03-05', 40, [(310, False), (280, False), (40 + 260, True), (130, True)]),
+    ('own-ends', 4, '2025-01-01', 61, [(300, True), (280, False), (20 + 300, True), (300, False)]),
+    ('own-meets', 2, '2025-03-01', 62, [(310, False), (280, False), (300, True), (300, False)])])
+def test_a_bill_counts_for_the_time_that_the_counter_does_not_cover(site, bills, first, days, months):
+    """The building uses 10 kWh a day."""
+    import_rows(site, [(ms(f'2025-0{n + 1}-01'), kwh) for n, kwh in enumerate((310, 280, 310, 300)[:bills])], '--total',
+                field='used_wh')
+    import_rows(site, [(ms(first) + n * DAY, 5000 + 10 * n) for n in range(days)], '--overlap', 'add')
+    await_import(site, 'keeper')
+    until(lambda: 'first_reading' in json.dumps(chart(site, until='2025-04-30')), 'the console has the counter')
+    shown = [bar['use'] for bar in chart(site, since='2025-01-01', until='2025-04-30')['bars']]
+    assert [(round(use['used']), use['in_doubt']) for use in shown] == months
+    for by, since, last, end in (('month', '02-01', '02-28', '03-01'), ('month', '03-01', '03-31', '04-01'),
+                                 ('day', '03-01', '03-31', '04-01'), ('hour', '03-01', '03-01', '03-02')):
+        used = sum(bars(site, by=by, since=f'2025-{since}', until=f'2025-{last}').values())
+        assert used == pytest.approx(asked(site, '--from', f'2025-{since}', '--to', f'2025-{end}'))
+    assert sum(bars(site, by='day', since='2025-01-01', until='2025-04-30').values()) == pytest.approx(
+        sum(use['used'] for use in shown))
+    doubts = estate.edgelog('query', "SELECT total(consumption_in_doubt(energy_wh)) AS n FROM energy "
+                            f"WHERE site = '{site}' AND used_wh > 0", '--json')
+    assert json.loads(doubts)['n'] == (site != 'own-meets')
+
+
+def test_only_an_interval_that_is_clearly_longer_than_its_bar_puts_it_in_doubt():
+    import_rows('own-long', [(ms(f'2023-{n:02}-01'), 300) for n in range(1, 13)], '--total', field='used_wh')
+    import_rows('own-daily', [(ms(f'2023-{month}-{n}'), 9) for month in ('03', '10') for n in range(24, 32)], '--total',
+                field='used_wh')
+    await_import('own-daily', 'keeper')
+
+    def kinds(site, by, since, last):
+        return [step['kind'] for step in chart(site, by=by, since=f'2023-{since}', until=f'2023-{last}')['steps']]
+
+    assert kinds('own-long', 'month', '01-01', '12-31') == kinds('own-daily', 'day', '03-01', '10-31') == []
+    for month in ('01', '12'):
+        assert kinds('own-long', 'day', f'{month}-01', f'{month}-31') == ['long_interval']
+    assert kinds('own-daily', 'hour', '03-26', '03-26') == ['long_interval']
+
+
+def test_the_zone_is_that_of_the_total_or_else_of_the_first_import_and_may_be_an_offset():
+    def zone_after(name, zone, *flags):
+        file = write_text(estate.folder / f'{name}.csv', f'date,kwh\n2022-01-01,{len(name)}\n2022-02-01,{len(name)}\n')
+        estate.edgelog('import', file, '--site', 'own-zones', '--topic', 'energy', '--zone', zone, '--name', name,
+                       '--field', 'kwh=used_wh*1000', '--yes', *flags)
+        await_import('own-zones', 'keeper')
+        until(lambda: f'own-zones/{name}"' in json.dumps(chart('own-zones', 'meters')), 'the console knows the meter')
+        return chart('own-zones')['bars_zone']
+
+    assert [zone_after('a', 'Asia/Tokyo'), zone_after('bb', 'UTC')] == ['Asia/Tokyo'] * 2
+    assert [zone_after('main', '+08:00', '--total'), zone_after('ccc', 'UTC')] == ['UTC+08:00'] * 2
+    assert bars('own-zones', until='2022-06-30', zone=ZONE.key) == {'2022-01': 4, '2022-02': 4}
+    assert chart('own-zones', 'meters')['meters'][-1]['imported_until'] == '2022-02-01'
+    assert estate.api('use', 'keeper', site='own-zones')['sites'][0]['has_total']
 
 
 def test_a_caretaker_marks_the_total_and_a_replaced_meter():

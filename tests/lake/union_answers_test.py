@@ -47,6 +47,12 @@ class Answers(UnionTest):
             self.assertNotIn('missing', asked.stderr)
         world.import_file(write_text(self.folder / 'lost.csv', f'time,device,n\n{stamps[2]}:00Z,roof,2\n'), 'north', 'climate')
 
+        world.produce('climate', [{'key': 'north/new', 'value': '{"energy_wh":1}', 'timestamp': began + 5 * DAY_MS}])
+        meter = {'meter': 'north/new', 'topic': 'climate', 'by': 'day', 'zone': 'UTC'}
+        until(lambda: world.api('sites', 'admin', text='north')['sites'], 'the console knows the site')
+        self.assertRegex(world.api('use/north', 'admin', **meter)['missing'], named)
+        self.assertEqual(world.api('use/north', 'admin', since=stamps[5][:10], **meter)['missing'], '')
+
     @pytest.mark.needs('axe_core')
     def test_the_page_saves_what_exists_under_a_name_that_says_so(self):
         require_browser()

@@ -33,9 +33,7 @@ Status EventFile::read_bound(const std::string& given, std::string_view flag, st
 }
 
 Status EventFile::read_time_flags() {
-  zone_ = moments_in_zone(options_.zone);
-  if (const auto minutes = fixed_offset_minutes(options_.zone))
-    zone_ = [ahead_ms = *minutes * 60'000](std::int64_t ms) { return LocalMoments{ms - ahead_ms, ms - ahead_ms}; };
+  zone_ = moments_in_zone_or_offset(options_.zone);
   if (!options_.zone.empty() && !zone_)
     return Error{
         Code::invalid,

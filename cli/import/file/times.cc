@@ -52,15 +52,6 @@ std::string spelled_as_told(std::string_view cell, Dates told) {
 
 }  // namespace
 
-std::optional<std::int64_t> fixed_offset_minutes(std::string_view zone) {
-  if (zone.starts_with("UTC") || zone.starts_with("GMT")) zone.remove_prefix(3);
-  if (!zone.starts_with('+') && !zone.starts_with('-')) return std::nullopt;
-  std::string offset(zone);
-  if (offset.size() == 2 || offset.find(':') == 2) offset.insert(1, 1, '0');
-  const auto written = csv::read_written_time("00:00" + offset);
-  return written ? written->clock->offset_minutes : std::nullopt;
-}
-
 TimeReader::TimeReader(Dates told) : told_(told) {
   if (told == Dates::day_first) column_.decide(csv::DayOrder::day_first);
   if (told == Dates::month_first) column_.decide(csv::DayOrder::month_first);

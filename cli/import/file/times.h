@@ -18,9 +18,6 @@ struct RowTime {
   std::int64_t offset_minutes = 0;  // from UTC, as the row states it
 };
 
-// Of +02:00, -0500, UTC+2 or GMT+02:00, which are ahead of UTC by so many minutes all year.
-std::optional<std::int64_t> fixed_offset_minutes(std::string_view zone);
-
 // What --dates says.
 enum class Dates : unsigned char { unknown, day_first, month_first, year_first };
 
