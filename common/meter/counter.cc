@@ -55,6 +55,7 @@ class Counter {
   void settle_fall(std::size_t index);
   void take_rise(std::size_t index);
   void confirm();
+  void count(Point& point);
   bool is_first_true_reading(const Point& point) const;
   void take_back(std::size_t points);
   void start_at(std::size_t index, Step step);
@@ -232,15 +233,20 @@ void Counter::confirm() {
     Point& point = trail_[age];
     if (point.kind == Kind::huge && age < confirmations) return;
     if (!point.is_pending()) continue;
-    if (is_first_true_reading(point)) {
-      book(point.index, {.doubt = Doubt::first_reading});
-      point = {readings_[point.index], point.index};
-    } else {
-      book(point.index, {point.rise, point.kind == Kind::huge ? Doubt::huge_rise : Doubt::none});
-      point.kind = point.kind == Kind::huge ? Kind::leap : Kind::counted;
-    }
+    count(point);
     --pending_;
   }
+}
+
+void Counter::count(Point& point) {
+  if (is_first_true_reading(point)) {
+    book(point.index, {.doubt = Doubt::first_reading});
+    point = {readings_[point.index], point.index};
+    return;
+  }
+  const bool was_huge = point.kind == Kind::huge;
+  book(point.index, {point.rise, was_huge ? Doubt::huge_rise : Doubt::none});
+  point.kind = was_huge ? Kind::leap : Kind::counted;
 }
 
 // A hub sends 0 or -1 until it has heard the meter. A new meter also begins at 0, but does not count a large amount in
