@@ -60,12 +60,21 @@ Status Announcer::announce() {
   return writer.flush();
 }
 
+// A listing also leaves out an old topic that this user may not read yet.
+bool Announcer::is_absent(const std::string& name) {
+  const Status asked = cluster_.refresh(name);
+  const auto topic = cluster_.topic(name);
+  const bool is_unknown = asked && !topic && topic.error().code == Code::not_found;
+  return cluster_.refresh("") && is_unknown;
+}
+
 // A compacted topic means only its latest values, and its table has them all.
 Status Announcer::update_topic(const std::string& name, ops::Offer& offer) {
   const std::int64_t retention_ms = to_millis(lake_.own_retention(name, {}).value_or(lake_.retention));
   const auto topic = cluster_.topic(name);
   if (!topic) {
-    offer.topics[name] = {retention_ms};
+    const bool is_awaited = offer.topics[name].is_awaited || is_absent(name);
+    offer.topics[name] = {.retention_ms = retention_ms, .is_awaited = is_awaited};
     return Ok{};
   }
   std::vector<ops::Topic> described{*topic};
@@ -97,6 +106,7 @@ Status Announcer::read_table(const ops::Topic& topic, ops::Offer& offer) {
   if (!contents) return contents.error();
   ops::KeptTopic& kept = offer.topics.at(topic.name);
   kept.complete_since_ms = metadata->progress.missing_at.value();
+  if (metadata->progress.eras.follows(topic.id)) kept.is_awaited = false;
   kept.senders_since_ms = metadata->progress.senders_since.value();
   kept.oldest_ms = oldest_row_ms(*contents, metadata->progress.eras, topic.id);
   describe_restores(metadata->progress, topic, kept);

@@ -24,6 +24,7 @@ class Announcer {
   };
 
   Status announce();
+  bool is_absent(const std::string& name);
   Status update_topic(const std::string& name, ops::Offer& offer);
   Status read_table(const ops::Topic& topic, ops::Offer& offer);
 

@@ -28,7 +28,7 @@ struct MissingPeriod {
     deleted,    // They lie below the log's start.
     restored,   // A restore has taken them.
     unchecked,  // The lake has not run since a restore, as in a rehearsal. It may have no more than the log.
-    hole,       // The log deleted them before the lake had stored them. Nothing brings them back.
+    hole,       // The lake never got them, or a repair gave their rows up. Nothing brings them back.
     possible,   // Nothing shows a loss, but the reader could not rule one out. It warns, and fails nothing.
   };
   Kind kind = Kind::deleted;

@@ -20,10 +20,11 @@
 namespace edgelog::ops {
 namespace {
 
+constexpr std::int64_t wrong_clock_ms = 86'400'000;
+
 // A manifest has no times of arrival, but no row arrived much later than both its event_time and its commit. The
 // table's age grows no faster than its writer's clock.
 bool may_have_arrived(const lake::Selection& selection, const lake::DataFile& file, const lake::Metadata& table) {
-  constexpr std::int64_t wrong_clock_ms = 86'400'000;
   const std::int64_t committed_ms = table.clock.value() - table.age_ms + lake::stored_ms_of(file);
   return std::max(committed_ms, file.times.second / 1000) + wrong_clock_ms >= selection.from_ms;
 }
@@ -45,7 +46,10 @@ class Opening {
   Status cut_partitions();
   Status read_positions();
   Cut cut_of(const PartitionInLog& log, const lake::Position& position);
+  bool may_have_dropped_rows_in(const Range& in_log);
   bool hides_rows_in(const Range& in_log) const;
+  std::vector<lake::Hole> holes_beyond_log();
+  std::optional<std::int64_t> first_timestamp_ms(const Range& in_log);
   std::optional<std::int64_t> only_retention_ms();
   std::int64_t deleted_until_ms();
   bool was_restored_since(const KeptTopic& kept) const;
@@ -60,6 +64,7 @@ class Opening {
   Topic topic_;
   std::vector<PartitionInLog> in_log_;
   std::map<std::int32_t, lake::Position> positions_;  // There are none if the table's are of another topic or log.
+  std::vector<lake::Hole> holes_;
 };
 
 Status Opening::run() {
@@ -143,6 +148,7 @@ Status Opening::open_best_table(const std::vector<Offer>& offers) {
 Status Opening::read_positions() {
   const lake::Progress& progress = state_.table->metadata.progress;
   state_.lost = lake::lost_by_restores(progress.eras, topic_.id);
+  holes_ = lake::holes_among(progress.eras.lost_rows(topic_.id));
   if (progress.is_stopped || !progress.eras.follows(topic_.id)) return Ok{};
   positions_ = progress.positions;
   if (positions_.size() > in_log_.size()) {  // Partitions may just have been added.
@@ -170,7 +176,7 @@ Status Opening::cut_partitions() {
   if (is_ahead && !state_.files.empty())
     note_missing_by_restore(Kind::restored, io::wall_now().value(),
                             "the lake cannot tell which; `edgelog status` has the remedy");
-  name_holes(lake::holes_of(state_.table->metadata.progress.eras, topic_.id), state_);
+  name_holes(holes_beyond_log(), state_);
   // If the log gives everything, a damaged file must not fail the read.
   const auto has_no_rows = [](const Cut& cut) { return cut.rows_below == 0; };
   if (state_.lost.empty() && std::ranges::all_of(state_.cuts, has_no_rows)) state_.files.clear();
@@ -187,12 +193,50 @@ void Opening::note_unstored_events() {
                "the log has deleted events that the lake has not stored; `edgelog status` says why it is behind");
 }
 
+// The lake is preferred only if it has all that the log still has below its position.
 Cut Opening::cut_of(const PartitionInLog& log, const lake::Position& position) {
   const text::LostReads lost_reads(position.lost_reads);
   const bool may_use_all_rows = prefer_ == Prefer::lake && !positions_.empty();
-  if (may_use_all_rows && log_continues(cluster_, log, position) && !hides_rows_in(log.range))
+  if (may_use_all_rows && log_continues(cluster_, log, position) && !may_have_dropped_rows_in(log.range) &&
+      !hides_rows_in(log.range))
     return {std::max(position.next, log.range.from), INT64_MAX, lost_reads};
   return {log.range.from, log.range.from, lost_reads};
+}
+
+std::optional<std::int64_t> Opening::first_timestamp_ms(const Range& in_log) {
+  const auto first = fetch_batches(cluster_, {state_.topic, in_log.partition, in_log.from}, 1);
+  if (!first || first->all.empty()) return std::nullopt;
+  return first->all[0].header.base_timestamp;
+}
+
+// Retention and repairs drop rows that were stored before a known time. A partition is stored in order, so it has none
+// of their records if its first one is younger. A timestamp from the future proves nothing.
+bool Opening::may_have_dropped_rows_in(const Range& in_log) {
+  std::int64_t dropped_until_ms = state_.table->metadata.progress.expired_until.value();
+  for (const lake::Hole& hole : holes_)
+    if (hole.cause != lake::Hole::Cause::unread) dropped_until_ms = std::max(dropped_until_ms, hole.stored_by_ms);
+  if (dropped_until_ms == 0 || in_log.size() == 0) return false;
+  const std::int64_t first_ms = first_timestamp_ms(in_log).value_or(0);
+  return first_ms <= dropped_until_ms + wrong_clock_ms || first_ms > io::wall_now().value();
+}
+
+// The log may still have what a repair gave up, unless a restore has taken records from it. A hole ends with the
+// table's retention, as its rows would have.
+std::vector<lake::Hole> Opening::holes_beyond_log() {
+  const bool is_by_arrival = state_.selection.clock == lake::Selection::Clock::arrival_time;
+  const auto is_of_repair = [](const lake::Hole& hole) { return hole.cause != lake::Hole::Cause::unread; };
+  const bool may_log_fill = state_.lost.empty() && std::ranges::any_of(holes_, is_of_repair);
+  const std::int64_t log_from_ms = may_log_fill ? deleted_until_ms() : INT64_MAX;
+  std::vector<lake::Hole> holes;
+  for (lake::Hole hole : holes_) {
+    if (hole.stored_by_ms < state_.table->metadata.progress.expired_until.value()) continue;
+    if (is_of_repair(hole)) {
+      if (log_from_ms == 0 || hole.from_ms >= log_from_ms) continue;
+      hole.to_ms = std::min(is_by_arrival ? std::max(hole.to_ms, hole.stored_by_ms) : hole.to_ms, log_from_ms);
+    }
+    holes.push_back(hole);
+  }
+  return holes;
 }
 
 // A viewer sees no row without a sender, but may see its record.
@@ -244,12 +288,8 @@ std::optional<std::int64_t> Opening::only_retention_ms() {
 std::int64_t Opening::deleted_until_ms() {
   const std::int64_t now_ms = io::wall_now().value();
   std::set<std::int64_t> firsts_ms;
-  for (const PartitionInLog& log : in_log_) {
-    const Range& range = log.range;
-    if (range.from == 0) continue;
-    const auto first = fetch_batches(cluster_, {state_.topic, range.partition, range.from}, 1);
-    firsts_ms.insert(first && !first->all.empty() ? first->all[0].header.base_timestamp : now_ms);
-  }
+  for (const PartitionInLog& log : in_log_)
+    if (log.range.from > 0) firsts_ms.insert(first_timestamp_ms(log.range).value_or(now_ms));
   if (firsts_ms.empty()) return 0;
   const auto retention_ms = only_retention_ms();
   const std::int64_t until_ms =

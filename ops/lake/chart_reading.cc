@@ -3,22 +3,39 @@
 #include "ops/lake/numbers.h"
 
 namespace edgelog::ops {
+namespace {
 
 // The chart of one device also lists its other fields.
-Status ChartReading::begin(std::vector<Range>& ranges) {
-  lake::Selection selection = selection_of(search_);
+Result<Archive> read_archive(Cluster& cluster, const Search& search, Prefer prefer, SeriesByKey& series) {
+  lake::Selection selection = selection_of(search);
   selection.keys.clear();
-  for (const auto& [key, one] : series_) selection.keys.push_back(key);
-  auto archive = Archive::open(cluster_, search_.topic, std::move(selection), Prefer::lake);
+  for (const auto& [key, one] : series) selection.keys.push_back(key);
+  auto archive = Archive::open(cluster, search.topic, std::move(selection), prefer);
+  if (!archive) return archive;
+  std::vector<std::string> fields;
+  if (series.size() > 1) fields = {series.begin()->second.field()};
+  TRY(visit_numbers(*archive, fields, [&series](const ArchivedNumber& number) {
+    series.find(number.key)->second.add_number(number.field, number.at_ms, number.value, number.is_state);
+  }));
+  return archive;
+}
+
+}  // namespace
+
+// If a file cannot be read, the log may still have its events.
+Status ChartReading::begin(std::vector<Range>& ranges) {
+  SeriesByKey empty;
+  for (const auto& [key, one] : series_) empty.try_emplace(key, one.field(), one.step_ms());
+  auto archive = read_archive(cluster_, search_, Prefer::lake, series_);
+  if (!archive && archive.error().code != Code::timeout) {
+    series_.swap(empty);
+    archive = read_archive(cluster_, search_, Prefer::log, series_);
+  }
   if (!archive) return archive.error();
   look_back_.keep_to_log(ranges);
   archive->leave_to_log(ranges);
   look_back_.adopt(cluster_, search_, *archive);
-  std::vector<std::string> fields;
-  if (series_.size() > 1) fields = {series_.begin()->second.field()};
-  return visit_numbers(*archive, fields, [this](const ArchivedNumber& number) {
-    series_.find(number.key)->second.add_number(number.field, number.at_ms, number.value, number.is_state);
-  });
+  return Ok{};
 }
 
 void ChartReading::add(const EventView& event) {

@@ -22,6 +22,7 @@ KeptTopic kept_topic_in(const json::Object& table) {
   if (table.has("oldest_ms")) kept.oldest_ms = table.integer("oldest_ms");
   if (table.has("epoch")) kept.epoch = table.integer("epoch");
   kept.lost_until_ms = table.integer("lost_until_ms");
+  kept.is_awaited = table.has("awaited");
   return kept;
 }
 
@@ -88,6 +89,7 @@ std::string encode_offer(const Offer& offer) {
     table.integer("complete_since_ms", kept.complete_since_ms).integer("senders_since_ms", kept.senders_since_ms);
     table.integer("lost_until_ms", kept.lost_until_ms).integer("epoch", kept.epoch);
     if (kept.oldest_ms) table.integer("oldest_ms", *kept.oldest_ms);
+    if (kept.is_awaited) table.boolean("awaited", true);
     topics.push_back(table.json());
   }
   return json::Builder().integer("v", 1).array("urls", urls).array("topics", topics).json();

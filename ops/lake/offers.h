@@ -14,6 +14,7 @@ struct KeptTopic {
   std::optional<std::int64_t> oldest_ms = {};  // The earliest event_time, if it is known to be of today's topic.
   std::int64_t lost_until_ms = 0;              // It has earlier rows whose records a restore took from the log; or 0.
   std::int64_t epoch = -1;                     // The greatest leader epoch in which the table has checked a position.
+  bool is_awaited = false;  // It was announced before it existed, and its table has not begun to read it.
   bool operator==(const KeptTopic&) const = default;
 };
 

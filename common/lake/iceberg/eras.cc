@@ -45,6 +45,10 @@ void Eras::follow(const Uuid& topic_id, Evidence evidence, std::int64_t newest_f
 
 void Eras::note_restore(LostRows lost, std::int64_t newest_file_ms) {
   lost.stored_before_ms = std::max(newest_file_ms + name_step_ms, start_ms());
+  note_loss(lost);
+}
+
+void Eras::note_loss(const LostRows& lost) {
   if (lost_.size() >= lost_rows_max) lost_.erase(lost_.begin());
   lost_.push_back(lost);
 }

@@ -39,8 +39,11 @@ class Eras {
 
   // Begins an era, which gives `lost` its stored_before_ms.
   void note_restore(LostRows lost, std::int64_t newest_file_ms);
+  // `lost` is of the topic that the table read at its stored_before_ms.
+  void note_loss(const LostRows& lost);
   // The earliest restore is first. A row belongs to the first entry that has it.
   std::vector<LostRows> lost_rows(const Uuid& topic_id) const;
+  const std::vector<LostRows>& lost_rows_of_all_topics() const { return lost_; }
 
   // No worker with union_read has opened the table.
   bool empty() const { return topics_.empty(); }

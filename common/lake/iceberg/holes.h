@@ -1,26 +1,40 @@
 #pragma once
-// The periods whose events the log's retention deleted before a table had read them. Eras keeps each as lost rows of no
-// partition, so it is committed with the positions that skip it, and belongs to one topic. Pure.
+// The periods in which a table lacks events for good. Eras keeps each as lost rows of no partition, so it is committed
+// with the change that causes it, and belongs to one topic. Pure.
 #include "common/lake/iceberg/eras.h"
 
 namespace edgelog::lake {
 
-// The arrival times of the records before and after the skipped offsets.
 struct Hole {
-  static constexpr std::int64_t unknown_start = -1, no_partition = -1;
+  // It is stored in the place of the partition.
+  enum class Cause : std::int8_t {
+    unread = -1,        // The log deleted the records. The bounds are the arrival times around them.
+    repair = -2,        // A repair gave up the rows. The bounds are their event times.
+    blind_repair = -3,  // A repair had no metadata, so it could not tell whether rows are lost.
+  };
+  static constexpr std::int64_t unknown_start = -1;
+
+  Cause cause = Cause::unread;
   std::int64_t from_ms = unknown_start, to_ms = 0;
+  std::int64_t stored_by_ms = 0;  // By the wall clock, when the table had stored the rows, or skipped the records.
 };
 
-inline bool stands_for_hole(const LostRows& lost) { return lost.partition == Hole::no_partition; }
+inline bool stands_for_hole(const LostRows& lost) { return lost.partition < 0; }
 
-inline void note_hole(Eras& eras, Hole hole, std::int64_t newest_file_ms) {
-  eras.note_restore({Hole::no_partition, hole.from_ms, hole.to_ms}, newest_file_ms);
+// `stored_ms` is the table's age at which it read the hole's topic.
+inline void note_hole(Eras& eras, const Hole& hole, std::int64_t stored_ms = INT64_MAX) {
+  eras.note_loss({.partition = static_cast<std::int64_t>(hole.cause),
+                  .from = hole.from_ms,
+                  .to = hole.to_ms,
+                  .noticed_ms = hole.stored_by_ms,
+                  .stored_before_ms = eras.start_ms(stored_ms)});
 }
 
-inline std::vector<Hole> holes_of(const Eras& eras, const Uuid& topic_id) {
+inline std::vector<Hole> holes_among(const std::vector<LostRows>& all) {
   std::vector<Hole> holes;
-  for (const LostRows& lost : eras.lost_rows(topic_id))
-    if (stands_for_hole(lost)) holes.push_back({lost.from, lost.to});
+  for (const LostRows& lost : all)
+    if (stands_for_hole(lost))
+      holes.push_back({static_cast<Hole::Cause>(lost.partition), lost.from, lost.to, lost.noticed_ms});
   return holes;
 }
 

@@ -85,6 +85,8 @@ std::string properties_json(const Metadata& metadata) {
     properties.text("edgelog.retention-ms", std::to_string(*retention));
   for (const auto& [name, value] : {std::pair("edgelog.replaced-rows", metadata.progress.replaced_rows),
                                     std::pair("edgelog.senders-since-ms", metadata.progress.senders_since.value()),
+                                    std::pair("edgelog.expired-until-ms", metadata.progress.expired_until.value()),
+                                    std::pair("edgelog.caught-up-at-ms", metadata.progress.caught_up_at.value()),
                                     std::pair("edgelog.restores", metadata.progress.restores),
                                     std::pair("edgelog.repaired-at-ms", metadata.progress.repaired_at.value())})
     if (value != 0) properties.text(name, std::to_string(value));
@@ -110,6 +112,8 @@ bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress&
   progress.replaced_rows = or_zero("edgelog.replaced-rows");
   progress.eras = Eras::from_text(properties.text("edgelog.eras"));
   progress.senders_since = WallMillis{or_zero("edgelog.senders-since-ms")};
+  progress.expired_until = WallMillis{or_zero("edgelog.expired-until-ms")};
+  progress.caught_up_at = WallMillis{or_zero("edgelog.caught-up-at-ms")};
   progress.is_stopped = properties.has("edgelog.stopped");
   progress.has_results = properties.has("edgelog.has-results");
   progress.restores = or_zero("edgelog.restores");

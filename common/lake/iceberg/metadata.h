@@ -49,9 +49,11 @@ struct Progress {
   std::int64_t replaced_rows = 0;  // How many rows of results have given way to corrections and retractions.
   std::int64_t restores = 0;       // How often a partition has gone back to offsets that the table had read.
   WallMillis repaired_at{};        // When a repair last gave up rows, or 0.
+  WallMillis caught_up_at{};       // The table has read what every partition had at this time; or 0.
   // The rest is kept only for union reads.
   Eras eras = {};
   WallMillis senders_since{};  // Rows that were stored before may lack a sender; or 0.
+  WallMillis expired_until{};  // Retention may have taken the rows that were stored before; or 0.
   bool is_stopped = false;     // Some positions are those of another topic or log.
   bool has_results = false;    // A query has written to the topic.
   bool operator==(const Progress&) const = default;

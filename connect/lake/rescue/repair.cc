@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "common/lake/iceberg/holes.h"
 #include "common/lake/rows/fixed_columns.h"
 #include "connect/lake/tables/records.h"
 
@@ -100,6 +101,25 @@ std::optional<Gap> gap_after(const Inventory& inventory, const std::string& topi
   return gap;
 }
 
+// One for each month and era, so that readers miss neither the time between two lost files nor another topic's rows.
+void note_holes(const Inventory& inventory, const Gap& gap, WallMillis now, Eras& eras) {
+  if (!gap.from) {
+    const auto cause = inventory.has_version ? Hole::Cause::repair : Hole::Cause::blind_repair;
+    return note_hole(eras, {cause, Hole::unknown_start, now.value(), now.value()});
+  }
+  // The table's age grows no faster than the clock, so no file was stored later than this plus its age.
+  const std::int64_t born_ms = inventory.metadata.clock.value() - inventory.metadata.age_ms;
+  std::map<std::pair<std::int64_t, std::string>, Hole> holes;
+  for (const DataFile& file : inventory.lost) {
+    const Hole own{Hole::Cause::repair, file.times.first / 1000, file.times.second / 1000,
+                   born_ms + stored_ms_of(file)};
+    Hole& hole = holes.try_emplace({eras.start_ms(stored_ms_of(file)), month_folder_of(file)}, own).first->second;
+    hole = {own.cause, std::min(hole.from_ms, own.from_ms), std::max(hole.to_ms, own.to_ms),
+            std::max(hole.stored_by_ms, own.stored_by_ms)};
+  }
+  for (const auto& [place, hole] : holes) note_hole(eras, hole, place.first);
+}
+
 void move_past(const Rows& rows, Progress& progress) {
   for (std::size_t row = 0; row < rows.count; ++row) {
     std::int64_t& next =
@@ -181,6 +201,7 @@ Result<RepairPlan> Repair::perform(const RepairPlan& agreed, WallMillis now, std
                  folder_.url("") + " has lost more files meanwhile, so nothing was changed; run the command again"};
   if (const std::optional<Gap>& gap = done->gap) {
     progress.repaired_at = now;
+    note_holes(*inventory, *gap, now, progress.eras);
     Gaps gaps;
     gaps.add(*gap);
     TRY(store_gaps({folder_.bucket, gaps_prefix}, gaps, true, now));

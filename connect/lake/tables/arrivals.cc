@@ -21,7 +21,7 @@ struct ArrivalSearch {
     for (std::size_t row = 0; row < rows.count; ++row) {
       const auto found = wanted.find(static_cast<std::int32_t>(rows.cell(fixed::partition, row).value_or(0)));
       if (found == wanted.end() || rows.cell(fixed::offset, row) != found->second) continue;
-      earliest_ms = std::min(earliest_ms, rows.cell(fixed::arrival_time, row).value_or(-1000) / 1000);
+      arrivals_ms[found->first] = rows.cell(fixed::arrival_time, row).value_or(-1000) / 1000;
       wanted.erase(found);
     }
   }
@@ -41,22 +41,20 @@ struct ArrivalSearch {
   }
 
   OffsetByPartition wanted;
-  std::int64_t earliest_ms = INT64_MAX;
+  std::map<std::int32_t, std::int64_t> arrivals_ms = {};
 };
 
 }  // namespace
 
 // The newest files come first, since a restore or another topic gives the same offsets out again.
-std::optional<std::int64_t> earliest_arrival_ms(const Table& table, OffsetByPartition rows) {
+std::map<std::int32_t, std::int64_t> arrival_times_ms(const Table& table, OffsetByPartition rows) {
   std::vector<const DataFile*> files = table.files();
   std::ranges::sort(files, std::greater(), [](const DataFile* file) { return stored_ms_of(*file); });
   files.resize(std::min(files.size(), searched_files_max));
   ArrivalSearch search{std::move(rows)};
-  for (const DataFile* file : files) {
-    if (!search.read(table.folder(), table.metadata().columns, *file)) break;
-    if (search.wanted.empty()) return search.earliest_ms;
-  }
-  return std::nullopt;
+  for (const DataFile* file : files)
+    if (search.wanted.empty() || !search.read(table.folder(), table.metadata().columns, *file)) break;
+  return search.arrivals_ms;
 }
 
 }  // namespace edgelog::lake

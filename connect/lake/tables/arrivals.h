@@ -6,7 +6,8 @@ namespace edgelog::lake {
 
 using OffsetByPartition = std::map<std::int32_t, std::int64_t>;
 
-// The earliest arrival_time of these rows. Nothing if one is not in the newest files, or a file cannot be read.
-std::optional<std::int64_t> earliest_arrival_ms(const Table& table, OffsetByPartition rows);
+// The arrival_time of each of these rows, by its partition. It leaves out those that are not in the newest files, and
+// stops at a file that cannot be read.
+std::map<std::int32_t, std::int64_t> arrival_times_ms(const Table& table, OffsetByPartition rows);
 
 }  // namespace edgelog::lake

@@ -84,6 +84,17 @@ void TopicTable::discard_pending() {
   schema_ = Schema(table_.metadata().columns, rules_.declared);
 }
 
+Ages TopicTable::ages_at(WallMillis now) const {
+  return {table_.age_ms(now), pending_.own_retention_ms.value_or(to_millis(rules_.retention))};
+}
+
+// The age grows no faster than the clock. Every commit notes it, since a worker of 0.7 expires rows without a trace.
+void TopicTable::note_expiry(WallMillis now) {
+  const Ages ages = ages_at(now);
+  if (pending_.eras.empty() || ages.retention_ms == 0 || ages.now_ms < ages.retention_ms) return;
+  pending_.expired_until = std::max(pending_.expired_until, WallMillis{now.value() - ages.retention_ms});
+}
+
 Status TopicTable::commit(WallMillis now) {
   ASSERT(lie_between(rows_, committed(), pending_) && "L1: a commit adds just the records between two positions");
   for (const Erasure& erasure : erasures_)
@@ -97,6 +108,7 @@ Status TopicTable::commit(WallMillis now) {
   if (!files) return files.error();
   misfits_ = 0;
   change.columns = schema_.columns();
+  note_expiry(now);
   change.progress = pending_;
   change.added.insert(change.added.end(), files->begin(), files->end());
   TRY(table_.commit(std::move(change), now));
@@ -188,7 +200,7 @@ Status TopicTable::merge(const FileList& files, WallMillis now) {
 }
 
 Result<bool> TopicTable::tidy(WallMillis now) {
-  const Ages ages{table_.age_ms(now), pending_.own_retention_ms.value_or(to_millis(rules_.retention))};
+  const Ages ages = ages_at(now);
   const FileList files = table_.files();
   Change expiry;
   for (const DataFile* file : past_retention(files, ages)) expiry.removed.insert(file->name);
@@ -198,6 +210,8 @@ Result<bool> TopicTable::tidy(WallMillis now) {
   if (table_.has_expired_files()) {
     TRY(table_.delete_expired_files());
   } else if (!expiry.removed.empty() || ages_on) {
+    note_expiry(now);
+    expiry.progress.emplace(committed()).expired_until = pending_.expired_until;
     TRY(table_.commit(std::move(expiry), now));
   } else if (const FileList plan = may_merge ? plan_merge(files, ages, committed().eras) : FileList(); !plan.empty()) {
     TRY(merge(plan, now));

@@ -61,6 +61,8 @@ class TopicTable {
 
  private:
   TopicTable(Table table, const TableRules& rules, GoingOn going_on);
+  Ages ages_at(WallMillis now) const;
+  void note_expiry(WallMillis now);
   bool keeps_current_results();
   void append_result(const Event& event);
   Status remove_replaced_results(Change& change);

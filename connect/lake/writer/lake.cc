@@ -340,17 +340,19 @@ void Lake::count_backlog() {
 
 void Lake::show_state() {
   if (const std::string cause = problem(); !cause.empty()) return around_.report.state("waiting", cause);
-  std::string needs_person, warning = versions_.warning(), note = misnamed_table_;
+  std::string needs_person, warning = versions_.warning(), hole, note = misnamed_table_;
   std::int64_t waiting_rows = 0;
   for (const auto& [topic, copy] : copies_) {
     if (needs_person.empty()) needs_person = copy.needs_person();
     if (warning.empty()) warning = copy.missed_rows();
+    if (hole.empty()) hole = copy.recent_hole();
     if (note.empty() && copy.has_appended_corrections())
       note = "table " + topic +
              " holds a query's corrections as further rows, so sums over it are too high; rebuild it, or read it "
              "through a view";
     waiting_rows += static_cast<std::int64_t>(copy.waiting_rows());
   }
+  if (warning.empty()) warning = hole;
   health_.running(needs_person, warning.empty() ? note : warning);
   around_.report.lag.set(reader_.lag() + waiting_rows);
 }

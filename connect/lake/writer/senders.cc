@@ -8,6 +8,7 @@
 #include "ops/kafka/options.h"
 #include "ops/kafka/undeleted.h"
 #include "ops/lake/batches.h"
+#include "ops/lake/offers.h"
 
 namespace edgelog::lake {
 
@@ -34,6 +35,15 @@ Result<std::vector<Uuid>> Senders::previous_ids(const std::string& topic) {
   const auto undeletion = ops::undeletion_of(cluster_, topic);
   if (!undeletion) return undeletion.error();
   return undeletion->previous_ids;
+}
+
+// Too many announcements must not stop a table.
+Result<bool> Senders::was_awaited(const std::string& lake, const std::string& topic) {
+  const auto offers = ops::read_offers(cluster_);
+  if (!offers) return offers.error().code == Code::invalid ? Result<bool>(false) : offers.error();
+  return std::ranges::any_of(ops::offers_of(*offers, topic), [&](const ops::Offer& offer) {
+    return offer.lake == lake && offer.topics.at(topic).is_awaited;
+  });
 }
 
 Result<std::int64_t> Senders::end_of_epoch(const std::string& topic, std::int32_t partition, std::int64_t epoch) {

@@ -22,6 +22,8 @@ class Senders {
   const std::string& cluster_id() const { return cluster_.id(); }
   // The topics that an undeleted one continues, the oldest first.
   Result<std::vector<Uuid>> previous_ids(const std::string& topic);
+  // Whether that lake has announced the topic before it existed, and has not read it since.
+  Result<bool> was_awaited(const std::string& lake, const std::string& topic);
   // The offset at which the log leaves that leader epoch, or -1 if it has never reached it.
   Result<std::int64_t> end_of_epoch(const std::string& topic, std::int32_t partition, std::int64_t epoch);
 

@@ -33,17 +33,6 @@ TablePositions positions_in(std::string_view line) {
   return positions;
 }
 
-// Whether a restore or an undelete has given the topic records.
-Result<bool> was_brought_back(SideReader& log, const std::string& topic) {
-  const auto ends = log.ends(topic);
-  if (!ends) return ends.error();
-  TablePositions at_creation;
-  for (const auto& [partition, range] : *ends) at_creation[partition].epoch = 0;
-  const auto facts = log.facts(topic, at_creation);
-  if (!facts) return facts.error();
-  return std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.fork > 0; });
-}
-
 // Whether the positions either fit the log for certain, or stop the table until a person decides.
 Result<bool> can_be_compared(SideReader& log, const std::string& topic, const TablePositions& positions) {
   const auto facts = log.facts(topic, positions);
@@ -56,6 +45,16 @@ Result<bool> can_be_compared(SideReader& log, const std::string& topic, const Ta
 }
 
 }  // namespace
+
+Result<bool> was_brought_back(SideReader& log, const std::string& topic) {
+  const auto ends = log.ends(topic);
+  if (!ends) return ends.error();
+  TablePositions at_creation;
+  for (const auto& [partition, range] : *ends) at_creation[partition].epoch = 0;
+  const auto facts = log.facts(topic, at_creation);
+  if (!facts) return facts.error();
+  return std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.fork > 0; });
+}
 
 Status Succession::load() {
   auto object = bucket_.get(key(), {}, limits_);

@@ -50,4 +50,7 @@ class Succession {
   std::vector<Place> earlier_;  // The latest first.
 };
 
+// Whether a restore or an undelete has given the topic records.
+Result<bool> was_brought_back(SideReader& log, const std::string& topic);
+
 }  // namespace edgelog::lake

@@ -73,6 +73,7 @@ void TopicCopy::begin() {
   end_offsets_at_start_.clear();
   open_requests_.clear();
   proved_reaches_.clear();
+  seen_ends_ = {};
   requests_unseen_ = catching_up_ = true;
   if (!around_.settings.lists(topic_) || !around_.room.shortage().empty()) return settle(open_without_topic());
   const auto ends = around_.log.ends(topic_);

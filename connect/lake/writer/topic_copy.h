@@ -66,11 +66,17 @@ class TopicCopy {
   std::string needs_person() const;                        // Why a part is not copied, or a file is of no use.
   // Not empty while the table has rows that came too late for a request to erase them.
   std::string missed_rows() const;
+  // Not empty for a week after the table has found that retention took unread records.
+  std::string recent_hole() const;
   bool has_appended_corrections() const { return table_ && table_->has_appended_corrections(); }
 
  private:
   static constexpr Duration look_again = seconds(10);
   using EndOffsets = std::map<std::int32_t, std::int64_t>;  // By partition.
+  struct SeenEnds {
+    WallMillis at{};
+    EndOffsets ends = {};
+  };
 
   Status open();
   Status open_without_topic();
@@ -79,6 +85,7 @@ class TopicCopy {
   Status follow_returned_records(const Uuid& topic_id);
   Status find_returned_records(std::int32_t partition, const LogFacts& log, std::span<const LostRows> losses);
   void skip_returned_records(std::int32_t partition, const LogFacts& returned);
+  Result<bool> owes_all_offsets(const std::map<std::int32_t, LogFacts>& facts);
   Status compare_positions();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
@@ -93,6 +100,7 @@ class TopicCopy {
   Status answer_requests();
   bool has_read(const EndOffsets& ends) const;
   Status check_log_is_same();
+  void note_caught_up(const std::map<std::int32_t, LogFacts>& facts, WallMillis asked_at);
   Status commit();
   Status do_work(std::int64_t lag);
   void settle(const Status& status);
@@ -101,6 +109,7 @@ class TopicCopy {
   Surroundings& around_;
   std::unique_ptr<TopicTable> table_;
   EndOffsets end_offsets_at_start_;                  // Of the partitions that are being copied, at begin().
+  SeenEnds seen_ends_;                               // Once the table has read them, it has caught up with their time.
   std::map<std::string, EndOffsets> open_requests_;  // And the ends that each waits for.
   std::map<std::string, Reach> proved_reaches_;      // By the request's id, since begin().
   std::vector<EventHeader> headers_;                 // Of the record that take() reads.

@@ -34,6 +34,7 @@ Status TopicCopy::follow_succession() {
     LOG(info, "{}: {} was created again or has come back; its table keeps all rows, and goes on", around_.settings.name,
         topic_);
     table_->pending().missing_at = io::wall_now();  // The former topic may have had records that were not read.
+    table_->pending().caught_up_at = {};
     ++table_->pending().restores;
   }
   TRY(follow_returned_records(*id));
