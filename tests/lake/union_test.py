@@ -226,7 +226,7 @@ class Edges(UnionTest):
         world.add_user('billing', 'reader', '--topics', 'cl*')
         users = [json.loads(line) for line in world.edgelog('user', 'list', '--json').splitlines()]
         told = '\n'.join(union_read.audience(users, ['climate']))
-        for words in ('admin, billing, console, lake, watch,', 'from now on: caretaker, north, south'):
+        for words in ('admin, billing, console, lake, watch,', 'without union read: caretaker, north, south'):
             self.assertIn(words, told)
         lake.start()
         lake.await_offer('climate')
