@@ -191,12 +191,9 @@ class Completeness(Lake):
                 return None
         except ConnectionRefusedError:  # The worker is still starting.
             return None
-        import duckdb
-        try:
-            rows = lake_readers.duckdb_rows(self.place('edgelog.sites', CLIMATE), 'SELECT * FROM {table}')
-        except duckdb.HTTPException as error:  # The files that name a forgotten site are deleted at once.
-            if 'Run the query again' not in str(error):
-                raise
+        # The files that name a forgotten site are deleted at once.
+        rows = lake_readers.duckdb_rows_unless_deleted(self.place('edgelog.sites', CLIMATE), 'SELECT * FROM {table}')
+        if rows is None:
             return None
         noon = datetime.fromtimestamp(NOON / 1000, UTC)
         return {row['site']: row['complete_until'] and (row['complete_until'] - noon).total_seconds() / 60 for row in rows}

@@ -11,6 +11,7 @@ A table is named by its place, and each reader takes each kind of place:
 """
 import json
 import os
+import pickle
 import subprocess
 import sys
 import tempfile
@@ -186,6 +187,18 @@ def duckdb_rows(place: Place, query: str) -> list[Row]:
         answer = session.execute(query.replace('{table}', table))
         names = [column[0] for column in answer.description]
         return [dict(zip(names, row, strict=True)) for row in answer.fetchall()]
+
+
+def duckdb_rows_unless_deleted(place: Catalog, query: str) -> list[Row] | None:
+    """Returns None if a file was deleted during the query. DuckDB may then abort, so it gets a process of its own."""
+    script = ('import pickle, sys; from tests.support.lake_readers import duckdb_rows; '
+              'pickle.dump(duckdb_rows(*pickle.load(sys.stdin.buffer)), sys.stdout.buffer)')
+    done = subprocess.run([sys.executable, '-c', script], input=pickle.dumps((place, query)), capture_output=True, timeout=300,
+                          env=os.environ | {'PYTHONPATH': os.pathsep.join(sys.path)}, check=False)
+    if done.returncode != 0 and b'Run the query again' in done.stderr:
+        return None
+    assert done.returncode == 0, done.stderr.decode(errors='replace')
+    return list(pickle.loads(done.stdout))
 
 
 def spark_place(place: Place, name: str, work: Path) -> tuple[dict[str, str], str]:
