@@ -15,7 +15,7 @@ struct UseChart {
   const meter::Quantity* quantity = nullptr;
   use::Calendar calendar = {};
   std::vector<use::MeterUse> meters = {}, year_before = {};
-  std::string missing = {};
+  use::Unread missing = {};
 };
 
 Result<use::Calendar> asked_calendar(const http::Request& request, const std::string& zone) {
@@ -126,7 +126,7 @@ Status write_use(Document& out, Visit& visit) {
   out.put("bars_zone", chart->zone);
   out.put("field", chart->quantity->counter);
   out.put("unit", chart->quantity->unit);
-  out.put("missing", chart->missing);
+  out.put("missing", chart->missing.sentence);
   std::vector<std::string> keys;
   keys.reserve(chart->meters.size());
   for (const use::MeterUse& one : chart->meters) keys.push_back(one.meter.key);
@@ -146,8 +146,8 @@ Status write_use(Document& out, Visit& visit) {
 Status write_use_csv(Document& out, Visit& visit) {
   const auto chart = read_use_chart(visit);
   TRY(chart);
-  if (!chart->missing.empty() && !accepts_partial_file(visit)) return Error{Code::io, chart->missing};
-  if (!chart->missing.empty()) out.put("missing", chart->missing);
+  if (chart->missing.makes_incomplete && !accepts_partial_file(visit)) return Error{Code::io, chart->missing.sentence};
+  if (!chart->missing.sentence.empty()) out.put("missing", chart->missing.sentence);
   csv::Writer sheet(separator_of(visit.request));
   const std::string unit(chart->quantity->unit);
   for (const std::string& title : std::vector<std::string>{"start in " + chart->zone, unit, "remark",

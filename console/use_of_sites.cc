@@ -51,12 +51,12 @@ void plan_site_use(SiteUse& row, const SiteMeters& known, const std::string& sig
 Status read_months(Cluster& cluster, std::span<SiteUse* const> rows, use::MonthCache& cache) {
   std::vector<use::MeterUse> all;
   for (const SiteUse* row : rows) all.insert(all.end(), row->meters.begin(), row->meters.end());
-  std::string missing;
+  use::Unread missing;
   TRY(read_use(cluster, all, missing));
   std::map<std::string, std::map<std::string, std::vector<use::MeterUse>>> by_site;
   for (const use::MeterUse& one : all) by_site[one.site][one.meter.field].push_back(one);
   for (SiteUse* row : rows) {
-    row->months = {{}, io::wall_now().value(), missing};
+    row->months = {{}, io::wall_now().value(), missing.sentence};
     for (const auto& [field, meters] : by_site[row->site->name])
       row->months->fields[field] = {total_of(meters, 0), total_of(meters, 1)};
     cache.put(row->cache_key, *row->months);

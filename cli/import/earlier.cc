@@ -34,6 +34,7 @@ void Earlier::add_other(const StoredEvent& event) {
   const auto known = sources.find(id);
   Source& source = known == sources.end() ? sources[std::string(id)] : known->second;
   source.period.add(at_ms);
+  if (at_ms < device->second.period.first_ms) source.before_file_ms = std::max(source.before_file_ms, at_ms);
   if (device->second.period.has(at_ms) && !std::exchange(source.meets_file, true)) ++meetings_;
 }
 
@@ -66,8 +67,11 @@ void Earlier::add_intervals(const ImportRecord& other) {
     // The import may have skipped its last row, or stopped before it.
     source.last = stored.last_ms == whole->second.last_ms ? last->second : LastInterval{stored.last_ms + 1};
     const bool reaches_file = Period{stored.last_ms, source.last->end_ms - 1}.has(own.first_ms);
+    // An interval before the last one is taken to be nearly as long, since months differ.
+    const bool is_within = stored.has(own.first_ms) &&
+                           own.first_ms < source.before_file_ms + (source.last->end_ms - stored.last_ms) / 8 * 7;
     const bool is_reached = Period{own.last_ms, device.intervals.end_of(own.last_ms) - 1}.has(stored.first_ms);
-    if ((reaches_file || is_reached) && !std::exchange(source.meets_file, true)) ++meetings_;
+    if ((reaches_file || is_within || is_reached) && !std::exchange(source.meets_file, true)) ++meetings_;
   }
 }
 

@@ -51,7 +51,8 @@ class Earlier {
   struct Source {
     Period period;
     bool meets_file = false;
-    std::optional<LastInterval> last = {};  // only if the file has intervals of the device too
+    std::int64_t before_file_ms = INT64_MIN;  // its last event before that period
+    std::optional<LastInterval> last = {};    // only if the file has intervals of the device too
   };
   using Sources = std::map<std::string, Source, std::less<>>;
 

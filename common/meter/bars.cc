@@ -102,6 +102,7 @@ void add_intervals(Bar& bar, Span span, std::span<const Reading> intervals, Span
 
 void Readings::add_counter(Reading reading) {
   constexpr std::size_t outside_max = 1'024;
+  first_reading_ms_ = std::min(first_reading_ms_, reading.time_ms);
   last_reading_ms_ = std::max(last_reading_ms_, reading.time_ms);
   if (reading.time_ms >= period_.from_ms && reading.time_ms < period_.to_ms) return own_.push_back(reading);
   (reading.time_ms < period_.from_ms ? earlier_ : later_).push_back(reading);
@@ -118,10 +119,16 @@ void Readings::add_interval(Reading reading) {
   }
 }
 
-// A counter covers intervals only if it also has a later reading. So a meter without a counter needs no search of its
-// past beyond one interval, provided that the later readings are added first.
+// A row that states the end of its interval reaches back to the row before the period.
+bool Readings::may_cover_earlier_part() const {
+  return interval_before_ && first_reading_ms_ > interval_before_->time_ms &&
+         are_ends(interval_before_->time_ms, std::ranges::min(intervals_, {}, &Reading::time_ms).time_ms);
+}
+
+// A counter covers other intervals only if it also has a later reading. So a meter without a counter needs no search of
+// its past beyond one interval, provided that the later readings are added first.
 bool Readings::wants_earlier() const {
-  if (!intervals_.empty() && !interval_before_) return true;
+  if (!intervals_.empty() && (!interval_before_ || may_cover_earlier_part())) return true;
   const bool may_cover_intervals = !intervals_.empty() && !later_.empty();
   return (!own_.empty() || may_cover_intervals) && !has_enough(earlier_, history);
 }
@@ -150,7 +157,7 @@ std::vector<Bar> Readings::bars(std::span<const Span> spans, std::string_view fi
   counter.insert(counter.begin(), earlier_.begin(), earlier_.end());
   counter.insert(counter.end(), later_.begin(), later_.end());
   const std::vector<Step> steps = steps_of(counter, 0, field);
-  const Span covered = counter.empty() ? Span{} : Span{counter.front().time_ms, last_reading_ms_};
+  const Span covered = counter.empty() ? Span{} : Span{first_reading_ms_, last_reading_ms_};
   if (interval_before_) intervals_.insert(intervals_.begin(), *interval_before_);
   if (interval_after_) intervals_.push_back(*interval_after_);
   sort_by_time(intervals_);

@@ -35,17 +35,18 @@ class Readings {
   bool wants_intervals() const;
 
   // `spans` ascend within the period. A step belongs to the bar of its second reading, and those at the times in
-  // `replaced` count nothing. The share of an interval that counts belongs to the bar of the interval's start.
+  // `replaced` count nothing. The share of an interval that counts belongs to the bar of its row's time.
   std::vector<Bar> bars(std::span<const Span> spans, std::string_view field, const std::set<std::int64_t>& replaced,
                         std::int64_t now_ms) &&;
 
  private:
+  bool may_cover_earlier_part() const;
   void trim_outside();
 
   Span period_;
   std::vector<Reading> earlier_, own_, later_, intervals_;
   std::optional<Reading> interval_before_, interval_after_;  // They tell how long the first and the last one are.
-  std::int64_t last_reading_ms_ = INT64_MIN;
+  std::int64_t first_reading_ms_ = INT64_MAX, last_reading_ms_ = INT64_MIN;
 };
 
 }  // namespace edgelog::meter

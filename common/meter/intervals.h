@@ -20,8 +20,12 @@ struct IntervalShare {
   bool in_doubt() const { return uncovered > 0 && uncovered < 1 && length_ms > long_pause_ms; }
 };
 
-// For the interval that starts at `at_ms`. `intervals` ascend, and include its neighbours if it has any. `covered` runs
-// from the counter's first reading to its last. What it covers from the next interval on makes no difference.
+// Whether these times of two neighbouring rows state the ends of their intervals, and not the starts. That holds for
+// days and longer intervals, if both times are 23:59 or on the last day of a month.
+bool are_ends(std::int64_t one_ms, std::int64_t other_ms);
+
+// For the row at `at_ms`. `intervals` ascend, and include its neighbours if it has any. `covered` runs from the
+// counter's first reading to its last. What it covers beyond the neighbours makes no difference.
 IntervalShare share_of(std::span<const Reading> intervals, std::int64_t at_ms, Span covered);
 
 }  // namespace edgelog::meter

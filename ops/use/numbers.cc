@@ -50,13 +50,13 @@ bool affects(const MissingPeriod& missing, meter::Span shown) {
 
 }  // namespace
 
-Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, std::string& missing) {
+Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, Unread& missing) {
   const lake::Selection selection{
       .within = search.sites, .keys = search.keys, .from_ms = search.period.from_ms, .to_ms = search.period.to_ms};
   const auto archive = Archive::open(cluster, search.topic, selection, Prefer::lake);
   TRY(archive);
-  if (archive->missing() && missing.empty() && affects(*archive->missing(), search.shown))
-    missing = cluster.options().shows ? archive->missing()->sentence : archive->missing()->error().what;
+  if (const auto& period = archive->missing(); period && !missing.makes_incomplete && affects(*period, search.shown))
+    missing = {cluster.options().shows ? period->sentence : period->error().what, period->makes_incomplete()};
   TRY(read_log_beyond(*archive, cluster, search, take));
   const auto take_row = [&take](const ArchivedNumber& number) {
     if (!number.is_state && std::isfinite(number.value)) take(number.key, number.field, {number.at_ms, number.value});

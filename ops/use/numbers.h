@@ -14,9 +14,15 @@ struct NumberSearch {
   meter::Span shown = period;  // Elsewhere, events that are lost for good do not count as missing.
 };
 
+// A part of the period that could not be read.
+struct Unread {
+  std::string sentence;           // empty if there is none
+  bool makes_incomplete = false;  // as for a MissingPeriod
+};
+
 using TakeNumber = std::function<void(std::string_view key, std::string_view field, meter::Reading reading)>;
 
-// In no order. If a part of the period cannot be read, `missing` gets a sentence that names it.
-Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, std::string& missing);
+// In no order. If a part of the period cannot be read, `missing` names it.
+Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, Unread& missing);
 
 }  // namespace edgelog::ops::use

@@ -21,8 +21,7 @@ struct Part {
 // Reads for parts of one topic.
 class Collector {
  public:
-  Collector(Cluster& cluster, std::span<const Part> parts, std::string& missing)
-      : cluster_(cluster), missing_(missing) {
+  Collector(Cluster& cluster, std::span<const Part> parts, Unread& missing) : cluster_(cluster), missing_(missing) {
     for (const Part& part : parts) {
       slots_.push_back({part, meter::quantity_of(part.use->meter.field), meter::Readings(part.period())});
       ASSERT(slots_.back().quantity);
@@ -88,14 +87,14 @@ class Collector {
   bool is_near(std::int64_t ms) const { return ms >= near_.from_ms && ms < near_.to_ms; }
 
   Cluster& cluster_;
-  std::string& missing_;
+  Unread& missing_;
   std::vector<Slot> slots_;
   meter::Span shown_{INT64_MAX, INT64_MIN}, near_;
   std::size_t held_ = 0;
 };
 
 // What does not fit is halved: first the meters, then a meter's bars.
-Status read_parts(Cluster& cluster, std::span<const Part> parts, std::string& missing) {
+Status read_parts(Cluster& cluster, std::span<const Part> parts, Unread& missing) {
   const auto fits = Collector(cluster, parts, missing).run();
   TRY(fits);
   if (*fits) return Ok{};
@@ -112,7 +111,7 @@ Status read_parts(Cluster& cluster, std::span<const Part> parts, std::string& mi
 
 }  // namespace
 
-Status read_use(Cluster& cluster, std::span<MeterUse> meters, std::string& missing) {
+Status read_use(Cluster& cluster, std::span<MeterUse> meters, Unread& missing) {
   std::map<std::string, std::vector<Part>> by_topic;
   for (MeterUse& use : meters) {
     ASSERT(!use.spans.empty() && use.bars.empty());
@@ -145,9 +144,10 @@ Result<std::vector<Meter>> find_meters(Cluster& cluster, const ImportSummary& im
     if (found.size() < found_max && is_key_of(import.site, key))
       found.insert({std::string(key), import.topic, std::string(field)});
   };
-  std::string missing;
+  search.shown = {INT64_MIN, INT64_MIN};  // Waiting brings back no events that are lost for good.
+  Unread missing;
   TRY(read_numbers(cluster, search, take, missing));
-  if (!missing.empty()) return Error{Code::io, missing};
+  if (missing.makes_incomplete) return Error{Code::io, missing.sentence};
   return std::vector<Meter>(found.begin(), found.end());
 }
 

@@ -14,7 +14,7 @@ struct MeterUse {
 };
 
 // Fills in the bars, in bounded memory. `missing` is as for read_numbers().
-Status read_use(Cluster& cluster, std::span<MeterUse> meters, std::string& missing);
+Status read_use(Cluster& cluster, std::span<MeterUse> meters, Unread& missing);
 
 // One bar of several meters with the same spans and field, in the unit for people.
 struct Total {

@@ -56,8 +56,8 @@ def start_lake():
                         '--config', write_text(estate.folder / 'lake.toml', settings))
 
 
-def leave_to_lake(lake, seconds=90):
-    """Does what retention does, once the lake has everything."""
+def await_lake(lake, seconds=90):
+    """Waits until the lake has all of `energy`, and returns the ends of its partitions."""
     partitions = json.loads(estate.edgelog('topic', 'describe', 'energy', '--json'))['partition_list']
     ends = [{'index': index, 'offset': one['end']} for index, one in enumerate(partitions) if one['end']]
     folder = estate.folder / 'lake/topics/energy/metadata'
@@ -69,6 +69,12 @@ def leave_to_lake(lake, seconds=90):
 
     until(lambda: (folder / 'version-hint.text').exists() and is_stored(), lake.tail, seconds)
     until(lambda: 'oldest_ms' in estate.run('consume', 'edgelog.connect.lakes').stdout, lake.tail)
+    return ends
+
+
+def leave_to_lake(lake, seconds=90):
+    """Does what retention does, once the lake has everything."""
+    ends = await_lake(lake, seconds)
     with estate.log.connect('admin') as client:
         answer = client.call('DeleteRecords', 1, topics=[{'name': 'energy', 'partitions': ends}], timeout_ms=30_000)
     assert not any(one['error'] for one in answer['topics'][0]['partitions'])

@@ -92,7 +92,7 @@ def test_a_shift_follows_the_zone():
 @pytest.mark.parametrize(('first', 'second', 'kept'), [
     (MONTHS[:3], every(24, '2024-03-01', 40), 9), (MONTHS[:3], every(24, '2024-03-10', 31), 9),
     (MONTHS[:3], every(1, '2024-03-31 20:00', 6), 2), (every(24, '2024-03-10', 9), MONTHS[:3], 2),
-    (every(24, '2024-03-10', 9), MONTHS, 5)])
+    (every(24, '2024-03-10', 9), MONTHS, 5), (MONTHS, every(24, '2024-03-10', 9), 0)])
 def test_an_overlap_counts_until_the_end_of_an_interval(first, second, kept):
     files = dated('first', first), dated('second', second)
     topic = next(TOPICS)
@@ -116,6 +116,12 @@ def test_a_file_may_begin_where_the_last_interval_ends(first, second, order):
     for times in (first, second)[::order]:
         take(topic, dated('next', times), *USE, *(() if 'Z' in str(times[0]) else AMSTERDAM))
     assert len(stored(topic)) == len(first) + len(second)
+
+
+def test_a_missing_bill_may_follow_later():
+    for times in (MONTHS[:2] + MONTHS[3:], MONTHS[2:3]):
+        take('filled', dated('bills', times), *USE, *AMSTERDAM)
+    assert len(stored('filled')) == len(MONTHS)
 
 
 def test_a_counter_may_begin_within_the_last_interval():

@@ -3,7 +3,7 @@ import json
 
 import pytest
 
-from tests.cli.campus import DAY, HOUR, ZONE, await_import, import_rows, leave_to_lake, ms, office, ranking, start_lake
+from tests.cli.campus import DAY, HOUR, ZONE, await_import, await_lake, import_rows, leave_to_lake, ms, office, ranking, start_lake
 from tests.cli.estate import basic, estate, until, write_text
 from tests.cli.world import now_ms
 from tests.support import harness
@@ -111,6 +111,18 @@ def test_a_bill_counts_for_the_time_that_the_counter_does_not_cover(site, bills,
     assert json.loads(doubts)['n'] == (site != 'own-meets')
 
 
+def test_a_bill_at_the_end_of_its_month_shares_that_month_with_the_counter():
+    bills = [(ms(f'2025-0{n + 2}-01'), kwh) for n, kwh in enumerate((310, 280, 310))]
+    import_rows('own-shifted', bills, '--total', '--shift', '-1s', field='used_wh')
+    import_rows('own-shifted', [(ms('2025-01-01') + n * DAY, 5000 + 10 * n) for n in range(41)], '--overlap', 'add')
+    await_import('own-shifted', 'keeper')
+    until(lambda: 'first_reading' in json.dumps(chart('own-shifted', until='2025-04-30')), 'the console has the counter')
+    months = bars('own-shifted', since='2025-01-01', until='2025-04-30')
+    assert months == pytest.approx({'2025-01': 300, '2025-02': 100 + 190, '2025-03': 310})
+    assert bars('own-shifted', by='day', since='2025-02-28', until='2025-02-28') == pytest.approx({'2025-02-28': 190})
+    assert asked('own-shifted', '--from', '2025-02-28', '--to', '2025-03-01') == pytest.approx(190)
+
+
 def test_only_an_interval_that_is_clearly_longer_than_its_bar_puts_it_in_doubt():
     import_rows('own-long', [(ms(f'2023-{n:02}-01'), 300) for n in range(1, 13)], '--total', field='used_wh')
     import_rows('own-daily', [(ms(f'2023-{month}-{n}'), 9) for month in ('03', '10') for n in range(24, 32)], '--total',
@@ -199,6 +211,18 @@ def take(name, text, *flags):
     done = estate.run('import', write_text(estate.folder / f'{name}.csv', text), '--site', 'own-lake', '--topic', 'energy',
                       '--yes', *flags)
     return done.stdout + done.stderr
+
+
+def test_a_loss_that_is_only_possible_refuses_no_download():
+    import_rows('own-doubt', [(ms('2024-01-01'), 1), (ms('2024-01-02'), 2)], '--total')
+    await_import('own-doubt', 'keeper')
+    lake = start_lake()
+    await_lake(lake)
+    lake.stop()
+    estate.log.stop()
+    estate.log.start()
+    until(lambda: 'rolled back' in str(estate.request('/api/v1/use/own-doubt', basic('keeper'))), 'the console warns')
+    assert 'rolled back' in chart('own-doubt', 'use-csv', until='2024-01-31')['missing']
 
 
 def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
