@@ -11,8 +11,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'setup'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'setup'))  # Its server.py must hide the one beside this file.
 import runit
+import workers
 
 VERBS = ('start', 'stop', 'restart', 'reload', 'enable', 'status', 'is-active', 'show', 'daemon-reload')
 STEADY_SECONDS = 1  # as ExecStartPost of the units
@@ -66,6 +68,8 @@ def perform(args: argparse.Namespace, name: str) -> bool:
         case 'start':
             return start(name)
         case 'enable':  # Each start of the container starts the services that have work.
+            if name in workers.DEFAULT_ADMINS:
+                workers.register_all()
             return not args.now or start(name)
         case 'stop':
             return stop(name)

@@ -116,15 +116,17 @@ def end(place: Place) -> None:
         Service('connect').stop()
     if (url or lake.FOLDER.exists()) and has_offers():  # A purge of the package leaves the folder and the offer.
         machine.run('edgelog', 'topic', 'delete', union_read.OFFERS_TOPIC, '--yes', '--timeout', '2m')
+    if url:
+        machine.edit(config, without_lake(config.read_text(), lake.name_of(place)))
+    if config.exists() and not workers.has_connectors() and workers.UNUSED not in config.read_text():
+        machine.edit(config, workers.UNUSED + config.read_text())
+        say('edgelog-connect has no work. If you give it connectors, run `edgelog setup` again to get their alerts.')
     if not url:
         return
-    machine.edit(config, without_lake(config.read_text(), lake.name_of(place)))
     if workers.has_connectors():
         Service('connect').start(workers.admin_address('connect'))
-    else:
-        machine.edit(config, workers.UNUSED + config.read_text())
-        if not runit.FOLDER.exists() and 'connect' in workers.installed():
-            machine.run('systemctl', 'disable', 'edgelog-connect')
+    elif not runit.FOLDER.exists() and 'connect' in workers.installed():
+        machine.run('systemctl', 'disable', 'edgelog-connect')
     say(f'The lake has ended. Its files stay in {url}, where nothing expires or is erased any more.')
 
 

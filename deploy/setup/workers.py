@@ -4,6 +4,7 @@ import shutil
 from pathlib import Path
 
 import machine
+import runit
 import server
 import texts
 from logins import toml
@@ -12,12 +13,17 @@ from texts import ETC, Place
 
 DEFAULT_ADMINS = {'connect': '127.0.0.1:8083', 'streams': '127.0.0.1:9500'}
 MARK = '  # kept up to date by `edgelog setup` while this comment is here'
-UNUSED = '# No connector is left. After you add one, run `edgelog setup` again, so that its failures raise alerts.\n'
+UNUSED = '# There is no connector. After you add one, run `edgelog setup` again, so that its failures raise alerts.\n'
 OWN_LINE = re.compile(rf'^workers = .*{re.escape(MARK)}\n', re.M)
 
 
 def installed() -> list[str]:
     return [name for name in DEFAULT_ADMINS if shutil.which(f'edgelog-{name}') and Service(name).installed()]
+
+
+def was_only_recommended(name: str) -> bool:
+    """An upgrade with apt brings edgelog-connect unasked. `apt install` of that package ends this."""
+    return shutil.which('apt-mark') is not None and machine.run('apt-mark', 'showauto', f'edgelog-{name}').strip() != ''
 
 
 def configure(place: Place, name: str, *, gets_work: bool) -> None:
@@ -94,15 +100,17 @@ def register(config: Path, addresses: list[str]) -> bool:
 
 
 def make_workers(place: Place, *, with_lake: bool = False) -> None:
-    names = installed()
-    if server.has_our_logins():
-        for name in names:
-            configure(place, name, gets_work=with_lake and name == 'connect')
-    register_all()
+    for name in installed() if server.has_our_logins() else ():
+        gets_work = with_lake and name == 'connect'
+        if gets_work or (ETC / f'{name}.toml').exists() or not was_only_recommended(name):
+            configure(place, name, gets_work=gets_work)
+    register_all(with_lake=with_lake)
 
 
-def register_all() -> None:
-    addresses = [address for name in installed() if (address := admin_address(name))]
+def register_all(*, with_lake: bool = False) -> None:
+    """A container has both workers, and runs only those with work."""
+    names = [name for name in installed() if not runit.FOLDER.exists() or has_work(name) or (with_lake and name == 'connect')]
+    addresses = [address for name in names if (address := admin_address(name))]
     register(server.CLIENT, addresses)
     if register(ETC / 'console.toml', addresses):
         Service('console').stop()

@@ -136,6 +136,10 @@ class SetupLake(harness.TestCase):
         self.assertNotIn('in the lake', self.run_program('edgelog', 'topic', 'list'))
         self.assertTrue((self.folder / 'lake/topics/water').exists())
 
+    def test_a_new_server_without_a_lake_expects_no_worker(self):
+        self.set_up_lake(is_new=True, no_lake=True)
+        self.assertEqual(workers.admin_address('connect'), '')
+
     def test_an_older_server_gets_union_read_only_by_its_flag(self):
         self.world.create('doors')
         self.assertIn('--union-read', self.set_up_lake(lake=['doors']))

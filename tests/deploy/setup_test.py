@@ -62,6 +62,15 @@ class Setup(harness.TestCase):
         self.assertEqual(make('connect'), [['127.0.0.1:8083'], ['other:8083']])
         self.assertIn('add 127.0.0.1:8083 to `workers`', self.said.getvalue())
 
+    def test_a_worker_that_apt_installed_unasked_gets_no_login_and_raises_no_alert(self):
+        with (mock.patch.multiple(workers, installed=lambda: ['connect'], configure=mock.DEFAULT) as patched,
+              mock.patch.object(server, 'has_our_logins', return_value=True),
+              mock.patch.object(machine, 'run', side_effect=['edgelog-connect\n', '']), mock.patch('shutil.which')):
+            for with_lake, calls in ((False, 0), (True, 1), (False, 2)):
+                workers.make_workers(self.place, with_lake=with_lake)
+                self.assertEqual(patched['configure'].call_count, calls)
+        self.assertNotIn('workers', self.settings('client'))
+
     def test_a_server_that_was_set_up_by_address_takes_a_name(self):
         server.make_site_ca(ADDRESS, [])
         self.assertRaisesRegex(machine.SetupError, f'names this server {ADDRESS}', server.present_place, 'localhost')
