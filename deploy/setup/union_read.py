@@ -37,7 +37,7 @@ def audience(users: list[User], topics: list[str]) -> list[str]:
         lines += [f'  {topic}',
                   f"    All rows that the lake has or will have: {', '.join(readers)}, and holders of the console's events token",
                   f'    Rows of their own sites, except those stored without union read: {", ".join(viewers) or "no viewer"}']
-    return lines
+    return [*lines, 'If a table went on with start_over, its rows include those of the topic that was deleted.']
 
 
 def get_consent(topics: list[str]) -> None:

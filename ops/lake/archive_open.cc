@@ -214,7 +214,7 @@ std::optional<std::int64_t> Opening::first_timestamp_ms(const Range& in_log) {
 bool Opening::may_have_dropped_rows_in(const Range& in_log) {
   std::int64_t dropped_until_ms = state_.table->metadata.progress.expired_until.value();
   for (const lake::Hole& hole : holes_)
-    if (hole.cause != lake::Hole::Cause::unread) dropped_until_ms = std::max(dropped_until_ms, hole.stored_by_ms);
+    if (hole.is_of_repair()) dropped_until_ms = std::max(dropped_until_ms, hole.stored_by_ms);
   if (dropped_until_ms == 0 || in_log.size() == 0) return false;
   const std::int64_t first_ms = first_timestamp_ms(in_log).value_or(0);
   return first_ms <= dropped_until_ms + wrong_clock_ms || first_ms > io::wall_now().value();
@@ -224,13 +224,12 @@ bool Opening::may_have_dropped_rows_in(const Range& in_log) {
 // table's retention, as its rows would have.
 std::vector<lake::Hole> Opening::holes_beyond_log() {
   const bool is_by_arrival = state_.selection.clock == lake::Selection::Clock::arrival_time;
-  const auto is_of_repair = [](const lake::Hole& hole) { return hole.cause != lake::Hole::Cause::unread; };
-  const bool may_log_fill = state_.lost.empty() && std::ranges::any_of(holes_, is_of_repair);
+  const bool may_log_fill = state_.lost.empty() && std::ranges::any_of(holes_, &lake::Hole::is_of_repair);
   const std::int64_t log_from_ms = may_log_fill ? deleted_until_ms() : INT64_MAX;
   std::vector<lake::Hole> holes;
   for (lake::Hole hole : holes_) {
     if (hole.stored_by_ms < state_.table->metadata.progress.expired_until.value()) continue;
-    if (is_of_repair(hole)) {
+    if (hole.is_of_repair()) {
       if (log_from_ms == 0 || hole.from_ms >= log_from_ms) continue;
       hole.to_ms = std::min(is_by_arrival ? std::max(hole.to_ms, hole.stored_by_ms) : hole.to_ms, log_from_ms);
     }

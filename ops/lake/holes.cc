@@ -37,6 +37,10 @@ std::string causes_in_words(const std::vector<lake::Hole>& holes) {
   if (has(Cause::unread)) causes.emplace_back("the log deleted them before the lake had stored them");
   if (has(Cause::repair)) causes.emplace_back("the lake lost files, and a repair gave up their rows");
   if (has(Cause::blind_repair)) causes.emplace_back("the lake was repaired without its metadata");
+  if (has(Cause::unrecorded))
+    causes.emplace_back(
+        "before union read was turned on, the lake fell behind the log's retention, or went on with a recreated topic "
+        "and kept the deleted topic's events");
   return fmt::format("{}", fmt::join(causes, ", or "));
 }
 
@@ -55,9 +59,8 @@ void name_holes(std::vector<lake::Hole> holes, Archive::State& state) {
     return hole.to_ms <= state.selection.from_ms || hole.from_ms >= state.selection.to_ms;
   });
   if (holes.empty()) return;
-  const auto is_possible = [](const lake::Hole& hole) { return hole.cause == Cause::blind_repair; };
-  const bool is_known = !std::ranges::all_of(holes, is_possible);
-  if (is_known) std::erase_if(holes, is_possible);
+  const bool is_known = std::ranges::any_of(holes, &lake::Hole::is_certain);
+  if (is_known) std::erase_if(holes, [](const lake::Hole& hole) { return !hole.is_certain(); });
   const std::vector<lake::Hole> joined = join_holes(holes);
   std::vector<std::string> periods;
   for (const lake::Hole& hole : joined) periods.push_back(period_in_words(hole.from_ms, hole.to_ms));

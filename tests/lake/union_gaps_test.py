@@ -1,5 +1,6 @@
 """A reader never passes a part off as the whole, and names no more as missing than it must."""
 import json
+import re
 import time
 
 import pytest
@@ -41,6 +42,14 @@ class Gaps(UnionTest):
     def lose_first_five(self, topic):
         self.world.produce(topic, days_ago(*range(10, 0, -1), partition=0))
         self.world.trim(topic, {0: 5})
+
+    def warnings_with_union_read(self, lake):
+        def answer():
+            asked = self.world.run('query', 'SELECT count(*) FROM climate')
+            return asked.returncode == 0 and asked
+
+        lake.start().await_offer('climate', 'epoch', -1)
+        return until(answer, lake.process.tail).stderr
 
     def test_the_log_gives_the_events_whose_rows_have_expired(self):
         self.world.produce('climate', readings(range(10)))
@@ -93,6 +102,26 @@ class Gaps(UnionTest):
         lake = self.start_lake()
         self.assertEqual(self.count(), (5, ''))
         self.assertNotIn('warning', str(lake.states()))
+
+    def test_a_topic_that_was_recreated_before_union_read_is_warned_of(self):
+        world, lake = self.world, Lake(self.world, 'years', ['climate'])
+        self.lose_first_five('climate')
+        lake.start('').catch_up('climate')
+        lake.process.stop()
+        newest = max(lake.folder.glob('topics/climate/metadata/v*.json'), key=lambda file: int(file.name[1:].split('.')[0]))
+        newest.write_text(re.sub(r'("edgelog.age-ms":\s*")\d+', r'\g<1>3600000', newest.read_text()))  # An hour passes.
+        world.edgelog('topic', 'delete', 'climate', '--yes')
+        world.edgelog('topic', 'create', 'climate', '--partitions', '1')
+        world.produce('climate', readings(range(2)))
+        word = re.search(r'start_over = \S+', lake.start('').await_reason('start_over'))[0]
+        lake.start(word).catch_up('climate')
+        self.assertIn("the deleted topic's events", self.warnings_with_union_read(lake))
+
+    def test_a_lake_of_an_old_topic_gets_union_read_without_a_warning(self):
+        self.lose_first_five('climate')
+        lake = Lake(self.world, 'years', ['climate']).start('')
+        lake.catch_up('climate')
+        self.assertNotIn('missing', self.warnings_with_union_read(lake))
 
     def test_a_gap_in_an_empty_or_quiet_partition_begins_where_the_table_had_caught_up(self):
         world = self.world

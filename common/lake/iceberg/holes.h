@@ -11,12 +11,16 @@ struct Hole {
     unread = -1,        // The log deleted the records. The bounds are the arrival times around them.
     repair = -2,        // A repair gave up the rows. The bounds are their event times.
     blind_repair = -3,  // A repair had no metadata, so it could not tell whether rows are lost.
+    unrecorded = -4,    // Before union read, the table skipped records or started over, and noted only when.
   };
   static constexpr std::int64_t unknown_start = -1;
 
   Cause cause = Cause::unread;
   std::int64_t from_ms = unknown_start, to_ms = 0;
   std::int64_t stored_by_ms = 0;  // By the wall clock, when the table had stored the rows, or skipped the records.
+
+  bool is_of_repair() const { return cause == Cause::repair || cause == Cause::blind_repair; }
+  bool is_certain() const { return cause == Cause::unread || cause == Cause::repair; }
 };
 
 inline bool stands_for_hole(const LostRows& lost) { return lost.partition < 0; }

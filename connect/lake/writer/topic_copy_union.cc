@@ -2,10 +2,25 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/lake/iceberg/holes.h"
 #include "connect/lake/writer/succession.h"
 #include "connect/lake/writer/topic_copy.h"
 
 namespace edgelog::lake {
+namespace {
+
+// Version 0.7 records no gap, and a table without union read does not record where a recreated topic begins. Both set
+// missing_at. So does a table's first commit if retention had trimmed the topic by then, which is no gap.
+std::optional<Hole> unrecorded_hole(const Table& table, const Progress& progress, WallMillis now) {
+  constexpr std::int64_t first_commit_ms = 60'000;
+  const std::int64_t at_ms = progress.missing_at.value();
+  const auto is_that_gap = [at_ms](const Hole& hole) { return hole.stored_by_ms >= at_ms; };
+  const bool is_recorded = std::ranges::any_of(holes_among(progress.eras.lost_rows_of_all_topics()), is_that_gap);
+  if (at_ms == 0 || is_recorded || table.age_ms(now) - (now.value() - at_ms) < first_commit_ms) return std::nullopt;
+  return Hole{Hole::Cause::unrecorded, Hole::unknown_start, at_ms, at_ms};
+}
+
+}  // namespace
 
 Result<std::vector<Senders::Run>> TopicCopy::senders_of(std::int32_t partition,
                                                         std::span<const rdkafka::Record> records) {
@@ -56,6 +71,8 @@ Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const 
   if (progress.eras.empty() && !table_->table().files().empty()) {
     progress.senders_since = io::wall_now();
     progress.has_results = holds_current_results(table_->schema().columns());
+    if (const auto hole = unrecorded_hole(table_->table(), table_->committed(), io::wall_now()))
+      note_hole(progress.eras, *hole);
   }
   progress.eras.follow(*id, evidence, newest_file_ms());
   progress.is_stopped = !stopped_.empty();
