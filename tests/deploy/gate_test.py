@@ -35,6 +35,16 @@ def test_only_a_suite_that_passed_whole_is_recorded(gate, output, code, repeated
     assert is_repeated(gate, 'cli.fleet') == repeated
 
 
+def test_a_second_try_does_not_hide_a_failure(gate, tmp_path):
+    for name, command in (('cli.racing', 'false'), ('cli.racing', 'true'), ('cli.mended', 'false'), ('cli.other', 'true')):
+        gate('run', name, command)
+    (tmp_path / 'fix').write_text('new')
+    assert gate('begin', 'other').returncode == 0
+    gate('run', 'cli.mended', 'true')
+    summary = gate('end', '60').stdout
+    assert ('cli.racing failed and then passed' in summary, 'cli.mended' in summary) == (True, False)
+
+
 def test_a_change_needs_the_names_of_what_it_affects(gate, tmp_path):
     for name in ('cli.fleet', 'broker.disks'):
         gate('run', name, 'true')

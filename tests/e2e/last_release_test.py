@@ -56,5 +56,6 @@ def test_only_the_listed_results_differ(suite, tmp_path):
     selections = [' and '.join(f'not {name}' for name in listed), *listed]
     cases = [case for n, each in enumerate(selections) for case in run_released(suite, tmp_path / f'{n}.xml', each)]
     assert cases, f'{RELEASE} has no tests in {suite}'
-    differing = {case.get('name') for case in cases if any(part.tag in ('failure', 'error', 'skipped') for part in case)}
+    assert [case.get('name') for case in cases if case.find('skipped') is not None] == []
+    differing = {case.get('name') for case in cases if any(part.tag in ('failure', 'error') for part in case)}
     assert differing == set(listed), 'mend the break, or correct tests/released/differences.toml'

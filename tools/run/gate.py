@@ -2,7 +2,7 @@
 
     gate.py begin [PATTERN]        forgets the tests whose names match; needs a pattern if the checkout has changed
     gate.py run NAME COMMAND...    runs a test, or prints its output again if it has passed
-    gate.py end SECONDS            adds up the time, and says at which commits the tests have passed"""
+    gate.py end SECONDS            adds up the time, and says which tests have passed, and which only after a failure"""
 import hashlib
 import json
 import os
@@ -16,7 +16,7 @@ from urllib.parse import quote, unquote
 
 ROOT = Path(os.environ.get('EDGELOG_GATE', '.'))  # ctest runs a test in another folder.
 RECORD = ROOT / 'build/gate'
-PASSED, CHECKOUT, SECONDS = RECORD / 'passed', RECORD / 'checkout', RECORD / 'seconds'
+PASSED, FAILED, CHECKOUT, SECONDS = RECORD / 'passed', RECORD / 'failed', RECORD / 'checkout', RECORD / 'seconds'
 SKIP = re.compile(r'SKIP|skipped:|^\d+ passed, \d+ failed, [1-9]\d* skipped$', re.M)
 NO_TESTS = '[  PASSED  ] 0 tests'
 
@@ -57,6 +57,17 @@ def has_sanitizer_report() -> bool:
     return prefix is not None and any(Path(prefix[1]).parent.iterdir())
 
 
+def store(record: Path, output: str) -> None:
+    record.parent.mkdir(exist_ok=True)
+    draft = RECORD / f'{record.name}.new'
+    draft.write_text(json.dumps({'checkout': CHECKOUT.read_text(), 'output': output}))
+    draft.rename(record)
+
+
+def checkouts_in(folder: Path) -> dict[str, str]:
+    return {path.name: json.loads(path.read_text())['checkout'] for path in folder.glob('*')}
+
+
 def run(name: str, command: list[str]) -> int:
     record = PASSED / quote(name, safe=':')
     if record.exists():
@@ -71,18 +82,21 @@ def run(name: str, command: list[str]) -> int:
     if checkout_name() != CHECKOUT.read_text():
         print('The checkout has changed since the gate began, so this result does not count. Start the gate again.')
         return 1
-    if code == 0 and not SKIP.search(output) and NO_TESTS not in output and not has_sanitizer_report():
-        draft = RECORD / f'{record.name}.new'
-        draft.write_text(json.dumps({'checkout': CHECKOUT.read_text(), 'output': output}))
-        draft.rename(record)
+    if code > 0 or has_sanitizer_report():
+        store(FAILED / record.name, output)
+    elif code == 0 and not SKIP.search(output) and NO_TESTS not in output:
+        store(record, output)
     return code if code >= 0 else 128 - code
 
 
 def end(seconds: int) -> None:
     seconds += int(SECONDS.read_text())
     SECONDS.write_text(str(seconds))
-    for checkout, count in Counter(json.loads(path.read_text())['checkout'] for path in PASSED.iterdir()).most_common():
+    passed = checkouts_in(PASSED)
+    for checkout, count in Counter(passed.values()).most_common():
         print(f'== {count} suites have passed whole at {checkout}')
+    for name, _ in sorted(checkouts_in(FAILED).items() & passed.items()):
+        print(f'== {unquote(name)} failed and then passed without a change, which is a fault: see {FAILED / name}')
     print(f'== the gate has run for {seconds // 60} minutes in all')
 
 
