@@ -84,6 +84,10 @@ def lower_word(value):
     return 'checking' if value == 'Checking' else value
 
 
+def is_mark(row):
+    return row['key'].startswith('ams/mark-')
+
+
 def name_of(devices, row):
     """The key of the seventh device begins with ams/d6."""
     return devices[int(row['key'].split('/')[1][1:])][0]
@@ -117,8 +121,15 @@ class Models(harness.TestCase):
         return {row['id']: row for post in list(self.hook.posts) for row in post['opened'] + post['resolved']}
 
     def publish(self, messages):
-        """Returns once the webhook has heard of a later alarm in each topic."""
-        marks = {f'mark-{next(self.marks)}': payload | {'tamper': True} for payload in TOPICS.values()}
+        """Returns once the watcher has read each topic, and sent its dangers, which other alarms can overtake."""
+        self.publish_until_marks(messages, [payload | {'tamper': True} for payload in TOPICS.values()])
+        self.publish_until_marks([], [{'smoke': True}])
+
+    def dangers(self):
+        return [row for row in self.told().values() if row['subject'] in KINDS and not is_mark(row)]
+
+    def publish_until_marks(self, messages, payloads):
+        marks = {f'mark-{next(self.marks)}': payload for payload in payloads}
         packets = [Message(f'zigbee2mqtt/{name}', json.dumps(payload), 1) for name, payload in [*messages, *marks.items()]]
         for start in range(0, len(packets), 200):
             self.bridge.complete(*packets[start:start + 200])
@@ -134,9 +145,8 @@ class Models(harness.TestCase):
         for step in range(len(devices[0][2])):
             self.publish([(f'd{number}', payload) for number, (*_, rounds) in enumerate(devices) for payload in rounds[step]])
         raised = defaultdict(Counter)
-        for row in self.told().values():
-            if row['subject'] in KINDS:
-                raised[name_of(devices, row)][row['subject']] += row['count']
+        for row in self.dangers():
+            raised[name_of(devices, row)][row['subject']] += row['count']
         return raised
 
     def test_each_detector_raises_an_alarm_each_time_and_no_warning(self):
@@ -150,10 +160,11 @@ class Models(harness.TestCase):
         self.assertGreater(len(expected), 200)
         raised = self.alarms(devices)
         self.assertEqual({name: raised[name] for name in expected if raised[name] != expected[name]}, {})
-        self.assertEqual(sum(row['subject'] in KINDS for row in self.told().values()), 2 * len(devices))
+        self.assertEqual(len(self.dangers()), 2 * len(devices))
 
         def listed():
-            rows = [one for row in self.world.rows('device', 'list', '--show', 'detectors') for one in row['detectors']]
+            rows = [one for row in self.world.rows('device', 'list', '--show', 'detectors') for one in row['detectors']
+                    if not is_mark(one)]
             return sum(one['kind'] in KINDS and one['state'] == 'on' for one in rows) == len(devices) and rows
 
         self.assertEqual([(name_of(devices, one), one['field']) for one in harness.until(listed, 'all detectors are listed', 300)

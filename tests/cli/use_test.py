@@ -3,7 +3,19 @@ import json
 
 import pytest
 
-from tests.cli.campus import DAY, HOUR, ZONE, await_import, await_lake, import_rows, leave_to_lake, ms, office, ranking, start_lake
+from tests.cli.campus import (
+    DAY,
+    HOUR,
+    ZONE,
+    await_import,
+    await_lake,
+    import_rows,
+    leave_to_lake,
+    ms,
+    office,
+    ranking,
+    start_lake,
+)
 from tests.cli.estate import basic, estate, until, write_text
 from tests.cli.world import now_ms
 from tests.support import harness
