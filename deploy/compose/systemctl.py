@@ -15,6 +15,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'setup'))  # Its server.py must hide the one beside this file.
 import runit
 import workers
+from machine import SetupError
 
 VERBS = ('start', 'stop', 'restart', 'reload', 'enable', 'status', 'is-active', 'show', 'daemon-reload')
 STEADY_SECONDS = 1  # as ExecStartPost of the units
@@ -63,14 +64,21 @@ def start(name: str) -> bool:
     return runs() and not has_ended()
 
 
+def watch_workers() -> bool:
+    try:
+        workers.register_all()
+    except SetupError as error:
+        print(f"The workers' failures may raise no alert: {error}", file=sys.stderr)
+        return False
+    return True
+
+
 def perform(args: argparse.Namespace, name: str) -> bool:
     match args.verb:
         case 'start':
             return start(name)
         case 'enable':  # Each start of the container starts the services that have work.
-            if name in workers.DEFAULT_ADMINS:
-                workers.register_all()
-            return not args.now or start(name)
+            return (not args.now or start(name)) and (name not in workers.DEFAULT_ADMINS or watch_workers())
         case 'stop':
             return stop(name)
         case 'restart':

@@ -224,8 +224,7 @@ def setup(args: argparse.Namespace) -> None:
     lake.replace_if_lost(place)
     lake.make_lake(wanted, args.lake)
     workers.start_enabled()
-    if args.lake or args.no_lake or args.union_read:
-        workers.register_all()
+    workers.register_all()
     backups.start(has_changed=has_new_backups)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

@@ -27,14 +27,14 @@ def was_only_recommended(name: str) -> bool:
 
 
 def configure(place: Place, name: str, *, gets_work: bool) -> None:
-    """Unless setup is about to give it work, the operator starts it."""
+    """Unless setup is about to give it work, the operator starts it. That work may still be declined."""
     service, config = Service(name), ETC / f'{name}.toml'
     machine.directory(ETC / name, 'root', service.group(), 0o750)
     table = server.make_login(place, name)
     if name == 'streams':
         machine.directory(ETC / 'queries', 'root', service.group(), 0o755)
     if not config.exists():
-        create(config, texts.worker(name, place, table), service.group())
+        create(config, (UNUSED if gets_work else '') + texts.worker(name, place, table), service.group())
         what = f'queries to {ETC}/queries' if name == 'streams' else f'connectors to {config}'
         if not gets_work:
             say(f'Add {what}, then: sudo systemctl enable --now edgelog-{name}')
@@ -104,12 +104,12 @@ def make_workers(place: Place, *, with_lake: bool = False) -> None:
         gets_work = with_lake and name == 'connect'
         if gets_work or (ETC / f'{name}.toml').exists() or not was_only_recommended(name):
             configure(place, name, gets_work=gets_work)
-    register_all(with_lake=with_lake)
+    register_all()
 
 
-def register_all(*, with_lake: bool = False) -> None:
+def register_all() -> None:
     """A container has both workers, and runs only those with work."""
-    names = [name for name in installed() if not runit.FOLDER.exists() or has_work(name) or (with_lake and name == 'connect')]
+    names = [name for name in installed() if not runit.FOLDER.exists() or has_work(name)]
     addresses = [address for name in names if (address := admin_address(name))]
     register(server.CLIENT, addresses)
     if register(ETC / 'console.toml', addresses):

@@ -71,6 +71,15 @@ class Setup(harness.TestCase):
                 self.assertEqual(patched['configure'].call_count, calls)
         self.assertNotIn('workers', self.settings('client'))
 
+    def test_a_worker_is_not_expected_before_it_has_got_its_planned_lake(self):
+        with (mock.patch.object(workers, 'create', lambda path, text, _: path.write_text(text)),
+              mock.patch.object(server, 'make_login', return_value='[kafka]\n'), mock.patch.object(machine, 'directory')):
+            workers.configure(self.place, 'connect', gets_work=True)
+        self.assertEqual(workers.admin_address('connect'), '')
+        with (self.folder / 'connect.toml').open('a') as config:
+            config.write('[lake.server-1]\n')
+        self.assertEqual(workers.admin_address('connect'), '127.0.0.1:8083')
+
     def test_a_server_that_was_set_up_by_address_takes_a_name(self):
         server.make_site_ca(ADDRESS, [])
         self.assertRaisesRegex(machine.SetupError, f'names this server {ADDRESS}', server.present_place, 'localhost')
