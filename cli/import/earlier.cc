@@ -1,5 +1,6 @@
 #include "cli/import/earlier.h"
 
+#include "common/meter/intervals.h"
 #include "common/text/history.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -35,6 +36,7 @@ void Earlier::add_other(const StoredEvent& event) {
   Source& source = known == sources.end() ? sources[std::string(id)] : known->second;
   source.period.add(at_ms);
   if (at_ms < device->second.period.first_ms) source.before_file_ms = std::max(source.before_file_ms, at_ms);
+  if (at_ms > device->second.period.last_ms) source.after_file_ms = std::min(source.after_file_ms, at_ms);
   if (device->second.period.has(at_ms) && !std::exchange(source.meets_file, true)) ++meetings_;
 }
 
@@ -53,6 +55,16 @@ void Earlier::add_absent(const ImportRecord& other) {
   add_intervals(other);
 }
 
+// Between two rows lies one interval, or also a gap. An interval is taken to be nearly as long as the last one, since
+// months differ. Rows that state their end have no such length, so only months are recognised among them.
+bool Earlier::has_interval_around(const Source& source, Period file) {
+  const std::int64_t before_ms = source.before_file_ms, after_ms = source.after_file_ms;
+  if (!source.last || before_ms == INT64_MIN || after_ms == INT64_MAX) return false;
+  if (meter::are_ends(before_ms, after_ms))
+    return after_ms - before_ms > 27 * day_ms && after_ms - before_ms < 32 * day_ms;
+  return file.first_ms < before_ms + (source.last->end_ms - source.period.last_ms) / 8 * 7;
+}
+
 void Earlier::add_intervals(const ImportRecord& other) {
   if (other.last_intervals.empty()) return;
   for (auto& [name, sources] : devices_) {
@@ -67,9 +79,7 @@ void Earlier::add_intervals(const ImportRecord& other) {
     // The import may have skipped its last row, or stopped before it.
     source.last = stored.last_ms == whole->second.last_ms ? last->second : LastInterval{stored.last_ms + 1};
     const bool reaches_file = Period{stored.last_ms, source.last->end_ms - 1}.has(own.first_ms);
-    // An interval before the last one is taken to be nearly as long, since months differ.
-    const bool is_within = stored.has(own.first_ms) &&
-                           own.first_ms < source.before_file_ms + (source.last->end_ms - stored.last_ms) / 8 * 7;
+    const bool is_within = has_interval_around(source, own);
     const bool is_reached = Period{own.last_ms, device.intervals.end_of(own.last_ms) - 1}.has(stored.first_ms);
     if ((reaches_file || is_within || is_reached) && !std::exchange(source.meets_file, true)) ++meetings_;
   }

@@ -51,11 +51,12 @@ class Earlier {
   struct Source {
     Period period;
     bool meets_file = false;
-    std::int64_t before_file_ms = INT64_MIN;  // its last event before that period
-    std::optional<LastInterval> last = {};    // only if the file has intervals of the device too
+    std::int64_t before_file_ms = INT64_MIN, after_file_ms = INT64_MAX;  // its events next to that period
+    std::optional<LastInterval> last = {};  // only if the file has intervals of the device too
   };
   using Sources = std::map<std::string, Source, std::less<>>;
 
+  static bool has_interval_around(const Source& source, Period file);
   std::int64_t end_of(const FileEvent& event) const;
 
   const ImportRecord& own_;

@@ -124,6 +124,11 @@ def test_a_missing_bill_may_follow_later():
     assert len(stored('filled')) == len(MONTHS)
 
 
+def test_days_within_a_bill_that_states_its_end_overlap():
+    take('ended', dated('bills', ['2024-01-31', '2024-02-29', '2024-03-31']), *USE, *AMSTERDAM)
+    assert '--overlap' in take('ended', dated('days', every(24, '2024-03-10', 9)), *USE, *AMSTERDAM, code=1)
+
+
 def test_a_counter_may_begin_within_the_last_interval():
     take('counted', dated('bills', MONTHS[:3]), *USE, *AMSTERDAM)
     take('counted', dated('main', every(24, '2024-03-05', 3)), *COUNTER, *AMSTERDAM)
