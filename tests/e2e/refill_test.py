@@ -294,7 +294,7 @@ class Backlog(OneServer):
     def await_rows(self):
         def ask(sql):
             with suppress(sqlite3.OperationalError), closing(sqlite3.connect(self.folder / 'sink.db')) as database:
-                return database.execute(sql).fetchone()[0]
+                return next((row[0] for row in database.execute(sql)), None)
             return None
 
         wait_until(lambda: ask('SELECT n FROM passed ORDER BY rowid DESC LIMIT 1') == self.sent - 1, 'the last row', TIMEOUT)
