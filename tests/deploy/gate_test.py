@@ -41,8 +41,11 @@ def test_a_second_try_does_not_hide_a_failure(gate, tmp_path):
     (tmp_path / 'fix').write_text('new')
     assert gate('begin', 'other').returncode == 0
     gate('run', 'cli.mended', 'true')
-    summary = gate('end', '60').stdout
-    assert ('cli.racing failed and then passed' in summary, 'cli.mended' in summary) == (True, False)
+    end = gate('end', '60')
+    assert ('cli.racing failed and then passed' in end.stdout, 'cli.mended' in end.stdout, end.returncode) == (True, False, 1)
+    assert gate('begin', 'racing').returncode == 0
+    gate('run', 'cli.racing', 'true')
+    assert gate('end', '60').returncode == 0
 
 
 def test_a_change_needs_the_names_of_what_it_affects(gate, tmp_path):

@@ -2,7 +2,7 @@
 
     gate.py begin [PATTERN]        forgets the tests whose names match; needs a pattern if the checkout has changed
     gate.py run NAME COMMAND...    runs a test, or prints its output again if it has passed
-    gate.py end SECONDS            adds up the time, and says which tests have passed, and which only after a failure"""
+    gate.py end SECONDS            adds up the time, and counts the tests that have passed; fails if one needed a second try"""
 import hashlib
 import json
 import os
@@ -89,15 +89,17 @@ def run(name: str, command: list[str]) -> int:
     return code if code >= 0 else 128 - code
 
 
-def end(seconds: int) -> None:
+def end(seconds: int) -> int:
     seconds += int(SECONDS.read_text())
     SECONDS.write_text(str(seconds))
     passed = checkouts_in(PASSED)
     for checkout, count in Counter(passed.values()).most_common():
         print(f'== {count} suites have passed whole at {checkout}')
-    for name, _ in sorted(checkouts_in(FAILED).items() & passed.items()):
+    flaky = sorted(checkouts_in(FAILED).items() & passed.items())
+    for name, _ in flaky:
         print(f'== {unquote(name)} failed and then passed without a change, which is a fault: see {FAILED / name}')
     print(f'== the gate has run for {seconds // 60} minutes in all')
+    return 1 if flaky else 0
 
 
 def main() -> int | str | None:
@@ -107,8 +109,7 @@ def main() -> int | str | None:
         case ['run', name, *command]:
             return run(name, command)
         case ['end', seconds]:
-            end(int(seconds))
-            return 0
+            return end(int(seconds))
     return __doc__
 
 

@@ -18,11 +18,11 @@ record_gate_time() { "$python" tools/run/gate.py end $SECONDS >&2; }
 gate() {  # gate [PATTERN]
   export CI=true EDGELOG_GATE=$PWD
   "$python" tools/run/gate.py begin "$@" || exit 2
-  trap record_gate_time EXIT
+  trap 'record_gate_time || true' EXIT
   empty_pool
   pool_optimised_tests || true
   pool_sanitized_tests || true
   run_pool "the gate"
   trap - EXIT
-  record_gate_time
+  record_gate_time || note_failure "a suite passed only at a second try: fix the cause, then run ./run test --gate SUITE"
 }
