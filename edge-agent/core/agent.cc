@@ -212,11 +212,12 @@ void Agent::topic_erased(std::string_view topic, WallMillis at) {
 }
 
 void Agent::topics_deleted(const std::map<std::string, WallMillis>& deletions) {
-  parts_->state.heard_of_deletions = true;
   for (auto& [id, stream] : parts_->state.streams) {
     const auto found = deletions.find(stream->row.topic);
     stream->copies.deleted_at = found == deletions.end() ? WallMillis{-1} : found->second;
+    if (awaits_deletions(parts_->state, *stream)) std::get<Looking>(stream->state).due = Instant{};
   }
+  parts_->state.heard_of_deletions = true;
 }
 
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
@@ -310,8 +311,9 @@ std::vector<StreamStatus> Agent::status() const {
 bool Agent::needs_list() const {
   const State& state = parts_->state;
   return state.clock.is_doubted() || (state.clock.known() && !state.site_clock.is_certain()) || state.list_unheeded ||
-         std::any_of(state.streams.begin(), state.streams.end(),
-                     [&](const auto& entry) { return disagrees_with_list(state, *entry.second); });
+         std::any_of(state.streams.begin(), state.streams.end(), [&](const auto& entry) {
+           return disagrees_with_list(state, *entry.second) || awaits_deletions(state, *entry.second);
+         });
 }
 
 bool Agent::is_gathering() const {

@@ -124,9 +124,19 @@ void note_epoch_of_loss(State& state, Stream& stream, LeaderEpoch now) {
   put_stream(state, stream);
 }
 
+void doubt_known_deletions(State& state, const Stream& stream, LeaderEpoch now) {
+  const uplink::TopicPartition* const listed = told(state, stream);
+  const bool was_announced = listed != nullptr && listed->leader_epoch == now && now != stream.row.leader_epoch;
+  if (!was_announced) state.heard_of_deletions = false;
+}
+
 bool postpones_refill(const State& state, Stream& stream) {
   constexpr std::uint32_t postponements_max = 8;
   return is_refilling(stream) && !state.heard_of_deletions && ++stream.refill.postponements <= postponements_max;
+}
+
+bool awaits_deletions(const State& state, const Stream& stream) {
+  return !state.heard_of_deletions && stream.refill.postponements > 0 && stream.in_state(Looking{});
 }
 
 bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {

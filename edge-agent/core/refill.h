@@ -10,9 +10,13 @@ void note_epoch_of_loss(State&, Stream&, LeaderEpoch now);
 // Whether a restore has ended a log that had replaced another. Offsets below its start then prove no retention.
 bool ends_replacement(const StreamRow&, LeaderEpoch now);
 
+// The log that went back has this leader epoch. Unless the last list announced that, it may predate a deletion of the
+// topic. Call it before the stream's row takes that epoch.
+void doubt_known_deletions(State&, const Stream&, LeaderEpoch now);
 // A list that is broadcast names no deletions, so the look is repeated until the site's own list has come. Gateways up
 // to 0.3 never send one, so this is true only a few times.
 bool postpones_refill(const State&, Stream&);
+bool awaits_deletions(const State&, const Stream&);
 // Takes a look that covers the loss. False if there is nothing to send, so that the recovery can settle.
 bool begin_refill(State&, Moment, Stream&, const uplink::LookAnswer&);
 // Takes a row of Committed::refills.

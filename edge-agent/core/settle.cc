@@ -302,6 +302,7 @@ void went_back(State& state, Stream& stream, LeaderEpoch now) {
   stream.row.look_from = std::max(Offset{0}, std::min(stream.row.look_from, stream.row.acknowledged.offset + -1));
   stream.row.acknowledged = {};
   note_epoch_of_loss(state, stream, now);
+  doubt_known_deletions(state, stream, now);
   stream.row.leader_epoch = now;
   put_stream(state, stream);
   // Whatever the first lane's id has in the log ends somewhere before what it was told. Where nothing waits, the

@@ -91,6 +91,8 @@ class Refill : public testing::Test {
   void append(const agent::PublishBatch& batch) {
     Partition& partition = log[batch.topic];
     const Offset base = partition.end();
+    constexpr std::int16_t out_of_order_sequence = 45;
+    if (base == Offset{0} && batch.batch.sequence > 0) return bench.answer(batch, out_of_order_sequence, base, epoch);
     for (const Record& record : bench.content(batch)->records)
       partition.records.emplace_back(batch.batch.producer, record);
     bench.answer(batch, 0, base, epoch);
@@ -187,6 +189,21 @@ TEST_F(Refill, AnErasureOutlastsARestoreThatForgetsIt) {
   bench.open(8);
   become(backup, 2000);
   EXPECT_EQ(doors(), (Indexes{0}));
+}
+
+TEST_F(Refill, ASiteHearsOfAnErasureBeforeItWritesToTheNewTopic) {
+  send(2);
+  log.clear();
+  const WallMillis erased = bench.cloud_time();
+  send(2);
+  EXPECT_EQ(doors(), Indexes{});
+  EXPECT_TRUE(bench.core->needs_list());
+  bench.core->topic_erased("doors", erased);
+  list();
+  EXPECT_EQ(doors(), (Indexes{2, 3}));
+  become({}, 2000);
+  EXPECT_EQ(doors(), (Indexes{2, 3}));
+  EXPECT_EQ(lost(), 0);
 }
 
 TEST_F(Refill, ADeletionThatCanBeUndoneWithholdsWhatCameBeforeIt) {
