@@ -78,6 +78,7 @@ struct Cluster::State {
   // K15: new partitions that this broker would vote in, until it has all metadata for the first time since its start.
   std::map<PartitionId, std::pair<Partition*, Replication::Placement>> postponed;
   bool knows_metadata = false;
+  Instant awaits_metadata_until{};  // K31
   // Until all have. Under load there may be no moment at which all of them have everything.
   std::set<PartitionId> caught_up;
   std::set<NodeId> accusers;               // say that this broker's data is old, as it says of theirs

@@ -12,6 +12,8 @@ inline constexpr Duration lease = milliseconds(800), deposed_after = millisecond
 inline constexpr Duration ping_timeout = milliseconds(1500);
 // A disk hangs when a sync takes this much longer than twice its usual time.
 inline constexpr Duration sync_timeout = seconds(3);
+// K31: from when a majority answers, clients wait at most this long for a broker that has started to get the metadata.
+inline constexpr Duration metadata_timeout = seconds(3);
 
 static_assert(lease < deposed_after && deposed_after < ping_timeout);
 

@@ -62,7 +62,9 @@ void Cluster::renew() {
   const Instant answered = asked.empty() ? ports_.timer.now() : asked[(asked.size() + 1) / 2 - 1];
   const Instant before = std::exchange(state_->answered, answered);
   state_->deposed_at = asked.empty() ? never : answered + deposed_after;
-  if (answered - before > deposed_after && !asked.empty()) state_->replicas.resign_all(ports_.timer.now());
+  if (answered - before <= deposed_after || asked.empty()) return;
+  state_->awaits_metadata_until = ports_.timer.now() + metadata_timeout;
+  state_->replicas.resign_all(ports_.timer.now());
 }
 
 // The others are silent, and elect another leader soon: clients look for it as soon as they know. Where the others'
@@ -102,6 +104,7 @@ bool Cluster::certain() const {
   if (silent_minority() != state_->silent) return false;
   // It does not know the topics yet.
   if (state_->replicas.observers().contains(state_->metadata_id)) return false;
+  if (!state_->knows_metadata && ports_.timer.now() < state_->awaits_metadata_until) return false;
   if (state_->answered + lease >= ports_.timer.now() || lone_voter()) return true;
   return state_->replicas.led().empty();
 }

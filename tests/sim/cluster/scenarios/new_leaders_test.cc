@@ -33,5 +33,24 @@ TEST(NewLeaders, AreKnownToTheBrokerThatReportsTheCreation) {
   }
 }
 
+TEST(NewLeaders, ARestartedBrokerDoesNotCallARecentTopicUnknown) {
+  ThreeBrokers cluster;
+  for (int asked = 0; asked < 3; ++asked) {
+    Node& node = cluster.at(asked);
+    const std::string name = fmt::format("doors-{}", asked);
+    cluster.create_topic(name, 1);
+    node.kill(false);
+    cluster.pass(milliseconds(10));
+    node.start();
+    cluster.reconnect();
+    while (node.cluster().cut_off()) cluster.pass(microseconds(100));
+    wire::MetadataRequest all;
+    all.topics.reset();
+    const auto topics = cluster.call<wire::MetadataResponse>(node, all, 9).topics;
+    EXPECT_TRUE(std::ranges::any_of(topics, [&name](const auto& topic) { return topic.name == name; })) << name;
+    cluster.pass(seconds(3));
+  }
+}
+
 }  // namespace
 }  // namespace edgelog::sim::cluster
