@@ -249,6 +249,8 @@ io::TcpServerOptions server_options(const Config& config, const broker::Listener
   // A producer without linger sends a request per millisecond or more. It must not queue up while syncs are slow.
   options.in_flight_max = 256;
   options.idle_max = config.idle_max;
+  // Behind a waiting Fetch, the reply could name a former leader. librdkafka 2.0 may then stay with that one for good.
+  options.needs_fresh_reply = broker::looks_for_brokers;
   return options;
 }
 

@@ -50,13 +50,14 @@ bool decided_by_controller(std::int16_t api) {
                             wire::list_partition_reassignments_api.key};
   return std::find(keys.begin(), keys.end(), api) != keys.end();
 }
+}  // namespace
 
-// Requests of a client that looks for brokers.
-bool asks_whom_to_ask(std::int16_t api) {
+bool looks_for_brokers(Bytes request) {
+  if (request.size() < sizeof(std::int16_t)) return false;
+  const auto api = load_big<std::int16_t>(request.data());
   return api == wire::metadata_api.key || api == wire::find_coordinator_api.key ||
          api == wire::describe_cluster_api.key;
 }
-}  // namespace
 
 struct Shard::State {
   State(ShardPorts with, BrokerSettings given, std::span<const Route> served, std::uint64_t seed)
@@ -380,7 +381,7 @@ void Shard::serve(At at, ConnectionId connection, Ticket ticket, std::shared_ptr
   context.client_id = std::move(header.client_id).value_or("");
   state.metrics.requests[static_cast<std::size_t>(header.api_key)].add();
   // Otherwise it might ask this broker again and again, which knows of no leader.
-  if (state.ports.cluster != nullptr && asks_whom_to_ask(header.api_key) && state.ports.cluster->cut_off())
+  if (state.ports.cluster != nullptr && looks_for_brokers(frame) && state.ports.cluster->cut_off())
     return refuse(context, "this broker is cut off: others know more");
   if (!Forwarding::is_forwarded(context.connection)) state.new_leaders.asked(context, body);
   if (state.ports.cluster != nullptr && decided_by_controller(header.api_key) &&

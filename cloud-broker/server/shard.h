@@ -82,4 +82,7 @@ class Shard {
   std::unique_ptr<State> state_;
 };
 
+// Whether the request asks which broker leads or coordinates.
+bool looks_for_brokers(Bytes request);
+
 }  // namespace edgelog::broker

@@ -51,7 +51,7 @@ std::size_t Connection::frame_bytes_max() const {
 }
 
 bool Connection::may_take() const {
-  if (closing_ || paused_ || awaits_turn_ || (stranger() && !slots_.empty())) return false;
+  if (closing_ || paused_ || awaits_turn_ || ((stranger() || awaits_replies_) && !slots_.empty())) return false;
   const auto& limits = host_.options();
   return !host_.stopping() && slots_.size() < limits.in_flight_max && in_flight_bytes_ < limits.in_flight_bytes_max &&
          unsent_ + unreleased_ < limits.unsent_bytes_max;
@@ -150,12 +150,15 @@ std::size_t Connection::serve(MutableBytes data) {
     }
     const auto size = static_cast<std::size_t>(length);
     if (data.size() - used - length_bytes < size) break;
+    const MutableBytes request = data.subspan(used + length_bytes, size);
+    awaits_replies_ = !slots_.empty() && host_.options().needs_fresh_reply(request);
+    if (awaits_replies_) break;
     const Ticket ticket{first_ticket_ + slots_.size()};
     slots_.emplace_back().request_bytes = size;
     in_flight_bytes_ += size;
     host_.metrics().requests.add();
     const auto self = shared_from_this();  // the service may close us
-    host_.service().request(id_, ticket, data.subspan(used + length_bytes, size));
+    host_.service().request(id_, ticket, request);
     used += length_bytes + size;
     awaits_turn_ = used < data.size() && host_.now() >= turn_end;
     if (awaits_turn_) host_.next_turn_soon(id_);

@@ -110,7 +110,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t out_sent_ = 0;                 // of out_.front()
   std::size_t unsent_ = 0, unreleased_ = 0;  // bytes in out_; bytes of replies that wait for their turn
   bool reading_ = false, writing_ = false, serving_ = false, wants_memory_ = false, closing_ = false;
-  bool paused_ = false, awaits_turn_ = false;
+  bool paused_ = false, awaits_turn_ = false, awaits_replies_ = false;
   Instant moved_at_, frame_since_, owes_since_;
 };
 

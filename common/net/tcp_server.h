@@ -49,6 +49,8 @@ struct TcpServerOptions {
   // While others wait for memory, a large frame that comes slower than this is closed after the grace.
   std::size_t frame_bytes_per_second_min = 1 << 20;
   Duration frame_grace = seconds(5);
+  // Such a request is served only when all earlier ones of its connection are answered, so its reply does not age.
+  bool (*needs_fresh_reply)(Bytes request) = [](Bytes) { return false; };
 };
 
 struct TcpServerMetrics {

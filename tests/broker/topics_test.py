@@ -152,6 +152,17 @@ class Topics(unittest.TestCase):
             producer.commit_transaction(SECONDS)
             self.assertTrue(broker.receive('Fetch', 11, fetch)['topics'][0]['partitions'][0]['records'])
 
+    def test_metadata_does_not_age_behind_a_waiting_fetch(self):
+        self.assertEqual(create('quiet'), 0)
+        with Connection(PORT) as broker:
+            fetch = broker.send('Fetch', 11, min_bytes=1, max_wait=SECONDS * 1000,
+                                topics=[{'name': 'quiet', 'partitions': [{'index': 0, 'offset': 0}]}])
+            metadata = broker.send('Metadata', 10, topics=None)
+            self.assertEqual(create('meanwhile'), 0)
+            self.assertEqual(produce('quiet', b'ends the wait'), 0)
+            broker.receive('Fetch', 11, fetch)
+            self.assertIn('meanwhile', [topic['name'] for topic in broker.receive('Metadata', 10, metadata)['topics']])
+
     def test_a_deleted_topic_leaves_no_file(self):
         create('deleted')
         self.assertEqual(produce('deleted', b'to be forgotten'), 0)
