@@ -53,15 +53,20 @@ endfunction()
 
 # edgelog_test(common/base [DECODES] DEPENDS ...): one GoogleTest binary from tests/unit/FOLDER/*.cc. DECODES: it reads data
 # from outside, and belongs to the target and label `decoders`.
+# A test that COMPUTES for minutes is optimised, since the linker gives the product the test's instances of templates.
 function(edgelog_test folder)
-  cmake_parse_arguments(ARG "DECODES" "" "DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "DECODES;COMPUTES" "" "DEPENDS" ${ARGN})
   string(REPLACE "/" "_" name ${folder})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/unit/${folder}/*.cc)
   if(NOT sources)
     message(FATAL_ERROR "no tests in tests/unit/${folder}")
   endif()
   add_executable(test_${name})
-  edgelog_compile(test_${name} tests ${sources})
+  if(ARG_COMPUTES)
+    edgelog_compile(test_${name} optimised ${sources})
+  else()
+    edgelog_compile(test_${name} tests ${sources})
+  endif()
   target_link_libraries(test_${name} PRIVATE ${name} ${ARG_DEPENDS} GTest::gtest_main GTest::gmock)
   set_target_properties(test_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_test(NAME unit.${folder} COMMAND test_${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -56,7 +56,7 @@ edgelog_test(connect/sink)
 foreach(folder edge-agent/manage ops/adapters ops/devices cli/fleet watch/alerts common/audit streams/trial)
   edgelog_test(${folder})
 endforeach()
-edgelog_test(connect/lake/tables DEPENDS connect_lake_rescue)
+edgelog_test(connect/lake/tables COMPUTES DEPENDS connect_lake_rescue)
 edgelog_script(lake.two_writers LABEL full TIMEOUT 3600
   COMMAND env EDGELOG_LAKE_SEEDS=2000 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=TwoWriters.*)
 edgelog_script(lake.year LABEL full TIMEOUT 3600
