@@ -48,6 +48,13 @@ def test_a_second_try_does_not_hide_a_failure(gate, tmp_path):
     assert gate('end', '60').returncode == 0
 
 
+def test_a_whole_new_run_forgets_failures(gate):
+    gate('run', 'broker.disks', 'false')
+    assert gate('begin', '.').returncode == 0
+    gate('run', 'broker.disks', 'true')
+    assert gate('end', '60').returncode == 0
+
+
 def test_a_change_needs_the_names_of_what_it_affects(gate, tmp_path):
     for name in ('cli.fleet', 'broker.disks'):
         gate('run', name, 'true')

@@ -43,7 +43,7 @@ def begin(pattern: str | None) -> str | None:
     affected = [path for path in passed if pattern is not None and re.search(pattern, unquote(path.name))]
     if passed and pattern is not None and not affected:
         return f'"{pattern}" matches none of the tests that have passed; {PASSED} lists them'
-    for path in affected:
+    for path in [*affected, *(FAILED.glob('*') if pattern == '.' else ())]:
         path.unlink()
     if affected == passed:
         SECONDS.write_text('0')
