@@ -132,7 +132,7 @@ void doubt_known_deletions(State& state, const Stream& stream, LeaderEpoch now) 
 
 bool postpones_refill(const State& state, Stream& stream) {
   constexpr std::uint32_t postponements_max = 8;
-  return is_refilling(stream) && !state.heard_of_deletions && ++stream.refill.postponements <= postponements_max;
+  return stream.row.went_back && !state.heard_of_deletions && ++stream.refill.postponements <= postponements_max;
 }
 
 bool awaits_deletions(const State& state, const Stream& stream) {

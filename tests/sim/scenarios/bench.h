@@ -70,6 +70,7 @@ class Bench {
     list.producer_memory_ms = to_millis(memory);
     for (const char* topic : {"climate", "doors", "edgelog.gaps"})
       list.topics.push_back({topic, 1 << 20, {{end, epoch}}});
+    core->topics_deleted({});
     step(list);
   }
   void connect(Offset end = Offset{0}, LeaderEpoch epoch = LeaderEpoch{1}) {

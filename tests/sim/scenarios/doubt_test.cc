@@ -127,6 +127,7 @@ TEST(Rule9, AnEventDoesNotWaitForATopicThatWasCreatedAgain) {
       b.answer_fence(fence, Offset{0}, epoch);
       b.tick();
       b.answer_look(b.looks.back(), Offset{1}, {fence_at(fence.id, 0)}, expectation, Offset{0}, epoch);
+      b.list(Offset{1}, epoch);  // Each change of state brings one.
     }
     b.pass(milliseconds(20));
     EXPECT_EQ(std::ranges::count(b.batches, "climate", &agent::PublishBatch::topic), 1);

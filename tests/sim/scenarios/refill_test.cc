@@ -206,6 +206,21 @@ TEST_F(Refill, ASiteHearsOfAnErasureBeforeItWritesToTheNewTopic) {
   EXPECT_EQ(lost(), 0);
 }
 
+TEST_F(Refill, AStreamWithoutCopiesReportsNoErasedEventAsLost) {
+  bench.config.defaults.keep_delivered = Duration{0};
+  bench.crash();
+  bench.open(8);
+  connect();
+  send(2);
+  log.clear();
+  const WallMillis erased = bench.cloud_time();
+  send(2);
+  bench.core->topic_erased("doors", erased);
+  list();
+  EXPECT_EQ(doors(), (Indexes{2, 3}));
+  EXPECT_EQ(lost(), 0);
+}
+
 TEST_F(Refill, ADeletionThatCanBeUndoneWithholdsWhatCameBeforeIt) {
   send(2);
   deletions["doors"] = bench.cloud_time();
