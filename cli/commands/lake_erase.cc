@@ -315,7 +315,9 @@ Status LakeErasure::report(Lakes& lakes) const {
         log.until_ms == unknown || in_log_until_ms == unknown ? unknown : std::max(in_log_until_ms, log.until_ms);
   }
   std::ranges::move(lakes.other_copies(tables_), std::back_inserter(sentences));
-  sentences.emplace_back("A site's agent.db may hold delivered events until new ones overwrite them.");
+  sentences.emplace_back(
+      "A site's agent.db may hold delivered events until new ones overwrite them. Its folder agent.copies keeps them "
+      "for `keep_delivered`, three days by default.");
   sentences.emplace_back(
       "Backup files and exports keep their copies. Events that arrive from now on are kept, also those of a site that "
       "was offline.");
