@@ -57,7 +57,7 @@ foreach(folder edge-agent/manage ops/adapters ops/devices cli/fleet watch/alerts
   edgelog_test(${folder})
 endforeach()
 edgelog_test(connect/lake/tables COMPUTES DEPENDS connect_lake_rescue)
-edgelog_script(lake.two_writers LABEL full TIMEOUT 3600
+edgelog_script(lake.two_writers LABEL full TIMEOUT 1800
   COMMAND env EDGELOG_LAKE_SEEDS=2000 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=TwoWriters.*)
 edgelog_script(lake.year LABEL full TIMEOUT 3600
   COMMAND env EDGELOG_LAKE_COMMIT_MINUTES=1 $<TARGET_FILE:test_connect_lake_tables> --gtest_filter=*AYear*)

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include <semaphore>
+#include <condition_variable>
+#include <mutex>
 #include <thread>
+#include <utility>
 
 #include "common/base/prng.h"
 #include "common/text/numbers.h"
@@ -16,6 +18,25 @@ namespace {
 enum class Flaw : unsigned char { none, ignored_conditions, stale_listing };
 
 constexpr std::int64_t badges = 23;
+
+// std::binary_semaphore yields before it sleeps, so on a busy machine each turn would cost a time slice.
+class Turn {
+ public:
+  void release() {
+    const std::lock_guard lock(mutex_);
+    is_given_ = true;
+    given_.notify_one();
+  }
+  void acquire() {
+    std::unique_lock lock(mutex_);
+    given_.wait(lock, [this] { return std::exchange(is_given_, false); });
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable given_;
+  bool is_given_ = false;
+};
 
 struct Scene {
   Scene(std::uint64_t seed, Flaw with) : chance(seed), flaw(with) {
@@ -31,7 +52,7 @@ struct Scene {
   std::vector<std::function<void()>> late_requests;
   bool calm = false, over = false;
   std::int64_t merges = 0;
-  std::binary_semaphore director{0};
+  Turn director;
 };
 
 class SimulatedWriter : public bucket::Bucket {
@@ -123,7 +144,7 @@ class SimulatedWriter : public bucket::Bucket {
   }
 
   Scene& scene_;
-  std::binary_semaphore turn_{0};
+  Turn turn_;
   bool crashed_ = false, ended_ = false, idle_ = false;
   std::int64_t last_version_ = 0;
   std::jthread thread_;
