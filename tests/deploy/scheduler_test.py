@@ -99,11 +99,12 @@ class Scheduler(Checkout):
         self.assertEqual(code, 1)
         self.assertLessEqual({'dev/unit', 'dev/suites/a', 'release/slow', 'release/tidy', 'release/suites/path'}, set(ran))
         self.assertNotIn('release/suites/y:full', ran)
-        self.assertEqual(self.gate(), (0, ['release/seeds', 'release/suites/x:full']))
+        self.assertEqual(self.gate(), (1, ['release/seeds', 'release/suites/x:full']))
+        self.assertIn('seeds failed and then passed', self.said)
         self.assertEqual(self.gate(commit='b'), (2, []))
         self.assertEqual(self.gate('misspelt', commit='b'), (2, []))
-        self.assertEqual(self.gate('^path', commit='b'), (0, ['dev/suites/path', 'release/suites/path']))
-        self.assertIn('2 suites have passed whole at b', self.said)
+        self.assertEqual(self.gate('^(path|seeds)', commit='b'), (0, ['dev/suites/path', 'release/seeds', 'release/suites/path']))
+        self.assertIn('3 suites have passed whole at b', self.said)
 
     def test_the_gate_does_not_forget_the_report_of_a_sanitizer(self):
         for _ in range(2):
