@@ -139,6 +139,7 @@ void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
   state.topics.clear();
   for (const uplink::TopicEntry& entry : in.topics) state.topics[entry.name] = entry;
   state.listed = state.connected;
+  state.heard_of_deletions = std::exchange(state.own_list_coming, false);
   state.list_unheeded = false;
   for (auto& [id, stream] : state.streams) {
     state.list_unheeded = state.list_unheeded || !stream->in_state(Flowing{});
@@ -217,7 +218,7 @@ void Agent::topics_deleted(const std::map<std::string, WallMillis>& deletions) {
     stream->copies.deleted_at = found == deletions.end() ? WallMillis{-1} : found->second;
     if (awaits_deletions(parts_->state, *stream)) std::get<Looking>(stream->state).due = Instant{};
   }
-  parts_->state.heard_of_deletions = true;
+  parts_->state.own_list_coming = true;
 }
 
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }

@@ -58,7 +58,8 @@ struct State {
   bool connected = false;
   Instant connected_at{}, log_heard_at{};
   bool listed = false;              // a list of topics came since
-  bool heard_of_deletions = false;  // one of those lists was the site's own, which names deleted topics
+  bool heard_of_deletions = false;  // the last of those lists was the site's own, which names deleted topics
+  bool own_list_coming = false;     // the next one is
   bool list_unheeded = false;       // the last one came while a stream was in a check or a recovery
   std::map<std::string, uplink::TopicEntry> topics;
   Duration memory{0};         // of the log for a producer id; 0: not told

@@ -27,11 +27,14 @@ class Refill : public testing::Test {
     list();
   }
   void list() {
+    bench.core->topics_deleted(deletions);
+    broadcast();
+  }
+  void broadcast() {
     uplink::TopicList topics;
     topics.gateway_time = bench.cloud_time();
     for (const char* topic : {"doors", "edgelog.gaps"})
       topics.topics.push_back({topic, 1 << 20, {{log[topic].end(), epoch}}});
-    bench.core->topics_deleted(deletions);
     bench.step(topics);
     serve();
   }
@@ -203,6 +206,20 @@ TEST_F(Refill, ASiteHearsOfAnErasureBeforeItWritesToTheNewTopic) {
   EXPECT_EQ(doors(), (Indexes{2, 3}));
   become({}, 2000);
   EXPECT_EQ(doors(), (Indexes{2, 3}));
+  EXPECT_EQ(lost(), 0);
+}
+
+TEST_F(Refill, ABroadcastDoesNotRuleOutAnErasure) {
+  send(2);
+  log.clear();
+  epoch = LeaderEpoch{6};
+  const WallMillis erased = bench.cloud_time();
+  broadcast();
+  send(1);
+  EXPECT_EQ(doors(), Indexes{});
+  bench.core->topic_erased("doors", erased);
+  list();
+  EXPECT_EQ(doors(), (Indexes{2}));
   EXPECT_EQ(lost(), 0);
 }
 
