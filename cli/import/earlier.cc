@@ -34,6 +34,8 @@ void Earlier::add_other(const StoredEvent& event) {
   Sources& sources = devices_[device->first];
   const auto known = sources.find(id);
   Source& source = known == sources.end() ? sources[std::string(id)] : known->second;
+  if (at_ms != source.period.last_ms)
+    source.second_last_ms = std::max(source.second_last_ms, std::min(at_ms, source.period.last_ms));
   source.period.add(at_ms);
   if (at_ms < device->second.period.first_ms) source.before_file_ms = std::max(source.before_file_ms, at_ms);
   if (at_ms > device->second.period.last_ms) source.after_file_ms = std::min(source.after_file_ms, at_ms);
@@ -56,12 +58,12 @@ void Earlier::add_absent(const ImportRecord& other) {
 }
 
 // Between two rows lies one interval, or also a gap. An interval is taken to be nearly as long as the last one, since
-// months differ. Rows that state their end have no such length, so only months are recognised among them.
+// months differ. Where rows state their end, that length is the last step, but at most a month.
 bool Earlier::has_interval_around(const Source& source, Period file) {
   const std::int64_t before_ms = source.before_file_ms, after_ms = source.after_file_ms;
   if (!source.last || before_ms == INT64_MIN || after_ms == INT64_MAX) return false;
   if (meter::are_ends(before_ms, after_ms))
-    return after_ms - before_ms > 27 * day_ms && after_ms - before_ms < 32 * day_ms;
+    return after_ms - before_ms < std::min(source.period.last_ms - source.second_last_ms, 31 * day_ms) / 8 * 9;
   return file.first_ms < before_ms + (source.last->end_ms - source.period.last_ms) / 8 * 7;
 }
 

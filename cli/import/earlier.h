@@ -52,6 +52,7 @@ class Earlier {
     Period period;
     bool meets_file = false;
     std::int64_t before_file_ms = INT64_MIN, after_file_ms = INT64_MAX;  // its events next to that period
+    std::int64_t second_last_ms = INT64_MIN;
     std::optional<LastInterval> last = {};  // only if the file has intervals of the device too
   };
   using Sources = std::map<std::string, Source, std::less<>>;

@@ -129,6 +129,13 @@ def test_days_within_a_bill_that_states_its_end_overlap():
     assert '--overlap' in take('ended', dated('days', every(24, '2024-03-10', 9)), *USE, *AMSTERDAM, code=1)
 
 
+def test_a_missing_month_of_days_that_state_their_end_may_follow_later():
+    days = every(24, '2024-01-01T23:59', 91)
+    for times in (days[:31] + days[60:], days[31:60]):
+        take('month', dated('days', times), *USE, *AMSTERDAM)
+    assert len(stored('month')) == len(days)
+
+
 def test_a_counter_may_begin_within_the_last_interval():
     take('counted', dated('bills', MONTHS[:3]), *USE, *AMSTERDAM)
     take('counted', dated('main', every(24, '2024-03-05', 3)), *COUNTER, *AMSTERDAM)
