@@ -78,7 +78,8 @@ def perform(args: argparse.Namespace, name: str) -> bool:
         case 'start':
             return start(name)
         case 'enable':  # Each start of the container starts the services that have work.
-            return (not args.now or start(name)) and (name not in workers.DEFAULT_ADMINS or watch_workers())
+            started = not args.now or start(name)
+            return (name not in workers.DEFAULT_ADMINS or watch_workers()) and started
         case 'stop':
             return stop(name)
         case 'restart':
