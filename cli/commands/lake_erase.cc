@@ -317,7 +317,7 @@ Status LakeErasure::report(Lakes& lakes) const {
   std::ranges::move(lakes.other_copies(tables_), std::back_inserter(sentences));
   sentences.emplace_back(
       "A site's agent.db may hold delivered events until new ones overwrite them. Its folder agent.copies keeps them "
-      "for `keep_delivered`, three days by default.");
+      "for `keep_delivered`, by default until the site has been online for three days.");
   sentences.emplace_back(
       "Backup files and exports keep their copies. Events that arrive from now on are kept, also those of a site that "
       "was offline.");
