@@ -44,6 +44,8 @@ void World::commit(Committer& committer) {
           return;
         }
         committer.least = std::max(committer.least, offset);
+        if (const auto known = topics_.find(events_topic); known != topics_.end())
+          committer.least_in_log = std::min(offset, checker_.committed({known->second, PartitionIndex{0}}).value());
         ++committer.commits;
       });
 }
@@ -67,7 +69,8 @@ void World::read_offset(Committer& committer) {
   request.topics.emplace().push_back({events_topic, {PartitionIndex{0}}});
   committer.caller->call<wire::OffsetFetchResponse>(
       committer.coordinator, request, 7, client_timeout,
-      [this, &committer, least = committer.least](const wire::OffsetFetchResponse* response) {
+      [this, &committer, acknowledged = committer.least,
+       in_log = committer.least_in_log](const wire::OffsetFetchResponse* response) {
         committer.asking = false;
         if (response == nullptr || response->error_code != ErrorCode::none) {
           committer.coordinator = -1;
@@ -75,6 +78,8 @@ void World::read_offset(Committer& committer) {
         }
         const auto& told = response->topics.at(0).partitions.at(0);
         if (told.error_code != ErrorCode::none) return;
+        // An old disk can count as a restore, which lowers offsets beyond the log's end. These are mere counters.
+        const std::int64_t least = old_disk_ ? in_log : acknowledged;
         checker_.expect(events_deleted_ || (told.committed_offset.value() >= least), Check::offsets, [&] {
           return fmt::format("{}: {} was committed, now it is {}", committer.group, least,
                              told.committed_offset.value());

@@ -106,6 +106,7 @@ struct Committer {
   int coordinator = -1;
   bool asking = false;
   std::int64_t next = 0, least = -1;  // what was acknowledged
+  std::int64_t least_in_log = -1;     // the same, but not beyond the log's end at that time
   std::uint64_t commits = 0;
 };
 
