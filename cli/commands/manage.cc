@@ -177,7 +177,7 @@ std::vector<Command> manage_commands() {
      {"fleet/ --dry-run", "fleet/ --label region=north"}},
     {"fleet sign", "ARCHIVE [ARCHIVE...]", "Sign the agent's archives for `fleet upgrade`, on any machine", fleet_sign,
      {{"key", "FILE", "the secret release key, whose public half the sites trust; required"}},
-     {"edgelog-agent-0.8.0-linux-*.tar.gz --key release.key"}},
+     {"edgelog-agent-0.9.0-linux-*.tar.gz --key release.key"}},
     {"fleet upgrade", "[ARCHIVE...]", "Roll a signed version of the agent out in waves; exit code 3 if sites are left to finish", fleet_upgrade,
      {{"label", "NAME=VALUE", "only the sites with this label; may be repeated"},
       {"agent", "NAME", "only this agent; may be repeated"},
@@ -188,7 +188,7 @@ std::vector<Command> manage_commands() {
       {"skip-failed", "", "leave out the sites at which this version has failed or that are down with it"},
       {"withdraw", "", "call off the sites' upgrade orders instead; takes no archive"},
       {"yes", "", "do not ask"}, authority_flag},
-     {"edgelog-agent-0.8.0-linux-*.tar.gz --dry-run", "edgelog-agent-0.8.0-linux-*.tar.gz --label region=north", "--withdraw"}},
+     {"edgelog-agent-0.9.0-linux-*.tar.gz --dry-run", "edgelog-agent-0.8.0-linux-*.tar.gz --label region=north", "--withdraw"}},
   };
 }
 // clang-format on
