@@ -88,7 +88,7 @@ class Demo:
 
     def show_status(self):
         waiting = sum(metrics(site.admin).get('edgelog_agent_backlog_events', 0) for site in self.sites)
-        self.screen.status(f'{self.reader.received()[0]} events read by the consumer, {waiting:.0f} waiting at the agents')
+        self.screen.progress(f'{self.reader.received()[0]} events read by the consumer, {waiting:.0f} waiting at the agents')
 
     def show_costs(self):
         if self.recorded:  # Their events carry the times of the recording.
@@ -102,7 +102,7 @@ class Demo:
                                              for fault in self.faults))
 
     def show_count(self):
-        if self.all_done():  # With --keep, the devices are still sending.
+        if not any(site.devices.running() for site in self.sites):  # With --keep, they are still sending.
             account = Account(self.sent().made, *self.reader.received())
             self.tell(f'the faults are over: of {account.sent} events, {account.lost} are lost and {account.duplicated} doubled')
 
@@ -211,7 +211,7 @@ class Demo:
             elif self.all_done() or elapsed > self.args.seconds + (0 if self.args.keep else LIMIT):
                 return
             self.start_tools()
-            if self.screen.erase and elapsed >= shown + 1:
+            if self.screen.wants_progress() and elapsed >= shown + 1:
                 shown = elapsed
                 self.show_status()
             time.sleep(0.1)

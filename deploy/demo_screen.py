@@ -35,9 +35,12 @@ class Screen:
         if self.erase:
             print(self.erase + (MARGIN + text)[: shutil.get_terminal_size().columns - 1], end='', flush=True)
 
+    def wants_progress(self) -> bool:
+        return bool(self.erase) or time.monotonic() - self.last_line >= QUIET_SECONDS
+
     def progress(self, text: str) -> None:
         """A status that a pipe also gets, as a line now and then."""
-        if not self.erase and time.monotonic() - self.last_line >= QUIET_SECONDS:
+        if not self.erase and self.wants_progress():
             self.tell(text)
         self.status(text)
 

@@ -4,6 +4,7 @@ side by side, a directory that is continued, ports in use named, and nothing lef
 import base64
 import contextlib
 import io
+import itertools
 import json
 import os
 import pty
@@ -20,6 +21,7 @@ import urllib.request
 from pathlib import Path
 from unittest import mock
 from account import Account
+from demo import Demo as RunningDemo
 from demo_screen import QUIET_SECONDS, Screen
 from demo_tools import Tools
 from tests.support import harness
@@ -328,6 +330,18 @@ class Demo(unittest.TestCase):
             screen.last_line -= QUIET_SECONDS
             screen.progress(tools.build_progress())
         self.assertIn('compiling, step 7 of 31, about 5 min left', out.getvalue())
+
+    def test_a_pipe_hears_of_the_wait_for_events_and_then_of_those_that_are_lost(self):
+        demo = RunningDemo.__new__(RunningDemo)
+        demo.args, demo.faults, demo.unshown, demo.sites = mock.Mock(seconds=1, keep=False), [], [], []
+        demo.reader, demo.screen = mock.Mock(received=lambda: (7, 7)), Screen()
+        demo.tell, demo.start_tools, demo.sent = demo.screen.tell, lambda: None, lambda: mock.Mock(made=10)
+        demo.screen.erase = ''
+        with (contextlib.redirect_stdout(io.StringIO()) as out, mock.patch('time.sleep'),
+              mock.patch('time.monotonic', side_effect=itertools.count(demo.screen.begin))):
+            demo.go_through_faults()
+            demo.show_count()
+        self.assertRegex(out.getvalue(), '(?s)7 events read by the consumer.*of 10 events, 3 are lost')
 
     def test_a_first_run_names_the_console_only_once_it_runs_and_keeps_it_open_on_a_terminal(self):
         script = Path(self.enterContext(tempfile.TemporaryDirectory()), 'first_demo.py')
