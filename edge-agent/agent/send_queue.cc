@@ -146,7 +146,8 @@ std::vector<SendQueue::Candidate> SendQueue::candidates(const LinkBudget& budget
   return all;
 }
 
-// If the gateway had no room, the core's timeout brings the batch back, later each time.
+// If the gateway had no room, the core's timeout brings the batch back, later each time. An unwanted batch may become
+// wanted again with the next answer (rule 8), and must then go before later ones.
 void SendQueue::drop_unwanted(Line& line) {
   for (; !line.entries.empty(); line.entries.pop_front()) {
     Entry& entry = line.entries.front();
@@ -156,6 +157,8 @@ void SendQueue::drop_unwanted(Line& line) {
       progress->refusal = 0;
     else if (ports_.is_wanted(*entry.outgoing.batch))
       return;
+    else
+      incomplete_.push_back(entry.outgoing.id);
     finished_.push_back(entry.outgoing.id);
   }
 }

@@ -49,7 +49,7 @@ class SendQueue {
   // The publishes that were taken to their last byte, or given up, since the last call.
   std::vector<PublishId> take_finished();
   bool has_finished() const { return !finished_.empty(); }
-  // The finished publishes of which a receipt has said that the gateway lacks pieces, since the last call.
+  // The finished publishes that were unwanted, or of which the gateway lacks pieces, since the last call.
   std::vector<PublishId> take_incomplete();
   // Forgets everything that belongs to a connection.
   void clear();

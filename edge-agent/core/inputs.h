@@ -117,7 +117,7 @@ struct HandedOver {
   PublishId publish;
 };
 
-// After HandedOver: the gateway lacks pieces of this publish, so no answer will come.
+// After HandedOver: the gateway lacks this publish or pieces of it, so no answer will come.
 struct Incomplete {
   PublishId publish;
 };

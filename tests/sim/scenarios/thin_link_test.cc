@@ -226,6 +226,38 @@ TEST_F(SendQueueTest, GivesUpAHalfSentBatchThatIsUnwantedOrFindsNoRoom) {
   EXPECT_EQ(sent.size(), 2u);
 }
 
+// Rule 8 holds back the second batch while the first is old and unanswered, which may be only for a moment.
+TEST(ThinLink, ABatchThatTheQueueHeldBackGoesBeforeLaterOnes) {
+  Bench b;
+  b.thin_link = true;
+  b.open();
+  b.connect();
+  b.take("doors");
+  b.step(agent::HandedOver{b.last_batch().publish});
+  b.answer(b.last_batch(), 0, Offset{0});
+  b.take("doors");
+  const agent::PublishBatch older = b.last_batch();
+  b.pass(seconds(12 * 3600 - 1));
+  b.take("doors");
+  const agent::PublishBatch held_back = b.last_batch();
+  b.pass(seconds(2));
+  agent::SendQueue queue{"a1",
+                         20,
+                         {[](agent::StreamId) { return agent::Rank{}; },
+                          [&](const agent::BatchRow& row) { return b.core->is_wanted(b.moment(), row); },
+                          [] { return agent::LinkBudget{1200, 1200}; },
+                          {}}};
+  queue.add({held_back.publish, "doors", PartitionIndex{0}, Buffer(100), held_back.batch});
+  queue.send();
+  for (const agent::PublishId id : queue.take_finished()) b.step(agent::HandedOver{id});
+  for (const agent::PublishId id : queue.take_incomplete()) b.step(agent::Incomplete{id});
+  b.batches.clear();
+  b.answer(older, 0, Offset{1});
+  b.take("doors");
+  ASSERT_EQ(b.batches.size(), 2u);
+  EXPECT_EQ(b.batches.front().batch.first, held_back.batch.first);
+}
+
 TEST_F(SendQueueTest, SendsWholeBatchesOnceOnlyReleasedGatewaysAnswer) {
   add(climate, 60'000);
   queue.listed(1, std::nullopt);
