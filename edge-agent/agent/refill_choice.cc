@@ -17,16 +17,20 @@ struct EventPlaces {
   bool is_ahead = false;     // of earlier events, there
 };
 
+Offset lowest_offset(const LogPlace& place) {
+  return place.kind == LogPlace::Kind::begins_at ? place.offset : place.lowest;
+}
+
 void add_place(EventPlaces& places, const NotePlace& batch, EventIndex index) {
   const LogPlace& place = batch.place;
   if (index < batch.first || index > batch.last) return;
   if (place.is_pending()) places.lowest = std::min(places.lowest, place.lowest + (index - batch.first));
-  if (place.is_ahead()) places.is_ahead = true;
+  if (place.is_ahead() && places.lowest < place.offset) places.is_ahead = true;
   if (place.kind == LogPlace::Kind::unknown) return;
   places.is_ahead = false;
   const bool exact = place.kind == LogPlace::Kind::begins_at;
   places.all.push_back({place.epoch.value(), place.offset.value() + (exact ? index - batch.first : -1), exact});
-  places.lowest = (exact ? place.offset : place.lowest) + (index - batch.first);
+  places.lowest = lowest_offset(place) + (index - batch.first);
 }
 
 }  // namespace
@@ -52,8 +56,10 @@ RefillChoice::Selection RefillChoice::offer(const CopiedEvent& event) {
 }
 
 bool RefillChoice::is_late(EventIndex index) const {
-  const auto was_ahead = [index](const NotePlace& note) { return note.place.is_ahead() && note.first > index; };
-  return index < op_.late_before || (op_.log_start > Offset{0} && std::ranges::any_of(later_places_, was_ahead));
+  const auto is_later_and_expired = [&](const NotePlace& note) {
+    return note.first > index && note.place.epoch.value() >= 0 && lowest_offset(note.place) < op_.log_start;
+  };
+  return index < op_.late_before || std::ranges::any_of(later_places_, is_later_and_expired);
 }
 
 bool RefillChoice::needs_stamp(const CopiedEvent& event) const {

@@ -19,7 +19,7 @@ struct LogPlace {
 
   // The batch was sent under `epoch`, and may have landed.
   bool is_pending() const { return kind == Kind::unknown && epoch.value() >= 0 && offset.value() < 0; }
-  // It stands at its last place, and earlier events stand behind it from `offset` on.
+  // Earlier events may stand in the log from `offset` on, so they are behind any of these that stands below it.
   bool is_ahead() const { return kind == Kind::unknown && offset.value() >= 0; }
 };
 

@@ -25,16 +25,30 @@ EpochChange change_between(LeaderEpoch before, LeaderEpoch now) {
   return now > before ? EpochChange::rise : EpochChange::none;
 }
 
+bool has_own_events(const Stream& stream, const uplink::Sighting& sighting) {
+  const auto known = stream.producers.find(sighting.origin);
+  return !sighting.is_fence && known != stream.producers.end() && !known->second;
+}
+
 // A waiting event may have landed before the stream noticed the loss. Retention may hide even that.
 EventIndex highest_own_index(const Stream& stream, const uplink::LookAnswer& answer) {
   if (answer.log_start > answer.from && !stream.window.empty()) return stream.row.next;
   EventIndex highest{-1};
-  for (const uplink::Sighting& sighting : answer.sightings) {
-    const auto known = stream.producers.find(sighting.origin);
-    if (!sighting.is_fence && known != stream.producers.end() && !known->second)
-      highest = std::max(highest, sighting.last);
-  }
+  for (const uplink::Sighting& sighting : answer.sightings)
+    if (has_own_events(stream, sighting)) highest = std::max(highest, sighting.last);
   return highest;
+}
+
+void note_place(State& state, const Stream& stream, EventIndex first, EventIndex last, LogPlace place) {
+  state.journal.add(OnCopies{stream.row.topic, NotePlace{first, last, telling_place(stream, place)}});
+}
+
+// A batch that was on its way at a restore may have landed unanswered, below every place that its copy names.
+void note_sightings(State& state, const Stream& stream, const uplink::LookAnswer& answer) {
+  if (!stream.copies.may_exist) return;
+  for (const uplink::Sighting& s : answer.sightings)
+    if (has_own_events(stream, s))
+      note_place(state, stream, s.first, s.last, {LogPlace::Kind::unknown, answer.leader_epoch, Offset{-1}, s.offset});
 }
 
 std::int32_t refill_batch_bytes(const State& state, const Stream& stream) {
@@ -72,8 +86,7 @@ bool is_withdrawn(const Stream& stream, const Refilling& refilling) {
 void refill_acknowledged(State& state, Moment moment, Stream& stream, const BatchRow& row,
                          const uplink::BatchAnswer& answer) {
   if (answer.offset.value() < 0 || answer.leader_epoch.value() < 0) return;
-  const LogPlace place = telling_place(stream, {LogPlace::Kind::begins_at, answer.leader_epoch, answer.offset});
-  state.journal.add(OnCopies{stream.row.topic, NotePlace{row.first, row.last, place}});
+  note_place(state, stream, row.first, row.last, {LogPlace::Kind::begins_at, answer.leader_epoch, answer.offset});
   state.counts.events_refilled += static_cast<std::uint64_t>(row.count());
   stream.fruitless = 0;
   if (answer.leader_epoch != stream.refill.epoch)
@@ -163,6 +176,7 @@ bool awaits_deletions(const State& state, const Stream& stream) {
 
 bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   if (!stream.row.went_back || stream.settings.keep_delivered <= Duration{0}) return false;
+  note_sightings(state, stream, answer);
   std::optional<Loss> loss = loss_at_end(stream.row, answer);
   if (!loss) return false;
   note_replacement(state, stream, *loss, answer);
@@ -175,6 +189,10 @@ bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::Loo
   if (progress.next > loss->last || progress.refused_batches >= refused_batches_max) return false;
   expect_at_new_offsets(stream.row, loss->first);
   put_stream(state, stream);
+  // What this refill leaves out as removed must stay out once an earlier event of the refill is a survivor.
+  if (!loss->has_survivor && answer.log_start > Offset{0})
+    note_place(state, stream, loss->first, loss->last,
+               {LogPlace::Kind::unknown, answer.leader_epoch, answer.log_start});
   SealRefill next;
   next.wanted.stream = stream.row.id;
   next.wanted.last = loss->last;

@@ -234,6 +234,53 @@ TEST_F(Refill, EventsStayLateAlthoughRetentionHasRemovedTheOneThatPassedThem) {
   for (const auto& [producer, record] : log["doors"].records) EXPECT_TRUE(!record.fact || record.late);
 }
 
+// A second restore interrupts the refill of events 0 and 1, so that event 1 lands alone, below its former places.
+class OvertakingRefill : public Refill, public testing::WithParamInterface<bool> {
+ protected:
+  OvertakingRefill() {
+    become({{"doors", {10, {}}}}, 5);
+    send(1);
+    bench.crash();  // A batch has events of only one origin.
+    bench.open(8);
+    connect();
+    send(1);
+    loses_answers = true;
+    become({{"doors", {5, {}}}}, 2000);
+    bench.pass(seconds(10));
+    const agent::PublishBatch first = std::exchange(bench.batches, {}).at(0);
+    bench.answer(first, 0, log["doors"].end() + -1, epoch);
+    const agent::PublishBatch second = std::exchange(bench.batches, {}).at(0);
+    loses_answers = false;
+    log["doors"] = {1, {}};
+    epoch = LeaderEpoch{2001};
+    const Offset offset = land(second);
+    if (GetParam()) bench.answer(second, 0, offset, epoch);
+    list();
+    bench.pass(seconds(10));
+    send(1);
+  }
+};
+
+TEST_P(OvertakingRefill, IsNotRepeatedAfterRetentionHoweverOftenTheLogGoesBack) {
+  ASSERT_EQ(doors(), (Indexes{1, 2}));
+  become({{"doors", {2, {}}}}, 4000);
+  EXPECT_EQ(doors(), (Indexes{0, 2}));
+  Log backup = log;
+  auto& records = backup["doors"].records;
+  while (!records.back().second.fact || records.back().second.index != EventIndex{0}) records.pop_back();
+  become(backup, 6000);
+  EXPECT_EQ(doors(), (Indexes{0, 2}));
+}
+
+TEST_P(OvertakingRefill, MakesTheEventsThatItPassedLate) {
+  become({{"doors", {2, {}}}}, 4000);
+  ASSERT_EQ(doors().at(0), 0);
+  for (const auto& [producer, record] : log["doors"].records)
+    EXPECT_EQ(record.late, record.fact && record.index == EventIndex{0});
+}
+
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutItsAnswer, OvertakingRefill, testing::Bool());
+
 TEST_F(Refill, CopiesLastThreeDaysOfContactAndAnyTimeWithout) {
   send(1);
   const Log backup = log;
