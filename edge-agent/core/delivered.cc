@@ -103,7 +103,8 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
     return span.offset == answer.from && span.first <= first->first && first->first <= span.last &&
            (span.origin == no_producer || span.origin == first->origin);
   };
-  if (answer.from <= answer.log_start) return true;
+  // A look from exactly the log's start would not show that retention may have removed what landed below it.
+  if (answer.from < answer.log_start || answer.from == Offset{0}) return true;
   // A copy that was on its way may land at its old offset, whatever the log has lost before it.
   if (answer.found_epoch > row.intact_epoch) return false;
   return first != answer.sightings.end() && !first->is_fence && std::ranges::any_of(row.delivered, ends_there);

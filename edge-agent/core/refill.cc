@@ -30,9 +30,11 @@ bool has_own_events(const Stream& stream, const uplink::Sighting& sighting) {
   return !sighting.is_fence && known != stream.producers.end() && !known->second;
 }
 
-// A waiting event may have landed before the stream noticed the loss. Retention may hide even that.
-EventIndex highest_own_index(const Stream& stream, const uplink::LookAnswer& answer) {
-  if (answer.log_start > answer.from && !stream.window.empty()) return stream.row.next;
+// A waiting event may have landed before the stream noticed the loss, also from another life. Retention may hide that.
+EventIndex highest_own_index(const State& state, const Stream& stream, const uplink::LookAnswer& answer) {
+  const auto has_backlog = [&](const Lane& lane) { return lane.row.opening < state.opening() && !lane.empty(); };
+  const bool may_have_landed = !stream.window.empty() || std::ranges::any_of(stream.lanes, has_backlog);
+  if (answer.log_start > answer.from && may_have_landed) return stream.row.next;
   EventIndex highest{-1};
   for (const uplink::Sighting& sighting : answer.sightings)
     if (has_own_events(stream, sighting)) highest = std::max(highest, sighting.last);
@@ -197,7 +199,7 @@ bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::Loo
   next.wanted.stream = stream.row.id;
   next.wanted.last = loss->last;
   next.wanted.producer = new_producer_id(state, stream);
-  next.late_before = highest_own_index(stream, answer);
+  next.late_before = highest_own_index(state, stream, answer);
   next.has_survivor = loss->has_survivor;
   next.log_start = answer.log_start;
   next.deleted_at = stream.copies.deleted_at;

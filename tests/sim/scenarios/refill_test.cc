@@ -234,6 +234,46 @@ TEST_F(Refill, EventsStayLateAlthoughRetentionHasRemovedTheOneThatPassedThem) {
   for (const auto& [producer, record] : log["doors"].records) EXPECT_TRUE(!record.fact || record.late);
 }
 
+// The log starts at the former offset of event 0. Event 2 may have landed below it after the restore, and expired.
+TEST_F(Refill, ALookThatBeginsExactlyAtTheStartOfTheLogDoesNotRuleOutRetention) {
+  become({{"doors", {10, {}}}}, 5);
+  send(2);
+  bench.take("doors");
+  bench.tick();
+  bench.batches.clear();
+  become({{"doors", {10, {}}}}, 2000);
+  ASSERT_EQ(doors(), (Indexes{0, 1}));
+  for (const auto& [producer, record] : log["doors"].records) EXPECT_TRUE(!record.fact || record.late);
+}
+
+TEST_F(Refill, WithoutCopiesSuchALookRepeatsNoBatchThatMayHaveExpired) {
+  bench.config.defaults.keep_delivered = Duration{0};
+  bench.crash();
+  bench.open(8);
+  become({{"doors", {10, {}}}}, 5);
+  send(2);
+  bench.take("doors");
+  bench.tick();
+  bench.batches.clear();
+  become({{"doors", {10, {}}}}, 2000);
+  EXPECT_EQ(doors(), Indexes{});
+  EXPECT_EQ(lost(), 3);
+}
+
+// The disk may be a restored image, whose original has sent event 1.
+TEST_F(Refill, EventsAreLateIfAnotherLifeMayHaveSentALaterOneThatHasExpired) {
+  become({{"doors", {10, {}}}}, 5);
+  send(1);
+  bench.step(agent::Disconnected{});
+  bench.take("doors");
+  bench.pass(seconds(600));
+  bench.crash();
+  bench.open(8);
+  become({{"doors", {5, {}}}}, 2000);
+  ASSERT_EQ(doors(), (Indexes{0, 1}));
+  for (const auto& [producer, record] : log["doors"].records) EXPECT_TRUE(!record.fact || record.late);
+}
+
 // A second restore interrupts the refill of events 0 and 1, so that event 1 lands alone, below its former places.
 class OvertakingRefill : public Refill, public testing::WithParamInterface<bool> {
  protected:
