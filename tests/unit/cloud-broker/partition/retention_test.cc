@@ -202,6 +202,25 @@ TEST_F(TightRetention, FewerBytesFreeAFullDiskOfWhoseReserveOnlyAQuarterIsLeft) 
   EXPECT_EQ(testing::read_all(log()), 1) << "of 50,000 bytes";
 }
 
+TEST_F(TightRetention, ACopyThatFitsByItsBytesFreesAFullDiskThoughItTakesWholeBlocks) {
+  world.create(1, keeping(-1));
+  fill_disk();
+  const std::uint64_t batch_bytes = log().size_bytes() / static_cast<std::uint64_t>(log().end().value());
+  const auto leave_room = [this](std::uint64_t bytes) {
+    world.disk.set_capacity(world.disk.used_bytes() + world.config.free_bytes_min / 4 + bytes);
+  };
+  log().set_settings(keeping(-1, 400'000));
+  leave_room(30'000);  // The segment rolls, but nothing can be copied yet.
+  pass(4);
+  ASSERT_TRUE(world.store->full());
+  leave_room(8 * batch_bytes);
+  pass(4);
+  for (int steps = 0; steps < 100; ++steps) world.tick(milliseconds(1));
+  pass(4);
+  EXPECT_FALSE(world.store->full());
+  EXPECT_EQ(testing::read_all(log()), 8);
+}
+
 TEST_F(TightRetention, FewerBytesFreeAFullDiskThoughWhatStaysIsLargerThanTheReserve) {
   world.create(1, keeping(-1));
   world.disk.set_capacity(48 << 20);
