@@ -8,7 +8,7 @@ from tests.support import harness
 SIMULATOR = """#!/bin/sh
 ulimit -c 0
 case "$3" in
-  1..4) echo 'seed 2 DIED (an ASSERT?)'; exit 1 ;;
+  1..4) echo 'seed 2 DIED (Aborted)'; exit 1 ;;
   5..12) echo 'seed 7 FAILED: an event is lost'; exit 1 ;;
   2) {alone} ;;
 esac

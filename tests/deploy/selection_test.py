@@ -38,6 +38,7 @@ class OneTest(Checkout):
             ('unit/common/record/', 'test_common_record'),
             ('sim/scenarios', 'test_sim_scenarios'),
             ('sim/cluster/scenarios', 'test_cluster_scenarios'),
+            ('sim/runner_tests', 'test_sim_runner'),
             ('sim/power_cuts', 'test_power_cuts'),
             ('property', 'test_property'),
         ):

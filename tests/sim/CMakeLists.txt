@@ -24,6 +24,14 @@ foreach(kind edge refill commands broker cluster transactions tiered groups rest
   set_tests_properties(sim.${kind}.more sim.${kind}.twice PROPERTIES LABELS seeds TIMEOUT 3600)
 endforeach()
 
+# The runner, with seeds that fail, crash or never end.
+add_executable(test_sim_runner)
+edgelog_compile(test_sim_runner tests runner_tests/runner_test.cc runner.cc trace.cc)
+target_link_libraries(test_sim_runner PRIVATE edgelog_flags common_base GTest::gtest_main GTest::gmock)
+set_target_properties(test_sim_runner PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_test(NAME unit.sim.runner COMMAND test_sim_runner)
+set_tests_properties(unit.sim.runner PROPERTIES LABELS unit)
+
 # What the simulator found, told by hand: fast, so they run with the unit tests.
 file(GLOB scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.cc)
 add_executable(test_sim_scenarios)

@@ -30,9 +30,10 @@ bool number(std::string_view text, std::uint64_t& out) {
 }
 
 bool range_of(std::string_view text, Range& out) {
+  constexpr std::uint64_t last_max = INT64_MAX;  // The loops over a range count beyond its end, and must not wrap.
   const auto dots = text.find("..");
   return dots != std::string_view::npos && number(text.substr(0, dots), out.from) &&
-         number(text.substr(dots + 2), out.to) && out.from <= out.to;
+         number(text.substr(dots + 2), out.to) && out.from <= out.to && out.to <= last_max;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -10,7 +11,8 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <map>
+#include <cstring>
+#include <optional>
 #include <random>
 #include <sstream>
 
@@ -44,7 +46,9 @@ void on_abort(int) {
 struct Totals {
   std::uint64_t seeds = 0, failed = 0;
   std::int64_t simulated_ms = 0;
-  std::vector<std::uint64_t> faults, checks, first_failures;
+  std::vector<std::uint64_t> faults, checks;
+  std::optional<std::uint64_t> first_failure;
+  bool first_is_endless = false;
 };
 
 struct Worker {
@@ -53,8 +57,29 @@ struct Worker {
   std::uint64_t next = 0;  // seed that it works on
   std::uint64_t last = 0, step = 1;
   SteadyClock::time_point until;
+  std::chrono::milliseconds seed_time_max{};
   std::string pending;
 };
+
+// SIGPROF then ends the process. Unlike the wall clock, processor time does not depend on the machine's other work.
+void limit_processor_time(std::chrono::milliseconds time) {
+  itimerval timer{};
+  timer.it_value.tv_sec = static_cast<time_t>(time.count() / 1000);
+  timer.it_value.tv_usec = static_cast<suseconds_t>(time.count() % 1000 * 1000);
+  setitimer(ITIMER_PROF, &timer, nullptr);
+}
+
+pid_t fork_or_exit() {
+  std::fflush(stdout);
+  const pid_t pid = fork();
+  if (pid >= 0) return pid;
+  std::perror("edgelog-sim: cannot start a process");
+  _exit(1);
+}
+
+void print_replay_command(const Kind& kind, std::uint64_t seed) {
+  fmt::print("again with: edgelog-sim {} --seed {} --trace   (commit {})\n", kind.name, seed, commit);
+}
 
 void work(const Kind& kind, const Worker& worker, int out) {
   // What thousands of seeds log about their injected faults would bury the failures. The first of those runs again.
@@ -62,6 +87,7 @@ void work(const Kind& kind, const Worker& worker, int out) {
   if (std::freopen("/dev/null", "w", stderr) == nullptr) _exit(3);
   for (std::uint64_t seed = worker.next; seed <= worker.last && SteadyClock::now() < worker.until;
        seed += worker.step) {
+    limit_processor_time(worker.seed_time_max);
     Trace trace(0);
     const SeedResult result = kind.run(seed, trace);
     std::string line = fmt::format("{} {} {}", seed, result.failure.empty() ? 1 : 0, to_millis(result.simulated));
@@ -82,8 +108,7 @@ void work(const Kind& kind, const Worker& worker, int out) {
 void start(const Kind& kind, Worker& worker) {
   int ends[2];
   if (pipe(ends) != 0) std::abort();
-  std::fflush(stdout);
-  worker.pid = fork();
+  worker.pid = fork_or_exit();
   if (worker.pid == 0) {
     close(ends[0]);
     work(kind, worker, ends[1]);
@@ -95,7 +120,7 @@ void start(const Kind& kind, Worker& worker) {
 
 void note_failure(Totals& totals, std::uint64_t seed, const std::string& how) {
   ++totals.failed;
-  if (totals.first_failures.size() < 20) totals.first_failures.push_back(seed);
+  if (!totals.first_failure) totals.first_failure = seed;
   fmt::print("seed {} {}\n", seed, how);
   std::fflush(stdout);
 }
@@ -112,6 +137,16 @@ void note_line(const std::string& line, Worker& worker, Totals& totals) {
   for (auto& total : totals.checks) total += (in >> n) ? n : 0;
   if (held == 0) note_failure(totals, seed, "FAILED: " + line.substr(line.find('\t') + 1));
   worker.next = seed + worker.step;
+}
+
+void note_death(const Worker& worker, int status, Totals& totals) {
+  const bool is_endless = WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF;
+  std::string cause = fmt::format("exit code {}", WEXITSTATUS(status));
+  if (WIFSIGNALED(status)) cause = strsignal(WTERMSIG(status));
+  if (is_endless) cause = fmt::format("no end after {} ms of processor time", worker.seed_time_max.count());
+  if (!totals.first_failure) totals.first_is_endless = is_endless;
+  ++totals.seeds;
+  note_failure(totals, worker.next, fmt::format("DIED ({})", cause));
 }
 
 // False: the worker has ended and has nothing more to do.
@@ -131,8 +166,7 @@ bool read_from(const Kind& kind, Worker& worker, Totals& totals) {
   waitpid(worker.pid, &status, 0);
   const bool ran_out_of_time = status == 0 && SteadyClock::now() >= worker.until;
   if (worker.next > worker.last || ran_out_of_time) return false;
-  ++totals.seeds;
-  note_failure(totals, worker.next, "DIED (an ASSERT?)");
+  note_death(worker, status, totals);
   worker.next += worker.step;
   if (worker.next > worker.last) return false;
   start(kind, worker);
@@ -158,7 +192,25 @@ int report(const Kind& kind, const Totals& totals, double seconds_taken, bool ne
   return totals.failed > 0 || (zero && needs_every_kind) ? 1 : 0;
 }
 
-int run_until(const Kind& kind, Range range, SteadyClock::time_point until, unsigned jobs) {
+// The seed runs in a child, so that its crash cannot replace our exit code. The gate records no failure for a signal.
+void show_first_failure(const Kind& kind, const Totals& totals, std::chrono::milliseconds seed_time_max) {
+  if (!totals.first_failure) return;
+  const std::uint64_t seed = *totals.first_failure;
+  if (totals.first_is_endless) return print_replay_command(kind, seed);
+  const pid_t child = fork_or_exit();
+  if (child == 0) {
+    limit_processor_time(seed_time_max);
+    const int code = run_seed(kind, seed, false);
+    std::fflush(stdout);
+    _exit(code);
+  }
+  int status = 0;
+  waitpid(child, &status, 0);
+  if (WIFSIGNALED(status)) print_replay_command(kind, seed);
+}
+
+int run_until(const Kind& kind, Range range, SteadyClock::time_point until, unsigned jobs,
+              std::chrono::milliseconds seed_time_max) {
   const auto began = SteadyClock::now();
   const auto elapsed = [&] { return std::chrono::duration<double>(SteadyClock::now() - began).count(); };
   const bool is_drawn = until != SteadyClock::time_point::max();
@@ -172,6 +224,7 @@ int run_until(const Kind& kind, Range range, SteadyClock::time_point until, unsi
     workers[i].last = range.to;
     workers[i].step = jobs;
     workers[i].until = until;
+    workers[i].seed_time_max = seed_time_max;
     if (workers[i].next <= workers[i].last) start(kind, workers[i]);
   }
   std::erase_if(workers, [](const Worker& w) { return w.pid < 0; });
@@ -192,14 +245,14 @@ int run_until(const Kind& kind, Range range, SteadyClock::time_point until, unsi
   }
   const int code =
       report(kind, totals, elapsed(), totals.seeds >= (is_drawn ? every_kind_drawn_from : every_kind_from));
-  if (!totals.first_failures.empty()) return run_seed(kind, totals.first_failures.front(), false), 1;
+  show_first_failure(kind, totals, seed_time_max);
   return code;
 }
 
 }  // namespace
 
-int run_range(const Kind& kind, Range range, unsigned jobs) {
-  return run_until(kind, range, SteadyClock::time_point::max(), jobs);
+int run_range(const Kind& kind, Range range, unsigned jobs, std::chrono::milliseconds seed_time_max) {
+  return run_until(kind, range, SteadyClock::time_point::max(), jobs, seed_time_max);
 }
 
 int run_new_seeds(const Kind& kind, std::chrono::seconds time, unsigned jobs) {
@@ -207,11 +260,13 @@ int run_new_seeds(const Kind& kind, std::chrono::seconds time, unsigned jobs) {
   std::random_device entropy;
   const std::uint64_t first = std::uniform_int_distribution(first_min, first_max)(entropy);
   fmt::print("new seeds of {} begin at {} (commit {}), and run for {} s\n", kind.name, first, commit, time.count());
-  return run_until(kind, {first, first + first_max}, SteadyClock::now() + time, jobs);
+  return run_until(kind, {first, first + first_max}, SteadyClock::now() + time, jobs, default_seed_time_max);
 }
 
 int run_seed(const Kind& kind, std::uint64_t seed, bool trace) {
   Trace story(trace ? 0 : tail_lines, trace ? stdout : nullptr);
+  // A crash would take the buffered end of the trace with it, and an endless seed would never show it.
+  if (trace) std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
   dying_trace = &story;
   signal(SIGABRT, on_abort);
   const SeedResult result = kind.run(seed, story);
@@ -222,8 +277,8 @@ int run_seed(const Kind& kind, std::uint64_t seed, bool trace) {
                to_millis(result.simulated) / 1000, story.hash());
     return 0;
   }
-  fmt::print("{}FAILED: {}\nagain with: edgelog-sim {} --seed {} --trace   (commit {})\n", story.tail(), result.failure,
-             kind.name, seed, commit);
+  fmt::print("{}FAILED: {}\n", story.tail(), result.failure);
+  print_replay_command(kind, seed);
   return 1;
 }
 

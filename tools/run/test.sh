@@ -27,6 +27,7 @@ googletest_of() {  # googletest_of PATH: prints that folder's program, if it has
   local folder=${1%/}
   case "$folder" in
     tests/sim/scenarios) echo test_sim_scenarios ;;
+    tests/sim/runner_tests) echo test_sim_runner ;;
     tests/sim/cluster/scenarios) echo test_cluster_scenarios ;;
     tests/sim/power_cuts | tests/property) echo "test_${folder##*/}" ;;
     tests/unit/*) folder=${folder#tests/unit/}; echo "test_${folder//\//_}" ;;
