@@ -319,14 +319,15 @@ void Session::tell_refused() {
 }
 
 // What comes a second time, and was taken when it came first, only waits for its acknowledgement. What the server sends
-// again comes before everything new (MQTT 5, 4.6).
+// again comes before everything new (MQTT 5, 4.6). A new message has the DUP flag too if the server had sent it in
+// vain, and Mosquitto 2.0.11 has so many of those that their ids come round to the ones that were taken.
 bool Session::on_publish(const Publish& packet, std::size_t missing_bytes) {
   const bool acknowledged = packet.qos != Qos::at_most_once;
   const bool may_come_again = acknowledged && options_.expiry.value() > 0;
   const std::uint64_t digest = may_come_again ? digest_of(packet.topic, packet.payload) : 0;
-  if (acknowledged && !packet.duplicate) taken_before_.clear();
   const auto before = taken_before_.find(packet.id);
-  const bool taken = may_come_again && before != taken_before_.end() && before->second == digest;
+  const bool taken = may_come_again && packet.duplicate && before != taken_before_.end() && before->second == digest;
+  if (acknowledged && !taken) taken_before_.clear();
   blocked_ = !taken && !handlers_.message(packet, packet.payload.size() + missing_bytes);
   if (blocked_) return false;
   ++messages_;

@@ -88,6 +88,7 @@ class Session {
 
   bool ready() const { return phase_ == Phase::ready; }
   bool accepted() const { return ready() || phase_ == Phase::subscribing; }
+  bool kept() const { return kept_; }                     // once accepted(): the server still had the session
   const ServerLimits& limits() const { return limits_; }  // of the latest connection
   // What this server does not give the client, in a sentence; empty if it lacks nothing.
   std::string shortfall() const;

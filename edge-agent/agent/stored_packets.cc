@@ -3,70 +3,137 @@
 #include <algorithm>
 #include <array>
 #include <functional>
-#include <utility>
 
 #include "common/base/bytes.h"
 
 namespace edgelog::agent {
 namespace {
 
+constexpr int lap = 65'536;  // of the ids, with the 0 that no packet has
+// It covers the window and the queue of 100,000 messages that docs/connect/inputs.md configures.
+constexpr int ids_kept = 2 * lap;
+// Where messages leave nothing in the log, an entry without a digest follows after so many ids. So even after a kill,
+// the first new message lies at most this far ahead of the last entry, unless the server has skipped ids.
+constexpr int entry_distance_max = 500;
+constexpr std::uint32_t no_digest = 0;
+constexpr std::size_t doubted_max = 1000;
 constexpr std::size_t packet_entry_bytes = 6;
+constexpr std::size_t log_changes_max = 20'000, log_bytes_max = packet_entry_bytes * ids_kept * 2;
 
-void append_packet(std::string& entries, const StoredPackets::Packet& packet) {
+void append_entry(std::string& entries, std::uint32_t position, std::uint32_t digest) {
   std::array<std::byte, packet_entry_bytes> entry{};
-  store_big(entry.data(), packet.id);
-  store_big(entry.data() + 2, packet.digest);
+  store_big(entry.data(), static_cast<std::uint16_t>(position));
+  store_big(entry.data() + 2, digest);
   entries += as_text(entry);
 }
+
+// An id that does not lie ahead has gone all the way round.
+int steps_to(std::uint16_t id, std::uint32_t from) { return lap - static_cast<std::uint16_t>(from - id); }
 
 }  // namespace
 
 void StoredPackets::restore(std::string_view entries) {
+  ++changes_in_log_;
+  bytes_in_log_ += entries.size();
   for (; entries.size() >= packet_entry_bytes; entries.remove_prefix(packet_entry_bytes)) {
     const std::byte* const entry = as_bytes(entries).data();
     advance_to(load_big<std::uint16_t>(entry));
-    packets_.push_back({newest_, load_big<std::uint32_t>(entry + 2)});
-    log_has_entries_ = true;
+    entries_.push_back({newest_, load_big<std::uint32_t>(entry + 2)});
   }
+}
+
+void StoredPackets::disconnected() {
+  has_new_message_ = false;
+  places_.clear();
+  doubted_.clear();
+}
+
+void StoredPackets::forget() {
+  must_rewrite_ = must_rewrite_ || !entries_.empty();
+  entries_.clear();
 }
 
 bool StoredPackets::has(const Packet& packet) const {
-  if (!packet.resent) return false;
-  const auto found = std::ranges::lower_bound(packets_, age_of(packet.id), std::greater<>(),
-                                              [this](const Packet& one) { return age_of(one.id); });
-  return found != packets_.end() && found->id == packet.id && found->digest == packet.digest;
+  return std::ranges::any_of(places_of(packet), [](const Place& one) { return one.is_certain && one.has_message; });
 }
 
-// An id that does not lie ahead has gone all the way round.
+// None: the message is new.
+std::vector<StoredPackets::Place> StoredPackets::places_of(const Packet& packet) const {
+  if (!packet.resent || entries_.empty()) return {};
+  if (std::vector<Place> places = places_; !places.empty()) {
+    const int steps = steps_to(packet.id, newest_ - static_cast<std::uint32_t>(places.front().age));
+    for (Place& place : places) place.age -= steps;
+    // The run is over as soon as the message may lie beyond the newest.
+    places = places.front().age < 0 ? std::vector<Place>() : fitting(places, packet.digest);
+    if (!places.empty() || is_in_doubt()) return places;
+  }
+  if (steps_to(packet.id, newest_) <= entry_distance_max + 1) return {};  // 1 for the id 0
+  const int age = age_of(packet.id);
+  return fitting({{age, age < window}, {age + lap, false}}, packet.digest);
+}
+
+// Beyond the window an id proves nothing, since a server with a full queue skips ids. A place there becomes certain
+// with a message that was stored only once, and under this very id. An id without an entry says nothing either way.
+std::vector<StoredPackets::Place> StoredPackets::fitting(const std::vector<Place>& places, std::uint32_t digest) const {
+  std::vector<Place> left;
+  for (Place place : places) {
+    if (!place.is_certain && place.age > age_of(entries_.front())) continue;
+    const auto entry = std::ranges::lower_bound(entries_, place.age, std::greater<>(),
+                                                [this](const Entry& one) { return age_of(one); });
+    place.has_message = entry != entries_.end() && age_of(*entry) == place.age && entry->digest != no_digest;
+    if (place.has_message && entry->digest != digest) continue;
+    const bool is_known = !left.empty() && left.front().is_certain && left.front().has_message;
+    place.is_certain = place.is_certain || (place.has_message && !is_known && is_unique(*entry));
+    left.push_back(place);
+  }
+  return left;
+}
+
+bool StoredPackets::is_unique(const Entry& entry) const {
+  return std::ranges::none_of(
+      entries_, [&](const Entry& other) { return other.digest == entry.digest && other.position != entry.position; });
+}
+
+void StoredPackets::passed(const Packet& packet, bool stored) {
+  places_ = places_of(packet);
+  if (std::ranges::any_of(places_, &Place::is_certain)) return doubted_.clear();
+  if (!places_.empty() && doubted_.size() < doubted_max) return void(doubted_.emplace_back(packet, stored));
+  places_.clear();
+  for (const auto& [earlier, was_stored] : std::exchange(doubted_, {})) append(earlier, was_stored);
+  append(packet, stored);
+}
+
 void StoredPackets::advance_to(std::uint16_t id) {
-  const int steps = 65'536 - age_of(id);
-  while (!packets_.empty() && age_of(packets_.front().id) + steps >= window) packets_.pop_front();
-  ids_since_rewrite_ += steps;
-  newest_ = id;
+  newest_ += static_cast<std::uint32_t>(steps_to(id, newest_));
+  while (!entries_.empty() && age_of(entries_.front()) >= ids_kept) entries_.pop_front();
 }
 
 // Where a server takes the lowest free id, an equal new message would pass for a stored one and be lost.
-void StoredPackets::passed(const Packet& packet, bool stored) {
-  const bool is_behind = age_of(packet.id) < window;
-  if (packet.resent && is_behind && !packets_.empty()) return;
-  reuses_ids_ = reuses_ids_ || (is_behind && has_new_message_);
+void StoredPackets::append(const Packet& packet, bool stored) {
+  if (age_of(packet.id) < window) {
+    forget();
+    reuses_ids_ = reuses_ids_ || (has_new_message_ && !packet.resent);
+  }
   has_new_message_ = !packet.resent;
   advance_to(packet.id);
-  if (!stored || reuses_ids_) return;
-  packets_.push_back(packet);
-  append_packet(unsaved_, packet);
+  const bool is_due = !entries_.empty() && age_of(entries_.back()) >= entry_distance_max;
+  if (reuses_ids_ || (!stored && !is_due)) return;
+  entries_.push_back({newest_, stored ? packet.digest : no_digest});
+  append_entry(unsaved_, newest_, entries_.back().digest);
 }
 
-// The log's entries and the server's messages in flight span at most three windows, so no id occurs twice in them.
 std::optional<StoredPackets::Change> StoredPackets::take_change() {
-  Change change{std::exchange(unsaved_, {}), ids_since_rewrite_ >= window};
-  if (change.entries.empty() && !(change.replaces && log_has_entries_)) return std::nullopt;
+  if (unsaved_.empty() && !must_rewrite_) return std::nullopt;
+  Change change{std::exchange(unsaved_, {})};
+  change.replaces = std::exchange(must_rewrite_, false) || changes_in_log_ >= log_changes_max ||
+                    bytes_in_log_ + change.entries.size() > log_bytes_max;
   if (change.replaces) {
     change.entries.clear();
-    for (const Packet& packet : packets_) append_packet(change.entries, packet);
-    ids_since_rewrite_ = 0;
+    for (const Entry& entry : entries_) append_entry(change.entries, entry.position, entry.digest);
+    changes_in_log_ = bytes_in_log_ = 0;
   }
-  log_has_entries_ = !change.entries.empty();
+  ++changes_in_log_;
+  bytes_in_log_ += change.entries.size();
   return change;
 }
 

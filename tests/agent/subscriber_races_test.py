@@ -1,15 +1,13 @@
 """Messages that meet a subscriber's start or stop. The site's server is a script, which chooses the order of packets."""
 
-import contextlib
 import socket
-import threading
 
 import pytest
 
 from tests.agent.device_site import PATIENCE, DeviceCase
-from tests.agent.mqtt_wire import PINGRESP, PUBACK, Client, packet, short, sized, text
+from tests.agent.mqtt_wire import PUBACK, Client, packet, short, sized, text
 
-CONNECT, SUBSCRIBE, PINGREQ = 1, 8, 12
+CONNECT, SUBSCRIBE = 1, 8
 ALL, FRONT = 'events/doors/+', 'events/+/front'
 
 
@@ -59,12 +57,6 @@ class Server(Client):
         while self.expect(PUBACK)[:2] != short(self.last_id):
             pass
 
-    def answer_pings(self):
-        with contextlib.suppress(OSError, ValueError):  # The test has closed the connection.
-            while first := self._read()[0]:
-                if first >> 4 == PINGREQ:
-                    self.send(packet(PINGRESP << 4, b''))
-
 
 class Races(DeviceCase):
     def setUp(self):
@@ -74,7 +66,7 @@ class Races(DeviceCase):
         self.listener, self.server = self.enterContext(socket.create_server(('127.0.0.1', 0))), None
         self.listener.settimeout(PATIENCE)
 
-    def restart(self, *filters, identifies=True):
+    def restart(self, *filters, identifies=True, kept=True):
         if self.agent:
             self.server.await_stored()
             self.agent.kill()
@@ -83,7 +75,7 @@ class Races(DeviceCase):
             self.mqtt,
             settings=f'[[input]]\nmapping = "json"\nport = {self.listener.getsockname()[1]}\nfilters = {[*filters]}',
         )
-        self.server = Server(self.listener, self.server.last_id if self.server else 0, identifies)
+        self.server = Server(self.listener, self.server.last_id if self.server and kept else 0, identifies)
         self.addCleanup(self.server.close)
         return self.server
 
@@ -130,15 +122,24 @@ class Races(DeviceCase):
         self.assertEqual(self.stored(), [1, 1])
         self.await_note(f'may be stored twice: equal ones in a row fit the filters {FRONT} and {ALL}')
 
-    @pytest.mark.full
-    def test_a_server_that_resends_more_than_the_agent_remembers_is_reported(self):
-        def resend(count):
-            server.send(*(packet(0x3A, text('events/doors/front') + server.next_id() + b'\0{"n":1}') for _ in range(count)))
-            server.await_stored()
-            return self.agent.log.read_text().count('may be stored twice')
+    def resend(self, first_id, numbers):
+        self.server.last_id = first_id - 1
+        topic = text('events/doors/front')
+        self.server.send(*(packet(0x3A, topic + self.server.next_id() + b'\0{"n":%d}' % number) for number in numbers))
 
-        server = self.restart(ALL)
-        server.settle_filter(ALL)
-        self.assertEqual([resend(20_000), resend(1), resend(1)], [0, 1, 1])
-        threading.Thread(target=server.answer_pings, daemon=True).start()  # The note ends with the connection.
-        self.await_note('has resent more than 20000')
+    def test_resends_from_far_back_that_could_be_new_messages_are_stored_with_a_warning(self):
+        self.restart(ALL).settle_filter(ALL)
+        self.resend(1, [1, 1, 2, 1])
+        self.resend(30_000, [3])
+        self.restart(ALL).settle_filter(ALL)
+        self.resend(1, [1, 1, 2, 1])
+        self.resend(30_000, [3, 4])
+        self.assertEqual(self.stored(), [1, 1, 2, 1, 3, 1, 1, 4])
+        self.assertEqual(self.agent.log.read_text().count('may be stored twice'), 1)
+
+    def test_a_new_session_has_no_resends_of_the_old_one(self):
+        self.restart(ALL).settle_filter(ALL)
+        self.resend(1, [1])
+        self.restart(ALL, kept=False).settle_filter(ALL)
+        self.resend(1, [1])
+        self.assertEqual(self.stored(), [1, 1])

@@ -41,14 +41,6 @@ bool is_test(std::string_view topic, std::string_view payload) {
   return whole_level && dash != std::string_view::npos && dash > 0;
 }
 
-// Mosquitto 2.0.11 sends its whole queue once acknowledgements come, whatever Receive Maximum says.
-std::string exceeded_window_note(std::string_view address) {
-  return fmt::format(
-      "messages may be stored twice: {} has resent more than {}, which is all that the agent allows in flight and can "
-      "recognise; upgrade that server (Mosquitto 2.0.11 has this fault, 2.0.20 does not)",
-      address, unacknowledged_max);
-}
-
 }  // namespace
 
 MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& notes, Intake& intake, Driver& driver)
@@ -103,7 +95,6 @@ std::vector<std::string> MqttInput::notes() const {
         "in the settings of Mosquitto at {}, replace `queue_qos0_messages true` by "
         "`upgrade_outgoing_qos true`; the old line lets queues grow without limit, and can hold back alarms",
         address_));
-  if (resent_ > unacknowledged_max) all.push_back(exceeded_window_note(address_));
   if (!copies_.doubted_filters().empty())
     all.push_back(
         fmt::format("messages may be stored twice: equal ones in a row fit the filters {}, and {} has no subscription "
@@ -260,7 +251,14 @@ void MqttInput::subscribe_to_discovery() {
   for (const mqtt::SessionOptions::Filter& filter : discovery_filters()) session_.subscribe(filter);
 }
 
+// This comes before the first message of the connection, which may arrive together with the CONNACK.
+void MqttInput::forget_lost_session() {
+  const bool is_untouched = !has_session_ && session_.last_message() == asked_;
+  if (is_untouched && session_.accepted() && !session_.kept()) packets_.forget();
+}
+
 void MqttInput::received() {
+  forget_lost_session();
   if (auto change = packets_.take_change())
     driver_.keep_notes({packets_name_, std::move(change->entries), change->replaces});
   note_place();
@@ -287,6 +285,7 @@ bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) 
   // Test messages are all equal, and a second one does no harm.
   const bool is_copy = copies_.is_copy(packet) && !is_test(packet.topic, as_text(packet.payload));
   if (stopping_ && !is_copy) return false;
+  forget_lost_session();
   if (!has_session_) queue_age_.waited(away_since_.value_or(received_at_), io::boottime_now());
   // An old snapshot was not published just now, so it has no copies. The intake still notes that the server retains it.
   const bool is_old =
@@ -300,8 +299,11 @@ bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) 
   if (!is_repeat && !(is_old ? take_old_snapshot(packet, payload_bytes) : is_copy || take(packet, payload_bytes)))
     return false;
   if (may_come_again) packets_.passed(mark, was_stored_);
-  if (packet.duplicate && ++resent_ == unacknowledged_max + 1U)
-    LOG(warning, "input {}: {}", name_, exceeded_window_note(address_));
+  if (may_come_again && was_stored_ && packets_.is_in_doubt() && !std::exchange(warned_of_resends_, true))
+    LOG(warning,
+        "input {}: messages may be stored twice: {} seems to resend from more than {} messages back, and their "
+        "payloads do not tell them from new ones; upgrade that server (Mosquitto 2.0.11 does so, 2.0.20 does not)",
+        name_, address_, unacknowledged_max);
   if (is_copy || !is_old) copies_.passed(packet);
   if (!is_copy && !is_old && packet.qos != mqtt::Qos::at_most_once) last_acknowledged_was_stored_ = was_stored_;
   queue_age_.received();
@@ -534,7 +536,7 @@ void MqttInput::ended(const std::string& why) {
     }
   }
   packets_.disconnected();
-  resent_ = 0;
+  warned_of_resends_ = false;
   restart_.doubt();
   deaf_since_.reset();
   awaits_snapshots_ = true;

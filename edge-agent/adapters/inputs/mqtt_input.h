@@ -73,6 +73,7 @@ class MqttInput : public Inlet {
   void follow_announced();
   void note_overlaps(const std::string& topic, const AnnouncedEntities::Topics& others);
   bool renews_window();
+  void forget_lost_session();
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
@@ -125,7 +126,7 @@ class MqttInput : public Inlet {
   bool is_first_session_ = false;     // The input had never been at this server before this connection.
   std::uint32_t queued_at_qos0_ = 0;  // messages that came on this connection before its subscriptions were answered
   bool server_queues_qos0_ = false;
-  std::uint64_t resent_ = 0;  // messages that came on this connection with the DUP flag
+  bool warned_of_resends_ = false;  // on this connection
   std::optional<Instant> deaf_since_;
   Instant tested_at_{};
   AnnouncedEntities::Topics announced_filters_;  // with a wildcard

@@ -181,6 +181,19 @@ TEST(Session, AnAcknowledgementThatTheServerDidNotReadMakesNoSecondEvent) {
   EXPECT_EQ(server.next<Puback>().id, 7);
 }
 
+TEST(Session, AnEqualMessageIsNewWhenItsIdHasComeRound) {
+  Server server;
+  server.accept(false);
+  server.publish(1, "a");
+  server.session->acknowledge_through(server.session->last_message());
+  server.session->closed();
+  server.next<Puback>();
+  server.accept(true);
+  for (int id = 2; id <= 65'535; ++id) server.publish(static_cast<std::uint16_t>(id), "a", true);
+  server.publish(1, "a", true);
+  EXPECT_EQ(server.messages.size(), 65'536U);
+}
+
 TEST(Session, AServerThatForgotTheSessionSendsNewMessagesUnderOldIds) {
   Server server;
   server.accept(false);
