@@ -33,8 +33,22 @@ std::vector<Node*> World::fill_topic() {
     return error == wire::ErrorCode::none || error == wire::ErrorCode::topic_already_exists;
   });
   pass(seconds(1));
-  find_topic(filler_topic);
-  if (!pass_until(client_timeout, [this] { return topics_.contains(filler_topic); })) return {};
+  // A client learns only from its next request that a power cut has ended its connection, and then asks again. But the
+  // first broker that answers must know the topic.
+  wire::MetadataRequest find;
+  find.topics.emplace().push_back({{}, filler_topic});
+  const auto answered = std::make_shared<bool>(false);
+  for (int tries = 0; tries < net_.size() * 3 && !*answered; ++tries) {
+    admin_->call<wire::MetadataResponse>(some_broker(), find, 12, client_timeout, [this, answered](const auto* found) {
+      if (found == nullptr) return say("find {}: the connection is lost", filler_topic);
+      *answered = true;
+      const auto& topic = found->topics.at(0);
+      say("find {}: error {}", filler_topic, static_cast<int>(topic.error_code));
+      if (topic.error_code == wire::ErrorCode::none) topics_[filler_topic] = topic.topic_id;
+    });
+    pass_until(client_timeout, [&] { return *answered; });
+  }
+  if (!topics_.contains(filler_topic)) return {};
   const PartitionId id{topics_.at(filler_topic), PartitionIndex{0}};
   std::vector<Node*> keepers;
   for (const auto& node : nodes_)
