@@ -27,6 +27,9 @@ void ModelPartition::cut(std::int64_t end) {
 void ModelPartition::count(const ModelBatch& batch) {
   if (batch.producer.id == no_producer) return;
   auto& latest = sent[batch.producer.id.value()];
+  // The id had been forgotten and began anew, even if a crash has kept this batch and lost the forgetting. Its producer
+  // has given the earlier numbers to other records, so it cannot send the earlier batches again.
+  if (next_sequence[batch.producer.id.value()] != batch.producer.first.value()) latest.clear();
   latest.push_back(batch.spec);
   if (latest.size() > Producers::window) latest.pop_front();
   next_sequence[batch.producer.id.value()] = (batch.producer.first + batch.producer.count).value();

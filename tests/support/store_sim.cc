@@ -214,6 +214,9 @@ void StoreSim::truncate() {
   // The epoch in which the last batch that stays was written, or a later one.
   LeaderEpoch epoch = std::max(p->epoch_at(to + -1), LeaderEpoch{0});
   if (chance(1, 2)) epoch = p->position().epoch;
+  // Only a leader whose marker is committed forgets producers (K17 in cloud-broker/cluster), so every later one has it.
+  for (const auto& horizon : p->log().horizons())
+    if (horizon.at <= to) epoch = std::max(epoch, horizon.epoch);
   say("p{} truncate to {} of epoch {}", number, to.value(), epoch.value());
   fault(StoreFault::truncation);
   model.truncating = true;

@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "tests/support/store_model.h"
+
 namespace edgelog::testing {
 namespace {
 
@@ -26,6 +28,23 @@ TEST(StoreSim, TheSameSeedTellsTheSameStory) {
     EXPECT_FALSE(first.empty());
     EXPECT_EQ(first, second);
   }
+}
+
+// A crash kept the first batch of an id's new beginning, and lost that the id had been forgotten.
+TEST(StoreSim, AProducerThatBeganAnewSendsNoBatchOfItsEarlierNumbersAgain) {
+  ModelPartition model;
+  for (const int records : {5, 7}) {
+    ModelBatch batch;
+    batch.base = model.end();
+    batch.end = batch.base + records;
+    batch.producer = {ProducerId{1}, ProducerEpoch{0}, Sequence{0}, records, Offset{batch.base}};
+    batch.spec.records = records;
+    model.batches.push_back(batch);
+  }
+  const broker::Producers producers = model.replay({});
+  ASSERT_EQ(model.sent.at(1).size(), 1U);
+  EXPECT_EQ(model.sent.at(1).front().records, 7);
+  EXPECT_TRUE(producers.check(model.batches.back().producer).duplicate);
 }
 
 }  // namespace
