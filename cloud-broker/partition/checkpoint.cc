@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "cloud-broker/log/sealed.h"
+#include "cloud-broker/partition/compaction_pass.h"
 #include "cloud-broker/partition/store_state.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -15,11 +16,17 @@ namespace {
 constexpr std::size_t syncs_max = 64;
 // Removing a file can take milliseconds. After thousands of partitions have rolled, retention removes the others.
 constexpr std::size_t pruned_snapshots_max = 32;
+
+// Whether a stop now leaves files that no manifest names. Only a start that does not trust the checkpoint removes them.
+bool leaves_files(const StoreState& store) {
+  const auto awaits_sync = [](const auto& each) { return CompactionPass::awaits_sync(each.second->log()); };
+  return !store.context.doomed.empty() || std::ranges::any_of(store.partitions, awaits_sync);
+}
 }  // namespace
 
 void StoreState::begin_checkpoint(bool clean) {
   if (failed_) return;
-  if (checkpoint_) {
+  if (checkpoint_ || cut_is_due()) {  // S13
     checkpoint_again_ = true;
     return;
   }
@@ -173,7 +180,7 @@ Status StoreState::write_checkpoint(int turn) {
     state.round = checkpoint_->round;
     state.generation = journal_->generation();
     state.change = context.last_change;
-    state.clean = checkpoint_clean_;
+    state.clean = checkpoint_clean_ && !leaves_files(*this);
     for (auto& position : checkpoint_->positions) {
       Partition* const partition = find(position.partition);
       if (partition == nullptr) continue;

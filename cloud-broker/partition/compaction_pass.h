@@ -26,6 +26,8 @@ class CompactionPass {
   bool step(std::uint64_t& budget, WallMillis wall);
   // Deletes the unfinished file. Finished ones still replace their segments.
   void abandon();
+  // Whether a finished file of any pass has yet to replace its segments.
+  static bool awaits_sync(const PartitionLog& log) { return log.compacting_ > 0; }
 
  private:
   enum class Phase : std::uint8_t { collecting, rewriting, releasing };

@@ -304,16 +304,22 @@ TimedOffset PartitionLog::max_timestamp(Offset limit) {
       largest = segment.info.max_timestamp;
       continue;
     }
+    const auto first = find_in(number, std::max(log_start_, segment.info.base));
+    if (!first) return {.error = failed(first.error())};
+    if (!*first) continue;
     auto opened = file(segment);
     if (!opened) return {.error = failed(opened.error())};
     const std::uint64_t to = disk_bytes(segment);
-    const disklog::WalkPlan plan{0, to, segment.info.base, segment.info.jumps(), to};
+    const disklog::WalkPlan plan{(*first)->position, to, (*first)->offset, segment.info.jumps(), to};
     auto walked = disklog::walk(context_.disk, *opened, plan, [&](const record::BatchHeader& header, std::uint64_t) {
       if (header.base_offset >= limit) return false;
-      if (header.next_offset() > log_start_) largest = std::max(largest, header.max_timestamp);
+      largest = std::max(largest, header.max_timestamp);
       return true;
     });
     if (!walked) return {.error = failed(unreadable(walked.error()))};
+    if (walked->stop == disklog::WalkStop::bad)
+      return {.error = failed(Error{Code::corrupt, fmt::format("{} at byte {}: {}", segment_path(segment.info),
+                                                               walked->position, walked->why)})};
   }
   return largest < 0 ? TimedOffset{} : offset_for_time(largest, limit);
 }

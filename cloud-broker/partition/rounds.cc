@@ -108,6 +108,7 @@ void StoreState::write_ahead() {
 
 void StoreState::start_round() {
   if (failed_ || !journal_) return;
+  if (checkpoint_clean_) return;  // S12
   if (auto written = write_slice(); !written) trouble(written.error());
   if (failed_) return;
   if (round_) return write_ahead();
@@ -208,6 +209,7 @@ void StoreState::end_round(Status status) {
   // Callers may append and end their turn from within.
   const auto& told = context.config.replicated ? events_.on_flushed : events_.on_committed;
   if (!advanced.empty() && told) told(advanced);
+  perform_cuts();
   for (auto& waiter : round.waiters) waiter();
   starts_flushed(round);
   const std::uint64_t since = context.metrics.appended_bytes.value() - bytes_at_checkpoint_;
@@ -215,6 +217,15 @@ void StoreState::end_round(Status status) {
     begin_checkpoint();  // bounds what a start reads again
   start_round();
   advance_close();
+}
+
+void StoreState::perform_cuts() {
+  while (cut_is_due()) {
+    const auto perform = std::move(cuts_.front().perform);
+    cuts_.pop_front();
+    perform();
+  }
+  if (!checkpoint_ && !closing_ && std::exchange(checkpoint_again_, false)) begin_checkpoint();
 }
 
 void StoreState::starts_flushed(const Round& round) {
@@ -253,12 +264,13 @@ void StoreState::truncate(const PartitionId& id, LogPosition to, std::function<v
     log.failed(cut.error());
     return done();
   }
-  when_durable([this, id, cut = *cut, done = std::move(done)] {
+  auto perform = [this, id, cut = *cut, done = std::move(done)] {
     if (Partition* const still = find(id)) {
       if (auto truncated = still->log().truncate(cut); !truncated) return fail(std::move(truncated).error());
     }
     done();
-  });
+  };
+  cuts_.push_back({context.last_change, std::move(perform)});
 }
 
 void StoreState::restart(const PartitionId& id, Offset base, Offset log_start, std::function<void()> done) {
@@ -276,12 +288,13 @@ void StoreState::restart(const PartitionId& id, Offset base, Offset log_start, s
     log.failed(planned.error());
     return done();
   }
-  when_durable([this, id, change = *planned, done = std::move(done)] {
+  auto perform = [this, id, change = *planned, done = std::move(done)] {
     if (Partition* const still = find(id)) {
       if (auto restarted = still->log().restart(change); !restarted) return fail(std::move(restarted).error());
     }
     done();
-  });
+  };
+  cuts_.push_back({context.last_change, std::move(perform)});
 }
 
 // Deleted only now: the change that lets them go is durable. What a crash leaves over, recovery removes.

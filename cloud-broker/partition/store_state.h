@@ -65,6 +65,11 @@ class StoreState {
     std::uint64_t appends = 0, change = 0;
     std::function<void()> done;
   };
+  // A truncation or a new beginning. It takes effect at the end of the round that makes its change durable.
+  struct Cut {
+    std::uint64_t change = 0;
+    std::function<void()> perform;
+  };
   struct RoundPlan {
     disklog::RoundContents contents;
     std::vector<Bytes> payload;
@@ -85,6 +90,8 @@ class StoreState {
   void begin_round(RoundPlan plan);
   std::vector<std::function<void()>> take_waiters();
   void end_round(Status status);
+  bool cut_is_due() const { return !cuts_.empty() && cuts_.front().change <= context.durable_change; }
+  void perform_cuts();
   void starts_flushed(const Round& round);
   void remove_doomed(const std::vector<std::string>& doomed);
   void trouble(const Error& error);  // full: wait for space; else the end
@@ -170,6 +177,7 @@ class StoreState {
   std::uint64_t bytes_at_compaction_ = 0;  // appended, at its latest step
   std::optional<Round> round_;
   std::vector<Waiter> waiters_;  // not in a round yet, in the order of their numbers
+  std::deque<Cut> cuts_;         // in the order of their changes
   std::optional<CheckpointRun> checkpoint_;
   bool checkpoint_again_ = false, checkpoint_clean_ = false;
   bool slicing_ = false;  // a slice of a large batch is being synced

@@ -223,6 +223,32 @@ TEST_F(CompactionInSteps, AStopOrCrashLeavesNoUnfinishedFile) {
   }
 }
 
+TEST_F(CompactionInSteps, AStopWhileANewFileIsSyncedKeepsEveryRecordAndNoOldFile) {
+  bool ended_first = false;
+  for (int overtaking = 0; !ended_first; ++overtaking) {
+    SCOPED_TRACE(overtaking);
+    fill(7);
+    begin_rewriting();
+    c.world.store->save();  // so that the stop has few syncs left
+    c.world.commit();
+    while (c.world.disk.pending() == 0) c.world.store->tick(c.world.now = c.world.now + milliseconds(1), c.world.wall);
+    const auto compactions = c.world.store->metrics().compactions.value();
+    bool closed = false;
+    c.world.store->close([&](const Status& status) { closed = static_cast<bool>(status); });
+    for (int i = 0; i < overtaking && c.world.disk.pending() > 1; ++i) c.world.disk.complete(1);
+    ASSERT_LT(overtaking, 20);
+    ended_first = closed;
+    c.world.disk.complete(0);
+    ASSERT_EQ(c.world.store->metrics().compactions.value(), compactions + 1);
+    c.world.commit();
+    ASSERT_TRUE(closed);
+    c.reopen(false);
+    records();
+    ASSERT_EQ(c.p->damage(), "");
+    ASSERT_EQ(segment_files(), c.p->log().segments().size());
+  }
+}
+
 TEST_F(CompactionInSteps, KeysThatDoNotFitIntoMemoryWaitForLaterPasses) {
   c.world.config.compaction_key_bytes_max = 500;  // a quarter of a segment's keys
   c.reopen(false);

@@ -39,6 +39,31 @@ TEST(Store, AFlippedBitInDurableDataIsDamageAndOthersWork) {
   EXPECT_NE(world.store->find(partition_id(1))->damage(), "");
 }
 
+// Seed 291213381756 of the broker's simulator. A start does not look at the closed segment.
+TEST(Store, ADamagedHeaderHidesNoRecordFromTheSearchForTheLargestTimestamp) {
+  constexpr std::uint64_t magic_at = 16;
+  const std::uint64_t batch_bytes = make_batch({.value_bytes = 10'000}).size();
+  for (const std::uint64_t damaged : {0, 6}) {  // a deleted batch, and one between log start and the youngest
+    StoreWorld world;
+    world.open();
+    Partition& written = world.create(1, {.segment_bytes = 85'000});
+    for (int i = 0; i < 10; ++i) {
+      const std::int64_t timestamp = i == 5 || i == 7 ? 1'000 * i : 1'000;
+      ASSERT_EQ(world.append(written, {.value_bytes = 10'000, .timestamp = timestamp}).error, 0);
+      world.commit();
+    }
+    ASSERT_TRUE(written.delete_records(Offset{5}));
+    world.close();
+    world.disk.flip_bit(disklog::partition_path(partition_id(1)) + "/" + disklog::segment_name(Offset{0}, 0),
+                        damaged * batch_bytes + magic_at, 0);
+    world.open();
+    Partition& p = *world.store->find(partition_id(1));
+    const auto youngest = p.max_timestamp(p.committed());
+    EXPECT_EQ(youngest.error, damaged == 0 ? 0 : 56) << damaged;
+    EXPECT_EQ(youngest.offset, Offset{damaged == 0 ? 7 : -1}) << damaged;
+  }
+}
+
 // Seed 3367 of the broker's simulator. A start found the damage and could not write it down: the sync of the manifest
 // failed. The next one read what it had written from the page cache and let its checkpoint forget the evidence.
 TEST(Store, DamageThatOnlyThePageCacheTellsOfIsWrittenDownAgain) {

@@ -282,6 +282,55 @@ TEST(Replication, NoProducerIsForgottenWhileATruncationIsOnItsWay) {
   EXPECT_EQ(node.log().log().producers().snapshot(), producers);
 }
 
+// Seed 427847435199 of the simulator of transactions: somebody who waited for the same round began a checkpoint.
+TEST(Replication, ACheckpointForgetsNoTruncationOrNewBeginningThatHasYetToTakeEffect) {
+  for (const bool truncates : {true, false}) {
+    SCOPED_TRACE(truncates);
+    Node node;
+    node.log().begin_epoch(LeaderEpoch{10}, three);
+    node.append_records(truncates ? 6 : 0, 0);
+    node.commit();
+    node.idle_checkpoint();
+    const auto checkpoints = node.store->metrics().checkpoints.value();
+    node.log().note_vote(LeaderEpoch{11}, NodeId{2});
+    node.store->when_durable([&] { node.store->save(); });
+    const Offset cut{truncates ? 2 : 435};
+    if (truncates)
+      node.store->truncate(partition_id(1), {LeaderEpoch{10}, cut}, [] {});
+    else
+      node.store->restart(partition_id(1), cut, [] {});
+    node.commit();
+    ASSERT_GT(node.store->metrics().checkpoints.value(), checkpoints);
+    node.log().begin_epoch(LeaderEpoch{11}, three);
+    node.append_records(1, 2);
+    node.commit();
+    node.restart(true);
+    EXPECT_EQ(node.log().damage(), "");
+    EXPECT_EQ(node.log().end(), cut + 1);
+  }
+}
+
+TEST(Replication, ProducersThatATruncatedEpochForgotAreKnownAgain) {
+  Node node;
+  node.commit();
+  node.config.producer_ids_max = 1;
+  node.restart(false);
+  Partition& log = node.log();
+  log.begin_epoch(LeaderEpoch{10}, three);
+  for (const int producer : {7, 8, 9})
+    EXPECT_EQ(node.append(log, {.producer = ProducerId{producer}, .epoch = 0, .sequence = 0}).error, 0);
+  node.commit();
+  log.commit(Offset{3});
+  log.begin_epoch(LeaderEpoch{11}, three);
+  node.tick(seconds(60));
+  ASSERT_EQ(log.log().producers().size(), 1U);
+  node.store->truncate(partition_id(1), {LeaderEpoch{10}, Offset{3}}, [] {});
+  node.commit();
+  EXPECT_EQ(log.log().producers().size(), 3U);
+  node.restart(false);
+  EXPECT_EQ(node.log().log().producers().size(), 3U);
+}
+
 TEST(Replication, OfABrokerThatIsAloneAnEpochWithoutRecordsLeavesNoTrace) {
   StoreWorld world;
   world.open();
