@@ -44,10 +44,10 @@ def blocks(page, heading):
     return [(text, textwrap.dedent(code).strip().splitlines()) for text, code in zip(parts[::2], parts[1::2], strict=False)]
 
 
-def quick_start_steps():
+def quick_start_steps(page='install/install.md'):
     """("server" or "site", command) for each command after those that build the packages."""
     steps = []
-    for text, commands in blocks('install/install.md', 'Quick start')[1:]:
+    for text, commands in blocks(page, 'Quick start')[1:]:
         place = re.findall(r'[Oo]n the (server|site)\b', text)
         assert place, f'the page does not say on which machine to run {commands}'
         steps += [(place[-1], command) for command in commands]
@@ -119,10 +119,10 @@ class Events:
         until('every event is stored once', lambda: stored() == wanted, lambda: f'{stored()}\n{server.journal()}')
 
 
-def type_quick_start(server, site):
+def type_quick_start(server, site, page='install/install.md'):
     """Returns the password of the site's devices."""
     printed = password = ''
-    for place, command in quick_start_steps():
+    for place, command in quick_start_steps(page):
         system = server if place == 'server' else site
         if 'EL1-...' in command:
             told = system.type(command.replace('EL1-...', re.search(r'EL1-\S+', printed)[0]))

@@ -1,12 +1,14 @@
-"""Builds the release whose installation from source the packages take over, in the folder that other tests share."""
+"""Builds the releases that the packages upgrade, in the folder that other tests share."""
 
 import subprocess
+from pathlib import Path
 
 from tests.broker.upgrading import build_release
 from tests.support import harness
 from tests.support.harness import ROOT
 
-RELEASE = '096dc84'
+RELEASE = '096dc84'  # The packages take over its installation from source.
+LAST_RELEASE = '6a86c13b'
 
 
 def built_release():
@@ -20,5 +22,11 @@ def built_release():
     return tree
 
 
+def programs_of_last_release() -> Path:
+    names = (f'edgelog{name}' for name in ('', '-agent', '-broker', '-connect', '-enrol', '-gateway', '-streams'))
+    return build_release(LAST_RELEASE, tuple(names)) or harness.skip(f'git lacks the commit {LAST_RELEASE}')
+
+
 if __name__ == '__main__':
     built_release()
+    programs_of_last_release()
