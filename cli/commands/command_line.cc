@@ -97,7 +97,7 @@ Status run_program(const Command& command, std::vector<std::string> arguments, C
   const bool invites = command.name == "agent invite";
   take_arguments(command, arguments, call);
   if (invites && call.has("dry-run")) return place_invited(call);
-  if (const auto code = is_recorded_program(command, arguments) ? continue_in_child() : std::nullopt) {
+  if (const auto code = is_recorded_program(command) ? continue_in_child() : std::nullopt) {
     if (*code == 0) record_program(command, call);
     if (const Status placed = *code == 0 && invites ? place_invited(call) : Ok{}; !placed && call.has("site"))
       tell(
@@ -113,10 +113,22 @@ Status run_program(const Command& command, std::vector<std::string> arguments, C
   return Error{Code::not_found, fmt::format("{} needs the package edgelog-server ({})", command.name, error.what)};
 }
 
+// A program that is nothing but this command has more flags than the table, so its own help serves if it is installed.
+// The help of any other program would name another command, and lack the flags that run_program() handles.
+Status show_help(const Command& command) {
+  if (command.program.size() == 1) {
+    Error error = hand_over(command.program[0], {"--help"});
+    if (error.code != Code::not_found) return error;
+  }
+  return print_help(command);
+}
+
 Status dispatch(int argc, const char* const* argv, Call& call) {
   std::vector<std::string> typed(argv + 1, argv + argc);
-  if (const Command* first = take_command(typed); first && !first->run)
-    return run_program(*first, std::move(typed), call);
+  if (const Command* first = take_command(typed); first && !first->run) {
+    const auto asks_for_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
+    return std::ranges::any_of(typed, asks_for_help) ? show_help(*first) : run_program(*first, std::move(typed), call);
+  }
   const auto parsed = parse_arguments(argc, argv, call);
   if (!parsed) return parsed.error();
   if (parsed->version) return call.done("edgelog " EDGELOG_VERSION);
@@ -124,7 +136,7 @@ Status dispatch(int argc, const char* const* argv, Call& call) {
   if (help_word) call.words.erase(call.words.begin());
   const bool help = parsed->help || help_word || call.words.empty();
   const Command* command = take_command(call.words);
-  if (help && command) return print_help(*command);
+  if (help && command) return show_help(*command);
   if (help) return call.words.empty() ? print_overview() : print_family(call.words[0]);
   if (!command) return unknown_command(call.words);
   if (!command->run)

@@ -20,7 +20,8 @@ constexpr Flag deleted_id_flag{"id", "ID", "which one, if `topic list --deleted`
 constexpr Flag retention_flag{"retention", "AGE", "how long events are kept: 12h, 90d, unlimited"};
 constexpr Flag password_flag{"password-file", "FILE",
                              "has the password; if it is missing, it is created with a new one"};
-constexpr Flag register_flag{"dir", "DIR", "the folder with the register of sites"};
+constexpr Flag register_flag{
+    "dir", "DIR", "the folder with the register of sites; default: $EDGELOG_ENROL_DIR, /var/lib/edgelog-enrol"};
 
 std::vector<Flag> list_flags(std::string_view filters, std::string_view figures) {
   return {{"show", filters, "which ones; default: the first"},
@@ -86,13 +87,15 @@ std::vector<Command> fleet_commands() {
       {"dry-run", "", "only say who would gain or lose sight of what"}},
      {"ams-0042 --site amsterdam-west", "ams-0042 --site amsterdam-west --dry-run"}},
     {"agent forget", "AGENT", "Remove a closed site from the fleet", agent_forget, {yes_flag}, {"ams-0042"}},
-    {"agent invite", "NAME", "Print the code with which a new site enrols", nullptr,
-     {{"site", "NAME", "the site's name in the keys of its events"}, {"valid", "DURATION", "how long the code works"},
-      {"replace", "", "invite an enrolled site again, for a new key"}, {"code-only", "", "print only the code"},
+    {"agent invite", "NAME [NAME...]", "Print the code with which a new site enrols", nullptr,
+     {{"site", "NAME", "the site's name in the keys of its events; default: as before, at first the agent's name"},
+      {"valid", "DURATION", "how long the code works; default: 24h"},
+      {"replace", "", "invite an enrolled site again; its key works until the new code is used"},
+      {"code-only", "", "print only the code"},
       {"dry-run", "", "only say who would gain or lose sight of what"}, register_flag},
      {"ams-0042 --site amsterdam-west", "ams-0042 --replace --site rotterdam --dry-run"}, {"edgelog-enrol", "invite"}},
     {"agent revoke", "NAME", "Disconnect a site and void its certificates", nullptr,
-     {{"force", "", "do not ask"}, register_flag}, {"ams-0042"}, {"edgelog-enrol", "revoke"}},
+     {{"force", "", "also a name that this server does not know"}, register_flag}, {"ams-0042"}, {"edgelog-enrol", "revoke"}},
     {"agent enrolled", "", "List invited, enrolled and revoked sites", nullptr,
      {register_flag, {"json", "", "print JSON, one object a line"}}, {""},
      {"edgelog-enrol", "list"}},

@@ -13,6 +13,7 @@
 #include "common/text/iso8601.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "common/uplink/commands.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops::cli {
@@ -319,6 +320,9 @@ Status LakeErasure::report(Lakes& lakes) const {
         log.until_ms == unknown || in_log_until_ms == unknown ? unknown : std::max(in_log_until_ms, log.until_ms);
   }
   std::ranges::move(lakes.other_copies(tables_), std::back_inserter(sentences));
+  if (call_.cluster().topic(uplink::outcomes_topic))
+    sentences.push_back(fmt::format("Commands to devices stay in {}, with their values, for the retention there.",
+                                    uplink::outcomes_topic));
   sentences.emplace_back(
       "A site's agent.db may hold delivered events until new ones overwrite them. Its folder agent.copies keeps them "
       "for `keep_delivered`, by default until the site has been online for three days.");

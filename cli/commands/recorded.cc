@@ -148,9 +148,8 @@ Status run_recorded(const Command& command, Call& call) {
   return outcome;
 }
 
-bool is_recorded_program(const Command& command, const std::vector<std::string>& arguments) {
-  const auto asks_for_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
-  return find_recorded(command) && std::ranges::none_of(arguments, asks_for_help) && names_a_log({.local_login = true});
+bool is_recorded_program(const Command& command) {
+  return find_recorded(command) && names_a_log({.local_login = true});
 }
 
 void record_program(const Command& command, Call& call) {

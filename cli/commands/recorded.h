@@ -11,7 +11,7 @@ namespace edgelog::ops::cli {
 Status run_recorded(const Command& command, Call& call);
 
 // Returns whether this command of another program is to be recorded.
-bool is_recorded_program(const Command& command, const std::vector<std::string>& arguments);
+bool is_recorded_program(const Command& command);
 // Records that it has succeeded.
 void record_program(const Command& command, Call& call);
 

@@ -136,6 +136,12 @@ std::vector<std::string> Lakes::other_copies(const std::vector<std::string>& top
   if (!dead_letters.empty())
     sentences.push_back(
         fmt::format("Events that were refused stay in {} for the retention there.", joined(dead_letters)));
+  sentences.emplace_back(
+      "The list of devices keeps each device's name and room, and shows its latest values while the log has them. "
+      "`edgelog device forget SITE/DEVICE` removes a device, and SITE/ all of a site.");
+  sentences.emplace_back(
+      "Past alarms stay listed for 90 days, and show their events while the log has them; `edgelog topic set TOPIC "
+      "--retention` shortens that. Mail, chat and webhooks keep the messages that they got, so delete those there.");
   return sentences;
 }
 

@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import random
+import re
 import struct
 import subprocess
 import sys
@@ -101,6 +102,21 @@ class Arguments(unittest.TestCase):
             listed = [line.split()[:2] for line in world.run(*words).stdout.splitlines() if line.startswith('  ')]
             self.assertIn(['device', 'list'], listed)
             self.assertEqual({first for first, _ in listed}, {'device'})
+
+    def test_a_command_that_another_program_runs_lists_every_flag_under_its_own_name(self):
+        def flags_in(text):
+            return set(re.findall(r'(?m)^  (--[a-z-]+)', text))
+
+        for ours, theirs, added in (('invite', 'invite', {'--dry-run'}), ('revoke', 'revoke', set()), ('enrolled', 'list', set())):
+            shown = world.run('help', 'agent', ours).stdout
+            self.assertIn(f'Usage: edgelog agent {ours} ', shown)
+            program = subprocess.check_output([world.bin / 'edgelog-enrol', theirs, '--help'], text=True, timeout=SECONDS)
+            self.assertEqual(flags_in(shown), flags_in(program) | added)
+            for words in (['--help'], ['-h'], ['ams-1', '--help']):
+                self.assertEqual(world.run('agent', ours, *words).stdout, shown)
+        shown = world.run('help', 'setup').stdout
+        self.assertLessEqual({'--join', '--backup', '--bucket', '--identity'}, flags_in(shown))
+        self.assertEqual(world.run('setup', '--help').stdout, shown)
 
     def test_a_ca_that_was_not_copied_is_called_missing(self):
         login = world.folder / 'copied.toml'
