@@ -100,7 +100,7 @@ default_crl_days = {days}
 
 
 def revoke(folder: Path, certificates: list[Path]) -> Path:
-    """Writes crl.pem anew, with these certificates too."""
+    """Rewrites crl.pem, with these certificates too."""
     database, crl, config = folder / 'revoked.txt', folder / 'crl.pem', folder / 'revoke.cnf'
     if crl.exists() and not certificates:
         return crl

@@ -46,8 +46,8 @@ def run(
     except Stopped as stopped:
         say(f'{stopped}: stopping')
         return stopped_code
-    except (Trouble, OSError, subprocess.SubprocessError) as trouble:
-        say(f'{name}: {trouble}')
+    except (Trouble, OSError, subprocess.SubprocessError) as error:
+        say(f'{name}: {error}')
         return 1
     finally:
         started.close()

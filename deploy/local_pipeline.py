@@ -65,7 +65,7 @@ def create_database(script: Path, database: Path) -> None:
 
 
 def forget_former_workers(bin_dir: Path, data: Path, brokers: str, security: Security | None, started: list[str]) -> None:
-    """An earlier run may have had a pipeline, or more parts in it. Its workers would raise an alert for ever."""
+    """An earlier run may have had a pipeline, or more parts in it. Its workers would raise an alert that never ends."""
     for program in ('connect', 'streams'):
         if program not in started and (data / 'pipeline').exists():
             login = security.client_flags('admin') if security else []

@@ -139,7 +139,7 @@ def check(root: Path) -> list[str]:
     whole_of = {part: unit for unit in units_of(root, files) if (part := narrowed(root, unit, wanted))}
     marks = {path: passed.mark('tidy', rules + includes.digest(root, path)) for path in (*whole_of, *whole_of.values())}
 
-    def look(paths: list[Path]) -> list[str]:
+    def list_warnings(paths: list[Path]) -> list[str]:
         path = paths[0]
         if len(paths) > 1:
             path = Path('build/tidy', f'with_{path.name}')
@@ -158,16 +158,16 @@ def check(root: Path) -> list[str]:
                 marks[each].touch()
             return dense
         if len(paths) > 1:  # Only what a unit shows alone counts.
-            return [line for each in paths for line in look([each])]
+            return [line for each in paths for line in list_warnings([each])]
         if 'clang-diagnostic-error' in run.stdout and whole_of.get(path, path) != path:
-            return look([whole_of[path]])  # A file may rely on what its neighbours include.
+            return list_warnings([whole_of[path]])  # A file may rely on what its neighbours include.
         mistakes = [line for line in complaints if COMPLEXITY not in line]
         return dense + mistakes or [f'{path}:1: clang-tidy failed: {run.stderr[-300:]}']
 
     runs = runs_of(
         [describe(root, part) for part, whole in whole_of.items() if not marks[part].exists() and not marks[whole].exists()]
     )
-    return [line for lines in sources.parallel(look, runs) for line in lines]
+    return [line for lines in sources.parallel(list_warnings, runs) for line in lines]
 
 
 def example(statement: str) -> dict[str, str]:

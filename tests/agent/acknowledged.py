@@ -316,8 +316,8 @@ def main() -> int:
         parser.error(f'no scenario {", ".join(sorted(unknown))}; there are {", ".join(SCENARIOS)}')
     try:
         find_mosquitto()
-    except Trouble as trouble:
-        harness.skip(str(trouble))
+    except Trouble as error:
+        harness.skip(str(error))
     if not has_librdkafka():
         harness.skip('python3-confluent-kafka is not installed')
     good = True
@@ -325,8 +325,8 @@ def main() -> int:
         begin = time.monotonic()
         try:
             result = SCENARIOS[name](args)
-        except Trouble as trouble:
-            say(f'{name}: {trouble}')
+        except Trouble as error:
+            say(f'{name}: {error}')
             result = {'good': False}
         print(f'{name}: {json.dumps(result)} in {time.monotonic() - begin:.0f} s', flush=True)
         good = good and bool(result['good'])

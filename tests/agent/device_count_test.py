@@ -161,13 +161,13 @@ class DeviceCount(harness.TestCase):
             self.await_flow()
             self.faults.append((began_ms, now_ms()))
             time.sleep((EARLY_MS + LATE_MS) / 1000 + chance.uniform(2, 5))
-        self.assertGreater(self.judge(), 0, 'no device has lost anything')
+        self.assertGreater(self.count_missing(), 0, 'no device has lost anything')
 
     def periods_have_ended(self):
         """An open period reaches to the time of the question, so it differs between two answers."""
         return self.site.periods('unheard', 'lost') == self.site.periods('unheard', 'lost')
 
-    def judge(self):
+    def count_missing(self):
         """Returns the number of missing messages."""
         until(self.periods_have_ended, 'the site reports the end of each period', FLAPPING_SECONDS + 120, pause=2)
         made = self.await_flow()
@@ -184,11 +184,11 @@ class DeviceCount(harness.TestCase):
                 any(began - EARLY_MS <= one['from_ms'] and one['to_ms'] <= ended + LATE_MS for began, ended in self.faults),
                 (one, self.faults),
             )
-        self.judge_times()
+        self.check_times()
         print(f'{sum(made.values())} messages, {missing} missing; {len(periods)} periods for {len(self.faults)} faults')
         return missing
 
-    def judge_times(self):
+    def check_times(self):
         """An event has the time at which the agent got it, so what waited through a fault may be as late as its end."""
         for way in WAYS:
             for event in self.site.rows('consume', way):
@@ -199,7 +199,7 @@ class DeviceCount(harness.TestCase):
 
     def test_a_run_without_faults_names_no_period(self):
         until(lambda: all(len(device.made) > 40 for device in self.devices), 'the devices have sent for a while')
-        self.assertEqual(self.judge(), 0)
+        self.assertEqual(self.count_missing(), 0)
 
     def test_seed_1(self):
         self.play(1)

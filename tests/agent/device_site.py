@@ -4,7 +4,7 @@ import json
 
 from procs import find_mosquitto, has_librdkafka, port_answers, write_text
 
-from tests.agent.link_site import PATIENCE, LinkCase
+from tests.agent.link_site import TIMEOUT, LinkCase
 from tests.support import harness
 
 
@@ -66,11 +66,11 @@ class DeviceCase(LinkCase):
             events = self.events(topic)
             return are_enough(events) and events
 
-        return harness.until(probe, what, 2 * PATIENCE, pause=1)
+        return harness.until(probe, what, 2 * TIMEOUT, pause=1)
 
     def await_note(self, words):
         def described():
             answer = self.call('edgelog', 'agent', 'describe', 'a1', '--brokers', f'127.0.0.1:{self.kafka}')
             return ' '.join(answer.stdout.split())
 
-        harness.until(lambda: words in described(), f'the server shows "{words}"', PATIENCE, pause=1)
+        harness.until(lambda: words in described(), f'the server shows "{words}"', TIMEOUT, pause=1)

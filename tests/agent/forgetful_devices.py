@@ -21,7 +21,7 @@ class Device(threading.Thread):
 
     def __init__(self, way, habit, port):
         super().__init__(name=habit, daemon=True)
-        self.way, self.port, (self.room, self.patience) = way, port, HABITS[habit]
+        self.way, self.port, (self.room, self.hold_seconds) = way, port, HABITS[habit]
         self.made, self.held = [], collections.deque()
         self.topic, self.ending = f'events/{way}/{habit}', threading.Event()
         self.client, self.in_flight, self.connect_at = None, {}, 0
@@ -29,7 +29,7 @@ class Device(threading.Thread):
     def run(self):
         while not self.ending.wait(PAUSE):
             self.made.append(now_ms())
-            while self.held and self.made[self.held[0]] + 1000 * self.patience < self.made[-1]:
+            while self.held and self.made[self.held[0]] + 1000 * self.hold_seconds < self.made[-1]:
                 self.held.popleft()
             if len(self.held) < self.room:
                 self.held.append(len(self.made) - 1)
@@ -68,8 +68,8 @@ class Device(threading.Thread):
                 raise ConnectionRefusedError
         for number in self.held:
             if number not in self.in_flight.values():
-                self.client.send(self.client.publish(Message(self.topic, self.payload(number), 1 if self.patience else 0)))
-                if self.patience:
+                self.client.send(self.client.publish(Message(self.topic, self.payload(number), 1 if self.hold_seconds else 0)))
+                if self.hold_seconds:
                     self.in_flight[self.client.last_id] = number
         while select.select([self.client.socket], [], [], 0)[0]:
             puback = self.client.socket.recv(4)

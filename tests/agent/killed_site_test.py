@@ -3,7 +3,7 @@
 import pytest
 from procs import metrics
 
-from tests.agent.quiet_site_test import PATIENCE, SiteCase
+from tests.agent.quiet_site_test import TIMEOUT, SiteCase
 from tests.support import harness
 
 
@@ -12,7 +12,7 @@ class KilledSite(SiteCase):
         super().setUp()
         self.stack.start()
         self.start_agent(self.bin)
-        self.agent.deliver({'stream': 'doors', 'device': 'hall', 'n': 1}, PATIENCE)
+        self.agent.deliver({'stream': 'doors', 'device': 'hall', 'n': 1}, TIMEOUT)
         self.agent.close()
 
     def test_the_next_run_has_no_backlog(self):
@@ -31,7 +31,7 @@ class KilledSite(SiteCase):
         harness.until(
             lambda: '"n":2' in self.cloud.run('consume', 'doors', '--values').stdout,
             'the new event arrives',
-            60 + 2 * PATIENCE,
+            60 + 2 * TIMEOUT,
             pause=1,
         )
         self.assertNotIn('"n":1', self.cloud.run('consume', 'doors', '--values').stdout)

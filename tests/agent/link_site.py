@@ -9,7 +9,7 @@ from procs import DIRECT, find_mosquitto, get, metrics, port_answers, ready, wri
 
 from tests.support import harness
 
-PATIENCE = 120
+TIMEOUT = 120
 ACKNOWLEDGED = 'edgelog_agent_events_acknowledged_total'
 
 
@@ -31,7 +31,7 @@ class LinkCase(harness.TestCase):
         )
 
     def wait(self, true_when, what):
-        harness.wait_until(true_when, what, PATIENCE, [self.agent] if self.agent else [])
+        harness.wait_until(true_when, what, TIMEOUT, [self.agent] if self.agent else [])
 
     def start_mosquitto(self, settings=''):
         root = 'user root\n' if os.geteuid() == 0 else ''
@@ -82,7 +82,7 @@ class LinkCase(harness.TestCase):
         request = urllib.request.Request(
             f'http://127.0.0.1:{self.input}/events/{stream}/one', body, {'Content-Type': 'application/json'}
         )
-        DIRECT.open(request, timeout=PATIENCE).close()
+        DIRECT.open(request, timeout=TIMEOUT).close()
 
     def await_acknowledged(self, count):
         self.wait(lambda: metrics(self.admin).get(ACKNOWLEDGED) == count, f'the log has {count} events')

@@ -12,7 +12,7 @@ import pytest
 from procs import port_answers, write_text
 
 from tests.agent.link_parts import Middle, Proxy
-from tests.agent.link_site import PATIENCE, LinkCase
+from tests.agent.link_site import TIMEOUT, LinkCase
 from tests.enrol.enrolled_server import EnrolledServer
 from tests.support import harness
 
@@ -34,7 +34,7 @@ class Enrolled(LinkCase):
             capture_output=True,
             text=True,
             env=direct | variables,
-            timeout=PATIENCE,
+            timeout=TIMEOUT,
             check=False,
         )
 
@@ -162,7 +162,7 @@ class OnePort(Enrolled):
             self.assertIn(usual, text)
             text = text.replace(usual, ours)
         router = self.start('haproxy', haproxy, '-n', '100', '-f', write_text(self.folder / 'haproxy.cfg', text))
-        harness.wait_until(lambda: port_answers(port), 'HAProxy listens', PATIENCE, [router])
+        harness.wait_until(lambda: port_answers(port), 'HAProxy listens', TIMEOUT, [router])
         firewall = Proxy(self, [port])
         self.assert_enrols('--proxy', f'127.0.0.1:{firewall.port}', '--port', port)
         self.start_agent()

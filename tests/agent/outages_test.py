@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from procs import DIRECT, Process, get, metrics, port_answers
 
-from tests.agent.link_site import PATIENCE, LinkCase
+from tests.agent.link_site import TIMEOUT, LinkCase
 from tests.agent.mqtt_wire import CONNACK, PUBCOMP, PUBREC, Client, Message, packet, short, text
 from tests.e2e.fleet import OneWayLink
 from tests.support import harness
@@ -55,7 +55,7 @@ class Outage(LinkCase):
             lines = self.edgelog('consume', topic, '--from', 'start', '--json').splitlines()
             return len(lines) >= count and [json.loads(line) for line in lines]
 
-        return harness.until(read, f'{topic} has {count} records', PATIENCE)
+        return harness.until(read, f'{topic} has {count} records', TIMEOUT)
 
     def mount_small_disk(self):
         data = self.folder / 'a1'
@@ -68,7 +68,7 @@ class Outage(LinkCase):
     def send(self, stream, **fields):
         request = urllib.request.Request(f'http://127.0.0.1:{self.input}/events/{stream}/one', json.dumps(fields).encode())
         try:
-            return DIRECT.open(request, timeout=PATIENCE).close() is None
+            return DIRECT.open(request, timeout=TIMEOUT).close() is None
         except urllib.error.HTTPError as refusal:
             self.assertEqual(refusal.code, 503)
             return False
@@ -194,7 +194,7 @@ class Clocks(Outage):
                 'the entry is taken before the time is known',
             )
             self.programs['gateway'].start()
-            harness.until(lambda name=name: self.events('doors', 1)[-1]['key'] == f'a1/{name}', 'it arrives', PATIENCE, pause=1)
+            harness.until(lambda name=name: self.events('doors', 1)[-1]['key'] == f'a1/{name}', 'it arrives', TIMEOUT, pause=1)
             self.assertEqual(self.events('doors', 1)[-1]['headers'].get('edgelog.uncertain'), 'queued')
         enter('last', event='forced')
         harness.until(lambda: 'a1/last' in alarms(), 'the watcher has read them all', pause=1)
@@ -296,8 +296,8 @@ class FewerPartitions(Outage):
         from confluent_kafka.admin import AdminClient
 
         admin = AdminClient({'bootstrap.servers': f'127.0.0.1:{self.kafka}'})
-        self.make_again(lambda: admin.delete_topics(['doors'])['doors'].result(PATIENCE))
-        harness.until(lambda: 'topic set doors --partitions' in str(blocked()), 'status names the command', PATIENCE, pause=1)
+        self.make_again(lambda: admin.delete_topics(['doors'])['doors'].result(TIMEOUT))
+        harness.until(lambda: 'topic set doors --partitions' in str(blocked()), 'status names the command', TIMEOUT, pause=1)
         self.edgelog('topic', 'set', 'doors', '--partitions', '7', '--yes')
         self.assertEqual([event['value'] for event in self.events('doors', 1)], [{'turn': 1}])
 
@@ -373,7 +373,7 @@ class Subscriber(Outage):
         self.start_mosquitto()
         self.start_gateway()
         listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
-        listener.settimeout(PATIENCE)
+        listener.settimeout(TIMEOUT)
         self.start_agent(
             '--uplink-port',
             self.mqtt,
@@ -381,7 +381,7 @@ class Subscriber(Outage):
         )
         for run, pulses in enumerate(([1, 1], [1, 1, 1], [1, 1, 1, 0])):
             link = self.enterContext(listener.accept()[0])
-            link.settimeout(PATIENCE)
+            link.settimeout(TIMEOUT)
             heard = link.recv(4096)
             link.sendall(packet(0x20, bytes([run > 0, 0, 0])))
             for number, pulse in enumerate(pulses, 1):

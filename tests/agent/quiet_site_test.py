@@ -10,7 +10,7 @@ from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.installation import Installation, free_base_port
 
-AGENT, PATIENCE = 'site-1', 90
+AGENT, TIMEOUT = 'site-1', 90
 RELEASE = '79aa7bc'  # 0.3 is the last release whose sites do not ask for their topics.
 
 
@@ -37,10 +37,10 @@ class SiteCase(harness.TestCase):
             lines='json',
         )
         self.addCleanup(self.agent.close)
-        self.agent.start().await_ready(PATIENCE)
+        self.agent.start().await_ready(TIMEOUT)
 
     def until(self, condition, what):
-        harness.wait_until(condition, what, PATIENCE)
+        harness.wait_until(condition, what, TIMEOUT)
 
     def of_gateway(self, name):
         return metrics(self.stack.admins()[0]).get(f'edgelog_gateway_{name}', 0)
@@ -49,7 +49,7 @@ class SiteCase(harness.TestCase):
         self.agent.write({'stream': stream, 'device': 'hall', 'open': True})
 
     def deliver(self, stream):
-        self.agent.deliver({'stream': stream, 'device': 'hall', 'open': True}, PATIENCE)
+        self.agent.deliver({'stream': stream, 'device': 'hall', 'open': True}, TIMEOUT)
 
     def last_record(self):
         from tests.e2e.verify import read_topic

@@ -4,7 +4,7 @@ import socket
 
 import pytest
 
-from tests.agent.device_site import PATIENCE, DeviceCase
+from tests.agent.device_site import TIMEOUT, DeviceCase
 from tests.agent.mqtt_wire import PUBACK, Client, packet, short, sized, text
 
 CONNECT, SUBSCRIBE = 1, 8
@@ -16,7 +16,7 @@ class Server(Client):
 
     def __init__(self, listener, last_id, identifies):
         self.socket, self.last_id, self.asked = listener.accept()[0], last_id, {}
-        self.socket.settimeout(PATIENCE)
+        self.socket.settimeout(TIMEOUT)
         self.reader = self.socket.makefile('rb')
         self.expect(CONNECT)
         self.send(packet(0x20, bytes([last_id > 0, 0]) + sized(b'' if identifies else b'\x29\0')))
@@ -64,7 +64,7 @@ class Races(DeviceCase):
         self.start_mosquitto()
         self.start_gateway()
         self.listener, self.server = self.enterContext(socket.create_server(('127.0.0.1', 0))), None
-        self.listener.settimeout(PATIENCE)
+        self.listener.settimeout(TIMEOUT)
 
     def restart(self, *filters, identifies=True, kept=True):
         if self.agent:

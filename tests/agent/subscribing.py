@@ -95,7 +95,7 @@ def lost(devices: Devices, found: 'collections.Counter[tuple[str, int]]') -> lis
     return [(name, i) for name in devices.confirmed for i in range(CHUNK) if not found[name, i]]
 
 
-def judge(devices: Devices, found: 'collections.Counter[tuple[str, int]]', kills: int) -> str:
+def describe_faults(devices: Devices, found: 'collections.Counter[tuple[str, int]]', kills: int) -> str:
     missing = lost(devices, found)
     twice = [event for event, count in found.items() if count > 1 and int(event[0][1:]) % 2 == 1]
     repeats = sum(count - 1 for count in found.values())
@@ -131,10 +131,10 @@ def scene(args: argparse.Namespace, work: Path) -> str:
             devices.finish()
             wait_until(lambda: ready(site.admin), 'the agent is ready', 60, [site.agent])
             # The backlog leaves out what still waits at the site's server.
-            with contextlib.suppress(Trouble):  # judge() names what is lost
+            with contextlib.suppress(Trouble):  # describe_faults() names what is lost
                 wait_until(lambda: not lost(devices, events(stack.brokers)), 'the confirmed events arrive', 120, [site.agent])
             wait_until(lambda: metrics(site.admin).get('edgelog_agent_backlog_events') == 0, 'nothing is left', 60, [site.agent])
-            return judge(devices, events(stack.brokers), args.kills)
+            return describe_faults(devices, events(stack.brokers), args.kills)
         finally:
             site.stop()
 
@@ -164,8 +164,8 @@ def main() -> int:
     work = Path(tempfile.mkdtemp(prefix='edgelog-subscribing-', dir='/var/tmp'))
     try:
         wrong = scene(args, work)
-    except Trouble as trouble:
-        wrong = str(trouble)
+    except Trouble as error:
+        wrong = str(error)
     finally:
         shutil.rmtree(work, ignore_errors=True)
     print(wrong or 'all held')

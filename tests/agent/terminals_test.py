@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 
 from procs import find_mosquitto, get, port_answers, write_text
 
-from tests.agent.device_site import PATIENCE, DeviceCase
+from tests.agent.device_site import TIMEOUT, DeviceCase
 from tests.support import harness
 
 SECRET = '589472'
@@ -44,7 +44,7 @@ class Posts(DeviceCase):
         )
 
     def send(self, body, headers=None, token='open', path='/hikvision/lobby'):
-        with closing(http.client.HTTPConnection('127.0.0.1', self.input, timeout=PATIENCE)) as connection:
+        with closing(http.client.HTTPConnection('127.0.0.1', self.input, timeout=TIMEOUT)) as connection:
             connection.request('POST', path, body, {'Authorization': f'Bearer {token}', **(headers or {})})
             return connection.getresponse().status
 

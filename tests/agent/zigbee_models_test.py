@@ -132,7 +132,7 @@ class Models(harness.TestCase):
         self.assertEqual(self.bridge.ask(self.bridge.hello('zigbee2mqtt', 'bridge')), (CONNACK, b'\0\0'))
         self.marks = itertools.count()
 
-    def told(self):
+    def notified(self):
         """The alarms that the webhook has heard of, by their ids."""
         return {row['id']: row for post in list(self.hook.posts) for row in post['opened'] + post['resolved']}
 
@@ -142,7 +142,7 @@ class Models(harness.TestCase):
         self.publish_until_marks([], [{'smoke': True}])
 
     def dangers(self):
-        return [row for row in self.told().values() if row['subject'] in KINDS and not is_mark(row)]
+        return [row for row in self.notified().values() if row['subject'] in KINDS and not is_mark(row)]
 
     def publish_until_marks(self, messages, payloads):
         marks = {f'mark-{next(self.marks)}': payload for payload in payloads}
@@ -150,7 +150,7 @@ class Models(harness.TestCase):
         for start in range(0, len(packets), 200):
             self.bridge.complete(*packets[start : start + 200])
         harness.until(
-            lambda: {f'ams/{name}' for name in marks} <= {row['key'] for row in self.told().values()},
+            lambda: {f'ams/{name}' for name in marks} <= {row['key'] for row in self.notified().values()},
             'the watcher has read all',
             900,
         )

@@ -4,7 +4,7 @@
   ./run bench against OTHER/build/release/bin --rounds 120 --megabytes 25     to about 4 %; writes 50 GB, 6 at a time
   ./run bench against OTHER/build/release/bin --only agent
 
-The brokers of both run at the same time, as one and then as three; the agents start anew for each round.
+The brokers of both run at the same time, as one and then as three; the agents start again for each round.
 The builds take each load in turn, round by round, so that a machine that changes its speed slows both.
 A ratio is this build's figure divided by the other's in the same round; the median is printed with its 95 % confidence
 interval. Processor time is that of all rounds together. The last line is JSON.
@@ -141,8 +141,8 @@ def main(words: list[str]) -> int:
         if args.only != 'brokers':
             found['agent'] = compare_agents(args)
         json_line(found)
-    except (Trouble, subprocess.CalledProcessError, OSError, ValueError) as trouble:
-        say(f'bench: {trouble}')
+    except (Trouble, subprocess.CalledProcessError, OSError, ValueError) as error:
+        say(f'bench: {error}')
         return 1
     except Stopped:
         return 130

@@ -432,8 +432,8 @@ def main(words):
             getattr(bench, part)()
         json_line(bench.figures)
         return 0
-    except (Trouble, kafka.Unavailable, subprocess.CalledProcessError, OSError) as trouble:
-        say(f'bench: {trouble}')
+    except (Trouble, kafka.Unavailable, subprocess.CalledProcessError, OSError) as error:
+        say(f'bench: {error}')
         return 1
     except Stopped as stopped:
         say(f'bench: stopped by {stopped}')

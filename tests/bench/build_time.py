@@ -52,8 +52,8 @@ def main() -> int:
     raise_when_stopped()
     try:
         other, ours = (seconds_to_build(commit, args.dir) for commit in (args.other, 'HEAD'))
-    except (subprocess.CalledProcessError, OSError) as trouble:
-        say(f'bench: {trouble}')
+    except (subprocess.CalledProcessError, OSError) as error:
+        say(f'bench: {error}')
         return 1
     except Stopped:
         return 130

@@ -196,8 +196,8 @@ def main(words: list[str]) -> int:
     raise_when_stopped()
     try:
         return max(bench.run_part(part) for part in args.part)
-    except (Trouble, kafka.Unavailable, subprocess.SubprocessError, RuntimeError, OSError) as trouble:
-        say(f'bench: {trouble}')
+    except (Trouble, kafka.Unavailable, subprocess.SubprocessError, RuntimeError, OSError) as error:
+        say(f'bench: {error}')
         return 1
     except Stopped as stopped:
         say(f'bench: stopped by {stopped}')

@@ -173,8 +173,8 @@ def main():
         for name, part in PARTS.items():
             if name in (args.only or PARTS):
                 print(json.dumps({name: part(bin_dir, args)}), flush=True)
-    except (Trouble, OSError) as trouble:
-        say(f'bench: {trouble}')
+    except (Trouble, OSError) as error:
+        say(f'bench: {error}')
         return 1
     return 0
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from procs import say
 
 BLOCK = bytes(4096)
-WINDOW_SECONDS, STALL_SECONDS, PATIENCE_SECONDS = 6, 0.025, 90
+WINDOW_SECONDS, STALL_SECONDS, TIMEOUT_SECONDS = 6, 0.025, 90
 SYNC_BYTES, SECTOR_BYTES = 4 << 20, 512
 
 
@@ -43,7 +43,7 @@ def await_quiet(directory: Path) -> None:
     os.sync()
     path = directory / 'probe'
     path.write_bytes(BLOCK)
-    give_up = time.monotonic() + PATIENCE_SECONDS
+    give_up = time.monotonic() + TIMEOUT_SECONDS
     try:
         while (worst := worst_sync(path, WINDOW_SECONDS)) > STALL_SECONDS:
             if time.monotonic() > give_up:

@@ -1,4 +1,4 @@
-"""How long an event takes from a site's agent to an application that follows that site through the console.
+"""The latency from a site's agent to an application that follows that site through the console.
 
 Each follower has a real agent and a viewer's login of its own. A Kafka consumer of all sites runs beside them."""
 

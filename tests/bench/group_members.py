@@ -15,7 +15,7 @@ from tests.compat.batches import batch
 from tests.compat.raw import Connection
 
 WRITE_INTERVAL, POLL_INTERVAL = 0.25, 0.02
-PATIENCE = 90
+TIMEOUT = 90
 
 
 class Writers:
@@ -80,11 +80,11 @@ class Group:
                 self.readers[partition], self.read_at[partition] = member, now
 
     def run_until(self, done: Callable[[], bool]) -> None:
-        give_up = time.monotonic() + PATIENCE
+        give_up = time.monotonic() + TIMEOUT
         while not done():
             if time.monotonic() > give_up:
                 sys.exit(
-                    f'no balance after {PATIENCE} s: {self.writers.written} records were written, and '
+                    f'no balance after {TIMEOUT} s: {self.writers.written} records were written, and '
                     f'{len(self.readers)} partitions were read by {len(set(self.readers.values()))} members'
                 )
             self.turn()

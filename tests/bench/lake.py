@@ -193,7 +193,7 @@ class Trickle(threading.Thread):
             self.delays += [time.monotonic() - at for at in sent[len(self.delays) : rows_in(self.table)]]
 
 
-def judge(what: str, figure: str, goal: str, met: bool) -> None:
+def report_goal(what: str, figure: str, goal: str, met: bool) -> None:
     say(f'{what}: {figure}; goal {goal}: {"met" if met else "MISSED"}')
 
 
@@ -206,7 +206,7 @@ def simulated_year(bin_dir: Path) -> None:
     done = subprocess.run([test, '--gtest_filter=*AYear*'], capture_output=True, text=True, check=False)
     figures = [line for line in done.stdout.splitlines() if 'commit' in line and not line.startswith('[')]
     goal = 'fewer than 200 files, and as many requests for each commit as for the first'
-    judge('simulated year', '; '.join(figures), goal, bool(figures) and not done.returncode)
+    report_goal('simulated year', '; '.join(figures), goal, bool(figures) and not done.returncode)
 
 
 def main() -> int:
@@ -255,10 +255,10 @@ def main() -> int:
         dollars = lake_price.prices(world, 24 if args.quick else 60)
     ours, theirs = (Figure(rates) for rates in zip(*pairs, strict=True))
     ratio = Figure([one / other for one, other in pairs])
-    judge('rate', f'{ours:,.0f} records/s against {theirs:,.0f}: {ratio:.2f} times', '3', ratio.median >= 3)
-    judge('memory', f'{memory:.0f} MB against {peer_memory:.0f} MB', '200 MB', memory <= 200)
-    judge('visible after', f'at most {delay:.0f} s', '70 s', delay <= 70)
-    judge('size', f'{size:.1f} bytes an event', '15', size <= 15)
+    report_goal('rate', f'{ours:,.0f} records/s against {theirs:,.0f}: {ratio:.2f} times', '3', ratio.median >= 3)
+    report_goal('memory', f'{memory:.0f} MB against {peer_memory:.0f} MB', '200 MB', memory <= 200)
+    report_goal('visible after', f'at most {delay:.0f} s', '70 s', delay <= 70)
+    report_goal('size', f'{size:.1f} bytes an event', '15', size <= 15)
     simulated_year(world.bin)
     json_line(
         {

@@ -254,8 +254,8 @@ def main():
             say(f'{" ".join(key)}: ' + ', '.join(f'{name} {value:.1f}' for name, value in figures.items()))
         report(found, events_a_day, args.seconds)
         return 0
-    except (Trouble, OSError) as trouble:
-        say(f'bench: {trouble}')
+    except (Trouble, OSError) as error:
+        say(f'bench: {error}')
         return 1
     finally:
         for one in servers:

@@ -15,11 +15,11 @@ from tests.enrol.enrolled_server import EnrolledServer
 from tests.support.shaped_link import SERVER
 
 SITE_PORT, SITE_ADMIN = 1883, 8080  # on each site's own loopback
-PATIENCE = 180
+TIMEOUT = 180
 
 
 def run(*words):
-    done = subprocess.run([str(word) for word in words], capture_output=True, text=True, timeout=PATIENCE, check=False)
+    done = subprocess.run([str(word) for word in words], capture_output=True, text=True, timeout=TIMEOUT, check=False)
     if done.returncode:
         raise Trouble(f'{words[0]} {words[1]}: {done.stderr.strip()[-400:]}')
     return done.stdout
@@ -43,7 +43,7 @@ class Owner:
         return process
 
     def wait(self, true_when, what):
-        wait_until(true_when, what, PATIENCE, self.processes)
+        wait_until(true_when, what, TIMEOUT, self.processes)
 
     def stop(self):
         for process in reversed(self.processes):
@@ -194,7 +194,7 @@ class NatsClient:
     """As much of NATS's text protocol as a request needs. One thread at a time."""
 
     def __init__(self, port):
-        self.socket = socket.create_connection(('127.0.0.1', port), PATIENCE)
+        self.socket = socket.create_connection(('127.0.0.1', port), TIMEOUT)
         self.lines, self.inbox = self.socket.makefile('rb'), f'reply.{os.urandom(4).hex()}'
         self.socket.sendall(f'CONNECT {{"verbose":false}}\r\nSUB {self.inbox} 1\r\n'.encode())
 

@@ -25,7 +25,7 @@ cluster {{ name: bench, listen: 127.0.0.1:{peer}, routes: [{routes}] }}
 """
 
 
-def go(*words: str | Path, where: Path, patience: int = 1800) -> None:
+def go(*words: str | Path, where: Path, timeout: int = 1800) -> None:
     if not shutil.which('go'):
         raise Trouble('no go to build NATS with: install golang, or name the other logs with --only')
     run = subprocess.run(
@@ -34,7 +34,7 @@ def go(*words: str | Path, where: Path, patience: int = 1800) -> None:
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=patience,
+        timeout=timeout,
         env={**os.environ, 'GOTOOLCHAIN': 'auto', 'GOBIN': str(CACHE), 'GOFLAGS': ''},
     )
     if run.returncode:

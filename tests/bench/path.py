@@ -57,7 +57,7 @@ PROGRAMS = {
     'hub': 'three NATS servers',
 }
 DEVICES, WINDOW, PACED_RATE, STALL_SECONDS = 8, 20, 1000, 60
-READ_BYTES = 1 << 16  # Python would map a larger buffer anew for each read.
+READ_BYTES = 1 << 16  # Python would map a larger buffer again for each read.
 STAMP = re.compile(rb'"sent_us":(\d+),')
 
 

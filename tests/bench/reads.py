@@ -31,7 +31,7 @@ from procs import get, programs
 
 from tests.bench.reads_delays import measure_delays
 from tests.bench.reads_sites import measure_sites
-from tests.bench.reads_years import Answer, lake_total, measure_years, start_lake, timed, verdict
+from tests.bench.reads_years import Answer, against_goal, lake_total, measure_years, start_lake, timed
 from tests.cli.world import now_ms, report, site_report
 from tests.connect.databases import Postgres
 from tests.support import harness
@@ -207,7 +207,7 @@ class Readers:
         for name, sql in FLEET.items():
             (ms, answer), (peer_ms, expected) = timed(partial(self.ask, sql), 3), self.fleet.in_postgres(name, 3)
             assert answer == expected, f'{name}: {answer[:3]}, but PostgreSQL has {expected[:3]}'
-            print(f'  {name:24}{ms:8,.0f} ms; PostgreSQL{peer_ms:7,.0f} ms; {verdict(ms, 2 * peer_ms, "ms")}', flush=True)
+            print(f'  {name:24}{ms:8,.0f} ms; PostgreSQL{peer_ms:7,.0f} ms; {against_goal(ms, 2 * peer_ms, "ms")}', flush=True)
 
 
 def measure(args: argparse.Namespace, sites: int, before: Path | None, with_delays: bool) -> dict[str, float]:

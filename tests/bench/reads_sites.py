@@ -1,7 +1,7 @@
 """The sites of `./run bench reads`: questions about a year of 100 sites in the lake, beside DuckDB on the same files.
 
 Each site has nine thermometers and three meters, which report every hour. Both programs use all cores. DuckDB keeps its
-session and reads the folder, and `edgelog query` starts anew each time. The goals concern processor time, of which ours
+session and reads the folder, and `edgelog query` starts again each time. The goals concern processor time, of which ours
 includes that of the broker and the catalog. Every answer is compared with DuckDB's."""
 
 import argparse

@@ -1,6 +1,6 @@
 """The years of `./run bench reads`: a building's year in the lake, alone and among ten, beside DuckDB on the same files.
 
-DuckDB keeps its session and reads the folder. Our readers go through the catalog, and `edgelog query` starts anew each
+DuckDB keeps its session and reads the folder. Our readers go through the catalog, and `edgelog query` starts again each
 time. Every answer is compared with DuckDB's."""
 
 import argparse
@@ -45,7 +45,7 @@ def timed(work: Callable[[], Answer], rounds: int) -> tuple[float, Answer]:
     return statistics.median(times), sorted(answer)
 
 
-def verdict(figure: float, goal: float, unit: str) -> str:
+def against_goal(figure: float, goal: float, unit: str) -> str:
     return f'goal: {goal:,.0f} {unit}, {"met" if figure <= goal else "MISSED"}'
 
 
@@ -99,7 +99,7 @@ class Years:
             self.log.topic(topic, partitions=3)
             rows = lake_total(self.log, topic, 'records')
             size = lake_total(self.log, topic, 'files-size') / rows
-            print(f'  {topic}: {rows:,} readings of {size:.1f} bytes; {verdict(size, 15, "bytes")}')
+            print(f'  {topic}: {rows:,} readings of {size:.1f} bytes; {against_goal(size, 15, "bytes")}')
         start_lake(self.log, list(TABLES))
         for topic in TABLES:
             harness.until(
@@ -133,7 +133,7 @@ class Years:
         peer()
         (peer_ms, expected), (ms, answer) = timed(peer, 3), timed(ours, 3)
         assert answer and answer == expected, f'{name}: {answer[:3]}, but DuckDB has {expected[:3]}'
-        print(f'  {name:38}{ms:7,.0f} ms; DuckDB{peer_ms:7,.0f} ms; {verdict(ms, goal(peer_ms), "ms")}', flush=True)
+        print(f'  {name:38}{ms:7,.0f} ms; DuckDB{peer_ms:7,.0f} ms; {against_goal(ms, goal(peer_ms), "ms")}', flush=True)
         return ms
 
     def measure_device(self, name: str, first: int, end: int, step_ms: int, goal_ms: int) -> None:
@@ -178,7 +178,7 @@ class Years:
         console = re.findall(r'VmHWM:\s+(\d+)', Path(f'/proc/{self.log.console.process.pid}/status').read_text())
         for name, kib in (('that question', asked.stdout.split()[-1]), ('the console', console[0])):
             megabytes = int(kib) * 1024 / 1e6
-            print(f'  {"memory of " + name:38}{megabytes:7,.0f} MB; {verdict(megabytes, 200, "MB")}')
+            print(f'  {"memory of " + name:38}{megabytes:7,.0f} MB; {against_goal(megabytes, 200, "MB")}')
 
 
 def measure_years(args: argparse.Namespace) -> None:

@@ -171,8 +171,8 @@ def main(words: list[str]) -> int:
         try:
             log.start()
             json_line(measure(log, args))
-        except (Trouble, subprocess.SubprocessError, OSError) as trouble:
-            say(f'bench: {trouble}')
+        except (Trouble, subprocess.SubprocessError, OSError) as error:
+            say(f'bench: {error}')
             return 1
         finally:
             log.stop()

@@ -217,8 +217,8 @@ def main() -> int:
         try:
             bench.run()
             json_line(bench.figures)
-        except (Trouble, subprocess.SubprocessError, OSError) as trouble:
-            say(f'bench: {trouble}')
+        except (Trouble, subprocess.SubprocessError, OSError) as error:
+            say(f'bench: {error}')
             return 1
         finally:
             bench.brokers.stop()

@@ -96,7 +96,7 @@ class Writer(threading.Thread):
         self.fault = ('none', 0)
         self.over = threading.Event()
 
-    def told(self, error: object, message: object) -> None:
+    def record_delivery(self, error: object, message: object) -> None:
         if error is not None:
             self.errors.append(str(error))
             return
@@ -116,7 +116,7 @@ class Writer(threading.Thread):
         while not self.over.is_set():
             partition = random.randrange(PARTITIONS)
             try:
-                self.producer.produce(TOPIC, str(self.sent[partition]), partition=partition, on_delivery=self.told)
+                self.producer.produce(TOPIC, str(self.sent[partition]), partition=partition, on_delivery=self.record_delivery)
                 self.sent[partition] += 1
             except BufferError:
                 pass
@@ -300,7 +300,7 @@ def pauses(writer: Writer) -> dict[str, list[float]]:
     return {kind: [round(median(found), 2), round(max(found), 2)] for kind, found in by_kind.items()}
 
 
-def judge(writer: Writer, reader: Reader) -> dict[str, object]:
+def count_faults(writer: Writer, reader: Reader) -> dict[str, object]:
     lost = duplicated = disordered = 0
     for partition in range(PARTITIONS):
         values = [value for _, value in sorted(reader.read[partition].items())]
@@ -387,7 +387,7 @@ def run(args: argparse.Namespace, data: Path) -> dict[str, object]:
             time.sleep(0.1)
         reader.over.set()
         reader.join(30)
-        result = {'faults': counts, **judge(writer, reader)}
+        result = {'faults': counts, **count_faults(writer, reader)}
         result['site'] = of_site = site.finish()
         await_replicas(brokers)
     finally:
@@ -424,8 +424,8 @@ def main() -> int:
         print(json.dumps(result), flush=True)
     except Stopped as stopped:
         say(f'{stopped}: stopped')
-    except Trouble as trouble:
-        say(f'cluster: {trouble}')
+    except Trouble as error:
+        say(f'cluster: {error}')
     finally:
         if good and not args.data:
             shutil.rmtree(data, ignore_errors=True)

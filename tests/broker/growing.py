@@ -106,8 +106,8 @@ def main() -> int:
             result = run(programs(args.bin), Path(data), args.base_port)
             print(json.dumps(result), flush=True)
             return 0 if result['good'] else 1
-        except (Stopped, Trouble) as trouble:
-            say(f'growing: {trouble}')
+        except (Stopped, Trouble) as error:
+            say(f'growing: {error}')
             for log in sorted((Path(data) / 'logs').glob('*.log')):
                 say(f'{log.name}: {log.read_text()[-1500:]}')
             return 1

@@ -259,8 +259,8 @@ def main() -> int:
         cluster = Cluster(bin_dir, data, data / 'logs', BASE_PORT)
         try:
             MISHAPS[name](cluster)
-        except (Trouble, subprocess.SubprocessError) as trouble:
-            say(f'{name}: {trouble} {getattr(trouble, "stderr", "")}\ndata and logs are kept in {data}')
+        except (Trouble, subprocess.SubprocessError) as error:
+            say(f'{name}: {error} {getattr(error, "stderr", "")}\ndata and logs are kept in {data}')
             failed = True
             continue
         finally:

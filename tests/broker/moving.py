@@ -20,7 +20,16 @@ from pathlib import Path
 from brokers import Brokers
 from procs import Stopped, Trouble, has_librdkafka, programs, raise_when_stopped, say, wait_until
 
-from tests.broker.cluster import TOPIC, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, judge, make_topic
+from tests.broker.cluster import (
+    TOPIC,
+    Reader,
+    Writer,
+    await_replicas,
+    choose_librdkafka,
+    count_faults,
+    different_replicas,
+    make_topic,
+)
 from tests.broker.growing import await_copies
 from tests.broker.reassigning import ByHand, Mover, Plan, Tool, move
 from tests.compat import kafka
@@ -128,7 +137,7 @@ def finish(writer: Writer, reader: Reader) -> dict[str, object]:
         time.sleep(0.1)
     reader.over.set()
     reader.join(30)
-    return judge(writer, reader)
+    return count_faults(writer, reader)
 
 
 def run(bin_dir: Path, data: Path, base_port: int, java: bool) -> dict[str, object]:
@@ -182,8 +191,8 @@ def main() -> int:
         result = run(programs(args.bin), data, args.base_port, args.java)
         good = bool(result['good'])
         print(json.dumps(result), flush=True)
-    except (Stopped, Trouble) as trouble:
-        say(f'moving: {trouble}')
+    except (Stopped, Trouble) as error:
+        say(f'moving: {error}')
     finally:
         if good and not args.data:
             shutil.rmtree(data, ignore_errors=True)

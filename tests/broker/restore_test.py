@@ -30,7 +30,7 @@ BASE = 29_092
 SITES = 'a1', 'a2', 'a3'
 WITHOUT_COPIES = 'a3'
 PARTITIONS = 3
-PATIENCE = 120
+TIMEOUT = 120
 QUERY = 'sql = "SELECT key, n FROM doors"\nto = "passed"\nfrom.doors = { n = "number" }\n'
 
 
@@ -74,7 +74,7 @@ class Site:
             '--data',
             test.folder / name,
             '--drain',
-            f'{PATIENCE}s',
+            f'{TIMEOUT}s',
             '--uplink-port',
             uplink_port or test.stack.ports.mqtt,
             '--uplink-password-file',
@@ -95,7 +95,7 @@ class Site:
 
     def drain(self):
         """Ends once everything is acknowledged."""
-        code = self.process.drain(PATIENCE + 10)
+        code = self.process.drain(TIMEOUT + 10)
         assert code == 0 or "the cloud's log lost events" in self.process.tail(3), self.process.tail()
 
     def stop(self):
@@ -153,10 +153,10 @@ class Pipeline(harness.TestCase):
 
     def start_brokers(self):
         if self.cluster:
-            self.cluster.start(PATIENCE)
+            self.cluster.start(TIMEOUT)
         else:
             self.stack.broker.start()
-            wait_until(lambda: ready(self.stack.admins()[0]), 'the broker is ready', PATIENCE, self.brokers)
+            wait_until(lambda: ready(self.stack.admins()[0]), 'the broker is ready', TIMEOUT, self.brokers)
 
     def read(self, topic):
         """The committed records of a topic, as (key, value)."""
@@ -176,7 +176,7 @@ class Pipeline(harness.TestCase):
             consumer.assign([TopicPartition(topic, i, OFFSET_BEGINNING) for i in left])
             records = []
             while left:
-                message = consumer.poll(PATIENCE)
+                message = consumer.poll(TIMEOUT)
                 self.assertIsNotNone(message, f'{topic}: partitions {left} do not end')
                 if message.error() and message.error().code() == KafkaError._PARTITION_EOF:
                     left.discard(message.partition())
@@ -199,7 +199,7 @@ class Pipeline(harness.TestCase):
             return collections.Counter()
 
     def await_equal(self, what, seen, expected):
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while (now := seen()) != expected and time.monotonic() < deadline:
             if self.copier and not self.copier.running():  # a restore fences it
                 self.copier.start()
@@ -262,7 +262,7 @@ class Pipeline(harness.TestCase):
         return report
 
     def back_up_at_work(self):
-        wait_until(lambda: self.events('left') and self.events('passed') and self.rows(), 'the workers work', PATIENCE)
+        wait_until(lambda: self.events('left') and self.events('passed') and self.rows(), 'the workers work', TIMEOUT)
         self.edgelog('backup', self.file, '--root', self.root)
         return int(time.time() * 1000)
 
@@ -337,7 +337,7 @@ class Unpacked(Pipeline):
         self.assertTrue(copies.exists())
         self.edgelog('topic', 'delete', 'lifts', '--yes')
         site.send(0)
-        wait_until(lambda: not copies.exists(), 'the site deletes its copies', PATIENCE)
+        wait_until(lambda: not copies.exists(), 'the site deletes its copies', TIMEOUT)
         self.copy_directory(self.folder / 'copy', self.data[0])
         site.send(1, 'lifts')
         site.drain()
@@ -352,7 +352,7 @@ class Unpacked(Pipeline):
         self.copy_directory(self.folder / 'copy', self.data[0])
         self.stack.gateways[0].start()
         self.sites[0].send(0)
-        wait_until(lambda: 'lifts' in self.edgelog('topic', 'list', '--names'), 'the topic is back', PATIENCE)
+        wait_until(lambda: 'lifts' in self.edgelog('topic', 'list', '--names'), 'the topic is back', TIMEOUT)
         self.await_equal('the events', lambda: self.events('lifts'), self.all_sent())
         self.assertEqual(self.gaps(), [])
 
@@ -380,7 +380,7 @@ class FourBrokers(Pipeline):
         def write(first):
             for n in range(first, first + 40):
                 producer.produce('meters', json.dumps({'n': n}), partition=n % 4)
-            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
 
         def offsets(group, commit=None):
             with closing(Consumer({'bootstrap.servers': self.stack.brokers, 'group.id': group, 'log_level': 0})) as consumer:
@@ -388,7 +388,7 @@ class FourBrokers(Pipeline):
                 if commit:
                     consumer.commit(offsets=places, asynchronous=False)
                 try:
-                    return [place.offset for place in consumer.committed(places, PATIENCE)]
+                    return [place.offset for place in consumer.committed(places, TIMEOUT)]
                 except KafkaException:  # its coordinator has just moved
                     return None
 
@@ -412,7 +412,7 @@ class FourBrokers(Pipeline):
         for first in range(1000, 1200, 40):  # past every committed offset, before any group asks
             write(first)
         for group in groups:
-            wait_until(lambda group=group: offsets(group), 'the coordinator answers', PATIENCE)
+            wait_until(lambda group=group: offsets(group), 'the coordinator answers', TIMEOUT)
             for partition, offset in enumerate(offsets(group)):
                 self.assertTrue(0 < offset <= survivors[partition], f'{group} skips in partition {partition}')
         self.assertTrue(any(re.search('lowered its offset in meters', broker.log.read_text()) for broker in self.brokers))

@@ -26,7 +26,7 @@ from brokers import Brokers
 from confluent_kafka import Consumer, Producer, TopicPartition
 from procs import get
 
-from tests.broker.tiered_test import PATIENCE, TIERED, Base, OneBroker, keys_in, remote_flags
+from tests.broker.tiered_test import TIERED, TIMEOUT, Base, OneBroker, keys_in, remote_flags
 from tests.broker.upgrading import build_release
 from tests.support import buckets, harness
 from tests.support.harness import wait_until
@@ -48,7 +48,7 @@ class Transactions(OneBroker):
                 'retry.backoff.ms': 10,
             }
         )
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         return producer
 
     def consumer(self, group, address):
@@ -59,13 +59,13 @@ class Transactions(OneBroker):
         for topic, partition in places:
             producer.produce(topic, b'x', str(key), partition=partition)
         if group:
-            producer.send_offsets_to_transaction([TopicPartition('history', 0, key)], group, PATIENCE)
-        self.assertEqual(producer.flush(PATIENCE), 0)
-        (producer.commit_transaction if commit else producer.abort_transaction)(PATIENCE)
+            producer.send_offsets_to_transaction([TopicPartition('history', 0, key)], group, TIMEOUT)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
+        (producer.commit_transaction if commit else producer.abort_transaction)(TIMEOUT)
 
     def rehearse(self, name):
         """The report; empty if the original has moved on meanwhile."""
-        wait_until(self.bucket.exists, "the first upload makes the bucket's folder", PATIENCE)
+        wait_until(self.bucket.exists, "the first upload makes the bucket's folder", TIMEOUT)
         shutil.rmtree(self.folder / name, ignore_errors=True)
         done = self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'root', '--data', self.folder / name)
         self.assertTrue(done.returncode == 0 or re.search('run the restore again|no backup', done.stderr), done.stderr)
@@ -80,7 +80,7 @@ class Transactions(OneBroker):
             self.await_backup_of(2)
             blocker.begin_transaction()
             blocker.produce('copies', b'x', '0', partition=0)  # Nothing behind it is uploaded.
-            self.assertEqual(blocker.flush(PATIENCE), 0)
+            self.assertEqual(blocker.flush(TIMEOUT), 0)
             self.transact(teller, 2, everywhere, group)
             self.transact(teller, 3, everywhere, commit=False)
             self.transact(clerk, 100, [('history', 0), ('copies', 1)])
@@ -91,7 +91,7 @@ class Transactions(OneBroker):
         wait_until(
             lambda: re.search(expected, report := self.rehearse('restored')) and 'clerk' not in report,
             'only the two commits of teller are aborted',
-            PATIENCE,
+            TIMEOUT,
         )
 
         restored = self.launch('restored')
@@ -100,7 +100,7 @@ class Transactions(OneBroker):
         self.assertEqual(keys_in(restored.address, 'copies'), {0: [1], 1: [100]})
         self.assertEqual(keys_in(restored.address, 'states'), {0: [1]})
         with self.consumer('billing', restored.address) as consumer:
-            self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
+            self.assertEqual(consumer.committed([TopicPartition('history', 0)], TIMEOUT)[0].offset, 1)
 
     @pytest.mark.full
     def test_a_file_and_the_bucket_give_whole_transactions(self):
@@ -113,11 +113,11 @@ class Transactions(OneBroker):
         wait_until(
             lambda: 'aborted' not in (report := self.rehearse('restored')) and re.search('copies +0 +4 ', report),
             'the bucket has the whole second transaction',
-            PATIENCE,
+            TIMEOUT,
         )
         blocker.begin_transaction()
         blocker.produce('copies', b'x', '0', partition=0)  # Nothing behind it is uploaded.
-        self.assertEqual(blocker.flush(PATIENCE), 0)
+        self.assertEqual(blocker.flush(TIMEOUT), 0)
         self.transact(teller, 3, everywhere)
         self.edgelog('backup', self.folder / 'later', '--root', self.folder)
         self.transact(teller, 4, everywhere)
@@ -129,7 +129,7 @@ class Transactions(OneBroker):
             wait_until(
                 lambda restored=restored, keys=keys: keys_in(restored.address, 'copies') == {0: keys},
                 'the open transaction is aborted',
-                PATIENCE,
+                TIMEOUT,
             )
             self.assertEqual([keys_in(restored.address, topic) for topic in ('history', 'states')], [{0: keys}] * 2)
 
@@ -142,15 +142,15 @@ class Transactions(OneBroker):
             self.await_backup_of(2)
             blocker.begin_transaction()
             blocker.produce('copies', b'x', '0', partition=0)
-            self.assertEqual(blocker.flush(PATIENCE), 0)
+            self.assertEqual(blocker.flush(TIMEOUT), 0)
             self.transact(former, 2, [('history', 0), ('copies', 0)], group)
             self.transact(successor, 3, [('history', 0)], group)
         time.sleep(4)  # Until the bucket has all that it can get, the successor is aborted for other reasons.
-        wait_until(lambda: 'successor: 1 commit' in self.rehearse('restored'), 'the successor is aborted', PATIENCE)
+        wait_until(lambda: 'successor: 1 commit' in self.rehearse('restored'), 'the successor is aborted', TIMEOUT)
         restored = self.launch('restored')
         self.assertEqual(keys_in(restored.address, 'history'), {0: [1]})
         with self.consumer('billing', restored.address) as consumer:
-            self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
+            self.assertEqual(consumer.committed([TopicPartition('history', 0)], TIMEOUT)[0].offset, 1)
 
     @pytest.mark.full
     def test_a_key_whose_earlier_value_was_compacted_is_named(self):
@@ -161,13 +161,13 @@ class Transactions(OneBroker):
         self.await_backup_of(2)
         blocker.begin_transaction()
         blocker.produce('copies', b'x', '0', partition=0)
-        self.assertEqual(blocker.flush(PATIENCE), 0)
+        self.assertEqual(blocker.flush(TIMEOUT), 0)
 
         def is_named():
             self.transact(teller, 1, places)
             return 'states-0 may lack the earlier values' in self.rehearse('restored')
 
-        harness.until(is_named, 'the restore names the partition', PATIENCE, pause=1)
+        harness.until(is_named, 'the restore names the partition', TIMEOUT, pause=1)
 
     @pytest.mark.full
     def test_busy_producers_leave_no_part_of_a_transaction(self):
@@ -185,7 +185,7 @@ class Transactions(OneBroker):
                     wait_until(
                         lambda name=name: re.search(r'writer-\d: \d+ commit', self.rehearse(name)),
                         'a restore finds a torn transaction',
-                        PATIENCE,
+                        TIMEOUT,
                     )
                     time.sleep(1.3)
             finally:
@@ -206,7 +206,7 @@ class LostObjects(OneBroker):
     def test_a_lost_manifest_costs_only_its_partition(self):
         self.create('other', 1, *TIERED)
         self.write(self.original, range(3), 'other')
-        wait_until(lambda: self.objects('.manifest'), 'the first topic is uploaded', PATIENCE)
+        wait_until(lambda: self.objects('.manifest'), 'the first topic is uploaded', TIMEOUT)
         folder = self.objects('.manifest').pop().parent
         self.write(self.original, range(5))
         self.await_backup_of(5)
@@ -227,7 +227,7 @@ class LostObjects(OneBroker):
             earlier = self.objects()
             self.write(self.original, keys, 'states')
             self.write(self.original, keys)
-            wait_until(lambda keys=keys: len(self.objects()) == 2 * keys[0], 'both are uploaded', PATIENCE)
+            wait_until(lambda keys=keys: len(self.objects()) == 2 * keys[0], 'both are uploaded', TIMEOUT)
         self.write(self.original, [3])
         self.await_backup_of(3)
         self.original.stop()
@@ -253,9 +253,9 @@ class Erasure(OneBroker):
 
         producer.produce('people', secret, '1')
         producer.produce('people', None, '1')
-        self.assertEqual(producer.flush(PATIENCE), 0)
-        wait_until(is_in_the_bucket, 'the value is uploaded', PATIENCE)
-        wait_until(lambda: not is_in_the_bucket(), 'the value is gone', PATIENCE)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
+        wait_until(is_in_the_bucket, 'the value is uploaded', TIMEOUT)
+        wait_until(lambda: not is_in_the_bucket(), 'the value is gone', TIMEOUT)
 
 
 @pytest.mark.full
@@ -358,11 +358,11 @@ class Upgrade(Base):
             self.cluster.await_ready(2)
             return False
 
-        harness.until(is_named, '/readyz names the old broker', PATIENCE, 2)
+        harness.until(is_named, '/readyz names the old broker', TIMEOUT, 2)
         self.assertFalse(list(bucket.glob('*/data')))
 
         self.switch(2, self.bin, *remote)
-        wait_until(lambda: list(bucket.glob('*/data/*/*.batches')), 'the records are uploaded', PATIENCE)
+        wait_until(lambda: list(bucket.glob('*/data/*/*.batches')), 'the records are uploaded', TIMEOUT)
         self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [1, 2]})
-        wait_until(lambda: 'tiered' in (self.cluster.directory(2) / 'meta').read_text(), 'the feature is stored', PATIENCE)
+        wait_until(lambda: 'tiered' in (self.cluster.directory(2) / 'meta').read_text(), 'the feature is stored', TIMEOUT)
         self.assertNotEqual(self.switch(2, released).child.wait(60), 0, 'the released version opened the data')

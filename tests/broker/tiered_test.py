@@ -34,7 +34,7 @@ from tests.compat import kafka
 from tests.support import buckets, harness
 from tests.support.harness import wait_until
 
-BASE, PATIENCE = 28_092, 180
+BASE, TIMEOUT = 28_092, 180
 TIERED = 'remote.storage.enable=true', 'retention.ms=-1'
 SHORT_TAIL = 'local.retention.bytes=1', 'segment.bytes=1048576'
 
@@ -113,13 +113,13 @@ class Faults(Base):
                 'retry.backoff.ms': 50,
             }
         )
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         dice, key = random.Random(1), 0
 
         def finish(end):
             while True:
                 try:
-                    return end(PATIENCE) or True
+                    return end(TIMEOUT) or True
                 except KafkaException as failure:
                     if failure.args[0].txn_requires_abort():
                         return False
@@ -133,7 +133,7 @@ class Faults(Base):
                 producer.produce(
                     'history', os.urandom(2000).ljust(self.RECORD_BYTES), str(each), partition=each % self.PARTITIONS
                 )
-            producer.flush(PATIENCE)
+            producer.flush(TIMEOUT)
             if dice.random() < 0.2 or not finish(producer.commit_transaction):
                 finish(producer.abort_transaction)
                 continue
@@ -154,7 +154,7 @@ class Faults(Base):
                 shutil.rmtree(each) if each.is_dir() else each.unlink()
             time.sleep(1)
             broker.start()
-        cluster.await_ready(index, PATIENCE)
+        cluster.await_ready(index, TIMEOUT)
 
     def java_keys(self, count):
         done = kafka.java(
@@ -216,7 +216,7 @@ class Faults(Base):
             found = keys_in(self.bootstrap, 'history')
             return sum(map(len, found.values())) >= count and found
 
-        self.assertEqual(harness.until(read_all, f'kcat reads {count} records', PATIENCE), committed)
+        self.assertEqual(harness.until(read_all, f'kcat reads {count} records', TIMEOUT), committed)
         self.assertGreater(tier_metric(cluster.admins(), 'downloaded_bytes_total'), 0)
         self.assertGreater(sum(relay.counts[fault] for fault in relay.faults), 0)
         if not self.args.short:
@@ -272,7 +272,7 @@ class LostDisks(restore.Pipeline):
             )
         ) as consumer:
             consumer.assign([TopicPartition('doors', i) for i in range(3)])
-            seen, deadline = collections.Counter(), time.monotonic() + PATIENCE
+            seen, deadline = collections.Counter(), time.monotonic() + TIMEOUT
             while seen.total() < count and time.monotonic() < deadline:
                 if (message := consumer.poll(1)) and not message.error() and message.value():
                     seen[message.key().decode().partition('/')[0], int(json.loads(message.value())['n'])] += 1
@@ -312,7 +312,7 @@ class LostDisks(restore.Pipeline):
             )
 
         self.assertIn(
-            'leave the other servers alone', harness.until(complete_report, 'a backup names the events and the offsets', PATIENCE)
+            'leave the other servers alone', harness.until(complete_report, 'a backup names the events and the offsets', TIMEOUT)
         )
         self.relay.dead, dead_ms = 'drop', int(time.time() * 1000)
         self.send_batches(4)
@@ -332,7 +332,7 @@ class LostDisks(restore.Pipeline):
             self.cluster.directory(0),
         )
         self.assertRegex(report, r'scratch +0 +0  an unknown number \(not in the bucket\)')
-        self.cluster.start(PATIENCE)
+        self.cluster.start(TIMEOUT)
         self.send_batches(2)
         rounds = metrics(self.stack.admins()[0])['edgelog_gateway_look_rounds_total'] - rounds
         stored = self.check_losses(dead_ms)
@@ -366,14 +366,14 @@ class OneBroker(Base):
             '--remote-upload-interval=1s',
         )
         broker.address, broker.admin = address, f'http://{admin}'
-        wait_until(lambda: ready(broker.admin), f'{name} is ready', PATIENCE, [broker])
+        wait_until(lambda: ready(broker.admin), f'{name} is ready', TIMEOUT, [broker])
         return broker
 
     def write(self, broker, keys, topic='history'):
         producer = Producer({'bootstrap.servers': broker.address, 'log_level': 0, 'batch.size': 100_000})
         for key in keys:
             producer.produce(topic, bytes(20_000), str(key))
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
 
     def await_backup_of(self, offset, *flags, topic='history'):
         def report():
@@ -381,7 +381,7 @@ class OneBroker(Base):
             time.sleep(0.2)
             return self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'trial', *flags).stdout
 
-        wait_until(lambda: re.search(rf'{topic} +0 +{offset:,} ', report()), 'a backup has it', PATIENCE)
+        wait_until(lambda: re.search(rf'{topic} +0 +{offset:,} ', report()), 'a backup has it', TIMEOUT)
 
     def restore(self, name, source, *flags):
         return self.edgelog('restore', source, '--root', self.folder / 'root', '--data', self.folder / name, *flags)
@@ -391,13 +391,13 @@ class OneBroker(Base):
         return {Path(folder, name) for folder, _, names in os.walk(self.bucket) for name in names if name.endswith(ending)}
 
     def await_note(self, broker, words):
-        wait_until(lambda: words in get(f'{broker.admin}/readyz')[1], f'/readyz says "{words}"', PATIENCE, [broker])
+        wait_until(lambda: words in get(f'{broker.admin}/readyz')[1], f'/readyz says "{words}"', TIMEOUT, [broker])
 
     def await_trimmed(self, name):
         wait_until(
             lambda: sum(stat.st_size for stat in harness.segment_stats(self.folder / name)) < 3 << 20,
             'the disk holds only the tail',
-            PATIENCE,
+            TIMEOUT,
         )
 
 
@@ -417,7 +417,7 @@ class Restores(OneBroker):
         self.write(rehearsal, range(1000, 1010))
         self.assertEqual(keys_in(rehearsal.address, 'history'), {0: [*range(300), *range(1000, 1010)]})
         self.assertEqual(keys_in(rehearsal.address, 'states'), {0: [*range(5)]})
-        wait_until(lambda: self.objects() - originals, 'the rehearsal uploads', PATIENCE)
+        wait_until(lambda: self.objects() - originals, 'the rehearsal uploads', TIMEOUT)
         own = self.objects() - originals
         self.edgelog('topic', 'delete', 'history', '--yes', brokers=rehearsal.address)
         self.assertIn(
@@ -429,7 +429,7 @@ class Restores(OneBroker):
         harness.until(
             lambda: '--generation' in self.call('edgelog', *ambiguous).stderr,
             "a restore needs a choice once the rehearsal's backup is the newer one",
-            PATIENCE,
+            TIMEOUT,
         )
         rehearsal.stop()
 
@@ -451,7 +451,7 @@ class Restores(OneBroker):
                 self.call('edgelog', 'topic', 'purge', topic, '--yes', '--brokers', heir.address)
             return not originals & self.objects()
 
-        harness.until(is_swept, 'the heir erases what it took over', PATIENCE, pause=1)
+        harness.until(is_swept, 'the heir erases what it took over', TIMEOUT, pause=1)
 
     def test_a_file_finds_its_history_after_the_bucket_has_moved_on(self):
         self.write(self.original, range(300))
@@ -489,25 +489,25 @@ class Restores(OneBroker):
         originals, copy = self.objects(), self.launch('copy')
         self.await_note(copy, '--take-over')
         self.write(copy, range(10))
-        wait_until(lambda: self.objects() - originals, 'the copy uploads', PATIENCE)
+        wait_until(lambda: self.objects() - originals, 'the copy uploads', TIMEOUT)
         self.assertFalse({path.parents[2] for path in self.objects() - originals} & {path.parents[2] for path in originals})
 
     def test_records_behind_an_open_transaction_count_as_waiting(self):
         producer = Producer(
             {'bootstrap.servers': self.bootstrap, 'transactional.id': 'slow', 'log_level': 0, 'transaction.timeout.ms': 600_000}
         )
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         producer.begin_transaction()
         producer.produce('history', b'open', '0')
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
         self.await_note(self.original, 'the open transaction at offset 0 holds them back')
         self.assertEqual(get(f'{self.original.admin}/readyz')[0], 503)
         status = self.call('edgelog', 'status', '--brokers', self.bootstrap)
         self.assertEqual(status.returncode, 1)
         self.assertRegex(status.stdout, r'(?s)The bucket needs attention.*Uploads of history-0 are behind')
-        producer.commit_transaction(PATIENCE)
+        producer.commit_transaction(TIMEOUT)
         self.await_backup_of(2)
-        wait_until(lambda: ready(self.original.admin), 'it is ready again', PATIENCE)
+        wait_until(lambda: ready(self.original.admin), 'it is ready again', TIMEOUT)
 
     def test_check_config_names_a_folder_that_is_not_mounted(self):
         self.write(self.original, range(10))

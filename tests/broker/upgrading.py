@@ -105,8 +105,8 @@ def main() -> int:
         print(json.dumps(result), flush=True)
         if any(result[name] for name in ('lost', 'duplicated', 'disordered', 'conflicts', 'errors', 'different_replicas')):
             raise Trouble('the records are not as they were written')
-    except Trouble as trouble:
-        say(f'upgrading: {trouble}\ndata and logs are kept in {data}')
+    except Trouble as error:
+        say(f'upgrading: {error}\ndata and logs are kept in {data}')
         return 1
     shutil.rmtree(data)
     return 0

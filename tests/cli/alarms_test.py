@@ -44,7 +44,7 @@ class Alarms(unittest.TestCase):
         cls.addClassCleanup(start_watch(world.bin, world.folder, world.log.brokers, settings, alert_after='1s').stop)
         until(lambda: cls.west.posts, 'what is still on is told')
 
-    def told(self, side='opened'):
+    def notified(self, side='opened'):
         return [(one['title'], one['key']) for post in self.west.posts for one in post[side]]
 
     def say(self, key, **fields):
@@ -71,12 +71,12 @@ class Alarms(unittest.TestCase):
     def test_a_forced_door_stays_until_it_is_acknowledged_and_names_nobody(self):
         self.say('rtm/back', event='forced')
         self.say('ams/back', event='forced', person='p-007', reader='2')
-        until(lambda: ('Door forced', 'ams/back') in self.told(), 'it is told')
+        until(lambda: ('Door forced', 'ams/back') in self.notified(), 'it is told')
         self.assertNotRegex(json.dumps(self.west.posts), 'p-007|rtm')
         self.assertNotRegex(world.run('consume', 'edgelog.alerts').stdout, 'p-007|/back')
         self.assertRegex(world.run('alert', 'list', '--site', 'ams').stdout, 'Alarm\tDoor forced\tams\tOpen.*ams/back')
         self.assertEqual(world.run('alert', 'ack', 'ams/back').stdout, 'Acknowledged 1 alarm\n')
-        until(lambda: ('Door forced', 'ams/back') in self.told('resolved'), 'its end is told')
+        until(lambda: ('Door forced', 'ams/back') in self.notified('resolved'), 'its end is told')
         self.assertRegex(world.run('alert', 'list', '--show', 'alarms').stdout, 'Door forced\tams\tAcknowledged.*ams/back')
 
     def test_a_mute_is_visible_and_holds_alarms_back_on_request(self):
@@ -86,25 +86,25 @@ class Alarms(unittest.TestCase):
         self.assertRegex(self.status(), 'Muted     ams and its alarms until .*: testing')
         self.say('ams/cellar', water_leak=True)
         until(lambda: 'Water leak: ams' in self.status(), 'the alarm is shown')
-        self.assertNotIn(('Water leak', 'ams/cellar'), self.told())
+        self.assertNotIn(('Water leak', 'ams/cellar'), self.notified())
         world.run('alert', 'unmute', 'ams')
-        until(lambda: ('Water leak', 'ams/cellar') in self.told(), 'it is told after the mute')
+        until(lambda: ('Water leak', 'ams/cellar') in self.notified(), 'it is told after the mute')
 
     def test_taking_a_state_leaves_it_open_and_is_told_on_request(self):
         self.say('ams/sauna', heat_alarm=True)
-        until(lambda: ('Heat', 'ams/sauna') in self.told(), 'it is told')
+        until(lambda: ('Heat', 'ams/sauna') in self.notified(), 'it is told')
         world.run('alert', 'ack', 'ams/sauna', '--take', '--force', code=2)
         self.assertEqual(world.run('alert', 'ack', 'ams/sauna', '--take', '--note', 'on my way').stdout, 'Took 1 alarm\n')
         self.assertRegex(world.run('alert', 'list').stdout, 'Heat\tams\tTaken.*taken by .*on my way')
         taken = until(lambda: [one for post in self.reminded.posts for one in post.get('taken', [])], 'the taker is named')
         self.assertEqual((taken[0]['taken_note'], taken[0]['open']), ('on my way', True))
         self.say('ams/sauna', heat_alarm=False)
-        until(lambda: ('Heat', 'ams/sauna') in self.told('resolved'), 'its device ends it')
+        until(lambda: ('Heat', 'ams/sauna') in self.notified('resolved'), 'its device ends it')
         self.assertFalse([post for post in self.west.posts if 'taken' in post])
 
     def test_the_history_names_a_door_whose_events_are_gone(self):
         world.topic('gone', [event('ams/hatch', now_ms(), event='forced')])
-        until(lambda: ('Door forced', 'ams/hatch') in self.told(), 'it is told')
+        until(lambda: ('Door forced', 'ams/hatch') in self.notified(), 'it is told')
         until(lambda: 'ams/hatch' in world.run('device', 'list').stdout, 'it is listed')
         world.run('alert', 'ack', 'ams/hatch', '--take')
         world.run('topic', 'delete', 'gone', '--yes')
@@ -114,17 +114,17 @@ class Alarms(unittest.TestCase):
     def test_the_alarm_in_an_unresolved_dead_letter_is_a_possible_repeat(self):
         letter = event('ams/pit', now_ms(), agent='ams', reason='unresolved', stream='safety', payload='{"duress":true}')
         world.topic('edgelog.dead-letters', [letter])
-        until(lambda: ('Duress', 'ams/pit') in self.told(), 'it is told')
+        until(lambda: ('Duress', 'ams/pit') in self.notified(), 'it is told')
         self.assertIn('possible repeat', world.run('alert', 'list').stdout)
         world.run('alert', 'ack', 'ams/pit')
 
     def test_an_onset_that_another_topic_has_overtaken_is_told(self):
         self.say('ams/loft', smoke=True)
-        until(lambda: ('Smoke', 'ams/loft') in self.told(), 'the first onset is told')
+        until(lambda: ('Smoke', 'ams/loft') in self.notified(), 'the first onset is told')
         self.say('ams/loft', smoke=False)
-        until(lambda: ('Smoke', 'ams/loft') in self.told('resolved'), 'its end is told')
+        until(lambda: ('Smoke', 'ams/loft') in self.notified('resolved'), 'its end is told')
         world.topic('second', [event('ams/loft', now_ms() - 600_000, smoke=True)])
-        until(lambda: self.told().count(('Smoke', 'ams/loft')) == 2, 'the second onset is told')
+        until(lambda: self.notified().count(('Smoke', 'ams/loft')) == 2, 'the second onset is told')
         world.run('alert', 'ack', 'ams/loft', '--take')
 
     def test_a_dead_hub_is_a_fault_of_its_site(self):
@@ -142,13 +142,13 @@ class Alarms(unittest.TestCase):
         self.assertIn('no device matches', world.run(*limit, '--above', '-15', '--for', '2s').stderr)
         self.assertIn('No event has matched the rule for */cold* yet', self.detectors().stderr)
         self.say('ams/cold-1', probe={'c': -3})
-        until(lambda: alarm in self.told(), 'the time elapses without another event')
+        until(lambda: alarm in self.notified(), 'the time elapses without another event')
         until(lambda: 'ams/cold-1\tprobe.c above -15\tAlarm\t20' in self.detectors().stdout, 'it is listed')
         self.assertIn(',ams/cold-1,probe.c above -15,on,', self.detectors('--csv').stdout)
         self.assertIn('which are probe.c', world.run('device', 'set', 'ams/cold-1', '--field', 'c', '--below', '0').stderr)
         world.run('device', 'set', 'ams/cold-1', '--remove')
         world.run(*limit, '--remove')
-        until(lambda: alarm in self.told('resolved'), 'its alarm ends with it')
+        until(lambda: alarm in self.notified('resolved'), 'its alarm ends with it')
         world.run(*limit, '--remove', code=1)
 
     def test_a_limit_judges_stored_readings_by_their_own_times(self):
@@ -181,7 +181,7 @@ class Alarms(unittest.TestCase):
         until(lambda: 'looks like an alarm' not in self.status(), 'the warning goes')
         for status, side in (('leak', 'opened'), ('normal', 'resolved')):
             self.say('ams/sump/85', decoded={'leakage_status': status})
-            until(lambda side=side: ('Water leak', 'ams/sump/85') in self.told(side), 'it is told')
+            until(lambda side=side: ('Water leak', 'ams/sump/85') in self.notified(side), 'it is told')
 
     def test_one_kind_of_alarm_of_one_device_is_muted(self):
         self.say('ams/attic', tamper=0, smoke=0)
@@ -192,12 +192,12 @@ class Alarms(unittest.TestCase):
         world.run(*mute, '--alarm', 'tamper')
         self.assertIn('Muted     Tampering of one device at ams', self.status())
         self.say('ams/attic', tamper=1, smoke=1)
-        until(lambda: ('Smoke', 'ams/attic') in self.told(), 'its smoke is told')
-        self.assertNotIn(('Tampering', 'ams/attic'), self.told())
+        until(lambda: ('Smoke', 'ams/attic') in self.notified(), 'its smoke is told')
+        self.assertNotIn(('Tampering', 'ams/attic'), self.notified())
         world.run('alert', 'unmute', 'ams/attic', '--alarm', 'tamper')
-        until(lambda: ('Tampering', 'ams/attic') in self.told(), 'it is told after the mute')
+        until(lambda: ('Tampering', 'ams/attic') in self.notified(), 'it is told after the mute')
         self.say('ams/attic', tamper=0, smoke=0)
-        until(lambda: ('Tampering', 'ams/attic') in self.told('resolved'), 'it ends')
+        until(lambda: ('Tampering', 'ams/attic') in self.notified('resolved'), 'it ends')
 
     def test_the_example_query_raises_and_ends_an_alarm(self):
         world.topic('climate')
@@ -221,10 +221,10 @@ class Alarms(unittest.TestCase):
         def read(*degrees):
             world.produce('climate', [event('ams/freezer', now_ms(), temperature_c=one) for one in degrees])
 
-        until(lambda: read(-14, -16, -14) or alarm in self.told(), 'it is raised')
+        until(lambda: read(-14, -16, -14) or alarm in self.notified(), 'it is raised')
         read(-17, -19)
-        until(lambda: alarm in self.told('resolved'), 'it ends')
-        self.assertEqual(self.told().count(alarm), 1)
+        until(lambda: alarm in self.notified('resolved'), 'it ends')
+        self.assertEqual(self.notified().count(alarm), 1)
 
     def test_the_only_condition_of_a_query_is_its_alarm_whatever_its_name(self):
         def tried(columns):

@@ -107,7 +107,11 @@ class Arguments(unittest.TestCase):
         def flags_in(text):
             return set(re.findall(r'(?m)^  (--[a-z-]+)', text))
 
-        for ours, theirs, added in (('invite', 'invite', {'--dry-run'}), ('revoke', 'revoke', set()), ('enrolled', 'list', set())):
+        for ours, theirs, added in (
+            ('invite', 'invite', {'--dry-run'}),
+            ('revoke', 'revoke', set()),
+            ('enrolled', 'list', set()),
+        ):
             shown = world.run('help', 'agent', ours).stdout
             self.assertIn(f'Usage: edgelog agent {ours} ', shown)
             program = subprocess.check_output([world.bin / 'edgelog-enrol', theirs, '--help'], text=True, timeout=SECONDS)

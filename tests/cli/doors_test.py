@@ -27,7 +27,7 @@ def opened_school():
         yield
 
 
-def told(**query):
+def sentences(**query):
     return [(row['door'], row['sentence']) for row in logbook(**query)['rows']]
 
 
@@ -48,19 +48,19 @@ def test_a_door_has_one_timeline_of_all_its_keys_and_a_name_only_beside_its_own_
         ('opened', ''),
         ('badge', 'Staff Two'),
     ]
-    assert told(key=BACK, text='staff two') == [('Back door', 'Staff Two was let in by card')]
+    assert sentences(key=BACK, text='staff two') == [('Back door', 'Staff Two was let in by card')]
 
 
 def test_the_four_questions():
     assert logbook(**THE_DAY)['counts'] == {'all': 18, 'entries': 6, 'refused': 1, 'open': 1, 'forced': 1, 'night': 5}
-    assert told(show='refused') == [
+    assert sentences(show='refused') == [
         ('Gym', 'Visitor 1 was refused entry with a PIN'),
         ('Front door', 'The holder of card 4E123456 was refused entry by card'),
     ]
-    assert told(show='forced') == [('Back door', 'The door was forced open')]
-    assert told(show='open', from_ms=ms('11:00'), to_ms=ms('11:01')) == [('Back door', 'The door stood open for 1 h 35 min')]
+    assert sentences(show='forced') == [('Back door', 'The door was forced open')]
+    assert sentences(show='open', from_ms=ms('11:00'), to_ms=ms('11:01')) == [('Back door', 'The door stood open for 1 h 35 min')]
     # The site's zone counts, and not the browser's.
-    night = told(show='night', night='03:13-03:14', zone='Pacific/Auckland', **THE_DAY)
+    night = sentences(show='night', night='03:13-03:14', zone='Pacific/Auckland', **THE_DAY)
     assert night[-1] == ('Front door', 'Cleaner was let in by card')
 
 
@@ -75,7 +75,7 @@ def test_an_opening_that_arrived_before_the_period_is_found():
         [(b'edgelog.origin', bytes(16))],
     )
     asked = {'user': 'admin', 'key': 'school/roof', 'show': 'open', 'from_ms': now - 2 * hour}
-    assert until(lambda: told(**asked), 'the hatch is known') == [('roof', 'The door stood open for 8 h')]
+    assert until(lambda: sentences(**asked), 'the hatch is known') == [('roof', 'The door stood open for 8 h')]
 
 
 def test_the_download_is_in_order_of_time_and_has_no_formula():
@@ -265,7 +265,7 @@ def test_logbooks_and_alarms_are_readable_after_a_topic_of_its_site_was_created_
     until(lambda: 'school/meter' in estate.edgelog('alert', 'list'), 'its alarm is listed')
     estate.edgelog('topic', 'delete', 'meters', '--yes')
     estate.edgelog('topic', 'create', 'meters', '--partitions', '1')
-    assert told(user='admin', show='forced') == [('Back door', 'The door was forced open')]
+    assert sentences(user='admin', show='forced') == [('Back door', 'The door was forced open')]
     listed = estate.run('alert', 'list')
     assert (listed.returncode, 'school/meter' in listed.stdout) == (0, True), listed
     assert 'unreadable' not in (listed.stdout + listed.stderr).lower()

@@ -11,7 +11,7 @@ from tests.e2e.logs import LOGS
 from tests.enrol.enrolled_server import EnrolledServer
 from tests.support import harness
 
-PATIENCE = 180
+TIMEOUT = 180
 
 
 def mapping(pattern='events/{stream}/{device}', *, head='', event=''):
@@ -119,7 +119,7 @@ class ManagedWorld(harness.TestCase):
 
     def until(self, condition, what, processes=()):
         pause = threading.Event()  # most conditions start a process, so they are asked less often
-        harness.wait_until(lambda: condition() or pause.wait(0.15), what, PATIENCE, processes)
+        harness.wait_until(lambda: condition() or pause.wait(0.15), what, TIMEOUT, processes)
 
     def restart_gateway(self):
         self.server.gateway.kill()
@@ -182,7 +182,7 @@ class ManagedWorld(harness.TestCase):
         return process
 
     def end_apply(self, process, code):
-        output = process.communicate(timeout=3 * PATIENCE)[0]
+        output = process.communicate(timeout=3 * TIMEOUT)[0]
         self.assertEqual(process.returncode, code, output)
         return output
 

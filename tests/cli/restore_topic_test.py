@@ -121,7 +121,7 @@ class OneTopic(Single):
             ['Water leak'],
         )
 
-    def told(self, change='opened'):
+    def notified(self, change='opened'):
         return [one['title'] for post in self.hook.posts for one in post[change]]
 
     def watch_alarms(self):
@@ -143,7 +143,7 @@ class OneTopic(Single):
         self.send('history', [event('ams/back', now_ms(), event='forced')])
         until(self.told, 'the alarm is told')
         self.edgelog('alert', 'ack', 'ams/back')
-        until(lambda: self.told('resolved'), 'its end is told')
+        until(lambda: self.notified('resolved'), 'its end is told')
         until(lambda: 'can be undeleted' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
         until(lambda: not remembered(), 'the alarm is only in the history')
         watch.stop()  # A running one would remember the device for another minute.
@@ -151,21 +151,21 @@ class OneTopic(Single):
         watch.start()
 
     def raise_a_leak(self, topic):
-        before = self.told().count('Water leak')
+        before = self.notified().count('Water leak')
         self.send(topic, [event(f'ams/cellar-of-{topic}', now_ms(), water_leak=True)])
-        until(lambda: self.told().count('Water leak') > before, f'the new alarm in {topic} is told')
+        until(lambda: self.notified().count('Water leak') > before, f'the new alarm in {topic} is told')
 
     def test_an_undelete_repeats_no_alarm(self):
         self.delete_after_an_alarm()
         self.edgelog('topic', 'undelete', 'history')
         self.raise_a_leak('history')
-        self.assertEqual(self.told(), ['Door forced', 'Water leak'])
+        self.assertEqual(self.notified(), ['Door forced', 'Water leak'])
 
     def test_nor_does_one_under_another_name(self):
         self.delete_after_an_alarm()
         self.edgelog('topic', 'undelete', 'history', '--as', 'old-history')
         self.raise_a_leak('old-history')
-        self.assertEqual(self.told(), ['Door forced', 'Water leak'])
+        self.assertEqual(self.notified(), ['Door forced', 'Water leak'])
 
     def test_an_undelete_skips_no_unread_alarm_if_the_old_name_is_in_use_again(self):
         watch = self.watch_alarms()
@@ -181,5 +181,5 @@ class OneTopic(Single):
         watch.start()
         self.raise_a_leak('history')  # The new topic has now taken the place of the deleted one.
         self.edgelog('topic', 'undelete', 'history', '--as', 'old-history')
-        until(lambda: 'Door forced' in self.told(), 'the unread alarm is told')
-        self.assertEqual(self.told(), ['Water leak', 'Door forced'])
+        until(lambda: 'Door forced' in self.notified(), 'the unread alarm is told')
+        self.assertEqual(self.notified(), ['Water leak', 'Door forced'])

@@ -422,7 +422,7 @@ class Bucket(Probes):
         self.assertNotRegex(self.must('topic list'), 'doors|old')
 
     def test_a_dead_bucket_delays_no_alarm_and_its_own_alarms_follow(self):
-        def told(side):
+        def notified(side):
             return [(one['title'], one['key']) for post in self.hook.posts for one in post[side] if 'hall' not in str(one)]
 
         self.furnish('', 1)
@@ -433,21 +433,21 @@ class Bucket(Probes):
         self.empty_the_cache()
         self.produce('doors', [event('ams/kitchen', now_ms(), gas=False), event('ams/back', now_ms(), event='forced')])
         self.watch.start()
-        until(lambda: told('opened'), 'the alarm on the disk is told')
+        until(lambda: notified('opened'), 'the alarm on the disk is told')
         self.produce('doors', [event('ams/cellar', now_ms(), water_leak=True)])
-        until(lambda: len(told('opened')) > 1, 'a new alarm is told')
-        self.assertEqual(told('opened'), [('Door forced', 'ams/back'), ('Water leak', 'ams/cellar')])
+        until(lambda: len(notified('opened')) > 1, 'a new alarm is told')
+        self.assertEqual(notified('opened'), [('Door forced', 'ams/back'), ('Water leak', 'ams/cellar')])
         self.must('alert ack ams/back')
 
         self.watch.stop()
         self.store.dead = False
         self.watch.start()
         until(
-            lambda: ('Gas', 'ams/boiler') in told('opened') and ('Gas', 'ams/kitchen') in told('resolved'),
-            lambda: f'the alarms in the bucket are told, not only {told("opened")}',
+            lambda: ('Gas', 'ams/boiler') in notified('opened') and ('Gas', 'ams/kitchen') in notified('resolved'),
+            lambda: f'the alarms in the bucket are told, not only {notified("opened")}',
         )
-        until(lambda: told('opened').count(('Door forced', 'ams/back')) > 1, 'the door that was forced twice is told twice')
-        self.assertEqual([told('opened').count(one) for one in told('opened')[:2]], [2, 1])
+        until(lambda: notified('opened').count(('Door forced', 'ams/back')) > 1, 'the door that was forced twice is told twice')
+        self.assertEqual([notified('opened').count(one) for one in notified('opened')[:2]], [2, 1])
 
 
 class Leaderless(Probes):

@@ -34,11 +34,11 @@ class Member:
         self.epoch, self.told = answer['epoch'], answer['assignment']['topics']
         return count(self.told)
 
-    def await_told(self, partitions):
+    def await_assignment(self, partitions):
         poll(lambda: self.beat() == partitions)
 
     def accept(self, partitions):
-        self.await_told(partitions)
+        self.await_assignment(partitions)
         self.owned = self.told
         self.beat()
         return self
@@ -89,7 +89,7 @@ def consumer_handover(p):
     p.note('nothing new', [quiet['error'], quiet['member'], quiet['epoch'] == one.epoch, quiet['assignment']])
     before, two = one.epoch, Member(p, group, 'two', topics=[topic])
     p.note('the newcomer gets', two.beat())
-    one.await_told(2)
+    one.await_assignment(2)
     p.note('the epoch stays while it revokes', one.epoch == before)
     p.note('meanwhile the newcomer gets', two.beat())
     p.note('revoking', described(p, group))

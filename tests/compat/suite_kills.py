@@ -209,7 +209,7 @@ class Kills(Case):
             self.skipTest(str(self.missing[name]))
         client = self.clients[name]
         self.assertEqual(client.writer.wait(self.count / PER_SECOND + 120), 0, client.errors('write'))
-        # A reader that failed joins its group when its old session ends, which begins anew with each coordinator.
+        # A reader that failed joins its group when its old session ends, which starts over with each coordinator.
         self.target.end_kills()
         written = client.records('write')
         if not client.fed:

@@ -54,7 +54,7 @@ class Reader:
             steps += [(machine_of[places[-1]], command) for command in commands]
         return steps
 
-    def told(self, pattern):
+    def find_printed(self, pattern):
         return re.search(pattern, self.printed, re.M)[1]
 
     def type(self, system, command, stdin=''):
@@ -63,9 +63,9 @@ class Reader:
         else:
             self.commands += 1
         if 'EL1-...' in command:
-            command = command.replace('EL1-...', self.told(r'(EL1-\S+)'))
+            command = command.replace('EL1-...', self.find_printed(r'(EL1-\S+)'))
         if command.startswith('mosquitto_'):  # A real device is another machine.
-            login = '-P {} -h {}'.format(self.told(r'^  password +(\w+)'), self.told(r'^  host +(\S+)'))
+            login = '-P {} -h {}'.format(self.find_printed(r'^  password +(\w+)'), self.find_printed(r'^  host +(\S+)'))
             system, command = self.laptop, command.replace('-P PASSWORD', login)
         printed = system.type(f'umask 027; {command}', stdin)
         self.printed += printed
@@ -167,7 +167,7 @@ def setpoint(reader):
 
 def backup(reader):
     reader.follow(reader.steps('after-install.md', 'Back up, and choose how long events stay'))
-    server, file = reader.server, reader.told(r'^(/\S+\.backup): ')
+    server, file = reader.server, reader.find_printed(r'^(/\S+\.backup): ')
     server.type(f'sudo edgelog restore {file} --topic doors --as doors-old')
     assert server.type('sudo edgelog consume doors-old --from start').count('site-1/front') == 1
 

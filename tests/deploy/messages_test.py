@@ -53,11 +53,11 @@ class Program:
         """The first one about MQTT; the gateway also warns about its log, which is not there."""
         found = []
 
-        def told():
+        def has_warned():
             found[:] = [line for line in self.lines if re.match(r'\S+ W .*mqtts?://', line)]
             return found or self.child.poll() is not None
 
-        wait_until(told, 'a warning', SECONDS)
+        wait_until(has_warned, 'a warning', SECONDS)
         return found[0] if found else ''.join(self.lines)
 
     def says(self, text):

@@ -23,7 +23,7 @@ import pytest
 from procs import port_answers, say
 
 from tests.broker.upgrading import build_release
-from tests.cli.managed_world import PATIENCE, Traffic, mapping
+from tests.cli.managed_world import TIMEOUT, Traffic, mapping
 from tests.e2e.fleet_upgrade_world import GOOD, INSTALLED, UpgradeWorld
 from tests.e2e.logs import AHEAD
 from tests.e2e.upgrade_estate import ProxyLink
@@ -81,7 +81,7 @@ class Twenty(UpgradeWorld):
             status = site.report()['upgrade']
             return status.get('received') == received and status.get('state') == 'refused' and status['reason']
 
-        self.assertRegex(harness.until(refusal, f'{site.name} refuses the order', PATIENCE), reason)
+        self.assertRegex(harness.until(refusal, f'{site.name} refuses the order', TIMEOUT), reason)
 
     def order_by_server(self, site, archive):
         """What somebody with the server's key can make: a true release, with the download of the last order."""
@@ -90,7 +90,7 @@ class Twenty(UpgradeWorld):
 
     def cut_power(self, plan, since_ns, done):
         """Kills each site once it has reached its next step. A step that passes unseen is told by what follows it."""
-        deadline = time.monotonic() + 5 * PATIENCE
+        deadline = time.monotonic() + 5 * TIMEOUT
         while plan and not done():
             self.assertLess(time.monotonic(), deadline, f'steps not reached: {[(site.name, step) for site, step in plan]}')
             for site, step in list(plan):

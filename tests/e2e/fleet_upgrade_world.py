@@ -8,7 +8,7 @@ from collections import Counter
 from confluent_kafka import Producer
 from procs import metrics, say
 
-from tests.cli.managed_world import PATIENCE, ManagedWorld, Traffic, mapping
+from tests.cli.managed_world import TIMEOUT, ManagedWorld, Traffic, mapping
 from tests.enrol.enrolled_server import NOBODY, give_away
 from tests.support import harness
 from tests.support.archives import make_key, pack
@@ -99,7 +99,7 @@ class UpgradeWorld(ManagedWorld):
         )
 
     def end_upgrade(self, command, *codes):
-        code = command.child.wait(5 * PATIENCE)
+        code = command.child.wait(5 * TIMEOUT)
         output = command.log.read_text()
         say(output.replace('skipped:', 'skipped,'))  # In a suite's output, that word with a colon counts as a skipped test.
         self.assertIn(code, codes, output)

@@ -54,11 +54,11 @@ class HubAlerts(harness.TestCase):
         self.agent = self.start('agent', self.bin / 'edgelog-agent', '--config', write_text(config, config.read_text() + more))
         until(lambda: self.agent.must_run() or ready(self.admin), 'the agent is ready')
 
-    def told(self, change, kind):
+    def notified(self, change, kind):
         return [one for post in self.hook.posts for one in post.get(change, []) if kind in (one['kind'], one['level'])]
 
-    def await_told(self, change, kind, count=1):
-        until(lambda: len(self.told(change, kind)) >= count, lambda: f'{count} {kind} {change} in {self.hook.posts}')
+    def await_notified(self, change, kind, count=1):
+        until(lambda: len(self.notified(change, kind)) >= count, lambda: f'{count} {kind} {change} in {self.hook.posts}')
 
     def values(self, key, field):
         return [json.loads(value)[field] for name, value, _ in self.cloud.read('zigbee') if name == f'ams/{key}']
@@ -78,19 +78,19 @@ class HubAlerts(harness.TestCase):
         self.say('zigbee2mqtt/0x01', {'water_leak': True})
         self.start_agent()
         self.say('esp/binary_sensor/heat/state', 'ON')
-        self.await_told('opened', 'alarm', 2)
+        self.await_notified('opened', 'alarm', 2)
         self.assertIn('Heat at ams/esp/heat', str(self.hook.posts))
         self.assertRegex(str(self.hook.posts), 'Water leak at ams/0x01.*Noticed')
 
         for old, new in (('0x01', 'celar'), ('celar', 'cellar/sump')):
             self.say('zigbee2mqtt/bridge/response/device/rename', {'data': {'from': old, 'to': new}, 'status': 'ok'}, False)
         self.say('zigbee2mqtt/cellar/sump', {'water_leak': True})
-        self.await_told('opened', 'alarm', 3)
+        self.await_notified('opened', 'alarm', 3)
         self.agent.stop()
         self.assertEqual(self.values('0x01', 'water_leak'), [True])
         self.agent.start()
         self.say('zigbee2mqtt/cellar/sump', {'water_leak': False})
-        self.await_told('resolved', 'alarm', 2)
+        self.await_notified('resolved', 'alarm', 2)
         self.assertEqual((self.values('0x01', 'water_leak'), self.values('celar', 'water_leak')), ([True, False], []))
 
     def test_a_state_that_changed_unseen_has_an_uncertain_time_and_a_removed_hub_leaves_its_detectors_offline(self):
@@ -103,10 +103,10 @@ class HubAlerts(harness.TestCase):
         stranger.close()
         self.say('zigbee2mqtt/kitchen', {'smoke': True})
         self.agent.start()
-        self.await_told('opened', 'alarm')
+        self.await_notified('opened', 'alarm')
         self.assertRegex(str(self.hook.posts), 'Smoke at ams/kitchen.*Noticed')
         self.say('zigbee2mqtt/kitchen', {'smoke': False})
-        self.await_told('resolved', 'alarm')
+        self.await_notified('resolved', 'alarm')
         self.assertEqual(
             [headers.get('edgelog.uncertain') for _, _, headers in self.cloud.read('zigbee')], [None, 'retained', None]
         )
@@ -129,11 +129,11 @@ class HubAlerts(harness.TestCase):
         self.await_offline()
 
         self.say(STATUS, 'offline')
-        self.await_told('opened', 'hub')
+        self.await_notified('opened', 'hub')
         dead_ms = now_ms()
         self.await_offline('hall', 'attic')
         self.say('zigbee2mqtt/bridge/logging', {'level': 'info'}, False)  # It runs, although its status stays `offline`.
-        self.await_told('resolved', 'hub')
+        self.await_notified('resolved', 'hub')
         self.await_offline()
         self.assertEqual([one['kind'] for post in self.hook.posts for one in post.get('opened', [])], ['hub'])
         self.assertEqual(self.values('zigbee2mqtt/online', 'online'), [False, True])

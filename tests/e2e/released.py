@@ -84,7 +84,7 @@ def count_events(kafka: str, topics: list[str]) -> 'collections.Counter[tuple[st
     return counts
 
 
-def judge(kafka: str, left: list[Left]) -> str:
+def describe_faults(kafka: str, left: list[Left]) -> str:
     """What is wrong; empty: nothing."""
     topics = sorted({topic for agent in left for topic in agent.taken if topic != GAPS})
     counts = count_events(kafka, topics)
@@ -127,7 +127,7 @@ def open_all(bin_dir: Path, archive: Path, base_port: int, work: Path) -> str:
                     60,
                     [agent],
                 )
-            return judge(stack.brokers, left)
+            return describe_faults(stack.brokers, left)
         finally:
             for agent in agents:
                 agent.stop()
@@ -228,8 +228,8 @@ def main() -> int:
                 make(args.bin.absolute(), archive, args.base_port, work)
                 continue
             wrong = open_all(args.bin.absolute(), archive, args.base_port, work)
-        except (Trouble, subprocess.SubprocessError, OSError, sqlite3.Error) as trouble:
-            wrong = repr(trouble)
+        except (Trouble, subprocess.SubprocessError, OSError, sqlite3.Error) as error:
+            wrong = repr(error)
         finally:
             shutil.rmtree(work, ignore_errors=True)
         bad += wrong != ''

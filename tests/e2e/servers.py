@@ -33,7 +33,7 @@ from tests.e2e.whole_servers import BOOTSTRAP, PARTITIONS, TOPIC, Server, Site, 
 from tests.support import harness
 
 EVENTS_A_SECOND = 4  # of each site
-PATIENCE = 120
+TIMEOUT = 120
 FAULTS = {
     'kill': lambda server: server.signal(signal.SIGKILL),
     'freeze': lambda server: server.signal(signal.SIGSTOP),
@@ -73,7 +73,7 @@ class Traffic(threading.Thread):
     def await_flow(self, seconds: int = 1) -> float:
         """Waits for the events of the next seconds. Returns the longest delay since the last call."""
         wanted = len(self.sent_at) + seconds * EVENTS_A_SECOND
-        wait_until(lambda: min(self.newest.values()) >= wanted, 'all sites deliver', PATIENCE, [s.agent for s in self.sites])
+        wait_until(lambda: min(self.newest.values()) >= wanted, 'all sites deliver', TIMEOUT, [s.agent for s in self.sites])
         longest, self.longest = self.longest, 0.0
         return round(longest, 1)
 
@@ -118,7 +118,7 @@ def count_events(sites: list[Site], made: int) -> dict[str, int]:
                 numbers[event['from']].append(event['number'])
         return len(ended) == PARTITIONS
 
-    wait_until(read_some, 'the end of the topic', PATIENCE)
+    wait_until(read_some, 'the end of the topic', TIMEOUT)
     reader.close()
     return {
         'lost': sum(len(set(range(made)) - set(each)) for each in numbers.values()),
@@ -135,11 +135,11 @@ def restore(servers: list[Server], sites: list[Site]) -> None:
         wait_until(
             lambda server=server: metrics(server.gateway_admin).get('edgelog_gateway_shards') == 64,
             f'the only gateway of {server.name} serves all 64 shards',
-            PATIENCE,
+            TIMEOUT,
             [server.gateway],
         )
     for site in sites:
-        wait_until(lambda site=site: ready(site.admin), f'{site.name} is ready', PATIENCE, [site.agent])
+        wait_until(lambda site=site: ready(site.admin), f'{site.name} is ready', TIMEOUT, [site.agent])
 
 
 def busiest(servers: list[Server], sites: list[Site]) -> Server:
@@ -151,7 +151,7 @@ def lose_majority(servers: list[Server], sites: list[Site]) -> None:
     for server in servers[:2]:
         server.broker.kill()
     for admin, subject in [(used.gateway_admin, 'delivery'), *((site.admin, 'uplink') for site in sites)]:
-        wait_until(lambda admin=admin, subject=subject: subject in reasons(admin), f'{admin} reports {subject}', PATIENCE)
+        wait_until(lambda admin=admin, subject=subject: subject in reasons(admin), f'{admin} reports {subject}', TIMEOUT)
     say(f'{NO_MAJORITY}: gateway {reasons(used.gateway_admin)}; agent {reasons(sites[0].admin)}')
     restore(servers, sites)
 

@@ -199,7 +199,7 @@ class Estate(Installation):
         rows = map(json.loads, self.answer('alert', 'list', '--show', 'alarms', '--json').splitlines())
         return {(row['site'], row['title']): row['id'] for row in rows if row['open']}
 
-    def told(self, change: str) -> list[tuple[str, str]]:
+    def notified(self, change: str) -> list[tuple[str, str]]:
         """Site and title of each alarm that the webhook has got as `opened` or `resolved`. A repeated message keeps its id."""
         messages = {message['id']: message for message in list(self.hook.posts)}
         return sorted((row['site'], row['title']) for message in messages.values() for row in message[change] if 'id' in row)

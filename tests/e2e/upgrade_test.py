@@ -322,8 +322,8 @@ class EstateUpgrade(Upgrade):
         """Waits until exactly these are open and sent. Those that were open before must still have their ids."""
         world = self.world
         harness.until(
-            lambda: set(world.open_alarms()) == set(wanted) <= set(world.told('opened')),
-            lambda: f'{wanted}; open: {world.open_alarms()}; sent: {world.told("opened")}',
+            lambda: set(world.open_alarms()) == set(wanted) <= set(world.notified('opened')),
+            lambda: f'{wanted}; open: {world.open_alarms()}; sent: {world.notified("opened")}',
             TIMEOUT,
             1,
         )
@@ -404,17 +404,17 @@ class EstateUpgrade(Upgrade):
         """The detectors end the alarms that they raised before the upgrade. Each was sent once, and so is its end."""
         world, alarms = self.world, sorted([*SMOKE, ('east', 'Water leak')])
         self.await_alarms(*alarms)
-        self.assertEqual(world.told('resolved'), [])
+        self.assertEqual(world.notified('resolved'), [])
         for site in world.sites:
             self.report(site, 'alarms', 'kitchen', smoke=False)
         self.report(world.sites[-1], 'alarms', 'cellar', water_leak=False)
         harness.until(
-            lambda: not world.open_alarms() and set(world.told('resolved')) == set(alarms),
-            lambda: f'all alarms end; open: {world.open_alarms()}; sent: {world.told("resolved")}',
+            lambda: not world.open_alarms() and set(world.notified('resolved')) == set(alarms),
+            lambda: f'all alarms end; open: {world.open_alarms()}; sent: {world.notified("resolved")}',
             TIMEOUT,
             1,
         )
-        self.assertEqual((world.told('opened'), world.told('resolved')), (alarms, alarms))
+        self.assertEqual((world.notified('opened'), world.notified('resolved')), (alarms, alarms))
         say(f'{len(alarms)} alarms were sent once, stayed open, and ended')
 
     def check_enrolment(self) -> None:

@@ -13,7 +13,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from tests.enrol import enrolment_test as enrolment
-from tests.enrol.enrolment_test import BASE, PATIENCE, Case, Session
+from tests.enrol.enrolment_test import BASE, TIMEOUT, Case, Session
 from tests.support import harness
 
 from procs import Process, find_mosquitto, get, port_answers, ready, wait_until  # isort: skip
@@ -61,7 +61,7 @@ def await_reasons(server, *reasons):
         status, text = get(f'{server.admin}/readyz')
         return status == 503 and all(reason in text for reason in reasons)
 
-    wait_until(all_named, f'/readyz names {reasons}', PATIENCE, [server.service])
+    wait_until(all_named, f'/readyz names {reasons}', TIMEOUT, [server.service])
 
 
 def contents(server):
@@ -87,10 +87,10 @@ class Edits(Case):
             self.assertFalse(may_publish(server, south, 'edgelog/1/ack/north'))
             server.mosquitto.stop()
             server.mosquitto.start()
-            wait_until(lambda: port_answers(server.mqtt_port), 'Mosquitto starts', PATIENCE, [server.mosquitto])
+            wait_until(lambda: port_answers(server.mqtt_port), 'Mosquitto starts', TIMEOUT, [server.mosquitto])
         for path, text in good.items():
             path.write_bytes(text)
-        wait_until(lambda: ready(server.admin), 'the server is ready again', PATIENCE, [server.service])
+        wait_until(lambda: ready(server.admin), 'the server is ready again', TIMEOUT, [server.service])
 
     def test_settings_for_each_listener_must_not_leave_the_sites_without_rules(self):
         server = self.server().set_up('init', '127.0.0.1')
@@ -104,7 +104,7 @@ class Edits(Case):
         server.mosquitto.stop()
         await_reasons(server, 'per_listener_settings')
         server.mosquitto.start()
-        wait_until(lambda: port_answers(server.mqtt_port), 'Mosquitto starts', PATIENCE, [server.mosquitto])
+        wait_until(lambda: port_answers(server.mqtt_port), 'Mosquitto starts', TIMEOUT, [server.mosquitto])
         self.assertTrue(may_publish(server, south, 'edgelog/1/ack/south'))
         self.assertFalse(may_publish(server, south, 'edgelog/1/ack/north'))
 
@@ -112,14 +112,14 @@ class Edits(Case):
         server = self.first_server()
         self.site(server, 'a')
         server.run('revoke', 'a')
-        wait_until(lambda: 'connection is closed' in server.mosquitto.log.read_text(), 'the supervisor has confirmed', PATIENCE)
+        wait_until(lambda: 'connection is closed' in server.mosquitto.log.read_text(), 'the supervisor has confirmed', TIMEOUT)
         unchecked = server.files / 'more'
         unchecked.mkdir()
         unchecked.chmod(0o755)
         conf = server.files / 'mosquitto.conf'
         conf.write_text(conf.read_text().replace(f'acl_file {server.files}/acl', f'include_dir {unchecked}'))
         os.kill(server.mosquitto.pid, signal.SIGHUP)
-        self.assertEqual(server.mosquitto.child.wait(PATIENCE), 1)
+        self.assertEqual(server.mosquitto.child.wait(TIMEOUT), 1)
         self.assertIn('without access rules', server.mosquitto.log.read_text())
         await_reasons(server, 'Mosquitto does not run')
 
@@ -152,7 +152,7 @@ class SimultaneousRevocations(Case):
                     wait(commands, 0.001)
             for command in commands:
                 self.assertEqual(command.result().returncode, 0, command.result().stderr)
-            self.assertEqual(subprocess.check_output(['mosquitto_sub', *state, '-C', '1', '-W', str(PATIENCE)]), b'offline\n')
+            self.assertEqual(subprocess.check_output(['mosquitto_sub', *state, '-C', '1', '-W', str(TIMEOUT)]), b'offline\n')
 
 
 @pytest.mark.full
@@ -179,7 +179,7 @@ class Revocation(Case):
 
         server = self.first_server(gateway=True)
         self.site(server, 'a').send()
-        wait_until(lambda: fleet('all') == ['a'], 'the fleet has the site', PATIENCE)
+        wait_until(lambda: fleet('all') == ['a'], 'the fleet has the site', TIMEOUT)
         server.run('invite', 'b')
         for name in 'b', 'a':
             server.run('revoke', name)
@@ -199,11 +199,11 @@ class Revocation(Case):
                 '-C',
                 '1',
                 '-W',
-                str(PATIENCE),
+                str(TIMEOUT),
             ]
         )
         self.assertEqual(state, b'offline\n')
-        wait_until(lambda: fleet('offline') == ['a'], 'it is offline', PATIENCE)
+        wait_until(lambda: fleet('offline') == ['a'], 'it is offline', TIMEOUT)
         self.assertEqual(fleet('all'), ['a'])
 
     def test_it_fails_while_mosquitto_has_not_reloaded(self):
@@ -244,7 +244,7 @@ class Ports(Case):
         self.assertTrue(Session(server, site.files).accepted)
         site.agent.start()
         settings = site.data / 'enrolment/enrolled.toml'
-        wait_until(lambda: f':{mqtt}"' in settings.read_text(), 'the site hears of the new port', PATIENCE, [site.agent])
+        wait_until(lambda: f':{mqtt}"' in settings.read_text(), 'the site hears of the new port', TIMEOUT, [site.agent])
         site.stop()
         server.mqtt_port = mqtt
         self.assertTrue(Session(server, site.files).accepted)
@@ -252,13 +252,13 @@ class Ports(Case):
     def test_a_running_service_takes_a_new_name(self):
         server = self.first_server()
         server.run('init', 'localhost')
-        wait_until(lambda: 'ready at localhost' in server.service.log.read_text(), 'it has the name', PATIENCE, [server.service])
+        wait_until(lambda: 'ready at localhost' in server.service.log.read_text(), 'it has the name', TIMEOUT, [server.service])
         self.site(server, 'a')
 
     def test_a_busy_port_is_a_failure_that_systemd_retries(self):
         server = self.server().set_up('init', '127.0.0.1')
         with socket.create_server(('127.0.0.1', server.port)):
-            self.assertEqual(server.service.start().child.wait(PATIENCE), 1)
+            self.assertEqual(server.service.start().child.wait(TIMEOUT), 1)
 
 
 class Script(Case):

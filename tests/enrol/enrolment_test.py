@@ -36,7 +36,7 @@ from tests.support.harness import options
 BASE = 27400
 BROKERS = f'127.0.0.1:{BASE}'
 YEAR = 365 * 86_400
-PATIENCE = 90
+TIMEOUT = 90
 # A process under this sees a wall clock that is SHIFT_S seconds off. OpenSSL asks time().
 SHIFTED_CLOCK = """#define _GNU_SOURCE
 #include <stdlib.h>
@@ -72,7 +72,7 @@ class Session:
         context.load_cert_chain(files[1], files[2])
         body = b'\0\4MQTT\4\2\1\0' + bytes([0, len(client_id)]) + client_id.encode()
         self.socket = context.wrap_socket(socket.socket(), server_hostname='127.0.0.1')
-        self.socket.settimeout(PATIENCE)
+        self.socket.settimeout(TIMEOUT)
         try:
             self.socket.connect(('127.0.0.1', server.mqtt_port))
             self.shown = self.socket.getpeercert()
@@ -160,7 +160,7 @@ class Site:
             capture_output=True,
             text=True,
             env={**os.environ, **self.environment},
-            timeout=PATIENCE,
+            timeout=TIMEOUT,
         )
 
     def enrol(self, code):
@@ -173,8 +173,8 @@ class Site:
         if not self.agent.running():
             self.stop()
             self.agent.start()
-        wait_until(lambda: metrics(self.admin), 'the agent runs', PATIENCE, [self.agent])
-        self.agent.deliver({'stream': 'doors', 'device': 'front', 'open': True}, PATIENCE)
+        wait_until(lambda: metrics(self.admin), 'the agent runs', TIMEOUT, [self.agent])
+        self.agent.deliver({'stream': 'doors', 'device': 'front', 'open': True}, TIMEOUT)
         assert metrics(self.admin)['edgelog_agent_input_refused_total{input="stdin"}'] == 0, 'that was a dead letter'
 
 
@@ -199,7 +199,7 @@ class Case(unittest.TestCase):
             self.dir / 'broker.log',
         ).start()
         self.addCleanup(broker.kill)
-        wait_until(lambda: ready(f'http://127.0.0.1:{BASE + 1}'), 'the broker is ready', PATIENCE, [broker])
+        wait_until(lambda: ready(f'http://127.0.0.1:{BASE + 1}'), 'the broker is ready', TIMEOUT, [broker])
         return broker
 
     def server(self, number=1, serve_flags=()):
@@ -247,13 +247,13 @@ class OneServer(Case):
         bystander = Session(server, other.files)
 
         server.run('revoke', 'ams-1')
-        wait_until(lambda: metrics(site.admin)['edgelog_agent_uplink_connected'] == 0, 'the site is cut off', PATIENCE)
+        wait_until(lambda: metrics(site.admin)['edgelog_agent_uplink_connected'] == 0, 'the site is cut off', TIMEOUT)
         self.assertFalse(Session(server, site.files).accepted)
         self.assertTrue(bystander.is_open())
         self.assertRegex(server.run('list'), r'ams-1 +revoked.*\nams-2 +enrolled')
         site.stop()
         site.agent.start()
-        wait_until(lambda: 'ams-1 is revoked' in get(f'{site.admin}/readyz')[1], 'the agent says why', PATIENCE, [site.agent])
+        wait_until(lambda: 'ams-1 is revoked' in get(f'{site.admin}/readyz')[1], 'the agent says why', TIMEOUT, [site.agent])
 
         site.stop()
         self.assert_refused(site.attempt(server.run('invite', 'ams-3', '--code-only')), 'this machine has the log of ams-1')
@@ -271,9 +271,9 @@ class OneServer(Case):
         self.addCleanup(agent.close)
         agent.await_ready()
         publish = ['mosquitto_pub', '-h', '127.0.0.1', '-p', told['port'], '-q', '1', '-t', 'events/doors/front', '-m', '{}']
-        self.assertEqual(subprocess.run(publish, capture_output=True, timeout=PATIENCE, check=False).returncode, 5)
-        subprocess.run([*publish, '-u', told['user'], '-P', told['password']], check=True, timeout=PATIENCE)
-        wait_until(lambda: agent.acknowledged() == 1, 'the log has the event', PATIENCE, [agent])
+        self.assertEqual(subprocess.run(publish, capture_output=True, timeout=TIMEOUT, check=False).returncode, 5)
+        subprocess.run([*publish, '-u', told['user'], '-P', told['password']], check=True, timeout=TIMEOUT)
+        wait_until(lambda: agent.acknowledged() == 1, 'the log has the event', TIMEOUT, [agent])
 
     def test_bad_codes_are_refused_by_name(self):
         server = self.first_server()
@@ -306,7 +306,7 @@ class OneServer(Case):
         server.service.kill()
         self.assertIn('Connection refused', site.attempt(code).stderr)
         server.service.start()
-        wait_until(lambda: ready(server.admin), 'the service is back', PATIENCE, [server.service])
+        wait_until(lambda: ready(server.admin), 'the service is back', TIMEOUT, [server.service])
         shutil.rmtree(site.data / 'enrolment/ca.pem.new')
         key = site.enrol(code).files[2].read_text()
         self.assertEqual(site.enrol(code).files[2].read_text(), key)
@@ -356,8 +356,8 @@ class OneServer(Case):
         code = server.run('invite', 'a', '--replace', '--code-only')
         self.assertTrue(Session(server, old.files).accepted)
         new = Site(self, 'new').enrol(code)
-        wait_until(lambda: not Session(server, old.files).accepted, 'the old key is refused', PATIENCE)
-        wait_until(lambda: Session(server, new.files).accepted, 'the new key is accepted', PATIENCE)
+        wait_until(lambda: not Session(server, old.files).accepted, 'the old key is refused', TIMEOUT)
+        wait_until(lambda: Session(server, new.files).accepted, 'the new key is accepted', TIMEOUT)
 
     def test_mosquitto_is_not_root_and_cannot_read_the_ca_key(self):
         server = self.first_server()
@@ -370,7 +370,7 @@ class OneServer(Case):
             )
             self.assertIn(b'Permission denied', read.stderr)
         os.kill(server.mosquitto_pid(), signal.SIGKILL)
-        self.assertEqual(server.mosquitto.child.wait(PATIENCE), 1)
+        self.assertEqual(server.mosquitto.child.wait(TIMEOUT), 1)
 
     def test_mosquitto_owns_the_files_that_it_reads_and_issues_no_tickets(self):
         server = self.first_server()
@@ -386,7 +386,7 @@ class OneServer(Case):
         with open(server.files / 'mosquitto.conf', 'a') as original:
             original.write('log_type information\n')
         os.kill(server.mosquitto.pid, signal.SIGHUP)
-        wait_until(lambda: 'log_type information' in conf.read_text(), 'a reload takes the change', PATIENCE)
+        wait_until(lambda: 'log_type information' in conf.read_text(), 'a reload takes the change', TIMEOUT)
         self.assertTrue(session.is_open())
 
     def test_only_the_enrolment_service_of_this_ca_gets_the_secret(self):
@@ -403,7 +403,7 @@ class OneServer(Case):
         for who, pem in impostors.items():
             (server.home / 'service.pem').write_text(pem)
             server.service.start()
-            wait_until(lambda: port_answers(server.port), 'it listens', PATIENCE, [server.service])
+            wait_until(lambda: port_answers(server.port), 'it listens', TIMEOUT, [server.service])
             self.assertIn('not an enrolment service of this installation', Site(self, 'a').attempt(code).stderr, who)
             server.service.stop()
         self.assertRegex(server.run('list'), 'a +invited')
@@ -444,7 +444,7 @@ class Time(Case):
         server.service.stop()
         del server.service.command[-2:]
         site.agent.start()
-        wait_until(lambda: 'cannot renew' in get(f'{site.admin}/readyz')[1], 'the agent says why', PATIENCE, [site.agent])
+        wait_until(lambda: 'cannot renew' in get(f'{site.admin}/readyz')[1], 'the agent says why', TIMEOUT, [site.agent])
         server.service.start()
         site.send()
         self.assertGreater(expiry(site.files[1]), time.time() + 0.9 * YEAR)
@@ -457,12 +457,12 @@ class Time(Case):
         server.service.environment = self.shifted(1800)
         server.service.start()
         site.agent.start()
-        wait_until(lambda: expiry(site.files[1]) > expiry(first[1]), 'the agent renews', PATIENCE, [site.agent])
+        wait_until(lambda: expiry(site.files[1]) > expiry(first[1]), 'the agent renews', TIMEOUT, [site.agent])
         site.stop()
         session = Session(server, first)
         self.assertTrue(session.accepted)
         server.run('revoke', 'a')
-        wait_until(lambda: not session.is_open(), 'the connection ends', PATIENCE)
+        wait_until(lambda: not session.is_open(), 'the connection ends', TIMEOUT)
         self.assertFalse(Session(server, first).accepted or Session(server, site.files).accepted)
 
     def test_a_register_from_a_backup_learns_later_sites_and_revokes_them(self):
@@ -473,11 +473,11 @@ class Time(Case):
         (server.home / 'register').write_bytes(backup)
         server.service.start()
         old.agent.start()
-        wait_until(lambda: 'enrolled' in server.run('list'), 'the server knows the site', PATIENCE, [old.agent])
+        wait_until(lambda: 'enrolled' in server.run('list'), 'the server knows the site', TIMEOUT, [old.agent])
         old.stop()
         server.run('revoke', 'a')
         self.site(server, 'a', folder='new')
-        wait_until(lambda: not Session(server, old.files).accepted, 'the old key is refused', PATIENCE)
+        wait_until(lambda: not Session(server, old.files).accepted, 'the old key is refused', TIMEOUT)
 
     def test_the_server_renews_its_own_certificate_without_a_restart(self):
         server = self.first_server()
@@ -487,7 +487,7 @@ class Time(Case):
         server.service.stop()
         server.service.environment = self.shifted(4 * YEAR)
         server.service.start()
-        wait_until(lambda: Session(server, other.files).shown['notAfter'] != before, 'it is renewed', PATIENCE)
+        wait_until(lambda: Session(server, other.files).shown['notAfter'] != before, 'it is renewed', TIMEOUT)
         self.assertTrue(session.is_open() and Session(server, site.files).accepted)
 
 
@@ -517,11 +517,11 @@ class ThreeServers(Case):
         self.assertEqual(partly.returncode, 1)
         self.assertIn(f'Also on 127.0.0.1:{log2.port}', partly.stdout)
         self.assertIn(f'not reached: 127.0.0.1:{log3.port}. Such a server still accepts early', partly.stderr)
-        wait_until(lambda: not sessions[0].is_open() and not sessions[1].is_open(), 'two servers cut it off', PATIENCE)
+        wait_until(lambda: not sessions[0].is_open() and not sessions[1].is_open(), 'two servers cut it off', TIMEOUT)
         self.assertTrue(sessions[2].is_open())
         log1.stop()
         log3.service.start()  # it hears of it from log2, which joined before it
-        wait_until(lambda: not sessions[2].is_open(), 'the third cuts it off', PATIENCE)
+        wait_until(lambda: not sessions[2].is_open(), 'the third cuts it off', TIMEOUT)
         self.assertFalse(Session(log3, early.files).accepted)
         self.assertTrue(sessions[4].is_open() and sessions[5].is_open())
         log2.run('forget-server', f'127.0.0.1:{log1.port}')
@@ -532,17 +532,17 @@ class ThreeServers(Case):
         site = self.site(log1, 'a')
         log2 = self.join(log1, 2)[0].start()
         site.send()
-        wait_until(lambda: f':{log2.mqtt_port}' in site.agent.log.read_text(), 'the agent knows log2', PATIENCE, [site.agent])
+        wait_until(lambda: f':{log2.mqtt_port}' in site.agent.log.read_text(), 'the agent knows log2', TIMEOUT, [site.agent])
         log1.stop()
         site.send()
         site.stop()
         site.send()
-        wait_until(lambda: expiry(site.files[1]) > time.time() + 0.9 * YEAR, 'log2 renews', PATIENCE, [site.agent])
+        wait_until(lambda: expiry(site.files[1]) > time.time() + 0.9 * YEAR, 'log2 renews', TIMEOUT, [site.agent])
         log2.run('forget-server', f'127.0.0.1:{log1.port}')
         site.stop()
         site.send()
         settings = site.data / 'enrolment/enrolled.toml'
-        wait_until(lambda: f':{log1.mqtt_port}' not in settings.read_text(), 'the agent forgets log1', PATIENCE, [site.agent])
+        wait_until(lambda: f':{log1.mqtt_port}' not in settings.read_text(), 'the agent forgets log1', TIMEOUT, [site.agent])
 
 
 @pytest.mark.full
@@ -561,13 +561,13 @@ class Uplink(Case):
             link.sendall(packet(0x10, 'fleet', 'gateway', password, head=b'\0\4MQTT\4\xc2\1\0'))
             link.sendall(b''.join(packet(0x30, f'edgelog/1/state/s{n}', tail=b'online') for n in range(sites)))
             spread = self.as_gateway(server, 'mosquitto_sub', '-V', 'mqttv5', '-t', 'edgelog/1/topics', '-C', '1', '-F', '%P')
-            wait_until(lambda: int(subprocess.check_output(spread).partition(b':')[2]) >= 3 * sites, 'the list says so', PATIENCE)
+            wait_until(lambda: int(subprocess.check_output(spread).partition(b':')[2]) >= 3 * sites, 'the list says so', TIMEOUT)
 
     def test_small_batches_go_without_a_puback_and_a_silent_gateway_is_still_named(self):
         server = self.first_server(gateway=True)
         site = self.site(server, 'a')
         listen = self.as_gateway(server, 'mosquitto_sub', '-t', 'edgelog/1/up/+/a/doors', '-t', 'edgelog/1/topics', '-F', '%q %t')
-        with subprocess.Popen(['stdbuf', '-oL', *listen, '-W', str(PATIENCE)], stdout=subprocess.PIPE, text=True) as listener:
+        with subprocess.Popen(['stdbuf', '-oL', *listen, '-W', str(TIMEOUT)], stdout=subprocess.PIPE, text=True) as listener:
             listener.stdout.readline()  # the retained list
             for _ in range(5):
                 site.send()
@@ -577,7 +577,7 @@ class Uplink(Case):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             sent = pool.submit(site.send)
             try:
-                wait_until(lambda: 'stay unanswered' in get(f'{site.admin}/readyz')[1], 'the agent says why', PATIENCE)
+                wait_until(lambda: 'stay unanswered' in get(f'{site.admin}/readyz')[1], 'the agent says why', TIMEOUT)
             finally:
                 os.kill(server.gateway.pid, signal.SIGCONT)
             sent.result()
@@ -642,13 +642,13 @@ class ReleasedSetups(Case):
         conf.write_text(f'user root\nallow_anonymous true\nlistener {BASE} 127.0.0.1\ncertfile {pem}\nkeyfile {key}\n')
         server = Process('mosquitto', [find_mosquitto(), '-c', conf], self.dir / 'mosquitto.log').start()
         self.addCleanup(server.kill)
-        wait_until(lambda: port_answers(BASE), 'Mosquitto listens', PATIENCE, [server])
+        wait_until(lambda: port_answers(BASE), 'Mosquitto listens', TIMEOUT, [server])
         site = Site(self, 'a', environment)
         site.agent.command += ['--id', 'a', '--uplink-port', str(port), '--uplink-ca-file', str(pem)]
         return site.agent.start()
 
     def await_line(self, agent, text):
-        wait_until(lambda: text in agent.log.read_text(), f'the agent logs "{text}"', PATIENCE, [agent])
+        wait_until(lambda: text in agent.log.read_text(), f'the agent logs "{text}"', TIMEOUT, [agent])
 
     def test_a_certificate_may_have_the_address_as_its_common_name(self):
         self.await_line(self.agent_of('127.0.0.1', BASE), 'uplink connected')
@@ -709,11 +709,11 @@ class Import(Case):
         by_certificate.stop()
         by_certificate.agent.command += ['--uplink-enrol', f'127.0.0.1:{server.port}']
         by_certificate.send()
-        wait_until(lambda: '1970' in openssl('x509', '-in', kept[0], '-noout', '-startdate'), 'it gets the new dates', PATIENCE)
+        wait_until(lambda: '1970' in openssl('x509', '-in', kept[0], '-noout', '-startdate'), 'it gets the new dates', TIMEOUT)
         self.assertLess(expiry(kept[1]), ten_years)
         self.site(server, 'new').send()
 
         for name, site in (('plain', by_password), ('kept', by_certificate)):
             server.run('revoke', name)
-            wait_until(lambda site=site: metrics(site.admin)['edgelog_agent_uplink_connected'] == 0, 'it is cut off', PATIENCE)
+            wait_until(lambda site=site: metrics(site.admin)['edgelog_agent_uplink_connected'] == 0, 'it is cut off', TIMEOUT)
         self.assertFalse(Session(server, [old / 'ca.pem', old / 'kept.pem', old / 'kept.key']).accepted)

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from procs import wait_until
 
-from tests.enrol.enrolment_test import BROKERS, PATIENCE, Case
+from tests.enrol.enrolment_test import BROKERS, TIMEOUT, Case
 from tests.support.harness import options
 
 
@@ -23,13 +23,13 @@ class NewServer(Case):
             stdin=terminal if typed else subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            timeout=PATIENCE,
+            timeout=TIMEOUT,
             check=False,
         )
 
     def consume(self, topic):
         command = [options.bin / 'edgelog', 'consume', topic, '--from', 'start', '--brokers', BROKERS]
-        return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False).stdout
+        return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False).stdout
 
     def test_each_site_counts_its_delivered_events_and_sends_them_only_if_asked(self):
         broker, old = self.start_broker(), self.server().set_up('init', '127.0.0.1').start()
@@ -55,12 +55,12 @@ class NewServer(Case):
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn('still has 3 events', done.stdout)
             if name == 'flag':  # Nobody has a new event yet, so the topic is missing.
-                wait_until(lambda: self.consume('doors').count('flag/front') == 3, 'an idle site sends them', PATIENCE)
+                wait_until(lambda: self.consume('doors').count('flag/front') == 3, 'an idle site sends them', TIMEOUT)
         self.assert_refused(self.enrol(sites['script'], codes['script'], '--resend'), 'cannot follow newer ones')
 
         for site in sites.values():
             site.send()
-        wait_until(lambda: 'log_went_back' in self.consume('edgelog.gaps'), 'the rest is reported as lost', PATIENCE)
+        wait_until(lambda: 'log_went_back' in self.consume('edgelog.gaps'), 'the rest is reported as lost', TIMEOUT)
         events = self.consume('doors')
         self.assertEqual({name: events.count(f'{name}/front') for name in sites}, {'flag': 4, 'asked': 4, 'script': 1})
         self.assertEqual(self.consume('edgelog.gaps').count('log_went_back'), 1)

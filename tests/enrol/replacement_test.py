@@ -17,7 +17,7 @@ import urllib.request
 import pytest
 from procs import get, port_answers, wait_until, write_text
 
-from tests.enrol.enrolment_test import BROKERS, PATIENCE, Case, Session, Site, expiry, openssl
+from tests.enrol.enrolment_test import BROKERS, TIMEOUT, Case, Session, Site, expiry, openssl
 from tests.support import harness
 from tests.support.harness import options
 
@@ -81,7 +81,7 @@ def renewal_status(server, certificate):
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
     body = urllib.parse.urlencode({'certificate': certificate.read_text()}).encode()
     try:
-        with opener.open(f'https://127.0.0.1:{server.port}/v1/renew', body, PATIENCE) as answer:
+        with opener.open(f'https://127.0.0.1:{server.port}/v1/renew', body, TIMEOUT) as answer:
             return answer.status
     except urllib.error.HTTPError as refusal:
         return refusal.code
@@ -114,7 +114,7 @@ class Replacement(Case):
         site = self.site(self.first, name)
         site.agent.command += flags
         site.send()
-        wait_until(lambda: f'trust name={name}&' in (self.first.home / 'register').read_text(), 'it has reported', PATIENCE)
+        wait_until(lambda: f'trust name={name}&' in (self.first.home / 'register').read_text(), 'it has reported', TIMEOUT)
         return site
 
     def states(self):
@@ -124,7 +124,7 @@ class Replacement(Case):
         """A start saves the minute that a running agent waits."""
         site.stop()
         site.send()
-        wait_until(lambda: self.states()[site.data.name] == 'moved', 'the site has moved', PATIENCE)
+        wait_until(lambda: self.states()[site.data.name] == 'moved', 'the site has moved', TIMEOUT)
 
     def issue(self, name, serial='77'):
         """Returns the files for a Session, with a new key that the old CA has certified."""
@@ -234,7 +234,7 @@ class Long(Replacement):
         self.first.start(gateway=False)
         site.stop()
         site.agent.start()
-        wait_until(lambda: "certificate is another's" in get(f'{site.admin}/readyz')[1], 'the site refuses', PATIENCE)
+        wait_until(lambda: "certificate is another's" in get(f'{site.admin}/readyz')[1], 'the site refuses', TIMEOUT)
 
     def test_kills_of_the_command_and_of_a_site_at_each_step_strand_nobody(self):
         site = self.running_site('ams')
@@ -264,7 +264,7 @@ class Long(Replacement):
             )
             self.addCleanup(killed.stdin.close)
             self.addCleanup(killed.kill)
-            self.assertEqual(killed.wait(PATIENCE), -9)
+            self.assertEqual(killed.wait(TIMEOUT), -9)
             self.restart_and_await_move(site)
 
     def test_three_servers(self):
@@ -273,7 +273,7 @@ class Long(Replacement):
         others[1].service.stop()
         self.assertIn('All servers must run', self.replace(code=1))
         others[1].service.start()
-        wait_until(lambda: self.first.attempt('ca-step', 'survey').returncode == 0, 'all servers run', PATIENCE)
+        wait_until(lambda: self.first.attempt('ca-step', 'survey').returncode == 0, 'all servers run', TIMEOUT)
         codes = re.findall(r'follow-ca (\S+)', self.replace(code=3))
         site.send()
         self.assertIn('with the same CA', others[0].attempt('ca-step', 'survey').stderr)
@@ -283,7 +283,7 @@ class Long(Replacement):
         self.restart_and_await_move(site)
         site.stop()
         for other in others:
-            wait_until(lambda other=other: 'moved' in other.run('list'), 'the registers agree', PATIENCE)
+            wait_until(lambda other=other: 'moved' in other.run('list'), 'the registers agree', TIMEOUT)
             self.assertTrue(Session(other, site.files).accepted)
             self.assertFalse(Session(other, self.issue('new')).accepted)
 
@@ -304,7 +304,7 @@ class Long(Replacement):
         wait_until(
             lambda: 'priority = 7' in self.edgelog('agent', 'settings', name, '--dir', self.first.home, code=None),
             f'{name} runs its bundle',
-            PATIENCE,
+            TIMEOUT,
         )
 
     def test_a_new_machine_gets_the_settings_from_before_the_replacement(self):
@@ -319,7 +319,7 @@ class Long(Replacement):
         spare = self.site(self.first, 'ams', '--replace', folder='spare')
         spare.agent.command += managed
         spare.send()
-        wait_until(lambda: re.search('ignored order|bundle offices', spare.agent.log.read_text()), 'the order came', PATIENCE)
+        wait_until(lambda: re.search('ignored order|bundle offices', spare.agent.log.read_text()), 'the order came', TIMEOUT)
         self.assertNotIn('ignored order', spare.agent.log.read_text())
         self.await_bundle('ams')
 
@@ -327,18 +327,18 @@ class Long(Replacement):
         self.first.service.stop()
         self.first.service.command = command
         self.first.service.start()
-        wait_until(lambda: port_answers(self.first.port), 'the service runs', PATIENCE)
+        wait_until(lambda: port_answers(self.first.port), 'the service runs', TIMEOUT)
 
     def test_a_site_returns_after_two_replacements_with_an_expired_certificate_and_its_clock_at_1970(self):
         site, usual = self.site(self.first, 'ams'), self.first.service.command
         self.restart_service([*usual, '--lifetime', '5s'])
         site.agent.start()
-        wait_until(lambda: expiry(site.files[1]) < time.time() + 10, 'it has a short certificate', PATIENCE)
+        wait_until(lambda: expiry(site.files[1]) < time.time() + 10, 'it has a short certificate', TIMEOUT)
         site.stop()
         self.restart_service(usual)
         self.replace()
         self.replace()
-        wait_until(lambda: time.time() > expiry(site.files[1]) + 1, 'the certificate expires', PATIENCE)
+        wait_until(lambda: time.time() > expiry(site.files[1]) + 1, 'the certificate expires', TIMEOUT)
         self.restart_and_await_move(Site(self, 'ams', self.shifted(60 - time.time())))
 
     def test_ten_sites_under_traffic_through_two_replacements(self):
@@ -347,7 +347,7 @@ class Long(Replacement):
         self.apply_bundle('s2', 0)
         away.agent.stop()
         self.first.run('revoke', 's1')
-        wait_until(lambda: 's0' in self.edgelog('agent', 'list', '--show', 'offline', '--names'), 's0 is offline', PATIENCE)
+        wait_until(lambda: 's0' in self.edgelog('agent', 'list', '--show', 'offline', '--names'), 's0 is offline', TIMEOUT)
         self.apply_bundle('s0', 3)
         stop = threading.Event()
         feeding = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.feed, online, stop)
@@ -361,14 +361,14 @@ class Long(Replacement):
                 self.assertLess(time.monotonic() - began, 900, 'the test hangs')
                 time.sleep(2)
             print(f'The last of {len(online)} smoke alarms took {time.monotonic() - began:.0f} s.')
-            wait_until(lambda: list(self.states().values()) == ['waiting', None] + ['moved'] * 8, 'all have moved', PATIENCE)
+            wait_until(lambda: list(self.states().values()) == ['waiting', None] + ['moved'] * 8, 'all have moved', TIMEOUT)
         stop.set()
         wanted = sorted((site.data.name, str(n)) for site in online for n in range(feeding.result()))
 
         def stored():
             return sorted(re.findall(r'(s\d)/main.*"count":(\d+)', self.edgelog('consume', 'meters', '--from', 'start')))
 
-        wait_until(lambda: len(stored()) >= len(wanted), 'the log has all events', PATIENCE)
+        wait_until(lambda: len(stored()) >= len(wanted), 'the log has all events', TIMEOUT)
         self.assertEqual(stored(), wanted)
         print(f'{len(wanted)} events: lost 0, duplicated 0.')
         self.await_bundle('s2')

@@ -311,5 +311,5 @@ def main():
 if __name__ == '__main__':
     try:
         sys.exit(main())
-    except Trouble as trouble:
-        sys.exit(str(trouble))
+    except Trouble as error:
+        sys.exit(str(error))

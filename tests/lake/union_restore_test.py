@@ -50,12 +50,12 @@ class Restores(UnionTest):
 
     def test_each_event_comes_once_while_retention_passes_a_refill(self):
         world, lake = self.world, self.lake
-        patient, hasty = Follower(world, 'climate'), Follower(world, 'climate')
+        waiting, hasty = Follower(world, 'climate'), Follower(world, 'climate')
         self.store(readings(range(3)))
         backup = world.back_up()
         hasty.catch_up()
         self.store(readings([3, 4]))
-        patient.catch_up()
+        waiting.catch_up()
         self.store(readings(range(5, 9)))
         refills = {n: readings([n], headers={'edgelog.refill': f'{lake.epoch("climate")}:{n}'}) for n in (3, 8)}
         lake.process.stop()
@@ -67,11 +67,11 @@ class Restores(UnionTest):
         self.assertTrue(any('missing' in answer for answer in hasty.answers))
         lake.start(PAUSED).await_reason('paused')
         self.assert_all_find(10)
-        self.assertEqual(followed(patient), [*range(10)])
+        self.assertEqual(followed(waiting), [*range(10)])
 
         lake.start()
         self.store(readings([10]) + refills[3] + readings([11]))  # above its former offset
-        self.assertEqual(followed(patient), [*range(12)])
+        self.assertEqual(followed(waiting), [*range(12)])
         lake.await_offer('climate', 'lost_until_ms')
         lake.process.stop()
         self.assert_period_is_named(printed=[])

@@ -15,12 +15,12 @@ from tests.streams.stage import eventually, now, raw
 def complaint(instance, pattern):
     found = []
 
-    def look():
+    def probe():
         text = instance.get('/readyz')[1].replace('\\"', '"')
         found.extend(re.findall(pattern, text))
         return bool(found) or text
 
-    eventually(look)
+    eventually(probe)
     return found
 
 

@@ -100,12 +100,12 @@ def test_a_question_is_within_a_thousandth(meters, tmp_path):
 
 def test_the_hours_of_the_shipped_query_are_within_a_thousandth(meters, tmp_path):
     """A meter that pauses for longer than the default `silence` gets a longer one, as docs/use/charts.md advises."""
-    patient = tmp_path / CHART.name
-    patient.write_text(CHART.read_text() + 'silence = "730d"\n')
+    long_silence = tmp_path / CHART.name
+    long_silence.write_text(CHART.read_text() + 'silence = "730d"\n')
     rows = []
     for key, (series, _) in meters.items():
         pause_ms = max(other[0] - one[0] for one, other in itertools.pairwise(series))
-        query = patient if pause_ms > 35 * 86_400_000 else CHART
+        query = long_silence if pause_ms > 35 * 86_400_000 else CHART
         lines = '\n'.join(json.dumps({'key': key, 'time_ms': time, 'energy_wh': value}) for time, value in series)
         done = subprocess.run(
             [Path(harness.options.bin) / 'edgelog-streams', 'try', query], input=lines, text=True, capture_output=True, check=True

@@ -18,8 +18,8 @@ def now():
     return int(time.time() * 1000)
 
 
-def eventually(look, wanted=True, seconds=240):
-    harness.until(lambda: look() == wanted, lambda: f'expected {wanted}, got {str(look())[:1000]}', seconds, pause=0.2)
+def eventually(probe, wanted=True, seconds=240):
+    harness.until(lambda: probe() == wanted, lambda: f'expected {wanted}, got {str(probe())[:1000]}', seconds, pause=0.2)
 
 
 class Instance(Process):

@@ -82,12 +82,12 @@ class Topics(harness.TestCase):
             wanted = [(1_000_000 + n, n, name) for n in range(count) if n % 700 != 5 for name in ('', 'a', 'bc')[n % 3][:most]]
             consumer, found = stage.results(topic).consumer, []
 
-            def look(consumer=consumer, found=found):
+            def probe(consumer=consumer, found=found):
                 for message in consumer.consume(10_000, 0.05):
                     found.append((message.timestamp()[1], *json.loads(message.value()).values()))
                 return found
 
-            eventually(look, wanted)
+            eventually(probe, wanted)
         letters = stage.results('edgelog.dead-letters')
         eventually(lambda: letters.values('offset'), [5, 5, 705, 705, 1405, 1405])
         self.assertEqual(json.loads(letters.all()[0][1]['value']), {'n': 5, 's': '{'})

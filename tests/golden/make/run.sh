@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes tests/golden/wire/messages.txt and tests/golden/record/batches.txt anew, with Apache Kafka's own
+# Regenerates tests/golden/wire/messages.txt and tests/golden/record/batches.txt, with Apache Kafka's own
 # classes from Maven Central (JDK 17 and maven). 3.9 knows versions that 4.x has dropped. The results are
 # in the repository, so that only a change of our version ranges needs this.
 set -eu
