@@ -161,7 +161,7 @@ class Alerting {
     unstored_.update(
         {done ? "" : done.error().what, board_.full_disks.load(), paused_, paused_ && has_deliveries_in_pause()},
         alerts_now());
-    board_.has_told_full_disk = unstored_.has_open_disk();
+    board_.has_reported_full_disk = unstored_.has_open_disk();
     dispatcher_.collect(unstored_.journal(), Channel::outage);
     dispatcher_.send_news(unstored_.journal(), Channel::outage);
     unstored_.journal().tidy(audiences_, io::wall_now().value());

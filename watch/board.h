@@ -49,8 +49,8 @@ struct Board {
   }
 
   std::atomic<bool> stopping{false};
-  std::atomic<bool> has_unmarked_messages{false};  // They are on their way, or not yet marked as sent in the log.
-  std::atomic<bool> has_told_full_disk{false};     // and not yet its end
+  std::atomic<bool> has_unmarked_messages{false};   // They are on their way, or not yet marked as sent in the log.
+  std::atomic<bool> has_reported_full_disk{false};  // and not yet its end
   std::atomic<std::int64_t> elected{0}, lease_end{0};
   http::Readiness readiness;  // by the subjects start, election, alerts, alarms, devices and notify
 

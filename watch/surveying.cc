@@ -32,7 +32,7 @@ bool must_ask_for_disks(const Board& board) {
   const auto has_no_election = [](const auto& reason) {
     return reason.first == "election" && reason.second != not_elected_yet;
   };
-  return board.has_told_full_disk || std::ranges::any_of(board.readiness.reasons(), has_no_election);
+  return board.has_reported_full_disk || std::ranges::any_of(board.readiness.reasons(), has_no_election);
 }
 
 void publish_survey(Cluster& cluster, Survey& survey, const WatchConfig& config, Board& board, std::int64_t term) {

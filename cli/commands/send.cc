@@ -84,7 +84,7 @@ Result<fleet::CommandOutcome> await_outcome(Cluster& cluster, std::vector<Range>
   constexpr Duration quiet_time = seconds(5);
   const Instant began = io::boottime_now();
   std::optional<fleet::CommandOutcome> found;
-  for (bool has_told = false;;) {
+  for (bool has_warned = false;;) {
     const Status read = read_outcomes(cluster, ranges, sent, found);
     const Duration waited = io::boottime_now() - began;
     if (found) return *found;
@@ -95,7 +95,7 @@ Result<fleet::CommandOutcome> await_outcome(Cluster& cluster, std::vector<Range>
                       "edgelog consume {} --headers --from {} --follow, with the {} {}",
                       read ? "" : " (" + read.error().what + ")", uplink::outcomes_topic,
                       local_time_text(sent.time.value()).substr(0, 10), send_correlation_header, sent.correlation)};
-    if (waited >= quiet_time && !std::exchange(has_told, true))
+    if (waited >= quiet_time && !std::exchange(has_warned, true))
       tell(
           fmt::format("edgelog: the site has not answered yet; waiting up to {}. Ctrl-C does not take the command back",
                       duration_text(to_millis(wait))));

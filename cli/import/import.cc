@@ -27,7 +27,7 @@ struct Import::Run {
   Status check_topic(Cluster& cluster);
   Status read_log(Cluster& cluster);
   Status read_lake(Cluster& cluster, const Imports& all);
-  Status look(Cluster& cluster, const std::vector<const Run*>& before);
+  Status find_imported(Cluster& cluster, const std::vector<const Run*>& before);
   Status read_earlier_imports(Cluster& cluster, const Imports& all);
   Status take_over(const ImportRecord& same, bool has_expired);
   Status check_repeats(const Imports& all, const std::vector<const Run*>& before) const;
@@ -123,7 +123,7 @@ Status Import::Run::read_lake(Cluster& cluster, const Imports& all) {
   if (has_own && counts.present == 0)
     return Error{Code::exists,
                  fmt::format("this file was imported before, and the lake still has its events; to import "
-                             "it anew, first run `edgelog import --undo {}`",
+                             "it again, first run `edgelog import --undo {}`",
                              record.id)};
   if (read || options.again) return Ok{};
   return Error{Code::io,
@@ -217,7 +217,7 @@ Status Import::Run::check_name(const Imports& all) const {
   return Ok{};
 }
 
-Status Import::Run::look(Cluster& cluster, const std::vector<const Run*>& before) {
+Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*>& before) {
   TRY(check_topic(cluster));
   const auto all = read_imports(cluster);
   TRY(all);
@@ -386,7 +386,7 @@ Status Import::look_at_log(Cluster& cluster, const std::deque<Import>& all) {
   std::vector<const Run*> before;
   for (auto other = all.begin(); &*other != this; ++other)
     if (other->counts().wanted() > 0) before.push_back(other->run_.get());
-  TRY(run_->look(cluster, before));
+  TRY(run_->find_imported(cluster, before));
   if (counts().present > 0)
     run_->say(fmt::format("An earlier run has dealt with {} of {}.", plural(counts().present, "event"),
                           all.size() > 1 ? run_->options.file.path : "this file"));
@@ -395,7 +395,7 @@ Status Import::look_at_log(Cluster& cluster, const std::deque<Import>& all) {
 
 Status Import::look_again(Cluster& cluster) {
   run_->say = [](const std::string&) {};
-  return run_->look(cluster, {});
+  return run_->find_imported(cluster, {});
 }
 
 // With nothing to write, it may still have to complete the record: after a late kill, or the loss of edgelog.watch.

@@ -169,7 +169,7 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
     case continuity_api.key:
       return take<ContinuityRequest>(asked, body, [&](const ContinuityRequest& request) {
         answer(asked, ContinuityResponse{});
-        events_.witness(request);
+        events_.continuity(request);
       });
     default: return refuse(asked, "unknown request");
   }

@@ -36,7 +36,7 @@ class Listener final : public Service {
     std::function<ReachResponse(NodeId, const ReachRequest&)> reach;
     std::function<void(NodeId, const TransactionMail&)> transactions = {};
     std::function<void(const TierRequest&)> tier = {};
-    std::function<void(const ContinuityRequest&)> witness = {};
+    std::function<void(const ContinuityRequest&)> continuity = {};
   };
   // All outlive it.
   Listener(const Self& self, Clients& clients, const Timer& timer, Events events);

@@ -13,7 +13,7 @@ constexpr Duration drain_max = milliseconds(500);  // for the heir to fetch what
 constexpr Duration move_max = milliseconds(500);   // for it to be elected
 constexpr Duration hold_max = milliseconds(100);   // for requests that may concern other partitions
 constexpr Duration failed_handover_pause = seconds(3);
-constexpr Duration look_interval = seconds(1);
+constexpr Duration transfer_check_interval = seconds(1);
 constexpr Duration settled = seconds(10);  // that brokers have been as they are before one leads again
 
 // The first leader of a new partition is the broker that hears of it first. It hands over before clients are busy.
@@ -102,10 +102,10 @@ std::vector<PartitionId> Transfer::due_to_return(Instant now) {
   return due;
 }
 
-void Transfer::look(Instant now) {
-  if (leaving_ || moving() || (now < look_at_ && store_.full() == full_)) return;
+void Transfer::hand_over_if_due(Instant now) {
+  if (leaving_ || moving() || (now < check_at_ && store_.full() == full_)) return;
   full_ = store_.full();
-  look_at_ = now + look_interval;
+  check_at_ = now + transfer_check_interval;
   if (replicas_.pace().stalled) return abandon(now);
   if (full_ || !detours_.all().empty()) {
     std::vector<PartitionId> others;
@@ -160,7 +160,7 @@ void Transfer::await_heirs(Instant now) {
 }
 
 void Transfer::end_of_turn(Instant now) {
-  look(now);
+  hand_over_if_due(now);
   const bool was_moving = moving();
   if (!draining_.empty()) {
     std::erase_if(draining_, [&](const PartitionId& id) { return hand_over(now, id); });
@@ -182,7 +182,7 @@ Instant Transfer::deadline() const {
   if (moving() && hold_until_ != never) return hold_until_;
   if (!draining_.empty()) return drained_by_;
   if (!moved_.empty()) return moved_by_;
-  return leaving_ ? never : look_at_;
+  return leaving_ ? never : check_at_;
 }
 
 }  // namespace edgelog::broker::cluster

@@ -35,7 +35,7 @@ class Transfer {
 
  private:
   bool moving() const { return !draining_.empty() || !moved_.empty(); }
-  void look(Instant now);
+  void hand_over_if_due(Instant now);
   std::vector<PartitionId> due_to_return(Instant now);
   void abandon(Instant now);
   void await_heirs(Instant now);
@@ -54,7 +54,7 @@ class Transfer {
   std::set<PartitionId> draining_;  // until the heir has all
   std::set<PartitionId> moved_;     // until it leads
   Instant begun_{}, hold_until_ = never, drained_by_ = never, moved_by_ = never;
-  Instant look_at_{};                         // for partitions that others should lead
+  Instant check_at_{};                        // for partitions that others should lead
   std::map<PartitionId, Instant> return_at_;  // led here, but preferred elsewhere
   Instant retry_at_{};                        // after a handover that failed
   std::size_t tried_ = 0, arrived_ = 0;       // partitions of this handover

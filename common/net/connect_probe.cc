@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/net/dial_failure.h"
-#include "common/net/tls_trouble.h"
+#include "common/net/tls_errors.h"
 
 namespace edgelog::io {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/net/certificate.h"
-#include "common/net/tls_trouble.h"
+#include "common/net/tls_errors.h"
 
 namespace edgelog::io {
 namespace {

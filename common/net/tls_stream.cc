@@ -12,7 +12,7 @@
 
 #include "common/net/delivery_limit.h"
 #include "common/net/tcp_stream.h"
-#include "common/net/tls_trouble.h"
+#include "common/net/tls_errors.h"
 
 namespace edgelog::io {
 namespace {

@@ -32,10 +32,10 @@ void read_mqtt_tls(const config::Table& table, InputConfig& input) {
   }
   server.ca_file = table.file("ca_file");
   server.on = table.boolean("tls", false) || server.on || !server.ca_file.empty();
-  std::string trouble = io::check_tls_files(listen, io::TlsSide::server);
-  if (trouble.starts_with("ca_file")) trouble = fmt::format("client_{}", trouble);
-  if (trouble.empty()) trouble = io::check_tls_files(server);
-  if (!trouble.empty()) table.refuse(trouble.substr(0, trouble.find(' ')), fmt::format("a usable file: {}", trouble));
+  std::string problem = io::check_tls_files(listen, io::TlsSide::server);
+  if (problem.starts_with("ca_file")) problem = fmt::format("client_{}", problem);
+  if (problem.empty()) problem = io::check_tls_files(server);
+  if (!problem.empty()) table.refuse(problem.substr(0, problem.find(' ')), fmt::format("a usable file: {}", problem));
 }
 
 // There is no way to open it without logins.

@@ -8,7 +8,7 @@
 
 #include "common/base/backoff.h"
 #include "common/base/log.h"
-#include "common/mqtt/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_errors.h"
 
 namespace edgelog::agent {
 namespace {

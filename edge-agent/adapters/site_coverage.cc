@@ -47,7 +47,7 @@ SiteCoverage::SiteCoverage(Driver& driver, const InputRows& rows)
 
 void SiteCoverage::watch(const std::string& input, MqttInput& subscriber) {
   Watched& watched = inputs_[input];
-  if (const auto drop = subscriber.queue().judge(now(), stopping_); drop && drop->is_certain)
+  if (const auto drop = subscriber.queue().attribute_drop(now(), stopping_); drop && drop->is_certain)
     coverage_.lost(input, fleet::missed_reason::queue_overflow, drop->from, drop->until, drop->count);
   else if (drop)
     coverage_.unheard(input, unheard::server_dropped, {drop->from.value_or(started_), drop->until});

@@ -39,7 +39,7 @@ void ServerQueue::dropped(Instant now, std::uint64_t count) {
   dropped_ += std::min(count, count_max);
 }
 
-std::optional<ServerQueue::Drop> ServerQueue::judge(Instant now, bool is_last_call) {
+std::optional<ServerQueue::Drop> ServerQueue::attribute_drop(Instant now, bool is_last_call) {
   if (dropped_ == 0 || (now < dropped_at_ + queue_arrives_within && !is_last_call)) return std::nullopt;
   const auto count = static_cast<std::int64_t>(std::exchange(dropped_, 0));
   if (wait_ && dropped_at_ <= wait_->until + sum_arrives_within &&

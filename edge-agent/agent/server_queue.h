@@ -25,7 +25,7 @@ class ServerQueue {
   void received(Instant now, std::uint64_t messages);
   void dropped(Instant now, std::uint64_t count);
   // The verdict comes a moment after the sum, which may overtake the queue. Nothing: no drop concerns this input.
-  std::optional<Drop> judge(Instant now, bool is_last_call = false);
+  std::optional<Drop> attribute_drop(Instant now, bool is_last_call = false);
 
  private:
   struct Rush {

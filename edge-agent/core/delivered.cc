@@ -56,7 +56,7 @@ std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::Look
   return seen;
 }
 
-struct Verdicts {
+struct CheckedSpans {
   const StreamRow& row;
   std::vector<DeliveredSpan> kept = {};
   std::vector<Gap> gaps = {};
@@ -111,7 +111,7 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
 }
 
 std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
-  Verdicts verdicts{row};
+  CheckedSpans checked{row};
   bool seen_any = false, expired_any = false;
   EventIndex last_seen{-1}, last_expired{-1};
   for (const DeliveredSpan& span : row.delivered) {
@@ -124,7 +124,7 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
   for (DeliveredSpan span : row.delivered) {
     // Its gap went out with the events that follow it, so it has shared their fate.
     if (is_named(span) && span.last < std::max(last_seen, last_expired)) {
-      if (span.last > last_expired) verdicts.keep(span, span.first, span.last);
+      if (span.last > last_expired) checked.keep(span, span.first, span.last);
       continue;
     }
     const std::vector<IndexRange> seen = sighted_of(span, answer);
@@ -133,23 +133,23 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
       continue;
     }
     // Retention may have taken the beginning of the oldest span that is left.
-    const bool is_oldest = !seen_any && verdicts.gaps.empty() && answer.log_start > Offset{0} && span.offset < anywhere;
+    const bool is_oldest = !seen_any && checked.gaps.empty() && answer.log_start > Offset{0} && span.offset < anywhere;
     EventIndex next = is_oldest && !seen.empty() ? seen.front().first : span.first;
     span.offset = is_named(span) ? answer.to : std::min(span.offset, answer.to);
     for (const auto& [first, last] : seen) {
-      verdicts.lose(span, next, first + -1);
-      verdicts.keep(span, std::max(next, first), last);
+      checked.lose(span, next, first + -1);
+      checked.keep(span, std::max(next, first), last);
       next = std::max(next, last + 1);
     }
-    verdicts.lose(span, next, span.last);
+    checked.lose(span, next, span.last);
     seen_any = seen_any || !seen.empty();
   }
   // Without a survivor, the restore may as well have taken what now lies below the log's start.
-  if (expired_any && !seen_any && !verdicts.gaps.empty()) verdicts.gaps.front().first = EventIndex{-1};
-  row.delivered = std::move(verdicts.kept);
+  if (expired_any && !seen_any && !checked.gaps.empty()) checked.gaps.front().first = EventIndex{-1};
+  row.delivered = std::move(checked.kept);
   row.went_back = false;
   row.epoch_change = EpochChange::none;
-  return std::move(verdicts.gaps);
+  return std::move(checked.gaps);
 }
 
 std::optional<Loss> loss_at_end(const StreamRow& row, const uplink::LookAnswer& answer) {

@@ -10,7 +10,7 @@ constexpr std::int64_t one_hour_ms = 3'600'000, message_delay_max_ms = 60'000;
 constexpr std::int64_t drift_one_in = 5000;       // 200 ppm, several times what a cheap crystal does
 constexpr std::int64_t plain_offset_ms = 10'000;  // more than drift or the usual delay explains
 constexpr Duration lone_source_wins_after = seconds(600), server_wins_after = seconds(86'400);
-constexpr WallMillis latest_told_time{9'000'000'000'000};  // Nanoseconds cannot hold a later one.
+constexpr WallMillis latest_gateway_time{9'000'000'000'000};  // Nanoseconds cannot hold a later one.
 
 std::int64_t monotonic_ms(Moment moment) { return to_millis(moment.now - Instant{}); }
 std::int64_t wall_base_of(Moment moment) { return moment.wall.value() - monotonic_ms(moment); }
@@ -45,7 +45,7 @@ void SiteClock::observe(Moment moment) {
 
 void SiteClock::observe_gateway_time(Moment moment, WallMillis gateway_time, Duration delay_max) {
   observe(moment);
-  if (gateway_time < WallMillis{0} || gateway_time > latest_told_time) return;
+  if (gateway_time < WallMillis{0} || gateway_time > latest_gateway_time) return;
   const std::int64_t gateway = gateway_time.value() - monotonic_ms(moment), wall = wall_base_of(moment);
   compare(moment, gateway);
   if (moment.synchronised) return;

@@ -35,10 +35,10 @@ void Health::observe(Instant now, const Remarks& seen, bool connected) {
   if (!connected) std::erase_if(problems, needs_uplink);
   Remarks next{lasting(now, problems, problems_since_), lasting(now, seen.notes, notes_since_)};
   known_ = known_ || std::ranges::all_of(problems, needs_uplink) || now - started_ >= lasts_after;
-  if (next == told_) return;
-  const bool reworded = same_subjects(next.problems, told_.problems) && same_subjects(next.notes, told_.notes);
+  if (next == reported_) return;
+  const bool reworded = same_subjects(next.problems, reported_.problems) && same_subjects(next.notes, reported_.notes);
   if (now < (reworded ? texts_free_at_ : subjects_free_at_)) return;
-  told_ = std::move(next);
+  reported_ = std::move(next);
   subjects_free_at_ = now + subjects_pause;
   texts_free_at_ = now + texts_pause;
 }

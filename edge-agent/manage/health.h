@@ -22,14 +22,14 @@ class Health {
   void observe(Instant now, const Remarks& seen, bool connected);
   // False until the problems of the start have either ended or lasted. A restart must not look like a recovery.
   bool known() const { return known_; }
-  const Remarks& told() const { return told_; }
+  const Remarks& reported() const { return reported_; }
 
  private:
   using Since = std::map<std::string, Instant>;  // by subject
   static std::vector<fleet::Remark> lasting(Instant now, const std::vector<fleet::Remark>& seen, Since& since);
 
   Since problems_since_, notes_since_;
-  Remarks told_;
+  Remarks reported_;
   bool known_ = false;
   Instant started_ = never, subjects_free_at_{}, texts_free_at_{};
 };

@@ -27,7 +27,7 @@ Reporter::Reporter(Driver& driver, std::string version, std::string site, std::u
 
 void Reporter::observe(const Remarks& seen, bool connected) {
   health_.observe(driver_.now().now, seen, connected);
-  const Remarks& told = health_.told();
+  const Remarks& told = health_.reported();
   if (!text_.empty() && told.problems == report_.problems && told.notes == report_.notes) return;
   report_.problems = told.problems;
   report_.notes = told.notes;

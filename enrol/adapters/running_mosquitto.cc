@@ -68,7 +68,7 @@ void add_publication(Buffer& packets, std::uint16_t id, const std::string& topic
 std::string unused_client_id() { return fmt::format("{}-{}", supervisor_user, text::hex(random_bytes(4))); }
 
 // The supervisor and other commands take the site's client id too, and each of them ends the connection before it.
-Status disconnect_patiently(const RunningMosquitto& mosquitto, const std::string& site, Duration timeout) {
+Status disconnect_with_retries(const RunningMosquitto& mosquitto, const std::string& site, Duration timeout) {
   const Instant deadline = io::boottime_now() + timeout;
   Status status = mosquitto.disconnect(site);
   while (!status && status.error().code != Code::not_found && io::boottime_now() < deadline) {
@@ -181,7 +181,7 @@ Status confirm_access(const std::string& folder, Duration timeout, const std::st
   const auto mosquitto = RunningMosquitto::of_folder(folder);
   if (!mosquitto) return Error{Code::io, mosquitto.error().what};
   Status status = mosquitto->await_current(timeout);
-  if (status && !site.empty()) status = disconnect_patiently(*mosquitto, site, timeout);
+  if (status && !site.empty()) status = disconnect_with_retries(*mosquitto, site, timeout);
   return !status && status.error().code == Code::not_found ? Ok{} : status;
 }
 

@@ -94,7 +94,7 @@ Status check_meaning(std::string_view kind, std::string_view topic) {
 }
 
 Result<std::string> checked_rule(std::string_view rest) {
-  if (has_invisible_character(rest)) return expected("plain spaces, got an invisible character; type the line anew");
+  if (has_invisible_character(rest)) return expected("plain spaces, got an invisible character; type the line again");
   const std::string_view kind = take_word(rest);
   if (kind != "user" && kind != "topic" && kind != "pattern")
     return expected(fmt::format("user, topic or pattern, got \"{}\"", kind));

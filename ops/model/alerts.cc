@@ -135,10 +135,11 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
 }
 
 void examine_server_clocks(const Snapshot& snapshot, Findings& findings) {
-  std::map<std::string, std::int64_t> witnesses;  // by gateway
+  std::map<std::string, std::int64_t> agents_on_server_time;  // by gateway
   for (const Agent& agent : snapshot.agents)
-    if (agent.report->clock == "server" && agent.state != AgentState::offline) ++witnesses[agent.report->gateway];
-  for (const auto& [gateway, count] : witnesses)
+    if (agent.report->clock == "server" && agent.state != AgentState::offline)
+      ++agents_on_server_time[agent.report->gateway];
+  for (const auto& [gateway, count] : agents_on_server_time)
     findings.push_back({"server_clock", gateway, "it differs from the confirmed time of " + plural(count, "site")});
 }
 

@@ -102,11 +102,10 @@ Status Correction::correct_sites(Millis window) {
       with_other_results.insert(site->first);
   }));
   std::erase_if(bases, [&](const auto& site) {
-    const auto verdict = histories_->judge(site.first, window, with_other_results.contains(site.first),
-                                           evaluator_.locality() == Locality::site_plainly);
-    if (verdict.doubt_until != no_time)
-      report_doubt(std::string(site.first), {window, verdict.doubt_until}, verdict.writes);
-    return !verdict.writes;
+    const auto plan = histories_->plan_write(site.first, window, with_other_results.contains(site.first),
+                                             evaluator_.locality() == Locality::site_plainly);
+    if (plan.doubt_until != no_time) report_doubt(std::string(site.first), {window, plan.doubt_until}, plan.writes);
+    return !plan.writes;
   });
   if (bases.empty() || store_.next_to_run(window) != window) return Ok{};
   std::vector<Output>& results = evaluator_.outbox().results;

@@ -72,8 +72,8 @@ Millis SiteHistories::whole_from(const Site& site, bool only_by_agents) const {
 }
 
 // Other producers mostly keep the order too, but only an agent's is reason enough to replace a result.
-SiteHistories::WritePlan SiteHistories::judge(std::string_view site, Millis window, bool has_other_results,
-                                              bool plainly) const {
+SiteHistories::WritePlan SiteHistories::plan_write(std::string_view site, Millis window, bool has_other_results,
+                                                   bool plainly) const {
   static const Site unknown;
   const auto found = sites_.find(site);
   const Site& known = found == sites_.end() ? unknown : found->second;

@@ -47,7 +47,7 @@ class SiteHistories {
   std::uint32_t basis_of(std::string_view site) const;
   // `has_other_results`: the window has results of the site with another basis, or with none. `plainly` is as in
   // Locality.
-  WritePlan judge(std::string_view site, Millis window, bool has_other_results, bool plainly) const;
+  WritePlan plan_write(std::string_view site, Millis window, bool has_other_results, bool plainly) const;
 
  private:
   struct First {

@@ -80,7 +80,7 @@ Notice Alarms::new_alarm(const Step& step) const {
   note_doubts(alarm, event, sites, now);
   if (signal.door_open && !signal.overtaken && !origin.possible_repeat) facts.door_open_ms = now.wall_ms;
   facts.test_until_ms = signal.test_until_ms;
-  facts.follows_told = !signal.was_on && journal_.has_told_of(alarm);
+  facts.follows_told = !signal.was_on && journal_.has_notified_of(alarm);
   facts.unmutable = facts.undated || event.time_ms > now.wall_ms + clock_error_ms || !mutes_.hides(alarm, now.wall_ms);
   return alarm;
 }

@@ -79,7 +79,7 @@ class Journal {
   // Puts one of the alarms that have ended last among the notices again. Returns null if it is not among those.
   Notice* recall(std::string_view id);
   // Whether the history has smoke, gas or carbon monoxide of the same detector that was sent.
-  bool has_told_of(const Notice& alarm) const {
+  bool has_notified_of(const Notice& alarm) const {
     return told_in_air_.contains({alarm.alarm.source_hash(), alarm.subject});
   }
   std::int64_t next_id(std::int64_t wall_ms) { return last_id_ = std::max(last_id_ + 1, wall_ms); }

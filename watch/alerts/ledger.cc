@@ -16,7 +16,7 @@ std::string fault_key(const Finding& finding) {
 }
 
 // These say that alarms do not arrive. They are no passing faults, and wait for nothing.
-bool is_told_at_once(const Finding& finding) {
+bool is_sent_at_once(const Finding& finding) {
   return finding.kind == muted_kind || finding.kind == long_pause_kind || finding.kind == disk_full_kind ||
          finding.kind == paused_kind;
 }
@@ -107,7 +107,7 @@ void Ledger::weigh_suspects(const Found& found, const Observation& observation, 
     if (!may_open(key, found, facts) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
     if (!suspects_.contains(key))
       suspects_.emplace(key, Suspect{*finding, finding->since_ms > 0 ? finding->since_ms : now.wall_ms, 0, true});
-    if (is_told_at_once(*finding)) suspects_.at(key).weight_ms = 2 * wait_ms_;
+    if (is_sent_at_once(*finding)) suspects_.at(key).weight_ms = 2 * wait_ms_;
     const auto before = gone.find(key_without_cause(*finding));
     if (Suspect& suspect = suspects_.at(key); before != gone.end() && before->second.weight_ms >= suspect.weight_ms) {
       suspect.weight_ms = std::min(before->second.weight_ms + passed_ms, 2 * wait_ms_);
@@ -143,7 +143,7 @@ bool Ledger::is_time_to_tell(const std::vector<Due>& changes, std::int64_t stead
   std::int64_t longest_ms = unknown;
   bool more_soon = false;
   for (const auto& [key, waited_ms] : changes) {
-    if (const auto one = suspects_.find(key); one != suspects_.end() && is_told_at_once(one->second.finding))
+    if (const auto one = suspects_.find(key); one != suspects_.end() && is_sent_at_once(one->second.finding))
       return true;
     longest_ms = std::max(longest_ms, waited_ms);
     more_soon = more_soon || (waited_ms < wait_ms_ && waited_ms >= wait_ms_ / 2);

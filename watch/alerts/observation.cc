@@ -15,13 +15,13 @@ bool is_among(std::string_view kind, std::initializer_list<std::string_view> kin
 }
 
 // A site tells these itself, so they are unknown while it is away.
-bool is_told_by_agent(std::string_view kind) {
+bool is_reported_by_agent(std::string_view kind) {
   return is_among(kind, {"log_full", "blocked", "catching_up", "throttled", "clock", "in_memory", "receiver", "unwell",
                          "order", "upgrade", "unheard", "mapping_advice"});
 }
 
 bool is_about_sites(std::string_view kind) {
-  return is_told_by_agent(kind) ||
+  return is_reported_by_agent(kind) ||
          is_among(kind, {"offline", "silent", "gateway", "twin", "site_silent", "hub", "rule"});
 }
 
@@ -76,7 +76,7 @@ bool cannot_be_known(const Snapshot& snapshot, const std::string& kind, const st
   }
   const Agent* agent = find_named(snapshot.agents, subject);
   if (!agent) return false;
-  return kind == "offline" ? !agent->connected() : is_told_by_agent(kind) && agent->flow.backlog < 0;
+  return kind == "offline" ? !agent->connected() : is_reported_by_agent(kind) && agent->flow.backlog < 0;
 }
 
 }  // namespace

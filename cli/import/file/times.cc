@@ -40,7 +40,7 @@ bool misleads(std::string_view cell) {
 }
 
 // Left to itself, the reader takes dots for day.month.year, and two digits at the front for no year.
-std::string spelled_as_told(std::string_view cell, Dates told) {
+std::string spelled_in_order(std::string_view cell, Dates told) {
   std::string spelled(cell);
   const auto written = csv::read_written_time(cell);
   if (!written || !written->date || !written->date->either_order) return spelled;
@@ -69,8 +69,8 @@ TimeKind time_kind_of(std::string_view cell) {
 }
 
 csv::Reading TimeReader::read_written(std::string_view cell, csv::Moment& moment) {
-  std::string as_told;
-  if (told_ == Dates::month_first || told_ == Dates::year_first) cell = as_told = spelled_as_told(cell, told_);
+  std::string respelled;
+  if (told_ == Dates::month_first || told_ == Dates::year_first) cell = respelled = spelled_in_order(cell, told_);
   const csv::Reading reading = column_.read(cell, moment);
   if (reading != csv::Reading::other) return reading;
   if (const std::string spelled = with_separators(cell); !spelled.empty()) return column_.read(spelled, moment);

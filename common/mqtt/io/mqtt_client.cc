@@ -13,8 +13,8 @@
 #include <variant>
 
 #include "common/base/log.h"
+#include "common/mqtt/io/mqtt_errors.h"
 #include "common/mqtt/io/mqtt_retry.h"
-#include "common/mqtt/io/mqtt_trouble.h"
 #include "common/mqtt/io/no_delay.h"
 #include "common/mqtt/packets.h"
 #include "common/mqtt/subscriptions.h"
@@ -420,7 +420,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   // A handshake on a slow link may take long, as long as the server's bytes keep arriving.
   Instant handshake_deadline() const {
     const Instant silent_at = std::max(attempted_at, relay.heard_at()) + timeouts->silence();
-    return std::min(std::max(silent_at, retry.patient_until(attempted_at)), attempted_at + HandshakeTimeouts::total);
+    return std::min(std::max(silent_at, retry.extended_deadline(attempted_at)),
+                    attempted_at + HandshakeTimeouts::total);
   }
 
   // Paho's own timeout. It cannot see whether bytes arrive, so behind the relay ours comes first.

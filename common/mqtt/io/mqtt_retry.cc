@@ -7,7 +7,7 @@
 
 #include "common/base/backoff.h"
 #include "common/io/loop.h"
-#include "common/mqtt/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_errors.h"
 
 namespace edgelog::io {
 namespace {
@@ -54,7 +54,7 @@ Instant MqttRetry::give_up_at(Instant now) const {
 
 // While clients come faster than Mosquitto can serve them, it begins each handshake and finishes none. Those that left
 // would waste that work, and come again as fast.
-Instant MqttRetry::patient_until(Instant now) const {
+Instant MqttRetry::extended_deadline(Instant now) const {
   return !skipped_spread() && has_large_crowd() ? now + Duration{2 * options_.reconnect_spread().value()} : Instant{};
 }
 

@@ -32,7 +32,7 @@ class MqttRetry {
   // When to give up an attempt that reached the server at `now`; never: the usual timeout holds.
   Instant give_up_at(Instant now) const;
   // Until when such an attempt outlasts the usual timeout, since it has waited for its turn in a large crowd.
-  Instant patient_until(Instant now) const;
+  Instant extended_deadline(Instant now) const;
   bool server_failed() const { return server_failed_; }  // since the last session began
 
  private:

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "common/mqtt/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_errors.h"
 #include "common/net/dial_failure.h"
 
 namespace edgelog::io {
@@ -36,7 +36,7 @@ SessionLink::SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions se
                  [this] {
                    progress_ = Progress::reached;
                    give_up_at_ = retry_.give_up_at(boottime_now());
-                   patient_until_ = retry_.patient_until(boottime_now());
+                   extended_deadline_ = retry_.extended_deadline(boottime_now());
                    session_.opened(boottime_now());
                    check_session();
                  },
@@ -54,7 +54,7 @@ mqtt::SessionHandlers SessionLink::session_handlers() {
   out.subscribed = [this](bool kept) {
     progress_ = Progress::subscribed;
     give_up_at_ = never;
-    patient_until_ = {};
+    extended_deadline_ = {};
     retry_.ready(boottime_now());
     if (const std::string lacks = session_.shortfall(); std::exchange(shortfall_, lacks) != lacks && !lacks.empty())
       LOG(warning, "{}: {}", address_of(server_), lacks);
@@ -111,7 +111,7 @@ void SessionLink::check_session() {
   const mqtt::SessionEnd end = session_.end();
   if (end.kind == Kind::none) {
     // The deadline moves with each packet; an early alarm costs less than setting it each time.
-    alarm_at_ = std::min({alarm_at_, std::max(session_.deadline(), patient_until_), give_up_at_});
+    alarm_at_ = std::min({alarm_at_, std::max(session_.deadline(), extended_deadline_), give_up_at_});
     return alarm_.wake_at(alarm_at_);
   }
   link_.close();
@@ -160,7 +160,7 @@ void SessionLink::on_alarm() {
     session_.closed();
     return retry_later(not_connected(server_, slow_handshake));
   }
-  if (boottime_now() >= patient_until_) session_.tick(boottime_now());
+  if (boottime_now() >= extended_deadline_) session_.tick(boottime_now());
   check_session();
 }
 

@@ -53,7 +53,7 @@ class SessionLink {
   Alarm alarm_, redial_;
   ConnectProbe probe_;
   MqttRetry retry_;
-  Instant alarm_at_ = never, give_up_at_ = never, patient_until_{};
+  Instant alarm_at_ = never, give_up_at_ = never, extended_deadline_{};
   enum class Progress : std::uint8_t { dialling, reached, subscribed } progress_ = Progress::dialling;
   std::string shortfall_;  // as it was logged last
   bool closed_ = false, leaving_ = false;

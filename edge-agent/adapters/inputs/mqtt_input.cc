@@ -437,7 +437,7 @@ void MqttInput::server_dropped(std::string_view total, bool retained) {
   std::uint64_t now = 0;
   if (std::from_chars(total.data(), total.data() + total.size(), now).ec != std::errc{}) return;
   server_total_ = now;
-  restart_.told_drops();
+  restart_.observe_drop_count();
   const SessionNote* known = notes_.find(identity_);
   if (known == nullptr || known->server != address_) return;
   SessionNote note = *known;

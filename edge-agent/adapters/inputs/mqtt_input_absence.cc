@@ -65,7 +65,7 @@ bool MqttInput::take_uptime(const mqtt::Publish& packet) {
   if (packet.topic != uptime_topic || asks_for_uptime(filters_)) return false;
   std::string_view payload = as_text(packet.payload);
   const auto uptime_s = text::to_number<std::int64_t>(text::take_until(payload, ' '));
-  if (uptime_s && !packet.retain) restart_.told_uptime(io::boottime_now(), *uptime_s);
+  if (uptime_s && !packet.retain) restart_.observe_uptime(io::boottime_now(), *uptime_s);
   // A run that was killed has left it in the session, which takes back only what it knows of.
   if (!std::exchange(reads_uptime_, true)) session_.subscribe(uptime_filter());
   return true;

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/mqtt/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_errors.h"
 #include "common/net/byte_link.h"
 #include "common/net/delivery_limit.h"
 #include "edge-agent/adapters/inputs/own_server.h"

@@ -42,7 +42,7 @@ OwnServer::OwnServer(const OwnServerOptions& options, Ports ports)
       notes_name_(ports_.intake.options().identity + "/sessions"),
       spare_id_prefix_("auto-" + text::hex(sasl::random_bytes(6))),
       logins_(ports_.loop, options.users_file,
-              [this](std::uint64_t connection, const std::string& hash) { judged(connection, hash); }),
+              [this](std::uint64_t connection, const std::string& hash) { finish_login(connection, hash); }),
       strangers_({.connections_max = options.strangers_max,
                   .connections_per_host_max = options.strangers_max,
                   .timeout = login_timeout}) {}
@@ -149,7 +149,7 @@ void OwnServer::turn_away(std::uint64_t connection, std::uint8_t reason, const s
   dismiss(connection, reason, what);
 }
 
-void OwnServer::judged(std::uint64_t connection, const std::string& hash) {
+void OwnServer::finish_login(std::uint64_t connection, const std::string& hash) {
   const auto found = clients_.find(connection);
   if (found == clients_.end()) return;
   if (const std::string user(*found->second.session.hello().user); hash.empty())

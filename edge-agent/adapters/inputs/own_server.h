@@ -92,7 +92,7 @@ class OwnServer {
 
   void dismiss(std::uint64_t connection, std::uint8_t reason, std::string why);
   void forget_stranger(std::uint64_t connection);
-  void judged(std::uint64_t connection, const std::string& hash);
+  void finish_login(std::uint64_t connection, const std::string& hash);
   void turn_away(std::uint64_t connection, std::uint8_t reason, const std::string& what);
   std::string missed_note() const;
   bool store_sessions();

@@ -21,7 +21,7 @@ void RestartCheck::subscribed(Instant now, bool session_kept) {
   subscribed_at_ = now;
 }
 
-void RestartCheck::told_uptime(Instant now, std::int64_t uptime_s) {
+void RestartCheck::observe_uptime(Instant now, std::int64_t uptime_s) {
   if (phase_ != Phase::asking) return;
   phase_ = Phase::told;
   told_at_ = now;

@@ -17,8 +17,8 @@ class RestartCheck {
   void subscribed(Instant now, bool session_kept);
   void received() { ++received_; }
   // An uptime that was not retained, so the server has just renewed all its figures.
-  void told_uptime(Instant now, std::int64_t uptime_s);
-  void told_drops() { has_drop_count_ = true; }
+  void observe_uptime(Instant now, std::int64_t uptime_s);
+  void observe_drop_count() { has_drop_count_ = true; }
   // A drop, an event with QoS 0 or a lost connection. It takes back no proof.
   void doubt();
   // Call it each second. `time`: nothing while the agent does not know it.

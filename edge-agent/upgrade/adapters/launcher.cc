@@ -203,7 +203,7 @@ class Launcher {
       if (exit) return *exit;
       const Instant now = io::boottime_now();
       const bool supervises = !stopping && !line_.runs_once;
-      if (supervises) judge(supervisor, now, vitals);
+      if (supervises) advance_trial(supervisor, now, vitals);
       if (supervises && running.role == Role::good) tend_copies(supervisor, running, now);
       if (kill_at == never && (stopping || supervisor.child_action() == ChildAction::stop)) {
         child.ask_to_stop();
@@ -213,7 +213,7 @@ class Launcher {
     }
   }
 
-  void judge(Supervisor& supervisor, Instant now, const std::optional<Vitals>& vitals) const {
+  void advance_trial(Supervisor& supervisor, Instant now, const std::optional<Vitals>& vitals) const {
     const State before = supervisor.state();
     supervisor.tick(now);
     if (vitals) supervisor.heard(*vitals);

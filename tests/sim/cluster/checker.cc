@@ -157,7 +157,7 @@ void Checker::check_acknowledged() {
   }
 }
 
-void Checker::judge_order() {
+void Checker::check_sequences() {
   for (const auto& [partition, log] : logs_) {
     if (log.compacted) continue;
     std::map<ProducerId, Sequence> next;

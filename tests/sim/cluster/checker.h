@@ -100,7 +100,7 @@ class Checker {
   std::int64_t retention_ms(const PartitionId& partition) { return logs_[partition].retention_ms; }
   const Batch* batch_holding(const PartitionId& partition, Offset offset) const;  // null: none is committed there
   // The partition as producers see it: their sequences without a hole or a repeat.
-  void judge_order();
+  void check_sequences();
   void check_acknowledged();
   // Nothing where all replicas hold what is committed, and no more.
   std::string difference(const std::vector<std::unique_ptr<Node>>& nodes,

@@ -11,10 +11,10 @@ Ledger::Number Ledger::begin(std::string key) {
   return entries_.emplace(static_cast<Number>(entries_.size()), Entry{std::move(key)}).first->first;
 }
 
-void Ledger::observed(Number number, bool committed, std::string_view witness) {
+void Ledger::observed(Number number, bool committed, std::string_view source) {
   Entry& entry = entries_.at(number);
   const auto text = [&] {
-    return fmt::format("{} shows transaction {} as {}", witness, number, committed ? "committed" : "aborted");
+    return fmt::format("{} shows transaction {} as {}", source, number, committed ? "committed" : "aborted");
   };
   checker_.expect(!committed || entry.may_commit, Check::aborted, text);
   checker_.expect(entry.committed.value_or(committed) == committed, Check::atomic, text);

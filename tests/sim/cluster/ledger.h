@@ -30,7 +30,7 @@ class Ledger {
   Number begin(std::string key);
   const std::string& key(Number number) const { return entries_.at(number).key; }
   void commit_sent(Number number) { entries_.at(number).may_commit = true; }
-  void observed(Number number, bool committed, std::string_view witness);
+  void observed(Number number, bool committed, std::string_view source);
 
   // Filters a response as Kafka's consumer does. Returns the offset to fetch next.
   Offset read(Bytes batches, const Aborted& aborted, Offset from, Visible& into);

@@ -75,7 +75,7 @@ void World::shrink() {
   checker_.expect(pass_until(seconds(20), [this] { return drained(); }), Check::removed,
                   [] { return "the others take no writes without them"; });
   checker_.check_acknowledged();
-  checker_.judge_order();
+  checker_.check_sequences();
 }
 
 }  // namespace edgelog::sim::cluster

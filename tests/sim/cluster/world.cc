@@ -164,7 +164,7 @@ void World::all_three() {
     if (!old_disk_) check_latest(*node);
   if (transactions_ && checker_.failure.empty()) transactions_->check_outcome(nodes_);
   checker_.check_acknowledged();
-  checker_.judge_order();
+  checker_.check_sequences();
 }
 
 void World::explain() {

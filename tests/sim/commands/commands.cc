@@ -14,7 +14,7 @@ class Building {
  public:
   Building(std::uint64_t seed, Trace& trace) : stage_(seed, trace) {
     for (int i = 0; i < 2; ++i) {
-      machines_.emplace_back(stage_, witness_, machine_uplink());
+      machines_.emplace_back(stage_, checker_, machine_uplink());
       relays_.emplace_back(stage_, i, relay_ports());
     }
   }
@@ -38,7 +38,7 @@ class Building {
     }
     pass(stage_.log.topic.wait);
     pass(seconds(120));
-    if (stage_.failure.empty()) witness_.finish();
+    if (stage_.failure.empty()) checker_.finish();
     return {stage_.failure, stage_.now - Instant{}, stage_.faults, stage_.checks};
   }
 
@@ -65,7 +65,7 @@ class Building {
     };
     const auto handover = [this](const gateway::Handover& one) {
       stage_.say("handover to run {} through offset {}", one.holder.run.value(), one.through.offset.value());
-      witness_.handed(one);
+      checker_.handed(one);
       stage_.log.handovers.push_back(one);
       log_changed();
     };
@@ -76,7 +76,7 @@ class Building {
 
   void append(const fleet::CommandOutcome& outcome) {
     stage_.say("the log has {}", fleet::outcome_json(outcome));
-    witness_.logged(outcome);
+    checker_.logged(outcome);
     stage_.log.outcomes.push_back(outcome);
     log_changed();
   }
@@ -87,14 +87,14 @@ class Building {
 
   void send(const std::string& device, int level, Duration clock_error, bool must_arrive) {
     Log& log = stage_.log;
-    const std::string number = std::to_string(witness_.next_number());
+    const std::string number = std::to_string(checker_.next_number());
     const gateway::LoggedCommand command{
         {command_topic, log.topic.epoch, Offset{std::ssize(log.commands)}, stage_.wall() + clock_error},
         fmt::format("{}/{}", site_name, device),
         fmt::format(R"({{"n":{},"level":{}}})", number, level),
         {"correlation-id", number}};
     stage_.say("a service sends {} {} at offset {}", command.key, command.value, command.id.offset.value());
-    witness_.sent(command, level >= 12 && level <= 24 && std::ranges::count(device_names, device) > 0, must_arrive);
+    checker_.sent(command, level >= 12 && level <= 24 && std::ranges::count(device_names, device) > 0, must_arrive);
     log.commands.push_back(command);
     log_changed();
   }
@@ -150,7 +150,7 @@ class Building {
       stage_.say("the log is restored to {} commands", backup_.commands.size());
       backup_.topic.epoch = LeaderEpoch{stage_.log.topic.epoch.value() + 1000};
       stage_.log = backup_;
-      witness_.restored();
+      checker_.restored();
     });
   }
 
@@ -164,13 +164,13 @@ class Building {
   // The clone runs for a while before the gateways notice it.
   void set_twins(bool there) {
     twins_ = there;
-    witness_.twins(false);
+    checker_.twins(false);
     machines_[1].crash();
     machines_[1].disk = machines_[0].disk;
     if (there) machines_[1].start();
     stage_.after(there ? seconds(stage_.random.between(1, 40)) : Duration{0}, [this] {
       stage_.say("known as twins: {}", twins_);
-      witness_.twins(twins_);
+      checker_.twins(twins_);
       for (Relay& relay : relays_) relay.twins(twins_);
     });
   }
@@ -208,7 +208,7 @@ class Building {
   }
 
   Stage stage_;
-  Witness witness_{stage_};
+  Checker checker_{stage_};
   std::deque<Machine> machines_;  // the second one is the twin
   std::deque<Relay> relays_;
   Disk image_;

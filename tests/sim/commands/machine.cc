@@ -121,7 +121,7 @@ void Machine::write(std::size_t entries) {
       if (!value.empty()) disk.notes.emplace(key, value);
     }
     if (!entry.outcome) continue;
-    witness_.said(entry);
+    checker_.said(entry);
     disk.outbox.push_back(*entry.outcome);
   }
 }
@@ -149,9 +149,9 @@ void Machine::publish(std::uint64_t ticket, const commands::Publication& publica
   const Kind kind =
       stage_.strikes(Fault::publish_failed, 150) ? static_cast<Kind>(stage_.random.between(1, 4)) : Kind::acknowledged;
   const bool in_doubt = kind == Kind::unconfirmed || kind == Kind::cut_off;
-  witness_.published({started_, disk.notes}, publication, time_left,
+  checker_.published({started_, disk.notes}, publication, time_left,
                      in_doubt ? stage_.random.chance(1, 2) : kind == Kind::acknowledged);
-  if (kind == Kind::unheard) witness_.reached_nobody(publication);
+  if (kind == Kind::unheard) checker_.reached_nobody(publication);
   if (stage_.strikes(Fault::agent_crash, 20)) return later(Duration{0}, [this] { crash(); });
   if (kind == Kind::unconfirmed && stage_.random.chance(1, 2)) return;
   later(milliseconds(stage_.random.between(1, 50)),

@@ -4,7 +4,7 @@
 #include <deque>
 #include <set>
 
-#include "tests/sim/commands/witness.h"
+#include "tests/sim/commands/checker.h"
 
 namespace edgelog::sim::commanding {
 
@@ -20,8 +20,8 @@ class Machine {
     std::function<void()> will;
     std::function<void(const fleet::CommandOutcome&)> outcome;
   };
-  Machine(Stage& stage, Witness& witness, Uplink uplink)
-      : stage_(stage), witness_(witness), uplink_(std::move(uplink)) {}
+  Machine(Stage& stage, Checker& checker, Uplink uplink)
+      : stage_(stage), checker_(checker), uplink_(std::move(uplink)) {}
 
   void start();
   void crash();
@@ -49,7 +49,7 @@ class Machine {
   void publish(std::uint64_t ticket, const commands::Publication& publication, Duration time_left);
 
   Stage& stage_;
-  Witness& witness_;
+  Checker& checker_;
   const Uplink uplink_;
   std::optional<commands::Dispatcher> dispatcher_;
   std::int64_t run_ = 0, drift_ppm_ = 0;

@@ -105,7 +105,7 @@ class ChattySite : public RoomySite {
     }
     card_is_full = false;
   }
-  void judge() {
+  void expect_all_accounted_for() {
     for (const std::string& topic : quiet_) EXPECT_EQ(std::ssize(arrived[topic]), taken[topic]) << topic;
     for (const std::int64_t index : alarms_) EXPECT_TRUE(arrived["chatty"].contains(index)) << "alarm " << index;
     for (std::int64_t n = 0; n < taken["chatty"]; ++n)
@@ -141,7 +141,7 @@ TEST(SeededRoom, AChattyStreamAndAFullCardCostNoOtherStreamAnEvent) {
     site.outage();
     site.full_card();
     site.outage();
-    site.judge();
+    site.expect_all_accounted_for();
     gave_way += std::ssize(site.arrived["chatty"]) < site.taken["chatty"] ? 1 : 0;
   }
   EXPECT_GE(gave_way, 8);

@@ -185,11 +185,11 @@ TEST_F(OwnServerTest, AClientTakesOverOnlyItsOwnUsersConnection) {
 
 TEST_F(OwnServerTest, ASessionIsDurableBeforeItIsConfirmedAndOutlivesTheAgent) {
   auto lamp = knock("lamp", "secret", "a", false);
-  const auto witness = device("door", "b");
+  const auto bystander = device("door", "b");
   for (const mqtt::Type answer : {mqtt::Type::connack, mqtt::Type::suback}) {
     if (answer == mqtt::Type::suback) lamp->send(subscription("lamps/+/set", 1));
     await([&] { return !log.waiting.empty(); });
-    ping(*witness);
+    ping(*bystander);
     EXPECT_EQ(lamp->count(answer), 0U);
     commit();
     await([&] { return lamp->count(answer) == 1; });

@@ -16,9 +16,9 @@ struct CheckedRestart {
     check.begin(WallMillis{0});
     check.subscribed(back, kept);
     for (int n = 0; n < messages; ++n) check.received();
-    check.told_uptime(back, uptime_s);
+    check.observe_uptime(back, uptime_s);
     check.review(back, WallMillis{away_s * 1000});
-    if (has_count) check.told_drops();
+    if (has_count) check.observe_drop_count();
     if (dropped) check.doubt();
     check.review(back + seconds(2), WallMillis{(away_s + 2) * 1000});
     return check.is_proved();

@@ -128,9 +128,9 @@ TEST(ServerQueue, ASumThatOvertakesTheQueueIsStillItsLoss) {
   ServerQueue queue;
   queue.waited(std::nullopt, uptime(0));
   queue.dropped(uptime(0), 501);
-  EXPECT_FALSE(queue.judge(uptime(1)));
+  EXPECT_FALSE(queue.attribute_drop(uptime(1)));
   for (int second = 1; second <= 2; ++second) queue.received(uptime(second), 50);
-  const ServerQueue::Drop drop = queue.judge(uptime(3)).value();
+  const ServerQueue::Drop drop = queue.attribute_drop(uptime(3)).value();
   EXPECT_TRUE(drop.is_certain);
   EXPECT_EQ(drop.count, 501);
 }
@@ -138,11 +138,11 @@ TEST(ServerQueue, ASumThatOvertakesTheQueueIsStillItsLoss) {
 TEST(ServerQueue, AnotherClientsFullQueueMakesNoRestartALoss) {
   ServerQueue queue;
   queue.dropped(uptime(0), 30);
-  EXPECT_FALSE(queue.judge(uptime(5)));
+  EXPECT_FALSE(queue.attribute_drop(uptime(5)));
   queue.waited(uptime(10), uptime(20));
   queue.received(uptime(20), 300);
   queue.dropped(uptime(21), 300);
-  EXPECT_FALSE(queue.judge(uptime(25)));
+  EXPECT_FALSE(queue.attribute_drop(uptime(25)));
 }
 
 }  // namespace

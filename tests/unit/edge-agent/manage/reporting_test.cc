@@ -80,7 +80,7 @@ TEST(Health, ARestartIsNoRecoveryAndAnOutageNoProblem) {
   EXPECT_FALSE(health.known());
   health.observe(Instant{} + seconds(11), seen, false);
   EXPECT_TRUE(health.known());
-  EXPECT_EQ(health.told().problems, (std::vector<fleet::Remark>{{"input a", "down"}}));
+  EXPECT_EQ(health.reported().problems, (std::vector<fleet::Remark>{{"input a", "down"}}));
 }
 
 TEST(Report, ItFitsItsLimitWhateverTheSiteSays) {

@@ -50,11 +50,11 @@ TEST(MqttRetry, OnlyAClientThatHasWaitedForItsTurnInALargeCrowdOutlastsABusyServ
   const Instant began{0}, lost = began + seconds(100);
   retry.ready(began);
   retry.over(lost, Culprit::path);
-  EXPECT_LT(retry.patient_until(lost), lost);
+  EXPECT_LT(retry.extended_deadline(lost), lost);
   retry.over(lost, Culprit::server);
-  EXPECT_EQ(retry.patient_until(lost), lost + seconds(90));
+  EXPECT_EQ(retry.extended_deadline(lost), lost + seconds(90));
   spread = seconds(4);
-  EXPECT_LT(retry.patient_until(lost), lost);
+  EXPECT_LT(retry.extended_deadline(lost), lost);
 }
 
 TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {

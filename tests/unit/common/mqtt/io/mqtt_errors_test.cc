@@ -1,5 +1,5 @@
 // What an operator reads when a connection fails: cause and remedy, against a real Mosquitto where there is one.
-#include "common/mqtt/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_errors.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

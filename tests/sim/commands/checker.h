@@ -5,9 +5,9 @@
 
 namespace edgelog::sim::commanding {
 
-class Witness {
+class Checker {
  public:
-  explicit Witness(Stage& stage) : stage_(stage) {}
+  explicit Checker(Stage& stage) : stage_(stage) {}
 
   std::size_t next_number() const { return facts_.size(); }
   // `must_arrive`: nothing excuses an outcome other than `published` or `replaced`.

@@ -1,4 +1,4 @@
-#include "common/mqtt/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_errors.h"
 
 #include <fmt/format.h>
 

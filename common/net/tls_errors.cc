@@ -1,4 +1,4 @@
-#include "common/net/tls_trouble.h"
+#include "common/net/tls_errors.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

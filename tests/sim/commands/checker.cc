@@ -1,4 +1,4 @@
-#include "tests/sim/commands/witness.h"
+#include "tests/sim/commands/checker.h"
 
 #include "common/json/object.h"
 
@@ -6,33 +6,33 @@ namespace edgelog::sim::commanding {
 
 using fleet::Fate;
 
-void Witness::sent(const gateway::LoggedCommand& command, bool allowed, bool must_arrive) {
+void Checker::sent(const gateway::LoggedCommand& command, bool allowed, bool must_arrive) {
   facts_.push_back({command, allowed, must_arrive});
   facts_.back().sent_to_twins = twins_since_ + learning_time < stage_.now;
 }
 
-void Witness::handed(const gateway::Handover& handover) {
+void Checker::handed(const gateway::Handover& handover) {
   for (Fact& fact : facts_)
     if (fact.restored_at == never && fact.logged.id.epoch == handover.through.epoch &&
         fact.logged.id.offset <= handover.through.offset)
       fact.handed = true;
 }
 
-void Witness::restored() {
+void Checker::restored() {
   for (Fact& fact : facts_) fact.restored_at = std::min(fact.restored_at, stage_.now);
 }
 
-void Witness::twins(bool there) {
+void Checker::twins(bool there) {
   twins_since_ = there ? stage_.now : never;
   had_twins_ = true;
   for (Fact& fact : facts_) fact.sent_to_twins = false;
 }
 
-Witness::Fact& Witness::fact_of(std::string_view json) {
+Checker::Fact& Checker::fact_of(std::string_view json) {
   return facts_.at(static_cast<std::size_t>(json::Object::parse(json).value().integer("n")));
 }
 
-void Witness::published(const Run& run, const commands::Publication& publication, Duration time_left,
+void Checker::published(const Run& run, const commands::Publication& publication, Duration time_left,
                         bool reaches_device) {
   Fact& fact = fact_of(publication.payload);
   const fleet::CommandId& id = fact.logged.id;
@@ -64,7 +64,7 @@ void Witness::published(const Run& run, const commands::Publication& publication
 }
 
 // After a restore, nobody may know any more what was published before it.
-void Witness::check_truth(const Fact& fact, const fleet::CommandOutcome& outcome) {
+void Checker::check_truth(const Fact& fact, const fleet::CommandOutcome& outcome) {
   const bool denies = outcome.fate != Fate::published && outcome.fate != Fate::unknown;
   const bool excused = fact.restored_at != never || had_twins_;
   const bool has_successor = std::ranges::any_of(facts_, [&](const Fact& other) {
@@ -77,7 +77,7 @@ void Witness::check_truth(const Fact& fact, const fleet::CommandOutcome& outcome
                 fmt::format("{}, but the device got it {} times", fleet::outcome_json(outcome), fact.deliveries));
 }
 
-void Witness::said(const commands::Entry& entry) {
+void Checker::said(const commands::Entry& entry) {
   const Fact& fact = fact_of(entry.outcome->command);
   stage_.say("the site says {}", fleet::outcome_json(*entry.outcome));
   stage_.expect(Check::outcome_true, entry.key == fact.logged.key && entry.correlation == fact.logged.correlation,
@@ -85,12 +85,12 @@ void Witness::said(const commands::Entry& entry) {
   check_truth(fact, *entry.outcome);
 }
 
-void Witness::logged(const fleet::CommandOutcome& outcome) {
+void Checker::logged(const fleet::CommandOutcome& outcome) {
   Fact& fact = fact_of(outcome.command);
   if (fact.restored_at == never) fact.outcome_at = std::min(fact.outcome_at, stage_.now);
 }
 
-void Witness::finish() {
+void Checker::finish() {
   std::map<fleet::CommandId, fleet::CommandOutcome> strongest;
   for (const fleet::CommandOutcome& outcome : stage_.log.outcomes)
     if (auto [known, added] = strongest.emplace(outcome.id, outcome); fleet::supersedes(outcome, known->second))
