@@ -199,7 +199,7 @@ std::vector<Topic> EventFeed::find_ends() {
 }
 
 Result<bool> EventFeed::read(std::vector<Topic> topics, const Visitor& visitor) {
-  // A topic may be missing from one listing, or hidden for a while. Reading it anew would repeat its alarms.
+  // A topic may be missing from one listing, or hidden for a while. Reading it again would repeat its alarms.
   constexpr std::size_t missing_topics_max = 1000;
   if (places_.size() > topics.size() + missing_topics_max)
     std::erase_if(places_, [&](const auto& entry) { return !find_named(topics, entry.first); });

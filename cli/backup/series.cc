@@ -55,7 +55,7 @@ Result<std::vector<Path>> Series::oldest_first() const {
   for (const std::string& name : *names)
     if (name.starts_with(prefix_) && is_dated_name(name.substr(prefix_.size()))) files.push_back(folder_ / name);
   std::ranges::sort(files);
-  // Files from a clock that was ahead would otherwise stay for ever, and push the true ones out.
+  // Files from a clock that was ahead would otherwise never expire, and push the true ones out.
   std::ranges::rotate(files, std::ranges::upper_bound(files, next_name(true)));
   return files;
 }

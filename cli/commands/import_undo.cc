@@ -56,7 +56,7 @@ Status add_named_import(const Call& call, const std::string& word, const importi
 }
 
 // A file that `--overlap skip` has left out whole has no import. Neither has one that was edited or downloaded
-// anew since. But then it shares a period with an import that the command does not name, and either begins or ends
+// again since. But then it shares a period with an import that the command does not name, and either begins or ends
 // with that one or reaches beyond all imports.
 bool was_skipped_whole(const Call& call, const ImportRecord& own, const NamedImports& named,
                        const importing::Imports& all) {

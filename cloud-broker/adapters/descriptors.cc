@@ -10,7 +10,7 @@ namespace edgelog::broker {
 
 namespace {
 constexpr std::size_t others = 160;  // checkpoints 64, syncs of directories, journal, admin page, libraries
-// With fewer than there are partitions in use each small batch opens its file anew.
+// With fewer than there are partitions in use each small batch reopens its file.
 constexpr std::size_t segments_min = 128, segments_max = 10'240;
 constexpr std::size_t connections_min = 16;
 }  // namespace

@@ -397,7 +397,7 @@ void Cluster::schedule() {
   const Instant due = std::min({state_->peers.deadline(), state_->replicas.deadline(), state_->followers.deadline(),
                                 state_->fetcher.deadline(), state_->transfer.deadline(), state_->health.deadline(),
                                 state_->restorer.deadline(), state_->scrubber.deadline(), state_->deposed_at});
-  // One that rings too early costs less than one that is set anew in every turn.
+  // One that rings too early costs less than one that is set again in every turn.
   if (due >= alarm_at_) return;
   alarm_at_ = due;
   ports_.timer.wake_at(due);

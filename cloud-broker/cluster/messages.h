@@ -184,9 +184,9 @@ enum class FetchStatus : std::int8_t {
   not_leader = 2,   // the answering broker does not lead the partition
   other_epoch = 3,  // it leads it in `epoch`, and not in the follower's
   unavailable = 4,  // it cannot read the partition now
-  too_old = 5,      // what follows the follower's position is deleted: it begins anew at `log_start`
+  too_old = 5,      // what follows the follower's position is deleted: it starts over at `log_start`
   forgot = 6,       // the follower has less than it had acknowledged
-  old_copy = 7,     // the follower is to vote again, and may have missed what was compacted: it begins anew
+  old_copy = 7,     // the follower is to vote again, and may have missed what was compacted: it starts over
   released = 8,     // the follower leaves, does not vote, and nothing that it had acknowledged counts
 };
 

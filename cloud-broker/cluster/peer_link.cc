@@ -76,7 +76,7 @@ void PeerLink::drop_if(const ConnectionFilter& chosen) {
   if (link_.ready() && (!peer_ || chosen(mine_, *peer_))) link_.drop("the brokers must introduce themselves again");
 }
 
-// Tried again for ever, since configurations get corrected; said once.
+// It retries without limit, since configurations get corrected, and logs once.
 void PeerLink::refuse(const std::string& why) {
   complain(why);
   link_.drop(why);

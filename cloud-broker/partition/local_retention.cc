@@ -1,4 +1,4 @@
-// Local retention: each replica lets go of segments that are in the bucket. Unlike retention, that deletes no record,
+// Local retention: each replica deletes segments that are in the bucket. Unlike retention, that deletes no record,
 // so it leaves the log start alone and needs no leader.
 #include <algorithm>
 #include <ranges>

@@ -130,7 +130,7 @@ void Reader::clear(std::size_t bytes, std::size_t records) {
   unescaped_.clear();
   used_ = 0;
   const std::size_t wanted = bytes + records * simdjson::SIMDJSON_PADDING;
-  // A block that one large batch has blown up is not kept for ever.
+  // A block that one large batch has blown up is freed in time.
   if (block_.size() < wanted || block_.size() > 4 * wanted + (1 << 20)) block_ = std::vector<char>(wanted);
 }
 

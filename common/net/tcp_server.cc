@@ -123,7 +123,7 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
   }
 
   bool reserve(ConnectionId id, std::size_t bytes) override {
-    // One frame always goes when nothing else is held, or a frame above the limit would wait for ever.
+    // One frame always goes when nothing else is held, or a frame above the limit would never be sent.
     if (memory > 0 && memory + bytes > options_.memory_bytes_max) {
       waiting.push_back(id);
       return false;

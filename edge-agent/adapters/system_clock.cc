@@ -34,7 +34,7 @@ Moment moment_now() {
   return {now, wall, asked.synchronised};
 }
 
-// A container's time namespace may start the clock anew within one boot.
+// A container's time namespace may restart the clock within one boot.
 std::int64_t boot_id() {
   std::string id, offsets;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> id;

@@ -41,7 +41,7 @@ void Driver::perform(const PublishBatch& effect) {
   }
   ports_.log.read_batch(stream, effect.batch.first, [this, alive = alive_, stream, number](Result<Buffer> bytes) {
     if (!*alive) return;
-    // Since it connected anew the core counts anew, and publishes what is in flight once more.
+    // After a reconnection the core counts from zero, and publishes what is in flight once more.
     const auto queue = reading_.find(stream);
     if (queue == reading_.end() || number < queue->second.front().number) return;
     const auto waiting = std::ranges::find(queue->second, number, &Reading::number);

@@ -1,5 +1,5 @@
 #pragma once
-// The marker that closes a producer id for ever (rule 7): one record as (id, epoch 32767, sequence 0).
+// The marker that permanently closes a producer id (rule 7): one record as (id, epoch 32767, sequence 0).
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "common/base/time.h"

@@ -1,5 +1,5 @@
 #pragma once
-// Judges whose messages a site's Mosquitto has dropped. It tells one sum for all its clients, every ten seconds by
+// Decides whose messages a site's Mosquitto has dropped. It tells one sum for all its clients, every ten seconds by
 // default, and only when the sum has changed. Pure.
 #include <cstdint>
 #include <optional>
@@ -24,7 +24,7 @@ class ServerQueue {
   void waited(std::optional<Instant> from, Instant now);
   void received(Instant now, std::uint64_t messages);
   void dropped(Instant now, std::uint64_t count);
-  // The verdict comes a moment after the sum, which may overtake the queue. Nothing: no drop concerns this input.
+  // The result comes a moment after the sum, which may overtake the queue. Nothing: no drop concerns this input.
   std::optional<Drop> attribute_drop(Instant now, bool is_last_call = false);
 
  private:

@@ -33,7 +33,7 @@ class Poller {
     unanswered_ = 0;
     if (due_ > polled_at_) due_ = polled_at_ + (state_ == uplink::OfferState::open ? pulse_ : closed_repeat);
   }
-  // True if the topic has been declared anew, so that its positions start again. A restore can bring an older
+  // True if the topic has been declared again, so that its positions start over. A restore can bring an older
   // declaration back, so their times cannot tell which one holds; the answer to a later poll does.
   bool follows_declaration(Instant now, const uplink::CommandOffer& offer, const uplink::CommandPosition& position) {
     if (position.declared == taken_.declared || offer.asked_at < declaration_since_) return false;

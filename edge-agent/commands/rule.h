@@ -48,7 +48,7 @@ struct Publication {
   std::string online = {};
 };
 
-// The first rule whose topic and devices fit decides. The payload is built anew from the fields that were checked, so a
+// The first rule whose topic and devices fit decides. The payload is rebuilt from the fields that were checked, so a
 // device cannot read it in another way than we did. The error is the reason for the refusal.
 Result<Publication> admit(std::span<const Rule> rules, std::string_view topic, std::string_view device,
                           std::string_view value);

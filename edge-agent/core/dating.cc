@@ -22,7 +22,7 @@ void leave_spans_before(Lane& lane, EventIndex index) {
   if (!lane.undated.empty()) lane.undated.front().first = std::max(lane.undated.front().first, index);
 }
 
-// A batch that is numbered anew may have been published under its former id.
+// A batch that is renumbered may have been published under its former id.
 EventIndex first_never_published(const Lane& lane) {
   EventIndex first = lane.row.first;
   for (const Batch& batch : lane.batches)
@@ -197,7 +197,7 @@ Dating date_batch(State& state, Moment moment, Lane& lane, BatchRow& row) {
   const UndatedSpan* const span = undated_span(lane, row.first);
   Dating dating{.skew_ms = skew_ms(state, moment)};
   if (span == nullptr) return dating;
-  // Version 0.6 may have stamped it anew, or sealed it across the span's end.
+  // Version 0.6 may have stamped it again, or sealed it across the span's end.
   const bool fits = span->solved && row.taken == row.oldest && row.last < span->end;
   if (fits) dating.correction = span->correction;
   dating.uncertain = !fits;

@@ -12,7 +12,7 @@ void number(Lane&, BatchRow&);
 Batch& seal_front(State&, Moment, Stream&, Lane&);
 // 64 KiB are gathered: they are sealed without waiting for a place in the window.
 void seal_full(State&, Moment, Stream&, Lane&);
-// The bytes of an unpublished batch are of an older numbering, undated, or too old for the log: it is sealed anew.
+// The bytes of an unpublished batch are of an older numbering, undated, or too old for the log: it is sealed again.
 void seal_anew(State&, Moment, Stream&, Lane&, Batch&);
 // The oldest of these timestamps is older than half of what the log remembers, by the cloud's clock, or the newest is
 // from a future that shows its own clock to have been wrong (rule 8). Not known: no.

@@ -51,7 +51,7 @@ class OrderBook {
   // The last order's trial has not ended: after a start, it was interrupted.
   bool is_open() const { return last_ && last_->state == fleet::OrderState::trial; }
 
-  // Counts an attempt on disk before the trial begins, so that an order that kills the agent is not tried for ever.
+  // Counts an attempt on disk before the trial begins, so that an order that kills the agent is not tried without end.
   Status attempt();
   // `loss` names what the site no longer stores.
   Status succeed(std::int64_t messages, std::string loss = {});

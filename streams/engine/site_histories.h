@@ -1,5 +1,5 @@
 #pragma once
-// Judges for each site whether the log still has all its records of a window, although retention has deleted those of
+// Decides for each site whether the log still has all its records of a window, although retention has deleted those of
 // other sites. An agent delivers each stream in order, so whatever a site has lost is no newer than the first record
 // that it has left. docs/internals/decisions/sites-in-queries.md has the reasons. One thread.
 

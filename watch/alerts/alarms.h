@@ -22,7 +22,7 @@ class Alarms {
   // Whether all old events of a topic have been read.
   using CaughtUp = std::function<bool(const std::string& topic)>;
 
-  // The journal is loaded already. A rattling alarm ends once it has been off for `calm_ms`.
+  // The journal is loaded already. A flapping alarm ends once it has been off for `calm_ms`.
   Alarms(Journal& journal, const Mutes& mutes, std::int64_t calm_ms);
 
   // Events that were added before a restart may come again.

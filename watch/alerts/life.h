@@ -10,7 +10,7 @@ enum class Stage : std::uint8_t {
   missed,  // It ended while it was held.
   told,
   taken,    // Somebody is on it.
-  calming,  // It rattles, and is off for now.
+  calming,  // It flaps, and is off for now.
   ended
 };
 Stage stage_of(const Notice& alarm);

@@ -28,7 +28,7 @@ void MqttRetry::ready(Instant now) {
 bool MqttRetry::was_short(Instant now) const { return ready_at_ != never && now - ready_at_ < short_session; }
 
 // Mosquitto 2.0 ends the older of two sessions of one client id without a word; both clients come back, and end each
-// other's session for ever. A firewall that cuts each connection looks the same from here.
+// other's session without end. A firewall that cuts each connection looks the same from here.
 std::string MqttRetry::lost(Instant now) const {
   const bool again = was_short(now) && short_sessions_ + 1 >= short_sessions_max;
   return again ? sessions_cut(options_) : not_connected(options_, "connection lost");

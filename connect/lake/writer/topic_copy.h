@@ -41,7 +41,7 @@ class TopicCopy {
   // The store has this table, so it is opened also without its topic.
   void note_stored();
   bool has_table() const { return is_stored_; }
-  // Lets go of the table, for another worker.
+  // Releases the table, for another worker.
   void close();
   // Whether begin() has to be called again, and the reader be given the new offsets().
   bool wants_begin(Instant now) const { return now >= retry_; }

@@ -190,7 +190,7 @@ void ProxyStore::store() {
   driver_.when_durable(inlet_, ++round_);
 }
 
-// For an event whose acknowledgement the client expects. A script that connects anew for each event has no lasting
+// For an event whose acknowledgement the client expects. A script that reconnects for each event has no lasting
 // client id, so its host counts as a sender too.
 bool ProxyStore::needs_commit_now(const ProxyClient& client) {
   if (!driver_.on_flash() || (options_.has_subscribers && client.in_flight.delays_subscribers())) return true;

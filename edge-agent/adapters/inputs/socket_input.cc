@@ -122,7 +122,7 @@ void SocketInput::State::advance(const Ref& c) {
   driver.settle();
   if (c->feed.lines() > c->asked) {
     c->asked = c->feed.lines();
-    driver.awaited_by(intake.options().identity, "");  // a script may connect anew for each line
+    driver.awaited_by(intake.options().identity, "");  // a script may reconnect for each line
     driver.awaited_by(intake.options().identity, std::to_string(c->number));
     driver.when_durable(*owner, c->number << ticket_bits | c->asked);
   } else if (c->feed.tally().refused > refused) {

@@ -13,7 +13,7 @@ struct TakenOrder {
   std::string signed_text;
   fleet::UpgradeOrder order;
   std::string refusal = {};
-  std::int64_t restarts = 0;  // how often its download has begun anew
+  std::int64_t restarts = 0;  // how often its download has started over
   std::string unfit_base =
       {};  // the digest of files to which a difference could not be applied, in this or a former order
 };

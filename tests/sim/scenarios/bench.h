@@ -28,7 +28,7 @@ class Bench {
   std::vector<agent::ConfirmDevice> confirmed;
   std::vector<agent::Gap> gaps;
   std::vector<Store::Applied::Gone> gone;
-  agent::Dating last_dating;  // of the batch that was sealed anew last
+  agent::Dating last_dating;  // of the batch that was sealed again last
 
   void open(std::uint64_t seed = 7) {
     batches.clear(), fences.clear(), looks.clear(), under_way_.reset();

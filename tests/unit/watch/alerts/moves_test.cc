@@ -185,7 +185,7 @@ TEST_F(Unsurveyed, AChangedSiteMakesAStrangerAsItDoesAfterTheSurvey) {
   EXPECT_TRUE(tower.alarm_journal->open_for({"any"}).empty());
 }
 
-TEST_F(Unsurveyed, ASiteThatIsNeverReportedTakesTheLabelsOfItsAgentHoweverItRattles) {
+TEST_F(Unsurveyed, ASiteThatIsNeverReportedTakesTheLabelsOfItsAgentHoweverItFlaps) {
   tower.producer = Estate::producer("a1");
   for (int second = 0; second < 15; ++second) {
     tower.publish("new/door", R"({"event":"forced"})");
