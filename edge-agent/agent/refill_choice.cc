@@ -17,20 +17,17 @@ struct EventPlaces {
   bool is_ahead = false;     // of earlier events, there
 };
 
-Offset lowest_offset(const LogPlace& place) {
-  return place.kind == LogPlace::Kind::begins_at ? place.offset : place.lowest;
-}
-
-void add_place(EventPlaces& places, const NotePlace& batch, EventIndex index) {
+void add_place(EventPlaces& places, const NotePlace& batch, EventIndex index, LeaderEpoch now) {
   const LogPlace& place = batch.place;
   if (index < batch.first || index > batch.last) return;
-  if (place.is_pending()) places.lowest = std::min(places.lowest, place.lowest + (index - batch.first));
+  if (place.is_pending())
+    places.lowest = std::min(places.lowest, (place.epoch == now ? place.offset : place.lowest) + (index - batch.first));
   if (place.is_ahead() && places.lowest < place.offset) places.is_ahead = true;
   if (place.kind == LogPlace::Kind::unknown) return;
   places.is_ahead = false;
   const bool exact = place.kind == LogPlace::Kind::begins_at;
   places.all.push_back({place.epoch.value(), place.offset.value() + (exact ? index - batch.first : -1), exact});
-  places.lowest = lowest_offset(place) + (index - batch.first);
+  places.lowest = (exact ? place.offset : place.lowest) + (index - batch.first);
 }
 
 }  // namespace
@@ -45,21 +42,14 @@ RefillChoice::Selection RefillChoice::offer(const CopiedEvent& event) {
   if (event.index > op_.wanted.last) return Selection::batch_is_complete;
   if (event.index <= row_.last || event.timestamp < op_.deleted_at) return Selection::left_out;
   EventPlaces places;
-  add_place(places, event.batch, event.index);
-  for (const NotePlace& later : later_places_) add_place(places, later, event.index);
+  add_place(places, event.batch, event.index, op_.place.epoch);
+  for (const NotePlace& later : later_places_) add_place(places, later, event.index, op_.place.epoch);
   if (places.lowest < op_.log_start && (!op_.has_survivor || places.is_ahead)) return Selection::left_out;
   header_ = refill::refill_value(places.all);
   bytes_ += event.bytes + refill_record_overhead + std::ssize(header_);
   if (row_.count() > 0 && !continues_batch(event)) return Selection::batch_is_complete;
   take(event);
   return Selection::taken;
-}
-
-bool RefillChoice::is_late(EventIndex index) const {
-  const auto is_later_and_expired = [&](const NotePlace& note) {
-    return note.first > index && note.place.epoch.value() >= 0 && lowest_offset(note.place) < op_.log_start;
-  };
-  return index < op_.late_before || std::ranges::any_of(later_places_, is_later_and_expired);
 }
 
 bool RefillChoice::needs_stamp(const CopiedEvent& event) const {

@@ -29,7 +29,7 @@ class RefillChoice {
   // Whether the records get SealRefill::stamp.
   bool is_stamped() const { return is_stamped_; }
   // Whether a later event is in the log, or may have been until retention removed it.
-  bool is_late(EventIndex index) const;
+  bool is_late(EventIndex index) const { return index < op_.late_before; }
   // Without its size.
   const BatchRow& row() const { return row_; }
 

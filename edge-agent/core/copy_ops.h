@@ -17,10 +17,14 @@ struct LogPlace {
   Offset offset{-1};
   Offset lowest{0};  // With ends_before, and if it is pending: it begins here or later.
 
-  // The batch was sent under `epoch`, and may have landed.
-  bool is_pending() const { return kind == Kind::unknown && epoch.value() >= 0 && offset.value() < 0; }
+  static LogPlace ahead_of(LeaderEpoch epoch, Offset earlier_events) {
+    return {Kind::unknown, epoch, earlier_events, Offset{-1}};
+  }
+  // The batch may have landed without an answer: from `offset` on while `epoch` lasts. Another epoch may be that of a
+  // restore, and then only `lowest` holds.
+  bool is_pending() const { return kind == Kind::unknown && epoch.value() >= 0 && lowest.value() >= 0; }
   // Earlier events may stand in the log from `offset` on, so they are behind any of these that stands below it.
-  bool is_ahead() const { return kind == Kind::unknown && offset.value() >= 0; }
+  bool is_ahead() const { return kind == Kind::unknown && lowest.value() < 0; }
 };
 
 // Copies the stored batch. Its DeleteBatch follows.

@@ -42,10 +42,14 @@ void merge_cheapest_spans(std::vector<DeliveredSpan>& spans) {
   spans.erase(best + 1);
 }
 
+// The log is unchanged up to where such a look begins.
+bool precedes_look(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
+  return span.offset <= answer.from && answer.from > answer.log_start;
+}
+
 // The parts of a span that stand in the log, ascending.
 std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
-  if (span.offset >= answer.log_start && span.offset <= answer.from && answer.from > answer.log_start)
-    return {{span.first, span.last}};
+  if (span.offset >= answer.log_start && precedes_look(span, answer)) return {{span.first, span.last}};
   std::vector<IndexRange> seen;
   for (const uplink::Sighting& s : answer.sightings) {
     const bool ours = span.origin == no_producer || s.origin == span.origin;
@@ -135,7 +139,8 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
     // Retention may have taken the beginning of the oldest span that is left.
     const bool is_oldest = !seen_any && checked.gaps.empty() && answer.log_start > Offset{0} && span.offset < anywhere;
     EventIndex next = is_oldest && !seen.empty() ? seen.front().first : span.first;
-    span.offset = is_named(span) ? answer.to : std::min(span.offset, answer.to);
+    // What the look has read may have moved, also upwards: as a late copy, or in the refill of another life.
+    if (is_named(span) || !precedes_look(span, answer)) span.offset = answer.to;
     for (const auto& [first, last] : seen) {
       checked.lose(span, next, first + -1);
       checked.keep(span, std::max(next, first), last);

@@ -326,6 +326,7 @@ void on_look_answer(State& state, Moment moment, const uplink::LookAnswer& answe
   const auto id = state.by_topic.find(answer.topic);
   if (id == state.by_topic.end()) return void(++state.counts.answers_ignored);
   Stream& stream = state.stream(id->second);
+  if (answer.error == 0 && answer.partition == stream.row.partition) note_sightings(state, stream, answer);
   const auto* looking = std::get_if<Looking>(&stream.state);
   const auto* checking = std::get_if<Checking>(&stream.state);
   const std::int64_t awaited = looking != nullptr ? looking->look_id : checking != nullptr ? checking->look_id : 0;

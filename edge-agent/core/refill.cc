@@ -25,32 +25,20 @@ EpochChange change_between(LeaderEpoch before, LeaderEpoch now) {
   return now > before ? EpochChange::rise : EpochChange::none;
 }
 
-bool has_own_events(const Stream& stream, const uplink::Sighting& sighting) {
-  const auto known = stream.producers.find(sighting.origin);
-  return !sighting.is_fence && known != stream.producers.end() && !known->second;
-}
-
-// A waiting event may have landed before the stream noticed the loss, also from another life. Retention may hide that.
-EventIndex highest_own_index(const State& state, const Stream& stream, const uplink::LookAnswer& answer) {
-  const auto has_backlog = [&](const Lane& lane) { return lane.row.opening < state.opening() && !lane.empty(); };
-  const bool may_have_landed = !stream.window.empty() || std::ranges::any_of(stream.lanes, has_backlog);
-  if (answer.log_start > answer.from && may_have_landed) return stream.row.next;
+// A batch on its way at the restore may have landed ahead of the refill, and retention may hide which one.
+EventIndex highest_own_index(const Stream& stream, const uplink::LookAnswer& answer) {
+  if (answer.log_start > answer.from) return stream.row.next;
   EventIndex highest{-1};
-  for (const uplink::Sighting& sighting : answer.sightings)
-    if (has_own_events(stream, sighting)) highest = std::max(highest, sighting.last);
+  for (const uplink::Sighting& sighting : answer.sightings) {
+    const auto known = stream.producers.find(sighting.origin);
+    if (!sighting.is_fence && known != stream.producers.end() && !known->second)
+      highest = std::max(highest, sighting.last);
+  }
   return highest;
 }
 
 void note_place(State& state, const Stream& stream, EventIndex first, EventIndex last, LogPlace place) {
   state.journal.add(OnCopies{stream.row.topic, NotePlace{first, last, telling_place(stream, place)}});
-}
-
-// A batch that was on its way at a restore may have landed unanswered, below every place that its copy names.
-void note_sightings(State& state, const Stream& stream, const uplink::LookAnswer& answer) {
-  if (!stream.copies.may_exist) return;
-  for (const uplink::Sighting& s : answer.sightings)
-    if (has_own_events(stream, s))
-      note_place(state, stream, s.first, s.last, {LogPlace::Kind::unknown, answer.leader_epoch, Offset{-1}, s.offset});
 }
 
 std::int32_t refill_batch_bytes(const State& state, const Stream& stream) {
@@ -96,7 +84,7 @@ void refill_acknowledged(State& state, Moment moment, Stream& stream, const Batc
   stream.refill.next = row.last + 1;
   SealRefill& next = std::get<Refilling>(stream.state).next;
   next.wanted.sequence += row.count();
-  next.place.lowest = answer.offset + row.count();
+  next.place.offset = answer.offset + row.count();
   seal_next(state, moment, stream);
 }
 
@@ -167,6 +155,14 @@ void doubt_known_deletions(State& state, const Stream& stream, LeaderEpoch now) 
   if (!was_announced) state.heard_of_deletions = false;
 }
 
+void note_sightings(State& state, const Stream& stream, const uplink::LookAnswer& answer) {
+  const bool reports_loss = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
+  if (!stream.copies.may_exist || (!stream.row.went_back && !reports_loss)) return;
+  for (const uplink::Sighting& s : answer.sightings)
+    if (!s.is_fence)
+      note_place(state, stream, s.first, s.last, {LogPlace::Kind::unknown, answer.leader_epoch, s.offset, s.offset});
+}
+
 bool postpones_refill(const State& state, Stream& stream) {
   constexpr std::uint32_t postponements_max = 8;
   return stream.row.went_back && !state.heard_of_deletions && ++stream.refill.postponements <= postponements_max;
@@ -178,7 +174,6 @@ bool awaits_deletions(const State& state, const Stream& stream) {
 
 bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   if (!stream.row.went_back || stream.settings.keep_delivered <= Duration{0}) return false;
-  note_sightings(state, stream, answer);
   std::optional<Loss> loss = loss_at_end(stream.row, answer);
   if (!loss) return false;
   note_replacement(state, stream, *loss, answer);
@@ -193,17 +188,16 @@ bool begin_refill(State& state, Moment moment, Stream& stream, const uplink::Loo
   put_stream(state, stream);
   // What this refill leaves out as removed must stay out once an earlier event of the refill is a survivor.
   if (!loss->has_survivor && answer.log_start > Offset{0})
-    note_place(state, stream, loss->first, loss->last,
-               {LogPlace::Kind::unknown, answer.leader_epoch, answer.log_start});
+    note_place(state, stream, loss->first, loss->last, LogPlace::ahead_of(answer.leader_epoch, answer.log_start));
   SealRefill next;
   next.wanted.stream = stream.row.id;
   next.wanted.last = loss->last;
   next.wanted.producer = new_producer_id(state, stream);
-  next.late_before = highest_own_index(state, stream, answer);
+  next.late_before = highest_own_index(stream, answer);
   next.has_survivor = loss->has_survivor;
   next.log_start = answer.log_start;
   next.deleted_at = stream.copies.deleted_at;
-  next.place = telling_place(stream, {LogPlace::Kind::unknown, answer.leader_epoch, Offset{-1}, answer.to});
+  next.place = telling_place(stream, {LogPlace::Kind::unknown, answer.leader_epoch, answer.to, answer.log_start});
   learn_producer(state, stream, next.wanted.producer, false);  // A14
   stream.state = Refilling{next};
   seal_next(state, moment, stream);

@@ -13,6 +13,9 @@ bool ends_replacement(const StreamRow&, LeaderEpoch now);
 // The log that went back has this leader epoch. Unless the last list announced that, it may predate a deletion of the
 // topic. Call it before the stream's row takes that epoch.
 void doubt_known_deletions(State&, const Stream&, LeaderEpoch now);
+// Takes any look, even one that is no longer awaited. After a loss it may show a late copy below every place that the
+// stream knows for its events, and retention may remove that copy before the next look.
+void note_sightings(State&, const Stream&, const uplink::LookAnswer&);
 // A list that is broadcast names no deletions, so the look is repeated until the site's own list has come. Gateways up
 // to 0.3 never send one, so this is true only a few times.
 bool postpones_refill(const State&, Stream&);

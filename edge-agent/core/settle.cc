@@ -238,7 +238,7 @@ void note_if_ahead(State& state, const Stream& stream, const BatchRow& row, cons
   const auto late = std::ranges::find_if(
       answer.sightings, [&](const uplink::Sighting& s) { return !s.is_fence && s.last < row.first && s.offset >= at; });
   if (late == answer.sightings.end()) return;
-  const LogPlace ahead = telling_place(stream, {LogPlace::Kind::unknown, answer.leader_epoch, late->offset});
+  const LogPlace ahead = telling_place(stream, LogPlace::ahead_of(answer.leader_epoch, late->offset));
   state.journal.add(OnCopies{stream.row.topic, NotePlace{row.first, row.last, ahead}});
 }
 

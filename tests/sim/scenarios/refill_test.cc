@@ -76,6 +76,8 @@ class Refill : public testing::Test {
     return "missing";
   }
 
+  void expire_all() { log["doors"] = {log["doors"].end().value(), {}}; }
+
   // The log takes the batch. Returns its offset.
   Offset land(const agent::PublishBatch& batch) {
     Partition& partition = log[batch.topic];
@@ -91,7 +93,8 @@ class Refill : public testing::Test {
   Log log;
   std::map<std::string, WallMillis> deletions;
   LeaderEpoch epoch{5};
-  bool loses_answers = false;  // of batches
+  bool loses_answers = false;                    // of batches
+  std::function<void()> after_sighting = [] {};  // Runs once, when a look has shown an event.
 
  private:
   void serve() {
@@ -131,6 +134,7 @@ class Refill : public testing::Test {
     const bool steps_back = expected.batch.producer_id == no_producer && written != partition.epochs.end();
     bench.answer_look(look, partition.end(), sightings, expectation, Offset{partition.start}, epoch,
                       steps_back ? written->second : epoch);
+    if (!sightings.empty() && !sightings.front().is_fence) std::exchange(after_sighting, [] {})();
   }
 };
 
@@ -180,6 +184,18 @@ TEST_F(Refill, ALateCopyAtItsOldOffsetHidesNoLossBeforeIt) {
   EXPECT_EQ(lost(), 1);
 }
 
+// A late copy of event 1 lands at 9, and a second restore takes it. Retention has passed only its first offset.
+TEST_F(Refill, AnEventThatALookHasFoundAtAHigherOffsetDoesNotPassForExpired) {
+  send(2);
+  Log restored = log;
+  auto& records = restored["doors"].records;
+  records.insert(records.begin() + 1, 8, {ProducerId{1}, Record{}});
+  become(restored, 2000);
+  become({{"doors", {5, {}}}}, 4000);
+  EXPECT_EQ(doors(), Indexes{});
+  EXPECT_GE(lost(), 1);
+}
+
 TEST_F(Refill, TheLookBeginsAtTheLastBatchThatHasSurvived) {
   send(3);
   Log restored = log;
@@ -202,6 +218,67 @@ TEST_F(Refill, AnUnansweredBatchThatRetentionMayHaveRemovedIsNotRepeated) {
   become({{"doors", {log["doors"].end().value(), {}}}}, 2000);
   EXPECT_EQ(doors(), Indexes{});
   EXPECT_EQ(lost(), 2);
+}
+
+// The refill of events 0 and 1 is on its way to a log that starts at 5 and ends beyond 25.
+class UnansweredRefill : public Refill {
+ protected:
+  UnansweredRefill() {
+    become({{"doors", {100, {}}}}, 5);
+    send(2);
+    loses_answers = true;
+    become({{"doors", {5, {20, {ProducerId{1}, Record{}}}}}}, 2000);
+    loses_answers = false;
+    bench.crash();
+    bench.open(8);
+  }
+};
+
+// It may have landed at 5 after the second restore.
+TEST_F(UnansweredRefill, IsAGapIfTheLogMayHaveGoneBackAgainAndRetentionHasRunSince) {
+  become({{"doors", {7, {}}}}, 4000);
+  EXPECT_EQ(doors(), Indexes{});
+  EXPECT_EQ(lost(), 2);
+}
+
+TEST_F(UnansweredRefill, IsSentAgainIfRetentionHasNotRunSince) {
+  become({{"doors", {5, {}}}}, 4000);
+  EXPECT_EQ(doors(), (Indexes{0, 1}));
+}
+
+TEST_F(UnansweredRefill, IsSentAgainUnderTheSameLeaderIfRetentionHasNotReachedIt) {
+  become({{"doors", {7, {18, {ProducerId{1}, Record{}}}}}}, 2000);
+  EXPECT_EQ(doors(), (Indexes{0, 1}));
+}
+
+// The copy of event 1 stands at the old offset of event 0, so the look that shows it has to step back.
+TEST_F(Refill, ALateCopyThatOnlyAnEarlierLookHasShownIsNotRepeated) {
+  become({{"doors", {10, {}}}}, 5);
+  send(1);
+  log["doors"].records.resize(20, {ProducerId{1}, Record{}});
+  send(2);
+  after_sighting = [this] { expire_all(); };
+  become({{"doors", {10, {log["doors"].records.at(20)}, {{10, LeaderEpoch{2000}}}}}}, 2000);
+  EXPECT_EQ(doors(), (Indexes{2}));
+}
+
+// A late copy of event 1 may have landed at 4 and expired, although the site had nothing in flight.
+TEST_F(Refill, EventsAreLateIfRetentionMayHaveRemovedALateCopy) {
+  become({{"doors", {10, {}}}}, 5);
+  send(2);
+  become({{"doors", {5, {}}}}, 2000);
+  ASSERT_EQ(doors(), (Indexes{0, 1}));
+  for (const auto& [producer, record] : log["doors"].records) EXPECT_TRUE(!record.fact || record.late);
+}
+
+TEST_F(Refill, EventsBehindASurvivorAreNotLate) {
+  become({{"doors", {10, {}}}}, 5);
+  send(2);
+  const Log backup = log;
+  send(2);
+  become(backup, 2000);
+  ASSERT_EQ(doors(), (Indexes{0, 1, 2, 3}));
+  for (const auto& [producer, record] : log["doors"].records) EXPECT_FALSE(record.late);
 }
 
 TEST_F(Refill, AnEventThatLandedBeforeARefillIsNotRepeatedOnceRetentionHasRemovedIt) {
@@ -316,7 +393,7 @@ TEST_P(OvertakingRefill, MakesTheEventsThatItPassedLate) {
   become({{"doors", {2, {}}}}, 4000);
   ASSERT_EQ(doors().at(0), 0);
   for (const auto& [producer, record] : log["doors"].records)
-    EXPECT_EQ(record.late, record.fact && record.index == EventIndex{0});
+    EXPECT_TRUE(!record.fact || record.index != EventIndex{0} || record.late);
 }
 
 INSTANTIATE_TEST_SUITE_P(WithAndWithoutItsAnswer, OvertakingRefill, testing::Bool());

@@ -100,7 +100,7 @@ TEST_F(CopyStoreTest, ASealedBatchMayHaveLandedAlthoughTheAgentEndsBeforeItsAnsw
   keep("doors", 0, 1, {LogPlace::Kind::begins_at, LeaderEpoch{1}, Offset{500}});
   SealRefill first;
   first.bytes_max = 1 << 20;
-  first.place = {LogPlace::Kind::unknown, LeaderEpoch{2000}, Offset{-1}, Offset{20}};
+  first.place = {LogPlace::Kind::unknown, LeaderEpoch{2000}, Offset{25}, Offset{20}};
   ASSERT_EQ(store->seal("doors", first).count(), 1);
   restart(1000);
   EXPECT_EQ(refill("doors", 1 << 20, Offset{20}), (Ranges{{0, 1}}));
