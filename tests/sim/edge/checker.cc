@@ -27,16 +27,6 @@ bool Checker::in_current(const EventKey& key) const {
   return std::any_of(stores_.begin(), stores_.end(), [&](const auto& s) { return s.second->ever_had(key); });
 }
 
-// Rule 12, where image and log were both put back: what the image knows as acknowledged last was lost with this, and
-// stands at its very place again.
-bool Checker::hidden_from_image(const Copy& copy) const {
-  return std::any_of(known_to_images_.begin(), known_to_images_.end(), [&](const Standing& last) {
-    const auto again = again_.find(last);
-    return again != again_.end() && again->second.contains(copy.lost) && last.topic == copy.topic &&
-           last.partition == copy.partition && copy.offset <= last.offset;
-  });
-}
-
 bool Checker::names(const Gap& gap, const std::string& topic, const EventKey& key) const {
   if (gap.stream != topic) return false;
   if (gap.reason == agent::gap_reason::log_went_back) return gap.first <= key.index && key.index <= gap.last;
@@ -44,6 +34,7 @@ bool Checker::names(const Gap& gap, const std::string& topic, const EventKey& ke
 }
 
 void Checker::applied(int agent, int branch, const Store& store, const Store::Applied& result) {
+  ++transactions_[agent];
   std::map<std::uint64_t, int> of_message;
   for (const auto& durable : result.durable) {
     events_[durable.key] = {durable.fact, durable.topic, agent, branch, ++takings_, {}, {}, false, 0, base_.now};
@@ -128,6 +119,7 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
       base_.check(Check::leaves_log_only_if_durable_or_named, result.copied.contains(gone.key), [&] {
         return fmt::format("{} {} may not have arrived, and is no dead letter", gone.topic, text(gone.key));
       });
+    event->second.has_left = true;
     if (named) judge_drop(gone, event->second, *gap, first);
     if (store.stream(gone.topic)->log_replaced)
       for (Copy& copy : event->second.copies) copy.is_unplaced = true;
@@ -201,6 +193,8 @@ void Checker::judge_stamp(int agent, const Store::Applied::Durable& durable) {
 void Checker::restored(int branch, const Store& image) {
   ++restores_;
   restored_at_[branch] = base_.now;
+  for (auto& [key, event] : events_)  // The image has to find out for itself.
+    for (Copy& lost : event.put_back) lost.loss_was_plain = lost.loss_was_plain && !image.ever_had(key);
   for (const agent::StreamRow& row : image.read().streams) {
     const agent::Acknowledged& last = row.acknowledged;
     known_to_images_.insert(
@@ -276,6 +270,7 @@ void Checker::looking(int agent, const std::string& topic) {
 
 void Checker::started(int agent) {
   ++openings_[agent];
+  forget_shown(agent);
   full_.erase(agent);
   told_.erase(agent);
   heard_broadcast_.erase(agent);
@@ -290,6 +285,7 @@ void Checker::answered(int agent, const uplink::Answers& answers) {
       succeeded_.insert({answer.batch.producer_id, answer.batch.first});
     }
   }
+  for (const uplink::LookAnswer& look : answers.looks) note_shown(agent, look);
   for (const uplink::LookAnswer& look : answers.looks)
     if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced) &&
         deposed_.contains({look.topic, look.partition.value(), look.leader_epoch}))
@@ -315,9 +311,7 @@ void Checker::judge_repeat(const Event& event, const EventKey& key, const Copy& 
     const bool excused = (other.branch != copy.branch &&
                           (in_flight_of_another_life(other) || in_flight_of_another_life(copy) || !other.retained)) ||
                          (other.producer != copy.producer && (other.shut_out || copy.shut_out));
-    // Rule 12: a refill repeats an expired event whose offset its site cannot know, or must not trust.
-    const bool expired_unknown = copy.refilled && !other.retained && (other.expired_unseen || other.is_unplaced);
-    base_.check(Check::committed_once, excused || expired_unknown, [&] {
+    base_.check(Check::committed_once, excused || (copy.refilled && may_be_refilled_again(other)), [&] {
       return fmt::format("{} {} stands at {} ({:08x}, branch {}) and at {} ({:08x}, branch {})", event.topic, text(key),
                          other.offset.value(), short_id(other.producer), other.branch, copy.offset.value(),
                          short_id(copy.producer), copy.branch);
@@ -381,6 +375,7 @@ void Checker::committed(const std::string& topic, std::int32_t partition, Offset
     const Offset offset = base + static_cast<std::int64_t>(i);
     Copy copy{topic, partition, offset, base, branch, base_.now, published, content->producer};
     copy.refilled = !record.refill.empty();
+    copy.sequence = content->first;
     note_doubts(event->second, record, copy);
     const auto fence_lost = fence_lost_.find(copy.producer);
     copy.shut_out = fence_lost != fence_lost_.end() && published <= fence_lost->second;
@@ -397,6 +392,7 @@ void Checker::committed(const std::string& topic, std::int32_t partition, Offset
 }
 
 void Checker::put_back(const std::string& topic, std::int32_t partition, Offset from, LeaderEpoch before) {
+  note_plain_losses(topic, partition);
   put_back_at_[{topic, partition}] = base_.now;
   epoch_before_restore_[{topic, partition}] = before;
   std::erase_if(fence_stands_, [&](const auto& fence) {
@@ -415,33 +411,12 @@ void Checker::put_back(const std::string& topic, std::int32_t partition, Offset 
       if (c.topic != topic || c.partition != partition || c.offset < from) return false;
       event.put_back.push_back(c);
       event.put_back.back().lost = base_.now;
+      event.put_back.back().lost_under = before;
       return true;
     });
   for (auto& [key, stood] : stood_)
     if (std::get<0>(key) == topic && std::get<1>(key) == partition)
       while (!stood.empty() && stood.back().offset >= from) stood.pop_back();
-}
-
-// A batch may be on its way at a restore: the copy of a lost one, or one of a refill that began before.
-void Checker::note_doubts(const Event& event, const Record& record, Copy& copy) const {
-  const agent::StreamRow* const row = stores_.at(event.agent)->stream(event.topic);
-  copy.is_unplaced = row != nullptr && row->log_replaced;
-  const auto before = epoch_before_restore_.find({copy.topic, copy.partition});
-  if (before == epoch_before_restore_.end()) return;
-  const auto is_its_original = [&](const Copy& lost) { return lost.producer == copy.producer; };
-  if (copy.refilled ? record.refill_epoch <= before->second : std::ranges::any_of(event.put_back, is_its_original))
-    copy.sent_under = before->second;
-}
-
-void Checker::retention(const std::string& topic, std::int32_t partition, Offset start) {
-  for (auto& [key, event] : events_)
-    for (Copy& c : event.copies) {
-      if (!c.retained || c.offset >= start || c.partition != partition || c.topic != topic) continue;
-      c.retained = false;
-      const agent::StreamRow* const row = stores_.at(event.agent)->stream(topic);
-      c.expired_unseen = c.sent_under && row != nullptr && (row->went_back || row->leader_epoch <= *c.sent_under);
-    }
-  retained_from_[{topic, partition}] = start;
 }
 
 void Checker::finish(int agent, const Store& store) {
@@ -452,10 +427,7 @@ void Checker::finish(int agent, const Store& store) {
       const EventKey key{origin, at};
       const Event& event = events_.at(key);
       if (event.fact->gap) gap_events.push_back(key);
-      // A log that went back, and whose retention then took the place where that could be seen.
-      const bool unseen = std::any_of(event.put_back.begin(), event.put_back.end(), [&](const Copy& c) {
-        return c.batch < retained_from_[{c.topic, c.partition}] || hidden_from_image(c);
-      });
+      const bool unseen = std::ranges::any_of(event.put_back, [&](const Copy& lost) { return is_hidden_loss(lost); });
       if (event.copies.empty() && !unseen)
         open.push_back(key);
       else

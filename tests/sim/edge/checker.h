@@ -68,9 +68,13 @@ class Checker {
     Instant lost{};         // by a log that went back, then
     bool shut_out = false;  // by a fence that the log lost: it was on its way then
     bool refilled = false;
-    std::optional<LeaderEpoch> sent_under = {};  // if it landed after a restore: the last epoch before that
-    bool expired_unseen = false;                 // retention took it before its site had recovered from that restore
+    Sequence sequence{};                         // of its batch
+    std::optional<LeaderEpoch> sent_under = {};  // if it is the late copy of a lost batch: the last epoch before that
+    bool expired_early = false;                  // retention took it before its site had recovered from that restore
+    std::optional<std::uint64_t> shown_at = {};  // by a look: how many transactions its agent had by then
     bool is_unplaced = false;                    // its site took the log for an empty server, and noted no offset
+    LeaderEpoch lost_under{-1};                  // the last epoch before the log lost it
+    bool loss_was_plain = false;                 // its site dealt with that before retention had passed its offset
   };
   void committed(const std::string& topic, std::int32_t partition, Offset base, const ContentPtr& content, int branch,
                  Instant published);
@@ -98,6 +102,7 @@ class Checker {
     Instant durable{};
     int opening = 0;  // of its agent's log
     WallMillis timestamp{-1};
+    bool has_left = false;  // its agent's log
   };
   // A batch or fence at its place.
   struct Standing {
@@ -135,8 +140,14 @@ class Checker {
   void judge_drop(const Store::Applied::Gone& gone, const Event& event, const agent::Gap& gap, bool first);
   bool is_named(const agent::Gap& gap, const Fact& fact);
   bool in_current(const EventKey& key) const;
+  // excuses.cc
   bool hidden_from_image(const Copy& copy) const;
-  void note_doubts(const Event& event, const Record& record, Copy& copy) const;
+  void note_doubts(Event& event, const Record& record, Copy& copy) const;
+  void note_shown(int agent, const uplink::LookAnswer& look);
+  void forget_shown(int agent);
+  void note_plain_losses(const std::string& topic, std::int32_t partition);
+  bool may_be_refilled_again(const Copy& copy) const;
+  bool is_hidden_loss(const Copy& lost) const;
   bool has_cause_to_fence(int agent, const agent::StreamRow& row, ProducerId id) const;
   bool must_split(int agent, const agent::StreamRow& row) const;
   void note_marks(int agent, const Store& store);
@@ -191,7 +202,7 @@ class Checker {
     EventIndex index{-1};
   };
   std::map<std::pair<int, std::string>, Reached> reached_;  // the youngest in the log, by agent and topic
-  std::map<std::string, std::vector<Instant>> leaders_;     // since when, of any partition
+  std::map<int, std::uint64_t> transactions_;               // durable ones, by agent
   std::set<std::tuple<std::string, std::int32_t, LeaderEpoch>> deposed_;
   std::set<std::pair<int, std::string>> misled_;  // streams that have yet to settle a deposed leader's report of a loss
   std::set<ProducerId> may_be_fenced_;            // known to a stream at a fence, or from its renumbering

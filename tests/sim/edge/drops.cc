@@ -24,11 +24,7 @@ std::uint64_t Checker::dropped(const Store::Applied& result) const {
 
 void Checker::judge_gap(int agent, const Gap& gap) {
   const bool of_stream = gap.first.value() >= 0;
-  // Of two leaders in short order the first, deposed, may answer under an epoch that is later than the one a gateway
-  // named with a batch that the second one took: it passes for a log that went back, and the gap is in vain.
-  const auto& leaders = leaders_[gap.stream];
-  const bool two_leaders = leaders.size() > 1 && base_.now - leaders[leaders.size() - 2] < seconds(60);
-  if (gap.reason == agent::gap_reason::log_went_back && (plan_.stale_leader == 0 || !two_leaders))
+  if (gap.reason == agent::gap_reason::log_went_back)
     base_.check(Check::gaps_not_false,
                 std::any_of(put_back_at_.begin(), put_back_at_.end(),
                             [&](const auto& back) { return back.first.first == gap.stream; }),

@@ -6,7 +6,6 @@
 namespace edgelog::sim::edge {
 
 void Checker::another_leader(const std::string& topic, std::int32_t partition, LeaderEpoch deposed) {
-  leaders_[topic].push_back(base_.now);
   deposed_.emplace(topic, partition, deposed);
 }
 

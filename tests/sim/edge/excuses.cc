@@ -1,0 +1,91 @@
+// What a site cannot know of a log that went back (docs/internals/delivery.md, rule 12).
+#include <algorithm>
+
+#include "tests/sim/edge/checker.h"
+
+namespace edgelog::sim::edge {
+namespace {
+
+bool has_recovered(const agent::StreamRow* row, LeaderEpoch before_restore) {
+  return row != nullptr && !row->went_back && row->leader_epoch > before_restore;
+}
+
+}  // namespace
+
+// Where image and log were both put back: what the image knows as acknowledged last was lost with this, and
+// stands at its very place again.
+bool Checker::hidden_from_image(const Copy& copy) const {
+  return std::any_of(known_to_images_.begin(), known_to_images_.end(), [&](const Standing& last) {
+    const auto again = again_.find(last);
+    return again != again_.end() && again->second.contains(copy.lost) && last.topic == copy.topic &&
+           last.partition == copy.partition && copy.offset <= last.offset;
+  });
+}
+
+void Checker::note_doubts(Event& event, const Record& record, Copy& copy) const {
+  const agent::StreamRow* const row = stores_.at(event.agent)->stream(event.topic);
+  copy.is_unplaced = (row != nullptr && row->log_replaced) || (copy.refilled && record.refill_epoch.value() < 0);
+  if (std::ranges::any_of(event.put_back, [&](const Copy& lost) { return lost.producer == copy.producer; }))
+    copy.sent_under = epoch_before_restore_.at({copy.topic, copy.partition});
+  if (copy.refilled && !restored_at_.contains(copy.branch))  // So this life knows of their loss.
+    for (Copy& lost : event.put_back) lost.loss_was_plain = true;
+}
+
+void Checker::note_shown(int agent, const uplink::LookAnswer& look) {
+  const agent::StreamRow* const row = stores_.at(agent)->stream(look.topic);
+  const bool reports_loss = look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
+  if (row == nullptr || row->log_replaced || (!row->went_back && !reports_loss)) return;
+  for (const uplink::Sighting& s : look.sightings)
+    for (auto at = events_.lower_bound({s.origin, s.first});
+         at != events_.end() && at->first.origin == s.origin && at->first.index <= s.last; ++at)
+      for (Copy& copy : at->second.copies) {
+        const bool is_it = copy.producer == s.producer_id && s.offset <= copy.offset && copy.offset < look.to;
+        const bool stood_then = copy.sent_under && *copy.sent_under < look.leader_epoch;
+        if (is_it && stood_then && copy.retained && !copy.shown_at) copy.shown_at = transactions_[agent];
+      }
+}
+
+// An agent may die before it has written down what a look showed. The first transaction may have been under way.
+void Checker::forget_shown(int agent) {
+  for (auto& [key, event] : events_)
+    for (Copy& copy : event.copies)
+      if (event.agent == agent && copy.shown_at && transactions_[agent] < *copy.shown_at + 2) copy.shown_at.reset();
+}
+
+// Call it before anything that makes a site's past look different: retention, and another restore.
+void Checker::note_plain_losses(const std::string& topic, std::int32_t partition) {
+  const auto start = retained_from_.find({topic, partition});
+  for (auto& [key, event] : events_)
+    for (Copy& lost : event.put_back) {
+      if (lost.loss_was_plain || lost.partition != partition || lost.topic != topic) continue;
+      if (start != retained_from_.end() && lost.batch < start->second) continue;
+      lost.loss_was_plain = event.has_left && has_recovered(stores_.at(event.agent)->stream(topic), lost.lost_under);
+    }
+}
+
+void Checker::retention(const std::string& topic, std::int32_t partition, Offset start) {
+  note_plain_losses(topic, partition);
+  for (auto& [key, event] : events_)
+    for (Copy& c : event.copies) {
+      if (!c.retained || c.offset >= start || c.partition != partition || c.topic != topic) continue;
+      c.retained = false;
+      c.expired_early = c.sent_under && !has_recovered(stores_.at(event.agent)->stream(topic), *c.sent_under);
+    }
+  retained_from_[{topic, partition}] = start;
+}
+
+// The copy has expired at an offset that its site cannot know, or must not trust. A site that has no answer for a batch
+// of a refill knows of that doubt.
+bool Checker::may_be_refilled_again(const Copy& copy) const {
+  const bool was_acknowledged = !copy.refilled || succeeded_.contains({copy.producer, copy.sequence});
+  return !copy.retained && (copy.is_unplaced || (copy.expired_early && !copy.shown_at && was_acknowledged));
+}
+
+// Once retention has passed its offset, a lost event looks like an expired one.
+bool Checker::is_hidden_loss(const Copy& lost) const {
+  const auto start = retained_from_.find({lost.topic, lost.partition});
+  const bool is_passed = start != retained_from_.end() && lost.batch < start->second;
+  return (is_passed && !lost.loss_was_plain) || hidden_from_image(lost);
+}
+
+}  // namespace edgelog::sim::edge
