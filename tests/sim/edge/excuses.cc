@@ -27,8 +27,9 @@ void Checker::note_doubts(Event& event, const Record& record, Copy& copy) const 
   copy.is_unplaced = (row != nullptr && row->log_replaced) || (copy.refilled && record.refill_epoch.value() < 0);
   if (std::ranges::any_of(event.put_back, [&](const Copy& lost) { return lost.producer == copy.producer; }))
     copy.sent_under = epoch_before_restore_.at({copy.topic, copy.partition});
-  if (copy.refilled && !restored_at_.contains(copy.branch))  // So this life knows of their loss.
-    for (Copy& lost : event.put_back) lost.loss_was_plain = true;
+  if (!copy.refilled || restored_at_.contains(copy.branch)) return;
+  // This life knows of every loss from before it began the refill.
+  for (Copy& lost : event.put_back) lost.loss_was_plain = lost.loss_was_plain || lost.lost_under < record.refill_epoch;
 }
 
 void Checker::note_shown(int agent, const uplink::LookAnswer& look) {
