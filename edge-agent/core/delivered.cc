@@ -114,6 +114,17 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
   return first != answer.sightings.end() && !first->is_fence && std::ranges::any_of(row.delivered, ends_there);
 }
 
+std::optional<CutSpan> cut_span(const StreamRow& row, const uplink::LookAnswer& answer) {
+  const auto oldest = std::ranges::find_if(row.delivered, [&](auto& span) { return span.offset >= answer.log_start; });
+  if (answer.from >= answer.log_start || oldest == row.delivered.end() || oldest->offset == anywhere)
+    return std::nullopt;
+  const std::vector<IndexRange> seen = sighted_of(*oldest, answer);
+  if (seen.empty() || seen.front().first == oldest->first) return std::nullopt;
+  const auto found = std::ranges::find_if(
+      answer.sightings, [&](const uplink::Sighting& s) { return !s.is_fence && s.first == seen.front().first; });
+  return CutSpan{oldest->first, found->offset};
+}
+
 std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
   CheckedSpans checked{row};
   bool seen_any = false, expired_any = false;

@@ -23,6 +23,14 @@ Offset look_back_from(const StreamRow& row, Offset limit);
 // beginning.
 bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer);
 
+// The oldest span that is left, if the look lacks its beginning. take_lost() blames retention for that, which is right
+// unless the first batch that the look found of it is a late copy.
+struct CutSpan {
+  EventIndex first;
+  Offset found_at;
+};
+std::optional<CutSpan> cut_span(const StreamRow& row, const uplink::LookAnswer& answer);
+
 // Returns gaps for the events that a look which covers the loss did not find, and marks them as named in the row.
 std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer);
 

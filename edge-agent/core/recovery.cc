@@ -46,12 +46,14 @@ uplink::LookRequest request_of(const Stream& stream, std::int64_t look_id, Offse
   request.check_only = check_only;
   const Acknowledged& last = stream.row.acknowledged;
   // A look that steps back expects no batch. It asks for one to learn the leader epoch of what stands at its beginning.
-  const bool steps_back = stream.row.went_back && stream.in_state(Looking{}) && from > Offset{0};
+  const auto* looking = std::get_if<Looking>(&stream.state);
+  const Offset probe = looking != nullptr ? std::max(from, looking->probe) : Offset{-1};
+  const bool steps_back = stream.row.went_back && probe > Offset{0};
   if (!last.any() && !steps_back) return request;
   uplink::BatchAnswer expected;
   expected.batch = {stream.row.topic, last.producer, last.producer_epoch, last.first_sequence, last.last_sequence};
   expected.partition = stream.row.partition;
-  expected.offset = steps_back ? from : last.offset;
+  expected.offset = steps_back ? probe : last.offset;
   expected.leader_epoch = stream.row.leader_epoch;
   request.expected = expected;
   return request;
@@ -85,8 +87,9 @@ void fence_all_known(Stream& stream) {
   }
 }
 
-void begin_look(State& state, Stream& stream) {
+void begin_look(State& state, Stream& stream, Offset probe = Offset{-1}) {
   Looking looking;
+  looking.probe = probe;
   looking.look_id = ++state.last_look_id;
   looking.from = stream.row.went_back ? look_back_from(stream.row, stream.row.look_from)
                                       : std::max(stream.row.look_from, Offset{0});
@@ -218,6 +221,10 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
     return begin_look(state, stream);
   }
   if (fence_more(state, stream, answer)) return begin_fencing(stream);
+  if (const auto cut = stream.row.went_back ? cut_span(stream.row, answer) : std::nullopt) {
+    if (std::get<Looking>(stream.state).probe < Offset{0}) return begin_look(state, stream, cut->found_at);
+    if (answer.found_epoch > stream.row.intact_epoch) expect_at_new_offsets(stream.row, cut->first);
+  }
   if (postpones_refill(state, stream)) return;
   if (!begin_refill(state, moment, stream, answer)) settle(state, moment, stream, answer);
 }

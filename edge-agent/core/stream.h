@@ -93,6 +93,7 @@ struct Looking {
   Offset from;
   Instant due{};
   std::uint32_t sendings = 0;
+  Offset probe{-1};  // It asks for the leader epoch of what stands here, and not of what stands at `from`.
 };
 // Rule 9: copies of what the log has lost go out, one batch at a time.
 struct Refilling {

@@ -196,6 +196,30 @@ TEST_F(Refill, AnEventThatALookHasFoundAtAHigherOffsetDoesNotPassForExpired) {
   EXPECT_GE(lost(), 1);
 }
 
+// The oldest of so many events share a span. The restored log begins with event 1, and has nothing else.
+class CutSpanRefill : public Refill {
+ protected:
+  void restore_with_event_1_of(LeaderEpoch written) {
+    become({{"doors", {10, {}}}}, 5);
+    send(2);
+    const auto second = log["doors"].records.at(1);
+    stay_in_contact(1);
+    send(40);
+    become({{"doors", {10, {second}, {{10, written}}}}}, 2000);
+    ASSERT_EQ(doors().size(), 41U);
+  }
+};
+
+TEST_F(CutSpanRefill, WhatIsMissingBeforeALateCopyIsLost) {
+  restore_with_event_1_of(LeaderEpoch{2000});
+  EXPECT_EQ(lost(), 1);
+}
+
+TEST_F(CutSpanRefill, WhatIsMissingBeforeASurvivorHasExpired) {
+  restore_with_event_1_of(LeaderEpoch{5});
+  EXPECT_EQ(lost(), 0);
+}
+
 TEST_F(Refill, TheLookBeginsAtTheLastBatchThatHasSurvived) {
   send(3);
   Log restored = log;
