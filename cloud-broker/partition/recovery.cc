@@ -21,6 +21,33 @@ bool shared_with_others(const Partition& partition, NodeId self) {
   return std::ranges::any_of(partition.epochs().back().voters, [self](NodeId voter) { return voter != self; });
 }
 
+bool is_cut(const disklog::MetaEntry& change) {
+  const auto kind = static_cast<disklog::MetaKind>(change.kind);
+  return kind == disklog::MetaKind::truncated || kind == disklog::MetaKind::restarted;
+}
+
+// S14. The last round may be in the page cache only, even marked clean by a sync that failed, so it is written again.
+Status make_cuts_durable(port::Disk& disk, const disklog::FoundRound& last) {
+  if (std::ranges::none_of(last.contents.meta, is_cut)) return Ok{};
+  Buffer frame(disklog::frame_head_bytes + disklog::encode(last.contents).size());
+  ASSERT(frame.size() <= last.payload_at);
+  const std::uint64_t at = last.payload_at - frame.size();
+  const std::string path = disklog::journal_path(last.slot);
+  const auto file = disk.open(path, port::OpenMode::existing);
+  if (!file) return file.error();
+  const auto write_again = [&]() -> Status {
+    const auto got = disk.read(*file, at, frame);
+    if (!got) return got.error();
+    if (*got != frame.size()) return Error{Code::io, path + ": ends while it is read"};
+    const Bytes bytes = frame;
+    TRY(disk.write(*file, at, {&bytes, 1}));
+    return disk.sync_now(*file);
+  };
+  Status durable = write_again();
+  disk.close(*file);
+  return durable;
+}
+
 constexpr const char* member_runs_alone =
     "this data directory belongs to a member of a cluster, but `cluster` is not set. Set it as on the other brokers. "
     "If their data is lost for good, run `edgelog-broker recover`";
@@ -57,6 +84,7 @@ Status StoreState::recover() {
     found = disklog::find_rounds(disk_, context.identity.directory, after);
   }
   if (!found) return std::move(found).error();
+  if (!found->rounds.empty() && !context.config.inspect) TRY(make_cuts_durable(disk_, found->rounds.back()));
   context.last_change = from->change;
   context.identity.epoch = LeaderEpoch{std::max(from->epoch.value(), found->last_epoch.value()) + 1};
   Unsynced unsynced;

@@ -310,6 +310,43 @@ TEST(Replication, ACheckpointForgetsNoTruncationOrNewBeginningThatHasYetToTakeEf
   }
 }
 
+// Seed 330693824807 of the broker's simulator. The first start finds the cut in the page cache only, and loses power.
+TEST(Replication, AStartThatLosesPowerLeavesNoTruncationOrNewBeginningHalfDone) {
+  for (const auto& [truncates, sync_fails] : {std::pair{true, false}, {true, true}, {false, false}, {false, true}}) {
+    const Offset cut{truncates ? 2 : 435};
+    for (int effects = 0, left = -1; left < 0; ++effects) {
+      SCOPED_TRACE(::testing::Message() << truncates << sync_fails << ", after effect " << effects);
+      Node node;
+      node.log().begin_epoch(LeaderEpoch{10}, three);
+      node.append_records(6, 0);
+      node.commit();
+      node.idle_checkpoint();
+      if (truncates)
+        node.store->truncate(partition_id(1), {LeaderEpoch{10}, cut}, [] {});
+      else
+        node.store->restart(partition_id(1), cut, [] {});
+      node.store->end_of_turn();
+      if (sync_fails) {
+        node.disk.fail_next_sync();
+        node.disk.complete_all();
+        ASSERT_TRUE(node.fatal);
+      }
+      node.kill();
+      left = effects;
+      node.disk.on_operation([&](std::string_view, std::string_view) {
+        if (left-- == 0) node.disk.freeze();
+      });
+      (void)Store::open(node.disk, node.config, {}, node.now);
+      node.disk.on_operation(nullptr);
+      node.restart(true);
+      ASSERT_EQ(node.log().damage(), "");
+      const bool undone = left < 0 && node.log().end() == Offset{6};
+      ASSERT_TRUE(undone || node.log().end() == cut) << node.log().end().value();
+      ASSERT_EQ(node.log().vote() == observer, !truncates && !undone);
+    }
+  }
+}
+
 TEST(Replication, ProducersThatATruncatedEpochForgotAreKnownAgain) {
   Node node;
   node.commit();
