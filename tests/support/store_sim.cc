@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "cloud-broker/partition/partition_log.h"
@@ -29,6 +30,14 @@ using broker::Partition;
 struct Weather {
   bool kills, power, within, slow, sync_fails, write_fails, fills, flips, jumps;
   Survival survival;
+};
+
+// A partition as it was before its latest truncation.
+struct BeforeTruncation {
+  decltype(ModelPartition::batches) batches;
+  decltype(ModelPartition::forgotten) forgotten;
+  std::uint64_t round = 0;    // of this process, which made the truncation durable
+  std::uint32_t version = 0;  // of the segment that it began
 };
 
 class StoreSim {
@@ -74,6 +83,7 @@ class StoreSim {
   void flip();
   void flip_at(const std::string& file, std::uint64_t byte, unsigned bit);
   void after_crash();
+  void withdraw_truncations(std::uint64_t rounds);
   void compare(int number, ModelPartition& model, Partition& p);
   void compare_producers(int number, ModelPartition& model, Partition& p);
   void note_forgotten();
@@ -101,6 +111,7 @@ class StoreSim {
   broker::StoreConfig config_;
   std::unique_ptr<broker::Store> store_;
   std::map<int, ModelPartition> model_;
+  std::map<int, BeforeTruncation> before_truncation_;
   std::set<int> gone_;  // removed, durably
   int next_partition_ = 1;
   Instant now_{1'000'000'000};
@@ -232,6 +243,8 @@ void StoreSim::truncate() {
     // Retention by size counted what is cut off now.
     if (after->log_start().value() > cut.log_start) check_retention(number, cut, after->log_start().value());
     cut.log_start = after->log_start().value();
+    before_truncation_[number] = {cut.batches, cut.forgotten, store_->metrics().rounds.value(),
+                                  after->log().segments().back().info.version};
     cut.cut(to.value());
     cut.end_truncation();
     expect(cut.replay(cut.forgotten).snapshot() == after->log().producers().snapshot(), StoreCheck::producers,
@@ -406,6 +419,7 @@ void StoreSim::remove_one() {
   say("remove p{}", number);
   store_->remove(partition_id(number));
   model_[number].removing = true;
+  before_truncation_.erase(number);
   store_->when_durable([this, number] {
     if (frozen_) return;
     model_.erase(number);
@@ -578,6 +592,7 @@ void StoreSim::crash() {
     store_->close([](Status) {});
     disk_.complete_all();
   }
+  const std::uint64_t rounds = store_->metrics().rounds.value();
   store_.reset();
   fault(power ? StoreFault::power_cut : StoreFault::kill);
   say("{}{}", power ? "power cut" : "kill", frozen_ ? ", between two effects" : "");
@@ -600,7 +615,21 @@ void StoreSim::crash() {
     }
   }
   if (!store_) return fail("the store does not open any more");
+  withdraw_truncations(rounds);
   after_crash();
+}
+
+// A flipped bit in the latest round passes for a torn write, so a truncation that only this round told of has not
+// happened. One more round may have begun, and been lost with the power.
+void StoreSim::withdraw_truncations(std::uint64_t rounds) {
+  for (auto& [number, before] : std::exchange(before_truncation_, {})) {
+    Partition* const p = store_->find(partition_id(number));
+    if (!journal_flipped_now_ || rounds > before.round + 1 || p == nullptr || !p->damage().empty()) continue;
+    if (!model_.contains(number) || p->log().segments().back().info.version >= before.version) continue;
+    say("p{}: the truncation was lost with its round", number);
+    model_[number].batches = std::move(before.batches);
+    model_[number].forgotten = std::move(before.forgotten);
+  }
 }
 
 // What was acknowledged must be there; of the rest, a beginning may be.
