@@ -154,9 +154,11 @@ Offset Installation::uploaded_end(const std::string& topic) {
   return history != nullptr ? history->end : Offset{0};
 }
 
+// The command waits without a limit, so this one only tells slow from stuck. A purge sweeps each inherited generation,
+// which takes two minutes after nine take-overs.
 wire::ErrorCode Installation::act(const Action& action) {
   using wire::ErrorCode;
-  for (const Instant until = events_.now() + seconds(60); events_.now() < until; pass(milliseconds(300))) {
+  for (const Instant until = events_.now() + seconds(600); events_.now() < until; pass(milliseconds(300))) {
     if (controller() == nullptr) continue;
     const auto outcome = std::make_shared<std::optional<ErrorCode>>();
     action(controller()->shard().tier(), [outcome](ErrorCode error, const std::string&) { *outcome = error; });

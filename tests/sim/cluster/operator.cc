@@ -258,7 +258,7 @@ class Operator {
     for (const std::int64_t number : events_of(asides().at(id)))
       if (!readable_.contains(number)) must_stay_.erase(number);
     const ErrorCode error = real_->act([&](auto& service, const auto& done) { service.purge({id}, done); });
-    expect(error == ErrorCode::none, works, "the purge fails");
+    expect(error == ErrorCode::none, works, fmt::format("the purge fails with error {}", static_cast<int>(error)));
   }
 
   ErrorCode take_over(Installation& heir) {
