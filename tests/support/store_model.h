@@ -70,4 +70,12 @@ struct ModelPartition {
   bool explains(const Buffer& producers, std::size_t durably);
 };
 
+// A partition as it was before its latest truncation.
+struct BeforeTruncation {
+  decltype(ModelPartition::batches) batches;
+  decltype(ModelPartition::forgotten) forgotten;
+  std::uint64_t round = 0;    // of this process, which made the truncation durable
+  std::uint32_t version = 0;  // of the segment that it began
+};
+
 }  // namespace edgelog::testing

@@ -16,6 +16,7 @@
 #include "common/record/check.h"
 #include "tests/support/batches.h"
 #include "tests/support/sim_disk.h"
+#include "tests/support/store_draws.h"
 #include "tests/support/store_model.h"
 #include "tests/support/store_world.h"
 #include "tests/support/sync_sites.h"
@@ -25,20 +26,6 @@ namespace edgelog::testing {
 namespace {
 
 using broker::Partition;
-
-// What this seed draws.
-struct Weather {
-  bool kills, power, within, slow, sync_fails, write_fails, fills, flips, jumps;
-  Survival survival;
-};
-
-// A partition as it was before its latest truncation.
-struct BeforeTruncation {
-  decltype(ModelPartition::batches) batches;
-  decltype(ModelPartition::forgotten) forgotten;
-  std::uint64_t round = 0;    // of this process, which made the truncation durable
-  std::uint32_t version = 0;  // of the segment that it began
-};
 
 class StoreSim {
  public:
@@ -122,29 +109,10 @@ class StoreSim {
 };
 
 void StoreSim::draw() {
-  const auto draw = [&] { return chance(1, 2); };
-  weather_ = {draw(),       draw(),       draw(),       draw(),       chance(1, 4),
-              chance(1, 6), chance(1, 4), chance(1, 3), chance(1, 4), Survival::mixed};
-  weather_.survival = static_cast<Survival>(random_.below(3));
-  if (!options_.left_out.empty()) {
-    weather_ = {.kills = chance(1, 2), .power = true, .within = chance(1, 2), .survival = Survival::nothing};
-    sites_.emplace(disk_, options_.left_out);
-  }
-  config_.node = NodeId{1};
-  config_.fresh[3] = std::byte{7};
-  config_.journal_files = static_cast<std::uint32_t>(random_.between(2, 4));
-  config_.journal_file_bytes = 64 << 10;
-  config_.direct_bytes = static_cast<std::uint64_t>(random_.between(100, 30'000));
-  if (options_.left_out.empty() && config_.direct_bytes % 4 == 0) config_.large_batch_bytes = 2'000;
-  config_.direct_partitions_max = static_cast<std::uint32_t>(random_.between(1, 3));
-  config_.free_bytes_min = 256 << 10;
-  config_.open_files_max = 64;
-  config_.maintenance_interval = seconds(random_.between(1, 60));
-  config_.checkpoint_idle = milliseconds(random_.between(100, 5000));
-  // Who commits and elects is the simulator, as a cluster would: then ends may be truncated.
-  config_.replicated = options_.left_out.empty() && chance(1, 3);
-  if (options_.left_out.empty() && chance(1, 3))
-    config_.producer_ids_max = static_cast<std::size_t>(random_.between(4, 30));
+  const bool leaves_out_sync = !options_.left_out.empty();
+  weather_ = draw_weather(random_, leaves_out_sync);
+  if (leaves_out_sync) sites_.emplace(disk_, options_.left_out);
+  config_ = draw_store_config(random_, leaves_out_sync);
   disk_.on_operation([this](std::string_view, std::string_view) {
     if (freeze_after_ != 0 && --freeze_after_ == 0) {
       frozen_ = true;
