@@ -78,6 +78,7 @@ void World::join(Member& member) {
         model_.expect(id.empty() || response.member_id == id || model_.flips > 0, Check::generations,
                       fmt::format("{} joined again and is {} now", id, response.member_id));
         group_.joined(model_, number, response.generation_id, response.member_id, response.leader, at_.now);
+        if (response.member_id == response.leader) formed_generation_ = {response.generation_id, starts_};
         // One that is alone with what an earlier life of it left may have what it likes best.
         const auto of_it = [&](const auto& each) {
           return as_text(each.metadata) == (response.protocol_name == protocol ? crew : own);
@@ -176,8 +177,9 @@ void World::heartbeat(Member& member) {
         group_.accepted(model_, generation, "a heartbeat");
         const Member& asked = members_[number];
         if (asked.synced) return group_.alive(id, at_.now);
-        const bool in_time =
-            asked.asks_for_share || asked.in_start != starts_ || at_.now - asked.in_since <= in_good_time;
+        // A start forgets who has yet to sync, as in Kafka, even if the member learns of that generation only later.
+        const bool is_awaited = asked.in_start == starts_ && formed_generation_ == std::pair(generation, starts_);
+        const bool in_time = asked.asks_for_share || !is_awaited || at_.now - asked.in_since <= in_good_time;
         model_.expect(in_time || model_.flips > 0, Check::generations,
                       fmt::format("{} never asked for its share of generation {}, and is in still", id, generation));
       },

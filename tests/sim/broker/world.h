@@ -7,6 +7,7 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "cloud-broker/server/shard.h"
@@ -319,6 +320,8 @@ class World final : public Clients {
   Doubter doubter_;
   Duration session_{0};  // of members
   std::uint64_t connection_ids_ = 0, freeze_after_ = 0, starts_ = 0, edge_ids_ = 0, epoch_of_ = 0;
+  // The latest that a leader was given, and in which start.
+  std::pair<std::int32_t, std::uint64_t> formed_generation_{-1, 0};
   std::int32_t correlation_ = 0;
   std::int32_t epoch_ = -1;  // that a process told as its partitions' leader epoch; which start: epoch_of_
   bool draining_ = false;    // who waits is answered before its time
