@@ -143,6 +143,7 @@ class Checker {
   // excuses.cc
   bool hidden_from_image(const Copy& copy) const;
   void note_doubts(Event& event, const Record& record, Copy& copy) const;
+  static bool shows(const uplink::LookAnswer& look, const uplink::Sighting& sighting, const Copy& copy);
   void note_shown(int agent, const uplink::LookAnswer& look);
   void forget_shown(int agent);
   void note_plain_losses(const std::string& topic, std::int32_t partition);

@@ -32,6 +32,12 @@ void Checker::note_doubts(Event& event, const Record& record, Copy& copy) const 
   for (Copy& lost : event.put_back) lost.loss_was_plain = lost.loss_was_plain || lost.lost_under < record.refill_epoch;
 }
 
+bool Checker::shows(const uplink::LookAnswer& look, const uplink::Sighting& sighting, const Copy& copy) {
+  const bool is_it = copy.producer == sighting.producer_id && sighting.offset <= copy.offset && copy.offset < look.to;
+  const bool stood_then = copy.sent_under && *copy.sent_under < look.leader_epoch;
+  return is_it && stood_then && copy.retained;
+}
+
 void Checker::note_shown(int agent, const uplink::LookAnswer& look) {
   const agent::StreamRow* const row = stores_.at(agent)->stream(look.topic);
   const bool reports_loss = look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
@@ -39,11 +45,8 @@ void Checker::note_shown(int agent, const uplink::LookAnswer& look) {
   for (const uplink::Sighting& s : look.sightings)
     for (auto at = events_.lower_bound({s.origin, s.first});
          at != events_.end() && at->first.origin == s.origin && at->first.index <= s.last; ++at)
-      for (Copy& copy : at->second.copies) {
-        const bool is_it = copy.producer == s.producer_id && s.offset <= copy.offset && copy.offset < look.to;
-        const bool stood_then = copy.sent_under && *copy.sent_under < look.leader_epoch;
-        if (is_it && stood_then && copy.retained && !copy.shown_at) copy.shown_at = transactions_[agent];
-      }
+      for (Copy& copy : at->second.copies)
+        if (shows(look, s, copy) && !copy.shown_at) copy.shown_at = transactions_[agent];
 }
 
 // An agent may die before it has written down what a look showed. The first transaction may have been under way.
