@@ -53,18 +53,27 @@ void keep_tiered(Plan& plan, broker::Topic topic) {
   }
 }
 
+bool is_back(const Plan& plan, Sources sources, const Uuid& topic, const broker::Aside::Part& part) {
+  const auto found = plan.partitions.find({topic, part.index});
+  if (found == plan.partitions.end()) return false;
+  const PartitionPlan& made = found->second;
+  if (!made.history || made.history->tier.manifest != part.tier.manifest) return false;
+  // After an earlier restore, the file may have other events at the same offsets.
+  if (made.source == PartitionPlan::Source::file &&
+      agreed_with_file(*made.history, sources.file->heading) < part.tier.end)
+    return false;
+  return made.start <= part.tier.start && made.end >= part.tier.end;
+}
+
 // A topic that comes back with all that was set aside of it is no longer deleted. An empty record stays until the
 // take-over is complete, or the earlier generation would hand the old one down again.
-void drop_restored_asides(Plan& plan) {
+void drop_restored_asides(Plan& plan, Sources sources) {
   const broker::Asides asides = plan.metadata.controller.asides();
   for (const auto& [id, aside] : asides) {
-    const auto is_back = [&plan, topic = aside.topic](const broker::Aside::Part& part) {
-      const auto found = plan.partitions.find({topic, part.index});
-      return found != plan.partitions.end() && found->second.history &&
-             found->second.history->tier.manifest == part.tier.manifest && found->second.start <= part.tier.start &&
-             found->second.end >= part.tier.end;
+    const auto has_returned = [&, topic = aside.topic](const auto& part) {
+      return is_back(plan, sources, topic, part);
     };
-    if (aside.cause > broker::Aside::Cause::tiering_off || !std::ranges::all_of(aside.parts, is_back)) continue;
+    if (aside.cause > broker::Aside::Cause::tiering_off || !std::ranges::all_of(aside.parts, has_returned)) continue;
     broker::Aside used_up = aside;
     used_up.parts.clear();
     used_up.purged = true;
@@ -173,7 +182,7 @@ Plan make_plan(Sources sources, Choices choices, const std::string& generation) 
     keep_tiered(plan, topic);
     if (sources.bucket != nullptr) keep_successors_folders(plan, *plan.metadata.controller.find(name), *sources.bucket);
   }
-  drop_restored_asides(plan);
+  drop_restored_asides(plan, sources);
   name_asides(plan);
   if (sources.file == nullptr) plan.heading.at = plan.reaches;
   if (sources.bucket != nullptr) name_what_is_left(plan, *sources.bucket, sources.file);

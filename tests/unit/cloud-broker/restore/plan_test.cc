@@ -126,6 +126,19 @@ TEST_F(RestorePlan, AManifestThatAnHeirHasSweptIsNamedAsLostAndNotAwaited) {
   EXPECT_EQ(expect(Source::file, 600, 1000).lost, std::vector<std::string>{"doors-0: offsets 0 to 599"});
 }
 
+TEST_F(RestorePlan, ADeletedTopicStaysSetAsideIfTheFileHasOtherEventsAtItsOffsets) {
+  file_has(0, 400, 1000);
+  broker::Aside deleted{doors, "doors", 1, {}, broker::Aside::Cause::deleted};
+  deleted.parts.push_back({key.second, bucket_has(0, 800).tier});
+  add(bucket.metadata, broker::AsideRecord{"id", deleted});
+  add(file.metadata, broker::TierRecord{key, history(0, 400).tier});
+  EXPECT_TRUE(expect(Source::file, 0, 1000).metadata.controller.asides().at("id").purged);
+
+  bucket.newest[key].manifest.epochs.push_back({LeaderEpoch{2000}, Offset{400}, {}});
+  const Plan plan = expect(Source::file, 0, 1000, {.keep = Keep::file});
+  EXPECT_FALSE(plan.metadata.controller.asides().at("id").purged);
+}
+
 TEST_F(RestorePlan, ATopicThatWasMadeAgainNeedsAChoice) {
   file_has(0, 0, 1000);
   set_topic(bucket.metadata, "doors", lifts);
