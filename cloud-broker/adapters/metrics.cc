@@ -135,7 +135,16 @@ void watch_readiness(Shard& shard, http::Readiness& readiness) {
                                                   "retention with `edgelog topic set`, or delete a topic."
                                                 : "");
   const auto damaged = shard.store().metrics().damaged_partitions.value();
-  readiness.report("partitions", damaged > 0 ? std::to_string(damaged) + " damaged; the log names them" : "");
+  // An only replica with a missing or unreadable file does not count as damaged, but its coordinator has given up.
+  const std::vector<std::string> unread = shard.unreadable_coordinators();
+  std::string partitions;
+  if (damaged > 0)
+    partitions = std::to_string(damaged) + " damaged; the log names them";
+  else if (!unread.empty())
+    partitions = unread.front() +
+                 " could not be read, so its groups or transactions are not served. The log names the file: put it "
+                 "back and restart the broker, or restore a backup.";
+  readiness.report("partitions", partitions);
 }
 
 }  // namespace edgelog::broker

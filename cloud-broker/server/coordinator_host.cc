@@ -62,6 +62,13 @@ bool CoordinatorHost::load_some() {
   return !loading_.empty();
 }
 
+std::vector<std::string> CoordinatorHost::unreadable() const {
+  std::vector<std::string> names;
+  for (std::size_t index = 0; index < places_.size(); ++index)
+    if (places_[index].state == State::damaged) names.push_back(topic_ + "-" + std::to_string(index));
+  return names;
+}
+
 ErrorCode CoordinatorHost::refusal(std::size_t index) const {
   switch (places_[index].state) {
     case State::ready: return ErrorCode::none;

@@ -36,6 +36,8 @@ class CoordinatorHost {
 
   // Not none: why this broker does not coordinate for that partition, as clients are told.
   wire::ErrorCode refusal(std::size_t index) const;
+  // The names of the partitions that this broker leads but could not read.
+  std::vector<std::string> unreadable() const;
   Partition* partition(std::size_t index) const { return places_[index].partition; }
 
  private:

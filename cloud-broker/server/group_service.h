@@ -94,6 +94,7 @@ class GroupService {
   // Not none: this broker cannot speak for the group, for the reason that the client is to be told. All calls about a
   // group need none.
   wire::ErrorCode refusal(const std::string& group) const;
+  std::vector<std::string> unreadable_partitions() const { return host_.unreadable(); }
   // Of `__consumer_offsets`, which exists: whose leader coordinates the group.
   PartitionId partition_of(const std::string& group) const;
   std::size_t groups() const;

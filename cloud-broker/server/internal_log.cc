@@ -60,7 +60,8 @@ Status InternalLog::replay(Partition& partition, const Take& take) {
 
 Result<Offset> InternalLog::replay_some(Partition& partition, Offset from, Offset to, const Take& take) {
   const ReadResult read = partition.read(from, read_bytes, true, to);
-  if (read.error != 0) return Error{Code::corrupt, "internal log: " + partition.damage()};
+  if (read.error != 0)
+    return Error{Code::corrupt, "internal log: " + (partition.damage().empty() ? "a read failed" : partition.damage())};
   if (read.batches.empty()) return to;
   TRY(replay_batches(read.batches, take));
   return read.next;

@@ -497,6 +497,12 @@ std::vector<std::string> Shard::notes() const {
   return all;
 }
 
+std::vector<std::string> Shard::unreadable_coordinators() const {
+  std::vector<std::string> all = state_->groups->unreadable_partitions();
+  for (std::string& name : state_->transactions->unreadable_partitions()) all.push_back(std::move(name));
+  return all;
+}
+
 std::vector<std::string> Shard::limit_notes() const { return state_->limits->notes(); }
 
 std::string Shard::listener_obstacle() const { return state_->access->open() ? "" : state_->access->obstacle(); }

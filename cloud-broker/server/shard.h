@@ -61,6 +61,8 @@ class Shard {
 
   // What operators should know although clients are served.
   std::vector<std::string> notes() const;
+  // The partitions of internal topics whose groups or transactions have no coordinator, since they could not be read.
+  std::vector<std::string> unreadable_coordinators() const;
   // The limits that have refused clients lately.
   std::vector<std::string> limit_notes() const;
   // Not empty: why the connections of `listeners` are closed for now.

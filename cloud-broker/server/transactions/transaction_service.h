@@ -29,6 +29,7 @@ class TransactionService {
   // On another broker: false, with an obstacle(), if the controller does not support transactions.
   bool controller_is_current(At at);
   const std::string& obstacle() const { return obstacle_; }
+  std::vector<std::string> unreadable_partitions() const { return host_.unreadable(); }
 
   // Its leader coordinates the id.
   static PartitionId partition_of(const std::string& id);

@@ -10,10 +10,12 @@ namespace edgelog::sim::shard {
 using testing::Survival;
 
 namespace {
-// Where a damaged partition had the members' group nobody can join it.
-bool has_coordinator(edgelog::broker::Store& store, std::int32_t offsets_partitions) {
+// Nobody can join a group whose partition is damaged or cannot be read, which the broker must then report.
+bool has_coordinator(edgelog::broker::Shard& shard, std::int32_t offsets_partitions) {
   const PartitionIndex index{edgelog::broker::group_partition("crew", offsets_partitions)};
-  const auto partitions = store.all();
+  const std::vector<std::string> unreadable = shard.unreadable_coordinators();
+  if (std::ranges::count(unreadable, fmt::format("__consumer_offsets-{}", index.value())) > 0) return false;
+  const auto partitions = shard.store().all();
   return std::none_of(partitions.begin(), partitions.end(), [&](const edgelog::broker::Partition* each) {
     return each->id().index == index && each->settings().cleanup_compact && !each->damage().empty();
   });
@@ -21,7 +23,7 @@ bool has_coordinator(edgelog::broker::Store& store, std::int32_t offsets_partiti
 }  // namespace
 
 std::string World::busy() const {
-  const bool joins = model_.flips == 0 || has_coordinator(shard_->store(), settings_.controller.offsets_partitions);
+  const bool joins = model_.flips == 0 || has_coordinator(*shard_, settings_.controller.offsets_partitions);
   for (const auto& member : members_)
     if (joins && !member.dead && (!member.synced || member.generation != members_.front().generation))
       return fmt::format("member {} in generation {}", &member - members_.data(), member.generation);

@@ -541,5 +541,31 @@ TEST_F(Groups, TheListIsIncompleteWhileAnOffsetsPartitionIsUnreadable) {
   EXPECT_EQ(listed.error_code, ErrorCode::coordinator_load_in_progress);
 }
 
+TEST_F(Groups, AFileOfOffsetsThatIsMissingAfterACleanStopIsReported) {
+  create_topic("a");
+  ask<wire::OffsetCommitResponse>(commit_request("", -1, 5));
+  for (int day = 0; day < 8; ++day) {  // A start checks only the active segment, so this one must be closed.
+    later(seconds(86'400));
+    ask<wire::OffsetCommitResponse>(commit_request("", -1, 5));
+  }
+  EXPECT_TRUE(shard->unreadable_coordinators().empty());
+  std::string file;
+  for (const std::string& each : disk.files())
+    if (file.empty() && each.ends_with(".log") && as_text(*disk.contents(each)).find("note") != std::string::npos)
+      file = each;
+  ASSERT_NE(file, "");
+  bool is_closed = false;
+  shard->close([&is_closed](const Status& closed) { is_closed = static_cast<bool>(closed); });
+  disk.complete_all();
+  ASSERT_TRUE(is_closed);
+  kill();
+  disk.lose_file(file);
+  start();
+  EXPECT_EQ(shard->store().metrics().damaged_partitions.value(), 0);
+  EXPECT_EQ(ask<wire::JoinGroupResponse>(join_request("")).error_code, ErrorCode::coordinator_not_available);
+  ASSERT_EQ(shard->unreadable_coordinators().size(), 1U);
+  EXPECT_TRUE(shard->unreadable_coordinators().front().starts_with("__consumer_offsets-"));
+}
+
 }  // namespace
 }  // namespace edgelog::broker
