@@ -141,7 +141,7 @@ class OneTopic(Single):
 
         watch = self.watch_alarms()
         self.send('history', [event('ams/back', now_ms(), event='forced')])
-        until(self.told, 'the alarm is told')
+        until(self.notified, 'the alarm is told')
         self.edgelog('alert', 'ack', 'ams/back')
         until(lambda: self.notified('resolved'), 'its end is told')
         until(lambda: 'can be undeleted' in self.edgelog('topic', 'delete', 'history', '--dry-run'), 'it is uploaded')
