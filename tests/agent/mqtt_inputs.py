@@ -150,7 +150,13 @@ def a_full_log_drops_qos_0_by_name(stack: Stack, name: str, alone: bool = False)
         values = site.values_before(len(events) - 1)
         dropped = len(events) - 1 - len(values)
         assert values == sorted(values) and dropped > 0
-        wait_until(lambda: sum(gap['count'] for gap in site.records('edgelog.gaps')) == dropped, 'gaps count the rest', 60)
+
+        def counted() -> int:
+            gaps = site.records('edgelog.gaps')
+            assert all('count' in gap for gap in gaps), gaps
+            return sum(gap['count'] for gap in gaps)
+
+        wait_until(lambda: counted() == dropped, 'gaps count the rest', 60)
 
 
 def a_full_log_loses_no_qos_1(stack: Stack, name: str, alone: bool = False) -> None:
