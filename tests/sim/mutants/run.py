@@ -100,7 +100,7 @@ def hunt(tree, kind, seeds, jobs):
 
 def judge(tree, patch, kind, options):
     """(caught, what to say) of one variant. The tree is as it was afterwards."""
-    applied = run(['patch', '-p1', '--forward', '--no-backup-if-mismatch', '-r', '-', '-i', str(patch)], tree)
+    applied = run(['patch', '-p1', '--forward', '--fuzz=1', '--no-backup-if-mismatch', '-r', '-', '-i', str(patch)], tree)
     try:
         if applied.returncode:
             return False, 'DOES NOT APPLY: ' + applied.stdout.strip().replace('\n', '; ')
