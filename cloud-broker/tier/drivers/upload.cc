@@ -21,7 +21,7 @@ Partition* Upload::partition() const {
 }
 
 void Upload::put(const std::string& key, Buffer bytes, std::function<void()> then) {
-  const bool is_long = order_.latest.whole || order_.task == Task::rebuild;
+  const bool is_long = order_.latest.whole || order_.task == Task::rebuild || at_least_ > order_.latest.end;
   const bool has_stored = std::exchange(outcome_.stored_bytes, outcome_.stored_bytes + bytes.size()) > 0;
   if (is_long && has_stored) return put_with_retries(key, std::make_shared<Buffer>(std::move(bytes)), then, 1);
   environment_.bucket.put(key, std::move(bytes), [self = shared_from_this(), then = std::move(then)](Status stored) {
@@ -44,9 +44,14 @@ void Upload::put_with_retries(const std::string& key, const std::shared_ptr<Buff
 }
 
 void Upload::start() {
+  epoch_ = environment_.led_replica(order_.partition)->leader_epoch();
+  reshaped_ = is_borrowed(order_.latest);
+  Keys folders = folders_to_search(order_.latest, environment_.parent_generation);
+  folders.size() > 1 && !order_.latest.whole ? find_former_end(std::move(folders)) : begin();
+}
+
+void Upload::begin() {
   const Partition& log = *environment_.led_replica(order_.partition);
-  epoch_ = log.leader_epoch();
-  reshaped_ = !order_.latest.manifest.empty() && !order_.latest.manifest.starts_with(order_.latest.folder);
   if (has_gap(log, order_.latest))
     return find_newer({Code::not_found, fmt::format("no manifest lists the records below offset {}, where this "
                                                     "broker's disk begins",

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "cloud-broker/tier/drivers/environment.h"
+#include "cloud-broker/tier/drivers/lookups.h"
 #include "cloud-broker/tier/keys.h"
 #include "cloud-broker/tier/object.h"
 
@@ -26,6 +27,9 @@ enum class Task : std::uint8_t {
 inline bool has_gap(const Partition& replica, const Tier& tier) {
   return !tier.whole && std::max(tier.end, replica.log_start()) < replica.local_start();
 }
+
+// Whether the latest manifest lies in a folder of an earlier generation.
+inline bool is_borrowed(const Tier& tier) { return !tier.manifest.empty() && !tier.manifest.starts_with(tier.folder); }
 
 struct Order {
   PartitionId partition;
@@ -56,6 +60,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   void put_with_retries(const std::string& key, const std::shared_ptr<Buffer>& bytes, const std::function<void()>& then,
                         int attempt);
   std::string fresh_key(KeyKind kind) { return next_key(order_.latest, environment_.prng.next(), kind); }
+  void begin();
   void expire();
   void choose(Partition& partition);
   void store_producers();
@@ -64,6 +69,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
 
   // upload_manifests.cc
   void load(const std::string& key, const Bucket::Done<Manifest>& done, int attempt = 1);
+  void find_former_end(Keys folders);
+  void upload_at_least(Offset end);
   void load_latest();
   bool is_outdated(const Manifest& latest) const;
   void find_newer(const Error& why);
@@ -88,6 +95,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   std::set<std::string> lost_pages_;
   bool reshaped_ = false;  // A manifest is stored even if it lists the same records.
   Stretch replaced_;       // by the object that is being built; none where it is appended
+  Offset at_least_{0};     // where the objects of this attempt end at the earliest
   Offset until_;           // where the objects of this attempt end at the latest
   std::optional<ObjectBuilder> builder_;
   Run run_;

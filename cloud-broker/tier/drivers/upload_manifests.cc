@@ -1,10 +1,10 @@
 // The steps of an upload that read and write manifests and pages, and go on where the bucket has lost one.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "cloud-broker/partition/partition_log.h"
-#include "cloud-broker/tier/drivers/lookups.h"
 #include "cloud-broker/tier/drivers/upload.h"
 #include "cloud-broker/tier/timeline.h"
 #include "common/base/log.h"
@@ -18,6 +18,33 @@ void Upload::load(const std::string& key, const Bucket::Done<Manifest>& done, in
     if (!is_damage(loaded.error())) return self->fail(std::move(loaded).error());
     attempt < damage_confirmations ? self->load(key, done, attempt + 1) : done(std::move(loaded));
   });
+}
+
+// In a recovery, other replicas may have begun their disks where the newest manifest of the former folder ends. Nobody
+// searches that folder once the new one has a manifest, so the first must list all those records (T9).
+void Upload::find_former_end(Keys folders) {
+  const auto found = [self = shared_from_this()](const Result<std::optional<Manifest>>& newest) {
+    if (!newest) return self->fail(newest.error());
+    const Partition* const log = self->partition();
+    if (log == nullptr) return;
+    if (!*newest) return self->begin();
+    self->upload_at_least(common_end({(*newest)->epochs, (*newest)->end}, {log->epochs(), log->end()}));
+  };
+  list_all(environment_.bucket, std::move(folders), [self = shared_from_this(), found](const Result<Keys>& keys) {
+    if (!keys) return self->fail(keys.error());
+    const auto any = [](const Manifest&) { return true; };
+    get_first_manifest(self->environment_.bucket, manifests_after(*keys, self->order_.latest.version), any, found);
+  });
+}
+
+void Upload::upload_at_least(Offset end) {
+  const Partition& log = *environment_.led_replica(order_.partition);
+  if (end <= std::max(order_.latest.end, log.log_start())) return begin();
+  if (log.last_stable() < end)
+    return fail({Code::timeout, fmt::format("a transaction is still open at offset {}", log.last_stable().value())});
+  at_least_ = end;
+  order_.task = Task::append;
+  begin();
 }
 
 // The manifest is read from the bucket each time, so a broker with another bucket than its predecessor adds nothing.

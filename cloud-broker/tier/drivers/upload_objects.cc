@@ -126,8 +126,9 @@ void Upload::store_object() {
   put(builder_->entry().key, std::move(stored), [self = shared_from_this()] {
     if (self->replaced_.count > 0) return self->store_pages();
     self->outcome_.caught_up = self->manifest_.end >= self->until_;
-    if (self->outcome_.caught_up || (self->order_.task == Task::append && !self->order_.latest.whole))
-      return self->store_producers();
+    const bool may_stop =
+        self->order_.task == Task::append && !self->order_.latest.whole && self->manifest_.end >= self->at_least_;
+    if (self->outcome_.caught_up || may_stop) return self->store_producers();
     self->replaced_ = {self->manifest_.entries.size(), 0};
     self->begin_object(self->manifest_.end);
     self->read_disk(false);

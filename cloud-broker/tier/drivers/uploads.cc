@@ -103,6 +103,8 @@ bool Uploads::is_append_due(Partition& partition, const Tier& tier, const Progre
   const Duration waited = environment_.wall - *progress.waiting_since;
   if (waited >= environment_.settings.upload_interval || waited < Duration{0}) return true;
   if (tier.whole) return false;
+  // Other replicas may rely on what the former generation had uploaded, and a take-over soon sweeps that.
+  if (folders_to_search(tier, environment_.parent_generation).size() > 1) return true;
   const PartitionLog& log = partition.log();
   const std::uint64_t stable_bytes = log.bytes_from(from) - log.bytes_from(partition.last_stable());
   return stable_bytes >= environment_.settings.object_bytes || log.unwanted_end(environment_.wall, crowded) > from;
@@ -111,8 +113,7 @@ bool Uploads::is_append_due(Partition& partition, const Tier& tier, const Progre
 std::optional<Task> Uploads::due(Partition& partition, const Tier& tier, const Progress& progress, bool crowded) const {
   if (agreed_end(tier, partition.epochs()) < tier.end) return Task::expire;
   // A manifest in another folder may be swept by that folder's owner.
-  const bool is_borrowed = !tier.manifest.empty() && !tier.manifest.starts_with(tier.folder);
-  if (is_borrowed || has_gap(partition, tier)) return Task::expire;
+  if (is_borrowed(tier) || has_gap(partition, tier)) return Task::expire;
   const bool all_here = partition.local_start() == partition.log_start() && partition.last_stable() >= tier.end;
   if (all_here && tier.whole && progress.damaged) return Task::rebuild;
   if (progress.damaged) return Task::repair;

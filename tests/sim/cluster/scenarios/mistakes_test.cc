@@ -1,5 +1,4 @@
 // Operators' mistakes, lost disks and backups.
-#include "cloud-broker/cluster/salvager.h"
 #include "cloud-broker/cluster/survivor.h"
 #include "cloud-broker/partition/partition_log.h"
 #include "tests/sim/cluster/scenarios/one_partition.h"
@@ -52,14 +51,6 @@ class Mistakes : public OnePartition {
     replace_disk(third);
     cluster.pass(seconds(5));
     expect_whole({first, second, third}, 4 + missed);
-  }
-  void recover_together(std::initializer_list<Node*> nodes) {
-    for (Node* const node : nodes) {
-      node->kill(false);
-      ASSERT_TRUE(edgelog::broker::cluster::consent_to_loss(node->disk()));
-    }
-    for (Node* const node : nodes) node->start();
-    cluster.pass(seconds(15));
   }
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 // Three brokers with a topic of one partition, and a client that writes to it.
+#include "cloud-broker/cluster/salvager.h"
 #include "common/wire/delete_records.h"
 #include "common/wire/metadata.h"
 #include "common/wire/produce.h"
@@ -61,6 +62,14 @@ class OnePartition : public ::testing::Test {
     node->kill(false);
     node->lose_disk();
     node->start();
+  }
+  void recover_together(std::initializer_list<Node*> nodes) {
+    for (Node* const node : nodes) {
+      node->kill(false);
+      ASSERT_TRUE(edgelog::broker::cluster::consent_to_loss(node->disk()));
+    }
+    for (Node* const node : nodes) node->start();
+    cluster.pass(seconds(15));
   }
   static ::testing::AssertionResult complains(Node* node, std::string_view about) {
     const std::string problem = node->cluster().problem();

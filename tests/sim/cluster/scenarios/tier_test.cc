@@ -379,6 +379,48 @@ TEST_F(Tiered, OneCopiedDirectoryDoesNotMakeTheClusterACopy) {
   EXPECT_TRUE(notes(first, "--take-over"));
 }
 
+// The parameters: how many records the copied metadata knows to be in the bucket, and which broker's copy is newest.
+class RecoveredTier : public Tiered, public ::testing::WithParamInterface<std::tuple<int, int>> {};
+
+TEST_P(RecoveredTier, ReplicasThatCaughtUpFromTheBucketServeAllOfItWithoutTheNewestDisk) {
+  const auto [uploaded, machine] = GetParam();
+  Node& newest = cluster.at(machine);
+  const auto back_up = [this](Node& node) {
+    node.kill(false);
+    node.back_up();
+    node.start();
+    cluster.pass(seconds(15));
+    cluster.reconnect();
+  };
+  create_tiered({});
+  write_and_wait(uploaded);
+  for (Node* const node : {first, second, third})
+    if (node != &newest) back_up(*node);
+  cluster.bucket().set(BucketFault::dead, 100);
+  write_and_wait(20);
+  back_up(newest);
+  auto unswept = cluster.bucket().objects;
+  cluster.bucket().set(BucketFault::dead, 0);
+  cluster.pass(seconds(15));
+  ASSERT_EQ(offset_at(-5), written - 1);
+  cluster.bucket().objects.merge(unswept);
+
+  for (Node* const node : {first, second, third}) {
+    node->kill(false);
+    ASSERT_TRUE(node->return_disk());
+    node->tier_settings.upload_interval = seconds(3600);
+  }
+  recover_together({first, second, third});
+  ASSERT_EQ(std::max({log(first).local_start(), log(second).local_start(), log(third).local_start()}).value(), written);
+  EXPECT_EQ(leader()->shard().tier().history(id)->end.value(), written);
+  newest.kill(false);
+  cluster.pass(seconds(15));
+  cluster.reconnect();
+  expect_readable_from(0);
+}
+
+INSTANTIATE_TEST_SUITE_P(Copies, RecoveredTier, ::testing::Combine(::testing::Values(0, 4), ::testing::Range(0, 3)));
+
 TEST_F(Tiered, TurningItOffMustSayWhatBecomesOfTheHistory) {
   create_tiered();
   write_and_wait(20);
