@@ -99,11 +99,16 @@ bool fit_to_link(State& state, Stream& stream, std::size_t at) {
 // Nothing is sent on a connection before its list of topics has come.
 void count_cut_offs(State& state) {
   if (!state.connected || !state.listed) return;
-  for (auto& [id, stream] : state.streams)
+  for (auto& [id, stream] : state.streams) {
     if (stream->in_state(Flowing{}) && !stream->window.empty()) ++stream->lanes.front().batches.front().cut_offs;
+    auto* const refilling = std::get_if<Refilling>(&stream->state);
+    if (refilling != nullptr && refilling->sendings > 0) ++refilling->cut_offs;
+  }
 }
 
 bool outlasts_connections(const State& state, const Stream& stream) {
+  if (const auto* const refilling = std::get_if<Refilling>(&stream.state))
+    return refilling->batch && refilling->cut_offs >= cut_offs_max && exceeds_link(state, *refilling->batch);
   const std::deque<Batch>& batches = stream.lanes.front().batches;
   return !batches.empty() && batches.front().cut_offs >= cut_offs_max && exceeds_link(state, batches.front().row);
 }

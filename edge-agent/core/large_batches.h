@@ -28,7 +28,7 @@ bool waits_for_size(const State&, const Stream&, std::size_t at);
 // The connection is ending. This counts against the oldest unanswered batch of each stream.
 void count_cut_offs(State&);
 // The stream's first batch travels whole, is too large for the link, and has had no answer on several connections. It
-// may be in the log already, so a recovery has to come before fit_to_link() can split it.
+// may be in the log already, so a recovery has to come before it can be split. In a refill, this is the refill's batch.
 bool outlasts_connections(const State&, const Stream&);
 
 }  // namespace edgelog::agent

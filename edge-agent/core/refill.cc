@@ -8,6 +8,7 @@
 #include "edge-agent/core/copies.h"
 #include "edge-agent/core/delivered.h"
 #include "edge-agent/core/flow.h"
+#include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/sealing.h"
 #include "edge-agent/core/settle.h"
@@ -227,7 +228,8 @@ void pump_refill(State& state, Moment moment, Stream& stream, Effects& out) {
   // A log that was restored again would take the first batch of an id, whatever it lacks before that.
   if (stream.refill.listed_epoch != stream.refill.epoch)
     return recover_again(state, moment, stream, "the leader changed during a refill");
-  if (may_be_forgotten(state, moment.now, row) || row.bytes > state.payload_bytes_max)
+  if (may_be_forgotten(state, moment.now, row) || row.bytes > state.payload_bytes_max ||
+      outlasts_connections(state, stream))
     return recover_again(state, moment, stream, "a batch of the refill has become too old or too large");
   if (row.sequence == 0 && refilling.sendings == 0)
     out.push_back(Notice{"stream " + stream.row.topic + ": the log went back; sending up to " +

@@ -101,6 +101,7 @@ struct Refilling {
   std::optional<BatchRow> batch = {};  // once `next` is sealed
   Instant due{};
   std::uint32_t sendings = 0;
+  std::uint32_t cut_offs = 0;  // connections that ended without an answer to `batch`
   Instant refused_since = never;
 };
 // The renumbering, or that the log went back, is on its way to the disk.
