@@ -220,7 +220,7 @@ bool Courier::report_came(const std::string& agent, std::string_view report, con
   if (!stamps_.takes_report(now, agent)) return true;
   const auto decoded = fleet::decode_report(report);
   if (!decoded) return false;
-  const SiteArchive::Filing filing = archive_->file(agent, decoded->input_coverage, ports_.wall());
+  const SiteArchive::Filing filing = archive_->file(agent, *decoded, ports_.wall());
   const std::pair record{fleet::key_of(fleet::Kind::report, agent),
                          fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent))};
   const auto store = [this, record, page = filing.page] {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/hash.h"
-#include "common/fleet/records.h"
 #include "common/json/object.h"
 
 namespace edgelog::gateway {
@@ -39,6 +38,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
     const auto told = value ? fleet::decode_report_record(*value) : std::nullopt;
     const auto page = told ? fleet::decode_coverage_page(told->report.input_coverage) : std::nullopt;
     known->page = page && has_hash(known->pages, page->id()) ? page->id() : "";
+    known->run = told ? fnv1a(told->report.run) : 0;
     if (!value) known->has_box = false;  // `edgelog agent forget` has accounted for it.
     return;
   }
@@ -46,6 +46,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
   const auto record = named && value ? fleet::decode_page_record(*value) : std::nullopt;
   Known* const known = named && record ? find_or_add(named->agent) : nullptr;
   if (!named || !record || known == nullptr) return;
+  if (!known->has_box) known->first_run = record->page ? 0 : known->run;
   known->has_box = true;
   if (!record->page) {
     known->delivered = *record;
@@ -57,8 +58,8 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
   if (add_hash(known->boxes, record->page->box)) known->box_since = record->page->since;
 }
 
-SiteArchive::Filing SiteArchive::file(const std::string& agent, std::string_view input_coverage, WallMillis now) const {
-  const auto page = fleet::decode_coverage_page(input_coverage);
+SiteArchive::Filing SiteArchive::file(const std::string& agent, const fleet::Report& report, WallMillis now) const {
+  const auto page = fleet::decode_coverage_page(report.input_coverage);
   if (!page) return {};
   Filing filing{std::nullopt, Record{fleet::key_of({fleet::PageKey::Of::coverage, agent, page->id()}),
                                      fleet::encode(fleet::PageRecord{now, page})}};
@@ -67,7 +68,9 @@ SiteArchive::Filing SiteArchive::file(const std::string& agent, std::string_view
   const Known& known = found->second;
   const std::int64_t weeks = (now.value() - std::min(now, known.first_page_at).value()) / page_allowed_every_ms;
   if (known.pages.size() >= pages_at_once + static_cast<std::size_t>(weeks)) return {};
-  if (page->is_new_box && known.has_box && !has_hash(known.boxes, page->box) && !known.delivered.drained)
+  // An agent reports no page until it knows the time, and may have gone offline before that.
+  const bool is_known = has_hash(known.boxes, page->box) || fnv1a(report.run) == known.first_run;
+  if (page->is_new_box && known.has_box && !is_known && !known.delivered.drained)
     filing.gap = fleet::encode(fleet::ReplacedBox{agent, std::max(known.delivered.until, known.box_since),
                                                   std::min(now, page->since), known.delivered.backlog});
   return filing;

@@ -9,6 +9,7 @@
 
 #include "common/fleet/completeness.h"
 #include "common/fleet/coverage_page.h"
+#include "common/fleet/records.h"
 
 namespace edgelog::gateway {
 
@@ -27,7 +28,7 @@ class SiteArchive {
 
   // Each record of edgelog.sites.
   void logged(std::string_view key, std::optional<std::string_view> value);
-  Filing file(const std::string& agent, std::string_view input_coverage, WallMillis now) const;
+  Filing file(const std::string& agent, const fleet::Report& report, WallMillis now) const;
   // A further report that comes before the log shows the page must not repeat the gap.
   void gap_written(const std::string& agent) { agents_[agent].has_box = false; }
   // Each record that this gateway writes to edgelog.fleet. Returns the claim to store, if one is due.
@@ -40,6 +41,8 @@ class SiteArchive {
     WallMillis first_page_at = fleet::still_open;
     std::string page;               // of its report; empty if that has none, or it is not kept
     bool has_box = false;           // Some box has run under this name.
+    std::uint64_t run = 0;          // of its report
+    std::uint64_t first_run = 0;    // the one that set `has_box`, if it had no page yet
     fleet::PageRecord delivered{};  // the newest
     WallMillis box_since{};
   };

@@ -10,14 +10,14 @@ namespace {
 
 class Archiving : public testing::Test {
  protected:
-  // An empty box stands for an agent of 0.6.
+  // An empty box stands for an agent of 0.6, or one that does not know the time yet.
   SiteArchive::Filing report(const std::string& box, bool is_new = true) {
     const std::string page =
         box.empty() ? "" : fleet::encode(fleet::CoveragePage{box, WallMillis{box == "a" ? 1000 : 900'000}, is_new});
-    auto filing = archive.file("ams", page, now);
+    const fleet::Report sent{.run = run, .input_coverage = page};
+    auto filing = archive.file("ams", sent, now);
     if (filing.page) archive.logged(filing.page->key, filing.page->value);
-    archive.logged("report/ams", fleet::encode_report_record(
-                                     fleet::encode(fleet::Report{.run = "r", .input_coverage = page}), 1000, false));
+    archive.logged("report/ams", fleet::encode_report_record(fleet::encode(sent), 1000, false));
     return filing;
   }
   bool beat(bool online, std::int64_t since_ms, int backlog = 0) {
@@ -31,6 +31,7 @@ class Archiving : public testing::Test {
     return claim.has_value();
   }
   SiteArchive archive;
+  std::string run = "r";
   WallMillis now{1'000'000};
 };
 
@@ -52,6 +53,23 @@ TEST_F(Archiving, NeitherAnUpgradeNorItsReversalIsAReplacement) {
   report("");
   beat(false, 600'000, 30);
   for (const char* box : {"a", "", "a"}) EXPECT_FALSE(report(box, false).gap);
+}
+
+TEST_F(Archiving, ANewSiteThatLosesItsLinkBeforeItKnowsTheTimeHasReplacedNothing) {
+  report("");
+  EXPECT_TRUE(beat(false, 600'000, 30));
+  EXPECT_FALSE(report("a").gap);
+  run = "another";
+  EXPECT_TRUE(report("b").gap);
+}
+
+TEST_F(Archiving, ABoxThatDoesNotKnowTheTimeAtFirstStillReplacesAnother) {
+  report("");
+  beat(false, 600'000, 30);
+  run = "another";
+  report("");
+  EXPECT_TRUE(beat(false, 600'000, 2));
+  EXPECT_TRUE(report("b").gap);
 }
 
 TEST_F(Archiving, TwinsMakeOneGap) {
