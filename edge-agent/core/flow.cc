@@ -22,6 +22,7 @@ namespace {
 
 using wire::ErrorCode;
 
+constexpr Duration throttled_for = seconds(120);  // longer than the longest pause before a resend
 constexpr const char* too_old = "events are older than half of the log's memory for producers";
 
 std::size_t in_flight(const Stream& stream) {
@@ -49,9 +50,11 @@ bool is_old_batch(const State& state, Instant now, const Lane& lane, const Batch
          is_old(state, now, corrected(lane, row.first, row.oldest), corrected(lane, row.last, row.newest));
 }
 
-// Rule 4: one as long as the log may not know the id, or may be about to forget it.
+// Rule 4: one as long as the log may not know the id, or may be about to forget it. A throttled stream sends one too,
+// since the batches behind a refused one would use up the site's rate and then fail for their sequence numbers.
 void set_limit(const State& state, Instant now, Stream& stream) {
-  stream.window.set_limit(stream.known && !any_old(state, now, stream) ? state.config.window_max : 1);
+  const bool may_pipeline = stream.known && !any_old(state, now, stream) && now >= stream.throttled_until;
+  stream.window.set_limit(may_pipeline ? state.config.window_max : 1);
 }
 
 void publish(State& state, Moment moment, Stream& stream, std::uint64_t number, Batch& batch, Effects& out) {
@@ -291,6 +294,9 @@ void out_of_order(State& state, Moment moment, Stream& stream, std::uint64_t num
 }
 
 void refused(State& state, Moment moment, Stream& stream, std::uint64_t number, Batch& batch, std::int16_t error) {
+  if (error == static_cast<std::int16_t>(ErrorCode::throttling_quota_exceeded))
+    stream.throttled_until = moment.now + throttled_for;
+  if (may_pass(error)) return;
   ++state.counts.refused;
   stream.refused_with = error;
   if (error == static_cast<std::int16_t>(ErrorCode::out_of_order_sequence_number))
@@ -341,8 +347,7 @@ void on_batch_answer(State& state, Moment moment, const uplink::BatchAnswer& ans
         continue;
       if (stream.window.is_answered(number)) break;
       if (answer.error == 0) return succeeded(state, moment, stream, number, batch, answer);
-      if (!may_pass(answer.error)) return refused(state, moment, stream, number, batch, answer.error);
-      return;
+      return refused(state, moment, stream, number, batch, answer.error);
     }
   }
   ++state.counts.answers_ignored;

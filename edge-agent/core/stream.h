@@ -159,6 +159,7 @@ struct Stream {
   std::int16_t refused_with = 0;  // the last refusal since
   Instant stale_since = never;    // an older leader epoch is told since (rule 9)
   Instant verified_until{};       // a check passed lately: an answer under an older epoch is of the log before it
+  Instant throttled_until{};      // the gateway has lately refused a batch because of the site's rate
   bool known = false;             // the log knows the lane's id: a batch of it succeeded since connecting (rule 4)
   bool lacks_topic = false;       // it has events, and the gateways do not list its partition
   std::string waits_for;          // nothing is sent, and why

@@ -24,6 +24,25 @@ TEST(ThinLink, AResendWaitsUntilTheFirstCopyHasLeft) {
   EXPECT_EQ(b.batches.size(), 2u);
 }
 
+TEST(ThinLink, AThrottledStreamSendsOneBatchAtATimeForAWhile) {
+  constexpr std::int16_t throttling_quota_exceeded = 89;
+  Bench b;
+  b.open();
+  for (int i = 0; i < 1000; ++i) b.take("climate");
+  b.connect();
+  // Returns how many batches follow these answers.
+  const auto answer_all = [&b] {
+    for (const auto& batch : std::exchange(b.batches, {})) b.answer(batch, 0, Offset{batch.batch.sequence});
+    return b.batches.size();
+  };
+  ASSERT_EQ(answer_all(), 5U);
+  b.answer(b.batches.back(), throttling_quota_exceeded);
+  EXPECT_EQ(answer_all(), 1U);
+  EXPECT_EQ(answer_all(), 1U);
+  b.pass(seconds(125));
+  EXPECT_EQ(answer_all(), 5U);
+}
+
 TEST(ThinLink, ABatchWithMissingPiecesIsRepeatedWithoutATimeout) {
   Bench b;
   b.open();
