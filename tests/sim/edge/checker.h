@@ -151,6 +151,7 @@ class Checker {
   bool is_hidden_loss(const Copy& lost) const;
   bool has_cause_to_fence(int agent, const agent::StreamRow& row, ProducerId id) const;
   bool must_split(int agent, const agent::StreamRow& row) const;
+  void note_outdated_refusal(const uplink::BatchAnswer& answer);
   void note_marks(int agent, const Store& store);
   bool forgotten_since(const Fact& fact, std::uint64_t of_device);
   void judge_repeat(const Event& event, const EventKey& key, const Copy& copy);
@@ -211,6 +212,11 @@ class Checker {
   std::map<int, int> connections_;                // how many each agent has had
   std::map<std::pair<ProducerId, std::int64_t>, int>
       marked_on_;  // by batch: that count when it was marked as published
+  struct Awaited {
+    Sequence first{0};  // It follows the last batch whose success has reached the agent.
+    int refusals = 0;   // as out of order, which have reached the agent since
+  };
+  std::map<ProducerId, Awaited> awaited_;
   Instant last_set_aside_{};
   int restores_ = 0, ids_forgotten_ = 0;
 };

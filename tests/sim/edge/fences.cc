@@ -1,6 +1,7 @@
 // Checks that restarts, elections and lost messages alone cost no fence.
 #include <algorithm>
 
+#include "common/wire/errors.h"
 #include "tests/sim/edge/checker.h"
 
 namespace edgelog::sim::edge {
@@ -24,6 +25,17 @@ bool Checker::must_split(int agent, const agent::StreamRow& row) const {
   if (batches.empty() || batches.front().row.count() == 1) return false;
   const auto marked = marked_on_.find({batches.front().row.producer, batches.front().row.sequence});
   return marked != marked_on_.end() && connections_.at(agent) - marked->second >= 3;
+}
+
+// Rule 6: an answer does not name the copy that it is for. So two late refusals of a batch that had overtaken an older
+// one look like those of a log that has lost the older one.
+void Checker::note_outdated_refusal(const uplink::BatchAnswer& answer) {
+  if (answer.batch.producer_epoch != uplink::event_epoch) return;
+  Awaited& awaited = awaited_[answer.batch.producer_id];
+  if (answer.error == 0 && answer.batch.last >= awaited.first) awaited = {answer.batch.last + 1};
+  const bool is_out_of_order = answer.error == static_cast<std::int16_t>(wire::ErrorCode::out_of_order_sequence_number);
+  if (is_out_of_order && answer.batch.first == awaited.first && ++awaited.refusals == 2)
+    may_be_fenced_.insert(answer.batch.producer_id);
 }
 
 void Checker::note_marks(int agent, const Store& store) {
