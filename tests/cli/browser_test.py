@@ -10,7 +10,7 @@ import pytest
 from procs import write_text
 
 from tests.cli.browser import Browser, Keys, require_browser
-from tests.cli.building import MARKUP, Sites, event, furnish, tell_health
+from tests.cli.building import MARKUP, Sites, event, furnish, keep_sending, tell_health
 from tests.cli.world import BASE, now_ms, report, until, world
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world'), pytest.mark.needs('axe_core')]
@@ -80,7 +80,7 @@ class Devices(InBrowser):
         world.run('topic', 'set', 'climate', '--retention', '7d', '--yes')
         world.topic('doors', partitions=3)
         watch = world.start('watch', world.bin / 'edgelog', 'watch', '--admin', f'127.0.0.1:{BASE + 802}', '--alert-after', '2s')
-        furnish('rotterdam-hq')
+        cls.sent_until = furnish('rotterdam-hq')
         world.topic(
             'safety',
             [
@@ -112,6 +112,7 @@ class Devices(InBrowser):
 
     def test_every_view_is_accessible_and_fits(self):
         for view, text in BUILDING.items():
+            self.sent_until = keep_sending('rotterdam-hq', self.sent_until)
             self.open(view).shows(text)
             self.examine(view)
 

@@ -45,10 +45,10 @@ class Sites:
         world.produce('edgelog.fleet', ({'key': name} for name in self.names))
 
 
-def climate(site, now):
+def climate(site, now, span=48 * HOUR):
     """The sensor in the archive died ten hours ago, and the battery of the one in the kitchen is low."""
     rooms = {'archive': 64, 'kitchen': 9, 'lobby': 88, 'meeting-room-1': 71, 'meeting-room-2': 93, 'office-east': 56}
-    for age in range(48 * HOUR, 0, -10 * MINUTE):
+    for age in range(span, 0, -10 * MINUTE):
         sun = math.sin(age / (24 * HOUR) * 2 * math.pi + 1)
         for i, (room, battery) in enumerate(rooms.items()):
             if room != 'archive' or age >= 10 * HOUR:
@@ -101,3 +101,12 @@ def furnish(site):
     until(lambda: 'edgelog.devices' in world.run('topic', 'list', '--show', 'all', '--names').stdout, 'watch has started')
     until(lambda: f'{site}/archive' in world.run('device', 'list', '--show', 'silent', '--names').stdout, 'the archive is silent')
     world.topic('doors', ({**one, 'partition': 0} for one in doors(site, now)))
+    return now
+
+
+def keep_sending(site, since):
+    """Adds the readings that are due, or the site would fall silent in a slow run. Returns the next `since`."""
+    while now_ms() - since >= 10 * MINUTE:
+        since += 10 * MINUTE
+        world.topic('climate', ({**one, 'partition': 0} for one in climate(site, since, span=10 * MINUTE)))
+    return since
