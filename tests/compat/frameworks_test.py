@@ -85,7 +85,7 @@ class Frameworks(recipes.Recipe):
         self.log.edgelog('topic', 'create', 'readings')
         self.produce_late('climate', {'temperature_c': 4})
         query = write_text(
-            self.folder / 'queries/readings.toml', re.search(r'```toml\n(.*?)```', recipes.section('Telegraf'), re.S)[1]
+            self.folder / 'queries/readings.toml', re.search(r'```toml\n(.*?)```', recipes.page('Telegraf'), re.S)[1]
         )
         streams = self.start(
             'streams',
