@@ -58,6 +58,9 @@ class Arguments(unittest.TestCase):
         self.assertFalse(pause.exists())
 
     def test_mistakes_name_their_remedy(self):
+        no_backup = f'there is no folder {world.folder}/absent: create or mount it'
+        if world.log.name == 'apache-kafka':
+            no_backup = 'Back up Apache Kafka with its own tools'
         for line, code, text in (
             ('staus', 2, 'try status'),
             ('topic lsit', 2, 'try topic list\n'),
@@ -76,7 +79,7 @@ class Arguments(unittest.TestCase):
             ('produce absent', 1, 'no topic'),
             ('group describe absent', 1, 'no group'),
             (f'--brokers 127.0.0.1:{BASE + 9} status', 1, 'the address is from --brokers; for TLS'),
-            (f'backup {world.folder}/absent/file', 1, f'there is no folder {world.folder}/absent: create or mount it'),
+            (f'backup {world.folder}/absent/file', 1, no_backup),
         ):
             self.assertIn(text, world.run(*line.split(), code=code).stderr)
         self.assertNotIn('absent', world.run('topic', 'list').stdout)
