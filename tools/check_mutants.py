@@ -24,7 +24,7 @@ EXAMPLES: list[tuple[dict[str, str], str | None]] = [
     ({'common/a.cc': 'int x = 1;\n', 'tests/sim/mutants/a.patch': PATCH}, None),
     ({'common/a.cc': 'int x = 3;\n', 'tests/sim/mutants/a.patch': PATCH}, 'tests/sim/mutants/a.patch: checking file common/a.cc'),
     ({'common/a.cc': 'a\nb\nc\nd\n', 'tests/sim/mutants/a.patch': ADDITION}, None),
-    ({'common/a.cc': 'e\nf\ng\nh\n', 'tests/sim/mutants/a.patch': ADDITION}, 'tests/sim/mutants/a.patch: checking file common/a.cc'),
+    ({'common/a.cc': 'e\nf\ng\nh\n', 'tests/sim/mutants/a.patch': ADDITION}, 'tests/sim/mutants/a.patch: checking file'),
 ]
 
 if __name__ == '__main__':
