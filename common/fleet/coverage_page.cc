@@ -75,6 +75,7 @@ std::string encode(const PageRecord& record) {
   out.integer("v", 1).integer("until_ms", record.until.value());
   if (record.backlog > 0) out.integer("backlog", record.backlog);
   if (record.drained) out.boolean("drained", true);
+  if (!record.sole_box.empty()) out.text("sole_box", record.sole_box);
   if (record.page) out.raw("page", encode(*record.page));
   return out.json();
 }
@@ -85,7 +86,7 @@ std::optional<PageRecord> decode_page_record(std::string_view value) {
   const WallMillis until{fields->integer("until_ms")};
   if (until.value() != 0 && !is_plausible_time(until)) return std::nullopt;
   return PageRecord{until, decode_coverage_page(fields->nested("page")), fields->integer("backlog"),
-                    fields->is_true("drained")};
+                    fields->is_true("drained"), fields->text("sole_box")};
 }
 
 std::string encode(const ReplacedBox& gap) {

@@ -74,8 +74,9 @@ std::optional<PageKey> parse_page_key(std::string_view key);
 struct PageRecord {
   WallMillis until;
   std::optional<CoveragePage> page = {};
-  std::int64_t backlog = 0;  // of an agent that has gone offline
-  bool drained = false;      // It has stopped in order, without a backlog.
+  std::int64_t backlog = 0;   // of an agent that has gone offline
+  bool drained = false;       // It has stopped in order, without a backlog.
+  std::string sole_box = {};  // the only box that has run under this name, while it has reported no page
   bool operator==(const PageRecord&) const = default;
 };
 std::string encode(const PageRecord& record);

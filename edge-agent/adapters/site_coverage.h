@@ -29,6 +29,7 @@ class SiteCoverage {
 
   // The page for the site's report, as JSON. It is empty until the time is known.
   const std::string& page(bool connected);
+  const std::string& box() const { return coverage_.box(); }
 
  private:
   struct Watched {

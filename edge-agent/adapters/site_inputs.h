@@ -36,6 +36,7 @@ class SiteInputs {
   bool idle() const;
   // As SiteCoverage::page().
   std::string coverage_page(bool connected) { return coverage_ ? coverage_->page(connected) : ""; }
+  std::string box() const { return coverage_ ? coverage_->box() : ""; }
   const StdinInput* stdin_input() const;
   const Intake* intake(std::string_view name) const;
   std::vector<const Intake*> intakes() const;

@@ -55,6 +55,7 @@ class InputCoverage {
   // Begins a new page if this one is full. Call it only when the server has the page.
   void turn_page(Instant now);
 
+  const std::string& box() const { return page_.box; }
   // Nothing until it is dated.
   std::optional<fleet::CoveragePage> page(Instant now) const;
   // `takes_events`: their timestamps cannot stand in for a note while the time is unknown.

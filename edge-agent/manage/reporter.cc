@@ -38,8 +38,12 @@ void Reporter::show_writes(std::int64_t bytes_per_day) {
   if (std::exchange(report_.written_bytes_per_day, bytes_per_day) != bytes_per_day) update();
 }
 
-void Reporter::show_coverage(const std::string& page) {
-  if (std::exchange(report_.input_coverage, page) != page) update();
+void Reporter::show_coverage(const std::string& page, const std::string& box) {
+  const std::string undated_box = page.empty() ? box : "";
+  if (report_.input_coverage == page && report_.box == undated_box) return;
+  report_.input_coverage = page;
+  report_.box = undated_box;
+  update();
 }
 
 void Reporter::show(const OrdersShown& orders) {

@@ -21,7 +21,7 @@ class Reporter {
   const std::string& run() const { return report_.run; }
   void observe(const Remarks& seen, bool connected);
   void show_writes(std::int64_t bytes_per_day);
-  void show_coverage(const std::string& page);
+  void show_coverage(const std::string& page, const std::string& box);
   // Only a managed site calls this. The change is told at once, since a wave waits for it.
   void show(const OrdersShown& orders);
   void show(const fleet::UpgradeStatus& upgrade);

@@ -38,7 +38,8 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
     const auto told = value ? fleet::decode_report_record(*value) : std::nullopt;
     const auto page = told ? fleet::decode_coverage_page(told->report.input_coverage) : std::nullopt;
     known->page = page && has_hash(known->pages, page->id()) ? page->id() : "";
-    known->run = told ? fnv1a(told->report.run) : 0;
+    known->pageless_box.clear();
+    if (told && !page) known->pageless_box = told->report.box.empty() ? told->report.run : told->report.box;
     if (!value) known->has_box = false;  // `edgelog agent forget` has accounted for it.
     return;
   }
@@ -46,7 +47,6 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
   const auto record = named && value ? fleet::decode_page_record(*value) : std::nullopt;
   Known* const known = named && record ? find_or_add(named->agent) : nullptr;
   if (!named || !record || known == nullptr) return;
-  if (!known->has_box) known->first_run = record->page ? 0 : known->run;
   known->has_box = true;
   if (!record->page) {
     known->delivered = *record;
@@ -69,7 +69,8 @@ SiteArchive::Filing SiteArchive::file(const std::string& agent, const fleet::Rep
   const std::int64_t weeks = (now.value() - std::min(now, known.first_page_at).value()) / page_allowed_every_ms;
   if (known.pages.size() >= pages_at_once + static_cast<std::size_t>(weeks)) return {};
   // An agent reports no page until it knows the time, and may have gone offline before that.
-  const bool is_known = has_hash(known.boxes, page->box) || fnv1a(report.run) == known.first_run;
+  const std::string& sole_box = known.delivered.sole_box;
+  const bool is_known = has_hash(known.boxes, page->box) || sole_box == page->box || sole_box == report.run;
   if (page->is_new_box && known.has_box && !is_known && !known.delivered.drained)
     filing.gap = fleet::encode(fleet::ReplacedBox{agent, std::max(known.delivered.until, known.box_since),
                                                   std::min(now, page->since), known.delivered.backlog});
@@ -92,6 +93,8 @@ std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, 
       next.backlog += std::clamp<std::int64_t>(stream.integer("backlog"), 0, INT32_MAX);
     next.drained = next.backlog == 0 && told.integer("since_ms") - told.integer("seen_ms") <= goodbye_within_ms;
   }
+  const std::string& box = known->second.pageless_box;
+  if (!known->second.has_box || stored.sole_box == box) next.sole_box = box;
   if (next == stored && known->second.has_box) return std::nullopt;
   stored = next;
   return Record{fleet::key_of({fleet::PageKey::Of::delivered, agent, known->second.page}), fleet::encode(next)};

@@ -41,8 +41,7 @@ class SiteArchive {
     WallMillis first_page_at = fleet::still_open;
     std::string page;               // of its report; empty if that has none, or it is not kept
     bool has_box = false;           // Some box has run under this name.
-    std::uint64_t run = 0;          // of its report
-    std::uint64_t first_run = 0;    // the one that set `has_box`, if it had no page yet
+    std::string pageless_box;       // of a report without a page; up to 0.8, the run stands for it
     fleet::PageRecord delivered{};  // the newest
     WallMillis box_since{};
   };

@@ -14,7 +14,7 @@ class Archiving : public testing::Test {
   SiteArchive::Filing report(const std::string& box, bool is_new = true) {
     const std::string page =
         box.empty() ? "" : fleet::encode(fleet::CoveragePage{box, WallMillis{box == "a" ? 1000 : 900'000}, is_new});
-    const fleet::Report sent{.run = run, .input_coverage = page};
+    const fleet::Report sent{.run = run, .input_coverage = page, .box = box.empty() ? undated_box : ""};
     auto filing = archive.file("ams", sent, now);
     if (filing.page) archive.logged(filing.page->key, filing.page->value);
     archive.logged("report/ams", fleet::encode_report_record(fleet::encode(sent), 1000, false));
@@ -28,10 +28,12 @@ class Archiving : public testing::Test {
             R"("streams":[{{"topic":"doors","newest":{2},"acknowledged":0,"backlog":{2},"state":"flowing"}}]}})",
             online, since_ms, backlog));
     if (claim) archive.logged(claim->key, claim->value);
+    if (claim) last_claim = *claim;
     return claim.has_value();
   }
   SiteArchive archive;
-  std::string run = "r";
+  std::string run = "r", undated_box;
+  SiteArchive::Record last_claim;
   WallMillis now{1'000'000};
 };
 
@@ -63,10 +65,36 @@ TEST_F(Archiving, ANewSiteThatLosesItsLinkBeforeItKnowsTheTimeHasReplacedNothing
   EXPECT_TRUE(report("b").gap);
 }
 
+TEST_F(Archiving, ANewSiteThatAlsoRestartsBeforeItKnowsTheTimeHasReplacedNothing) {
+  undated_box = "a";
+  for (const int backlog : {30, 40}) {
+    report("");
+    EXPECT_TRUE(beat(false, 600'000, backlog));
+    run += "+";
+  }
+  EXPECT_FALSE(report("a").gap);
+  EXPECT_TRUE(report("b").gap);
+}
+
+TEST_F(Archiving, AGatewayThatReadsACompactedLogKnowsTheSoleBox) {
+  undated_box = "a";
+  report("");
+  beat(false, 600'000, 30);
+  SiteArchive restarted;
+  restarted.logged(last_claim.key, last_claim.value);
+  const auto files_gap = [&](const std::string& box) {
+    const std::string page = fleet::encode(fleet::CoveragePage{box, WallMillis{900'000}, true});
+    return restarted.file("ams", {.run = "another", .input_coverage = page}, now).gap.has_value();
+  };
+  EXPECT_FALSE(files_gap("a"));
+  EXPECT_TRUE(files_gap("b"));
+}
+
 TEST_F(Archiving, ABoxThatDoesNotKnowTheTimeAtFirstStillReplacesAnother) {
   report("");
   beat(false, 600'000, 30);
   run = "another";
+  undated_box = "b";
   report("");
   EXPECT_TRUE(beat(false, 600'000, 2));
   EXPECT_TRUE(report("b").gap);
