@@ -6,7 +6,9 @@ namespace {
 
 // A gateway that answers every heartbeat, and notes which of them carry a stamp.
 struct StampedUplink final : MemoryUplink {
-  Result<std::uint64_t> announce(const std::string&, Bytes, const uplink::Properties& properties, bool) override {
+  Result<std::uint64_t> announce(const std::string&, Bytes payload, const uplink::Properties& properties,
+                                 bool) override {
+    if (const auto document = uplink::document_in(payload)) report = fleet::decode_report(document->text);
     if (const auto question = uplink::question_in(properties)) {
       asked = question->number;
       stamps.push_back(uplink::stamp_in(properties));
@@ -15,6 +17,7 @@ struct StampedUplink final : MemoryUplink {
   }
   std::int32_t asked = 0;
   std::vector<std::optional<uplink::Stamp>> stamps;
+  std::optional<fleet::Report> report;
 };
 
 class ReportingTest : public testing::Test {
@@ -54,6 +57,15 @@ class ReportingTest : public testing::Test {
 TEST_F(ReportingTest, TheHeartbeatsOfAnUnchangedSiteCarryNothingMore) {
   EXPECT_EQ(pass(seconds(3600), {}), 0);
   EXPECT_GE(link.stamps.size(), 3U);
+}
+
+TEST_F(ReportingTest, TheReportNamesTheBoxUntilItHasAPage) {
+  reporter.show_coverage("", "a1");
+  reporter.send();
+  EXPECT_EQ(link.report.value().box, "a1");
+  reporter.show_coverage(R"({"box":"a1"})", "a1");
+  reporter.send();
+  EXPECT_EQ(link.report.value().box, "");
 }
 
 TEST_F(ReportingTest, ACallOrANewConnectionBringsTheStampAgain) {
