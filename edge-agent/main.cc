@@ -77,6 +77,7 @@ class AgentProcess {
       LOG(error, "{}", status.error().what);
       return EXIT_FAILURE;
     }
+    LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, config_.admin_endpoint.host, board_->port());
     tick();
     driver_->settle();
     loop_.run();
@@ -148,9 +149,7 @@ class AgentProcess {
     open_inputs(std::move(plan.inputs), input_rows);
     if (!config_.command_rules.empty()) open_commands(input_rows);
     const config::Endpoint& admin = config_.admin_endpoint;
-    if (auto status = board_->start(admin.host, admin.port); !status) return status;
-    LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
-    return Ok{};
+    return board_->start(admin.host, admin.port);
   }
 
   DriverPorts driver_ports() {

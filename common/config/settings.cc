@@ -250,8 +250,9 @@ Status Settings::read(const Document& document, const std::vector<std::pair<std:
   note(document.finish());
   for (const auto& [key, text] : flags) note(set_flag(key, text));
   if (errors.empty()) note(read_second_file(flags));
+  const bool may_stand_unread = !errors.empty() && find_second_file_;  // in the second file
   for (const Setting& row : rows_)
-    if (row.required && is_empty(row))
+    if (row.required && is_empty(row) && !may_stand_unread)
       errors.push_back(fmt::format("{} is required: {} (set it in the file or with {}){}", row.key, row.meaning,
                                    flag_of(row.key), row.remedy.empty() ? "" : "; " + row.remedy));
   if (errors.empty())

@@ -94,16 +94,28 @@ void read_mapping_options(const Table& table, InputConfig& input) {
   }
 }
 
-const InputKind& read_input_kind(const Table& table) {
-  std::vector<std::string> names;
-  for (const InputKind* kind : input_kinds) names.emplace_back(kind->name);
-  const std::string name = table.choice("kind", std::string(subscriber_kind.name), names);
-  return **std::ranges::find(input_kinds, name, &InputKind::name);
+// Null if it is refused.
+const InputKind* read_input_kind(const Table& table) {
+  std::vector<std::string> names, listening;
+  for (const InputKind* kind : input_kinds) {
+    names.emplace_back(kind->name);
+    if (kind->listens) listening.emplace_back(kind->name);
+  }
+  const std::string name = table.has("kind") ? table.choice("kind", "", names) : std::string(subscriber_kind.name);
+  const auto kind = std::ranges::find(input_kinds, name, &InputKind::name);
+  if (kind == input_kinds.end()) return nullptr;
+  if ((*kind)->listens || !table.has("listen")) return *kind;
+  table.refuse("kind", fmt::format(R"("{}", since the input has the key listen)", fmt::join(listening, R"(" or ")")));
+  return nullptr;
 }
 
 void read_input(const Table& table, AgentConfig& config) {
   InputConfig input;
-  input.kind = &read_input_kind(table);
+  input.kind = read_input_kind(table);
+  if (input.kind == nullptr) {
+    for (const std::string& key : table.keys()) table.ignore(key);  // Only the kind says which of them are right.
+    return;
+  }
   input.name = table.text("name", std::string(input.kind->name));
   for (const auto& other : config.inputs)
     if (other.name == input.name)

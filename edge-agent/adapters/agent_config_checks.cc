@@ -66,6 +66,13 @@ std::vector<Objection> objections(const InputConfig& input, const std::vector<In
   std::vector<Objection> all;
   if (input.kind->ends && std::ranges::any_of(others, [](const InputConfig& other) { return other.kind->ends; }))
     all.push_back({"kind", "one input at most that reads stdin"});
+  for (const InputConfig& other : others) {
+    if (input.kind->listens && input.listen.port != 0 && input.listen.port == other.listen.port &&
+        input.listen.host == other.listen.host)
+      all.push_back({"listen", fmt::format("another address than that of the input '{}'", other.name)});
+    if (input.kind == &socket_kind && other.kind == input.kind && other.path == input.path)
+      all.push_back({"path", fmt::format("another path than that of the input '{}'", other.name)});
+  }
   if (input.kind->reads_lines) {
     if (!takes_lines(input.mapping))
       all.push_back({"mapping", fmt::format("one with a rule for the topic '{}', as plain-json has, for a kind that "

@@ -14,7 +14,7 @@ namespace edgelog::agent {
 namespace {
 
 config::Endpoint read_endpoint(const config::Table& table, std::string_view key) {
-  auto endpoint = config::parse_endpoint(table.required_text(key));
+  auto endpoint = config::parse_endpoint(table.text(key, ""));
   if (endpoint && (endpoint->port != 0 || key == "listen")) return std::move(*endpoint);
   table.refuse(key, key == "server" ? "HOST:PORT, or \"none\"" : "HOST:PORT");
   return {};
@@ -69,9 +69,10 @@ void read_proxy_settings(const config::Table& table, InputConfig& input) {
   if (table.scalar("server") == config::Scalar(std::string("none"))) return read_own_server(table, input);
   if (table.has("users_file")) table.refuse("users_file", "server = \"none\" with it: a server checks logins itself");
   const config::Endpoint server = read_endpoint(table, "server");
+  if (server.port == 0) return;
   input.host = server.host;
   input.port = server.port;
-  if (input.listen.host == server.host && input.listen.port == server.port && server.port != 0)
+  if (input.listen.host == server.host && input.listen.port == server.port)
     table.refuse("listen", "another address than that of the server");
 }
 

@@ -18,3 +18,23 @@ class CommandLine(harness.TestCase):
             )
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn(advice, done.stderr)
+
+    def test_a_wrong_input_gets_only_the_advice_that_fits(self):
+        http, socket = 'kind = "http"\nlisten = "127.0.0.1:8080"\n', 'kind = "socket"\npath = "s"\n'
+        for inputs, expected in (
+            (['kind = "htp"\nlisten = "127.0.0.1:8080"\ntoken_file = "t"'], ['kind: expected one of']),
+            (['listen = "127.0.0.1:8080"'], ['kind: expected "mqtt-proxy" or "http"']),
+            ([http + 'tls = true'], ['tls: expected certificate_file and key_file']),
+            (['kind = "http"'], ['listen: expected HOST:PORT']),
+            (['kind = "mqtt-proxy"'], ['listen: expected HOST:PORT', 'server: expected HOST:PORT']),
+            ([http, http + 'name = "b"'], ["listen: expected another address than that of the input 'http'"]),
+            ([socket, socket + 'name = "b"'], ["path: expected another path than that of the input 'socket'"]),
+        ):
+            config = self.folder / 'agent.toml'
+            config.write_text(''.join(f'[[input]]\n{one}\n' for one in inputs))
+            command = [self.bin / 'edgelog-agent', '--config', config, '--check-config']
+            done = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=120, check=False)
+            complaints = [line for line in done.stderr.splitlines() if 'agent.toml:' in line or 'is required' in line]
+            self.assertEqual((done.returncode, len(complaints)), (2, len(expected)), done.stderr)
+            for complaint, words in zip(complaints, expected, strict=True):
+                self.assertIn(words, complaint)

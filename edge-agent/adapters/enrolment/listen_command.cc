@@ -30,7 +30,7 @@ namespace {
 constexpr const char* listen_help =
     R"(edgelog-agent listen: lets MQTT devices connect to this agent, without Mosquitto, and prints their login.
 It adds that input to the agent's file, and keeps the other inputs, except for a packaged one that never had a server.
-Run it again to see the address, to add a user or to replace a password. docs/connect/inputs.md has the limits.
+Run it again to see the address, to add a user or to replace a password. docs/connect/mqtt-devices.md has the limits.
 
 Usage: edgelog-agent listen [FLAGS]
 

@@ -21,6 +21,7 @@ void read_http_login(const config::Table& table, http::Login& login) {
 }
 
 void read_http_certificate(const config::Table& table, HttpInputOptions& options) {
+  if (table.has("tls")) table.refuse("tls", R"(certificate_file and key_file instead, for kind "http")");
   if (!table.has("certificate_file") && !table.has("key_file")) return;
   options.certificate_file = table.required_file("certificate_file");
   options.key_file = table.required_file("key_file");
@@ -35,7 +36,7 @@ HttpInputOptions read_http_options(const config::Table& table, http::Login login
   HttpInputOptions options;
   for (const char* key : {"host", "port", "filters", "path"})
     if (table.has(key)) table.refuse(key, "no such key for kind \"http\": set \"listen\"; the mapping names the paths");
-  if (auto listen = config::parse_endpoint(table.required_text("listen"))) {
+  if (auto listen = config::parse_endpoint(table.text("listen", ""))) {
     options.host = listen->host;
     options.port = listen->port;
   } else {
