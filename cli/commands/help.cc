@@ -63,7 +63,7 @@ Status print_family(const std::string& word) {
   std::vector<const Command*> family;
   for (const Command& command : commands())
     if (is_named_by(command, word)) family.push_back(&command);
-  if (family.empty()) return print_overview();
+  if (family.empty()) return unknown_command({word});
   print_line(fmt::format("Usage: edgelog {} COMMAND [FLAGS]\n", word));
   for (const Command* command : family) print_line(fmt::format("  {:<15} {}", command->name, command->help));
   print_line(fmt::format("\nFor a command's flags and examples: edgelog {} --help", family[0]->name));

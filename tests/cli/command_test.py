@@ -105,6 +105,7 @@ class Arguments(unittest.TestCase):
             listed = [line.split()[:2] for line in world.run(*words).stdout.splitlines() if line.startswith('  ')]
             self.assertIn(['device', 'list'], listed)
             self.assertEqual({first for first, _ in listed}, {'device'})
+        self.assertIn('"devise" is no command; try device', world.run('help', 'devise', code=2).stderr)
 
     def test_a_command_that_another_program_runs_lists_every_flag_under_its_own_name(self):
         def flags_in(text):
