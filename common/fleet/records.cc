@@ -135,7 +135,6 @@ std::string encode(const Report& report) {
   append_status(out, "last", report.last);
   if (!report.upgrade.processor.empty()) out += R"(,"upgrade":)" + upgrade_json(report.upgrade);
   if (!report.input_coverage.empty()) out += R"(,"hearing":)" + report.input_coverage;
-  if (!report.box.empty()) out += R"(,"box":)" + short_name(report.box);
   append_remarks(out, "problems", report.problems, report_bytes_max - closing_bytes);
   append_remarks(out, "notes", report.notes, report_bytes_max - closing_bytes);
   return out + '}';
@@ -156,8 +155,7 @@ std::optional<Report> decode_report(std::string_view json) {
                 fields->integer("written_bytes_per_day"),
                 fields->is_true("flash"),
                 upgrade_in(fields->object("upgrade")),
-                std::string(fields->nested("hearing")),
-                fields->text("box")};
+                std::string(fields->nested("hearing"))};
 }
 
 std::string encode_report_record(std::string_view report_json, std::int64_t received_ms, bool twin) {

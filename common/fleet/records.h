@@ -92,7 +92,6 @@ struct Report {
   bool flash = false;                      // it spares that disk by fewer commits
   UpgradeStatus upgrade = {};
   std::string input_coverage = {};  // a CoveragePage as JSON (coverage_page.h); empty: it tells none
-  std::string box = {};             // the id that its first page will have, while the agent does not know the time
   bool operator==(const Report&) const = default;
 };
 // As JSON of at most report_bytes_max: long texts are cut, and the last remarks left out.

@@ -7,6 +7,7 @@ namespace edgelog::uplink {
 namespace {
 
 constexpr std::string_view stamp_property = "is";  // RUN,REPORT[,ORDER]
+constexpr std::string_view box_property = "box", goodbye_property = "stopped";
 constexpr std::size_t stamp_bytes_max = 128;
 
 }  // namespace
@@ -28,6 +29,7 @@ void add_stamp(Properties& properties, const Stamp& stamp) {
   std::string text = stamp.run + ',' + stamp.report;
   if (stamp.order) text.append(1, ',').append(*stamp.order);
   properties.emplace_back(stamp_property, std::move(text));
+  if (!stamp.box.empty()) properties.emplace_back(box_property, stamp.box);
 }
 
 std::optional<Stamp> stamp_in(const Properties& properties) {
@@ -41,7 +43,16 @@ std::optional<Stamp> stamp_in(const Properties& properties) {
       parts.back() += c;
   }
   if (parts.size() < 2 || parts[0].empty()) return std::nullopt;
-  return Stamp{parts[0], parts[1], parts.size() > 2 ? std::optional(parts[2]) : std::nullopt};
+  Stamp stamp{parts[0], parts[1], parts.size() > 2 ? std::optional(parts[2]) : std::nullopt};
+  const auto box = std::ranges::find(properties, box_property, &Properties::value_type::first);
+  if (box != properties.end() && box->second.size() <= stamp_bytes_max) stamp.box = box->second;
+  return stamp;
+}
+
+Properties goodbye_properties() { return {{std::string(goodbye_property), "1"}}; }
+
+bool is_goodbye(const Properties& properties) {
+  return std::ranges::count(properties, goodbye_property, &Properties::value_type::first) > 0;
 }
 
 }  // namespace edgelog::uplink

@@ -33,9 +33,14 @@ struct Stamp {
   std::string run;                        // random for each start of the agent
   std::string report = {};                // the hash of its report; empty: it has none yet
   std::optional<std::string> order = {};  // the hash of the last order that came, if any; nothing: it takes no orders
+  std::string box = {};                   // the id of its database; empty up to 0.8, and without a coverage record
   bool operator==(const Stamp&) const = default;
 };
 void add_stamp(Properties& properties, const Stamp& stamp);
 std::optional<Stamp> stamp_in(const Properties& properties);
+
+// Of the state "offline" of an agent that stops in order. Its will has none, and neither has an agent up to 0.8.
+Properties goodbye_properties();
+bool is_goodbye(const Properties& properties);
 
 }  // namespace edgelog::uplink

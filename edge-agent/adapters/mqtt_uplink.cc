@@ -10,6 +10,7 @@
 #include "common/mqtt/packets.h"
 #include "common/mqtt/subscriptions.h"
 #include "common/net/certificate.h"
+#include "common/uplink/documents.h"
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"
@@ -289,8 +290,9 @@ void MqttUplink::check_server() {
 void MqttUplink::say_goodbye() {
   if (said_goodbye_) return;
   const std::string topic = uplink::state_topic(agent_);
-  const auto told = link_.publish(topic, as_bytes("offline"), true);
-  said_goodbye_ = told || link_.publish_unconfirmed(topic, as_bytes("offline"), {}, true);
+  const uplink::Properties goodbye = uplink::goodbye_properties();
+  const auto told = link_.publish(topic, as_bytes("offline"), true, goodbye);
+  said_goodbye_ = told || link_.publish_unconfirmed(topic, as_bytes("offline"), goodbye, true);
   if (!said_goodbye_) LOG(debug, "uplink: {}", told.error().what);
 }
 

@@ -51,7 +51,7 @@ Plan Liaison::first_plan() {
 
 void Liaison::start(const Ports& ports) {
   ports_.emplace(ports);
-  reporter_.emplace(ports.driver, program_.version.number, own_.site, io::random_seed());
+  reporter_.emplace(ports.driver, program_.version.number, own_.site, ports.inputs.box(), io::random_seed());
   std::optional<enrol::Key> of_upgrades;
   if (!program_.launch.key.empty())
     if (auto authority = read_authority(own_)) of_upgrades = std::move(*authority);
@@ -79,7 +79,7 @@ void Liaison::document_came(uplink::Carried document) {
   follow_authority();
   upgrades_->document_came(document);
   reporter_->show(upgrades_->status());
-  reporter_->show_coverage(ports_->inputs.coverage_page(true), ports_->inputs.box());
+  reporter_->show_coverage(ports_->inputs.coverage_page(true));
   if (document.kind == uplink::Document::report_request) return reporter_->send();
   if (!orders_ || !questions_ || document.text.size() > uplink::signed_bytes_max) return;
   // The former version might not load what a new one has accepted. The gateway sends the order again.
@@ -99,7 +99,7 @@ void Liaison::tend(bool connected) {
   upgrades_->tend(remarks.problems);
   reporter_->show(upgrades_->status());
   reporter_->show_writes(ports_->board.writes().steady_bytes_per_day());
-  reporter_->show_coverage(ports_->inputs.coverage_page(connected), ports_->inputs.box());
+  reporter_->show_coverage(ports_->inputs.coverage_page(connected));
   reporter_->observe(remarks, connected);
 }
 

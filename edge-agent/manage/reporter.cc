@@ -16,7 +16,8 @@ std::string host_name() {
 
 }  // namespace
 
-Reporter::Reporter(Driver& driver, std::string version, std::string site, std::uint64_t seed) : driver_(driver) {
+Reporter::Reporter(Driver& driver, std::string version, std::string site, std::string box, std::uint64_t seed)
+    : driver_(driver), box_(std::move(box)) {
   report_.version = std::move(version);
   report_.site = std::move(site);
   report_.host = host_name();
@@ -38,12 +39,8 @@ void Reporter::show_writes(std::int64_t bytes_per_day) {
   if (std::exchange(report_.written_bytes_per_day, bytes_per_day) != bytes_per_day) update();
 }
 
-void Reporter::show_coverage(const std::string& page, const std::string& box) {
-  const std::string undated_box = page.empty() ? box : "";
-  if (report_.input_coverage == page && report_.box == undated_box) return;
-  report_.input_coverage = page;
-  report_.box = undated_box;
-  update();
+void Reporter::show_coverage(const std::string& page) {
+  if (std::exchange(report_.input_coverage, page) != page) update();
 }
 
 void Reporter::show(const OrdersShown& orders) {
@@ -60,7 +57,7 @@ void Reporter::show(const fleet::UpgradeStatus& upgrade) {
 
 void Reporter::update() {
   if (health_.known()) text_ = fleet::encode(report_);
-  driver_.set_stamp({report_.run, text_.empty() ? "" : fleet::short_hash(text_), order_});
+  driver_.set_stamp({report_.run, text_.empty() ? "" : fleet::short_hash(text_), order_, box_});
 }
 
 void Reporter::send() {

@@ -16,12 +16,12 @@ struct OrdersShown {
 
 class Reporter {
  public:
-  Reporter(Driver& driver, std::string version, std::string site, std::uint64_t seed);
+  Reporter(Driver& driver, std::string version, std::string site, std::string box, std::uint64_t seed);
 
   const std::string& run() const { return report_.run; }
   void observe(const Remarks& seen, bool connected);
   void show_writes(std::int64_t bytes_per_day);
-  void show_coverage(const std::string& page, const std::string& box);
+  void show_coverage(const std::string& page);
   // Only a managed site calls this. The change is told at once, since a wave waits for it.
   void show(const OrdersShown& orders);
   void show(const fleet::UpgradeStatus& upgrade);
@@ -32,6 +32,7 @@ class Reporter {
   void update();
 
   Driver& driver_;
+  const std::string box_;
   Health health_;
   fleet::Report report_;
   std::optional<std::string> order_;

@@ -365,7 +365,7 @@ void Bridge::state_came(const std::string& agent, const UplinkMessage& message) 
   fleet_.state(agent, state == "online", ports_.wall(), pulse.value_or(Duration{0}));
   if (state == "online") return sites_.online(ports_.timer.now(), agent, pulse.has_value());
   sites_.offline(agent);
-  courier_.offline(agent);
+  courier_.offline(agent, uplink::is_goodbye(message.properties));
   commands_.core().offline(ports_.wall(), agent);
 }
 

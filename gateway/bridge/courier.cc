@@ -257,7 +257,8 @@ bool Courier::awaits_report(const std::string& agent) const {
 
 void Courier::fleet_record_written(const std::string& agent, std::string_view value) {
   if (!caught_up_) return;
-  if (auto claim = archive_->claim(agent, value)) sites_.write(std::move(claim->key), std::move(claim->value));
+  if (auto claim = archive_->claim(agent, value, stamps_.sender(agent)))
+    sites_.write(std::move(claim->key), std::move(claim->value));
 }
 
 bool Courier::answer_came(const std::string& agent, std::string_view answer) {

@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t archived_agents_max = 200'000;
 constexpr Duration claim_stored_every = seconds(6 * 3600LL);
 constexpr std::int64_t page_allowed_every_ms = 7 * 86'400'000LL;
-// An agent that stops sends a heartbeat and its goodbye together.
+// An agent that stops sends a heartbeat and its goodbye together. Up to 0.8, only that tells its goodbye from its will.
 constexpr std::int64_t goodbye_within_ms = 500;
 
 bool has_hash(const std::vector<std::uint64_t>& hashes, std::string_view text) {
@@ -26,6 +26,10 @@ bool add_hash(std::vector<std::uint64_t>& hashes, std::string_view text) {
 
 }  // namespace
 
+bool SiteArchive::Known::knows_box(const std::string& box) const {
+  return has_hash(boxes, box) || box == delivered.sole_box;
+}
+
 SiteArchive::Known* SiteArchive::find_or_add(const std::string& agent) {
   return agents_.size() < archived_agents_max || agents_.contains(agent) ? &agents_[agent] : nullptr;
 }
@@ -38,8 +42,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
     const auto told = value ? fleet::decode_report_record(*value) : std::nullopt;
     const auto page = told ? fleet::decode_coverage_page(told->report.input_coverage) : std::nullopt;
     known->page = page && has_hash(known->pages, page->id()) ? page->id() : "";
-    known->pageless_box.clear();
-    if (told && !page) known->pageless_box = told->report.box.empty() ? told->report.run : told->report.box;
+    known->reported_box = page ? page->box : "";
     if (!value) known->has_box = false;  // `edgelog agent forget` has accounted for it.
     return;
   }
@@ -69,19 +72,23 @@ SiteArchive::Filing SiteArchive::file(const std::string& agent, const fleet::Rep
   const std::int64_t weeks = (now.value() - std::min(now, known.first_page_at).value()) / page_allowed_every_ms;
   if (known.pages.size() >= pages_at_once + static_cast<std::size_t>(weeks)) return {};
   // An agent reports no page until it knows the time, and may have gone offline before that.
-  const std::string& sole_box = known.delivered.sole_box;
-  const bool is_known = has_hash(known.boxes, page->box) || sole_box == page->box || sole_box == report.run;
+  const bool is_known = known.knows_box(page->box) || known.knows_box(report.run);
   if (page->is_new_box && known.has_box && !is_known && !known.delivered.drained)
     filing.gap = fleet::encode(fleet::ReplacedBox{agent, std::max(known.delivered.until, known.box_since),
                                                   std::min(now, page->since), known.delivered.backlog});
   return filing;
 }
 
-std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, std::string_view fleet_record) {
+std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, std::string_view fleet_record,
+                                                      const Sender& sender) {
   completeness_.take(agent, fleet_record);
   const auto known = agents_.find(agent);
   const auto proved = completeness_.claims().find(agent);
   if (known == agents_.end() || proved == completeness_.claims().end()) return std::nullopt;
+  // Until a new box has reported, the claim of the old one must stay as it is: it decides whether there is a gap.
+  const bool names_box = !sender.box.empty(), has_box = known->second.has_box;
+  if (names_box && has_box && sender.box != known->second.reported_box && !known->second.knows_box(sender.box))
+    return std::nullopt;
   fleet::PageRecord& stored = known->second.delivered;
   fleet::PageRecord next{proved->second.until};
   reader_.clear(fleet_record.size(), 1);
@@ -91,11 +98,12 @@ std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, 
   if (!told.is_true("online")) {
     for (const json::Object& stream : told.objects("streams"))
       next.backlog += std::clamp<std::int64_t>(stream.integer("backlog"), 0, INT32_MAX);
-    next.drained = next.backlog == 0 && told.integer("since_ms") - told.integer("seen_ms") <= goodbye_within_ms;
+    next.drained = next.backlog == 0 && told.integer("since_ms") - told.integer("seen_ms") <= goodbye_within_ms &&
+                   (sender.said_goodbye || !names_box);
   }
-  const std::string& box = known->second.pageless_box;
-  if (!known->second.has_box || stored.sole_box == box) next.sole_box = box;
-  if (next == stored && known->second.has_box) return std::nullopt;
+  const std::string& box = names_box ? sender.box : sender.run;
+  if (known->second.page.empty() && (!has_box || stored.sole_box == box)) next.sole_box = box;
+  if (next == stored && has_box) return std::nullopt;
   stored = next;
   return Record{fleet::key_of({fleet::PageKey::Of::delivered, agent, known->second.page}), fleet::encode(next)};
 }

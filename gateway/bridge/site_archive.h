@@ -10,6 +10,7 @@
 #include "common/fleet/completeness.h"
 #include "common/fleet/coverage_page.h"
 #include "common/fleet/records.h"
+#include "gateway/core/stamps.h"
 
 namespace edgelog::gateway {
 
@@ -32,7 +33,7 @@ class SiteArchive {
   // A further report that comes before the log shows the page must not repeat the gap.
   void gap_written(const std::string& agent) { agents_[agent].has_box = false; }
   // Each record that this gateway writes to edgelog.fleet. Returns the claim to store, if one is due.
-  std::optional<Record> claim(const std::string& agent, std::string_view fleet_record);
+  std::optional<Record> claim(const std::string& agent, std::string_view fleet_record, const Sender& sender);
   bool keeps_record(const std::string& agent) const;
 
  private:
@@ -41,9 +42,11 @@ class SiteArchive {
     WallMillis first_page_at = fleet::still_open;
     std::string page;               // of its report; empty if that has none, or it is not kept
     bool has_box = false;           // Some box has run under this name.
-    std::string pageless_box;       // of a report without a page; up to 0.8, the run stands for it
+    std::string reported_box;       // of its report's page, even if that is not kept
     fleet::PageRecord delivered{};  // the newest
     WallMillis box_since{};
+
+    bool knows_box(const std::string& box) const;
   };
   Known* find_or_add(const std::string& agent);
 

@@ -73,16 +73,23 @@ void Stamps::heard(Instant now, const std::string& agent, const std::optional<up
     if (!site->stamp || stamp->run != site->stamp->run) site->send = site->send_upgrade = {};
     site->by_stamps.heard(now, stamp->run);
     site->stamp = stamp;
+    site->sender = {stamp->run, stamp->box};
   }
   review(now, agent, *site);
 }
 
-void Stamps::offline(Instant now, const std::string& agent) {
+void Stamps::offline(Instant now, const std::string& agent, bool said_goodbye) {
   const auto found = sites_.find(agent);
   if (found == sites_.end()) return;
   found->second.online = false;
   found->second.stamp.reset();
+  found->second.sender.said_goodbye |= said_goodbye;  // The will follows if the link breaks just then.
   review(now, agent, found->second);
+}
+
+Sender Stamps::sender(const std::string& agent) const {
+  const auto found = sites_.find(agent);
+  return found == sites_.end() ? Sender{} : found->second.sender;
 }
 
 bool Stamps::serves(const std::string& agent) const {

@@ -26,12 +26,19 @@ struct LoggedOrder {
   Offset offset;
 };
 
+// Who sent a site's last heartbeat.
+struct Sender {
+  std::string run = {}, box = {};  // as in its Stamp
+  bool said_goodbye = false;
+};
+
 class Stamps {
  public:
   void own(Instant now, const Shards& shards);
   // A heartbeat or a report of an agent of 0.4 or later.
   void heard(Instant now, const std::string& agent, const std::optional<uplink::Stamp>& stamp);
-  void offline(Instant now, const std::string& agent);
+  void offline(Instant now, const std::string& agent, bool said_goodbye);
+  Sender sender(const std::string& agent) const;
   bool serves(const std::string& agent) const;  // it is online, and of an owned shard
 
   // Records of the topic; nothing for one that removes its key.
@@ -66,6 +73,7 @@ class Stamps {
     std::uint32_t shard = 0;
     bool online = false, awaits_report = false;
     std::optional<uplink::Stamp> stamp;
+    Sender sender;  // Unlike the stamp, it outlasts the connection.
     std::optional<LoggedReport> report;
     std::optional<LoggedOrder> order, upgrade;
     Retry ask, send, send_upgrade;

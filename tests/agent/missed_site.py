@@ -57,7 +57,7 @@ class MissedSite(Installation):
         self.mosquitto.start()
         until(lambda: listens(self.ports['subscriber']), 'Mosquitto listens', pause=0.05)
 
-    def start_agent(self, online=True, under=()):
+    def start_agent(self, online=True, under=(), reports=True):
         tables = ''.join(f'[[input]]\nname = "{name}"\nmapping = "json"\n{INPUTS[name]}\n' for name in self.inputs)
         config = write_text(self.folder / 'agent.toml', self.settings + tables.format(folder=self.folder, **self.ports))
         self.agent = Agent(
@@ -82,9 +82,14 @@ class MissedSite(Installation):
         if not online:
             until(lambda: self.agent.must_run() or listens(self.ports['http']), 'the agent listens', pause=0.05)
             return
+        if not reports:
+            return
         self.agent.await_ready()
         until(lambda: (told := self.report()).get('run') != self.known_run and 'hearing' in told, 'this run has reported')
         self.known_run = self.report()['run']
+
+    def is_online(self):
+        return json.loads([value for key, value, _ in self.read('edgelog.fleet') if key == 'a1'][-1])['online']
 
     def report(self):
         reports = [value for key, value, _ in self.read('edgelog.sites') if key == 'report/a1']

@@ -13,6 +13,7 @@ import pytest
 from tests.agent.missed_site import MissedSite, now_ms
 from tests.agent.mqtt_wire import Client, Message
 from tests.support import harness
+from tests.support.agent import Agent
 from tests.support.harness import until
 
 
@@ -119,6 +120,26 @@ class Box(Case):
             events = ({'stream': 'socket', 'device': 'd', 'noise': secrets.token_hex(500)} for _ in range(count))
             sender.sendall(''.join(json.dumps(event) + '\n' for event in events).encode())
         return now_ms()
+
+    def test_a_new_box_that_stops_before_it_reports_neither_hides_a_gap_nor_makes_one(self):
+        site = self.begin('subscriber')
+
+        def replace(end_old, end_new):
+            end_old(site.agent)
+            until(lambda: not site.is_online(), 'the old box is offline')
+            shutil.rmtree(site.data)
+            site.mosquitto.kill()  # An agent with a problem waits before it reports.
+            site.start_agent(reports=False)
+            until(site.is_online, 'the new box is online')
+            end_new(site.agent)
+            until(lambda: not site.is_online(), 'the new box is offline')
+            site.start_mosquitto()
+            site.start_agent()
+
+        replace(Agent.stop, Agent.kill)
+        self.assertEqual(site.read('edgelog.gaps'), [])
+        replace(Agent.kill, Agent.stop)
+        self.assertEqual([json.loads(value)['reason'] for _, value, _ in site.read('edgelog.gaps')], ['replaced'])
 
     def test_a_replaced_box_whose_backlog_never_came_is_one_gap(self):
         site = self.begin('socket', 'http')

@@ -6,9 +6,7 @@ namespace {
 
 // A gateway that answers every heartbeat, and notes which of them carry a stamp.
 struct StampedUplink final : MemoryUplink {
-  Result<std::uint64_t> announce(const std::string&, Bytes payload, const uplink::Properties& properties,
-                                 bool) override {
-    if (const auto document = uplink::document_in(payload)) report = fleet::decode_report(document->text);
+  Result<std::uint64_t> announce(const std::string&, Bytes, const uplink::Properties& properties, bool) override {
     if (const auto question = uplink::question_in(properties)) {
       asked = question->number;
       stamps.push_back(uplink::stamp_in(properties));
@@ -17,7 +15,6 @@ struct StampedUplink final : MemoryUplink {
   }
   std::int32_t asked = 0;
   std::vector<std::optional<uplink::Stamp>> stamps;
-  std::optional<fleet::Report> report;
 };
 
 class ReportingTest : public testing::Test {
@@ -51,7 +48,7 @@ class ReportingTest : public testing::Test {
   Bench bench{"json"};
   StampedUplink link;
   Driver driver{config(), {}, 1, false, "test", {*bench.log, link, [this] { return bench.moment; }, [](Instant) {}}};
-  Reporter reporter{driver, "test", "site", 1};
+  Reporter reporter{driver, "test", "site", "b0", 1};
 };
 
 TEST_F(ReportingTest, TheHeartbeatsOfAnUnchangedSiteCarryNothingMore) {
@@ -59,18 +56,9 @@ TEST_F(ReportingTest, TheHeartbeatsOfAnUnchangedSiteCarryNothingMore) {
   EXPECT_GE(link.stamps.size(), 3U);
 }
 
-TEST_F(ReportingTest, TheReportNamesTheBoxUntilItHasAPage) {
-  reporter.show_coverage("", "a1");
-  reporter.send();
-  EXPECT_EQ(link.report.value().box, "a1");
-  reporter.show_coverage(R"({"box":"a1"})", "a1");
-  reporter.send();
-  EXPECT_EQ(link.report.value().box, "");
-}
-
 TEST_F(ReportingTest, ACallOrANewConnectionBringsTheStampAgain) {
   hear(uplink::call_payload);
-  EXPECT_TRUE(link.stamps.back());
+  EXPECT_EQ(link.stamps.back().value().box, "b0");
   EXPECT_EQ(pass(seconds(1000), {}), 0);
   driver.disconnected();
   driver.connected();

@@ -14,7 +14,7 @@ class Archiving : public testing::Test {
   SiteArchive::Filing report(const std::string& box, bool is_new = true) {
     const std::string page =
         box.empty() ? "" : fleet::encode(fleet::CoveragePage{box, WallMillis{box == "a" ? 1000 : 900'000}, is_new});
-    const fleet::Report sent{.run = run, .input_coverage = page, .box = box.empty() ? undated_box : ""};
+    const fleet::Report sent{.run = run, .input_coverage = page};
     auto filing = archive.file("ams", sent, now);
     if (filing.page) archive.logged(filing.page->key, filing.page->value);
     archive.logged("report/ams", fleet::encode_report_record(fleet::encode(sent), 1000, false));
@@ -26,13 +26,15 @@ class Archiving : public testing::Test {
         fmt::format(
             R"({{"v":1,"online":{0},"since_ms":{1},"seen_ms":500000,"agent_time_ms":500000,"clock_trusted":true,)"
             R"("streams":[{{"topic":"doors","newest":{2},"acknowledged":0,"backlog":{2},"state":"flowing"}}]}})",
-            online, since_ms, backlog));
-    if (claim) archive.logged(claim->key, claim->value);
+            online, since_ms, backlog),
+        {run, sending_box, said_goodbye});
     if (claim) last_claim = *claim;
+    if (claim) archive.logged(claim->key, claim->value);
     return claim.has_value();
   }
   SiteArchive archive;
-  std::string run = "r", undated_box;
+  std::string run = "r", sending_box;  // An agent up to 0.8 sends none.
+  bool said_goodbye = false;
   SiteArchive::Record last_claim;
   WallMillis now{1'000'000};
 };
@@ -65,8 +67,17 @@ TEST_F(Archiving, ANewSiteThatLosesItsLinkBeforeItKnowsTheTimeHasReplacedNothing
   EXPECT_TRUE(report("b").gap);
 }
 
+TEST_F(Archiving, ABoxThatDoesNotKnowTheTimeAtFirstStillReplacesAnother) {
+  report("");
+  beat(false, 600'000, 30);
+  run = "another";
+  report("");
+  EXPECT_TRUE(beat(false, 600'000, 2));
+  EXPECT_TRUE(report("b").gap);
+}
+
 TEST_F(Archiving, ANewSiteThatAlsoRestartsBeforeItKnowsTheTimeHasReplacedNothing) {
-  undated_box = "a";
+  sending_box = "a";
   for (const int backlog : {30, 40}) {
     report("");
     EXPECT_TRUE(beat(false, 600'000, backlog));
@@ -77,7 +88,7 @@ TEST_F(Archiving, ANewSiteThatAlsoRestartsBeforeItKnowsTheTimeHasReplacedNothing
 }
 
 TEST_F(Archiving, AGatewayThatReadsACompactedLogKnowsTheSoleBox) {
-  undated_box = "a";
+  sending_box = "a";
   report("");
   beat(false, 600'000, 30);
   SiteArchive restarted;
@@ -90,13 +101,32 @@ TEST_F(Archiving, AGatewayThatReadsACompactedLogKnowsTheSoleBox) {
   EXPECT_TRUE(files_gap("b"));
 }
 
-TEST_F(Archiving, ABoxThatDoesNotKnowTheTimeAtFirstStillReplacesAnother) {
-  report("");
+TEST_F(Archiving, ANewBoxThatStopsBeforeItReportsHidesNoGap) {
+  sending_box = "a";
+  report("a");
   beat(false, 600'000, 30);
-  run = "another";
-  undated_box = "b";
-  report("");
-  EXPECT_TRUE(beat(false, 600'000, 2));
+  sending_box = "b";
+  said_goodbye = true;
+  beat(false, 500'001);
+  EXPECT_THAT(report("b").gap.value(), testing::HasSubstr(R"("backlog":30)"));
+  EXPECT_TRUE(beat(false, 500'001));
+}
+
+TEST_F(Archiving, ANewBoxThatCrashesBeforeItReportsMakesNoGap) {
+  sending_box = "a";
+  said_goodbye = true;
+  report("a");
+  beat(false, 500'001);
+  sending_box = "b";
+  said_goodbye = false;
+  beat(false, 600'000, 2);
+  EXPECT_FALSE(report("b").gap);
+}
+
+TEST_F(Archiving, ACrashJustAfterAHeartbeatIsNoOrderlyStop) {
+  sending_box = "a";
+  report("a");
+  beat(false, 500'001);
   EXPECT_TRUE(report("b").gap);
 }
 
