@@ -134,6 +134,8 @@ void Courier::site_record(const OwnTopic::Record& record) {
       events_.named(key->agent, {read->report.site, read->twin, !caught_up_});
     }
     stamps_.logged(now, key->agent, std::move(report));
+    if (const auto unread = unread_reports_.extract(key->agent); unread && !unread.mapped().empty())
+      fleet_record_written(key->agent, unread.mapped());
   } else if (key->kind == fleet::Kind::upgrade) {
     upgrade_record(key->agent, record);
   } else if (key->kind == fleet::Kind::forgotten) {
@@ -220,6 +222,7 @@ bool Courier::report_came(const std::string& agent, std::string_view report, con
   if (!stamps_.takes_report(now, agent)) return true;
   const auto decoded = fleet::decode_report(report);
   if (!decoded) return false;
+  unread_reports_.try_emplace(agent);
   const SiteArchive::Filing filing = archive_->file(agent, *decoded, ports_.wall());
   const std::pair record{fleet::key_of(fleet::Kind::report, agent),
                          fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent))};
@@ -256,6 +259,7 @@ bool Courier::awaits_report(const std::string& agent) const {
 }
 
 void Courier::fleet_record_written(const std::string& agent, std::string_view value) {
+  if (const auto unread = unread_reports_.find(agent); unread != unread_reports_.end()) unread->second = value;
   if (!caught_up_) return;
   if (auto claim = archive_->claim(agent, value, stamps_.sender(agent)))
     sites_.write(std::move(claim->key), std::move(claim->value));

@@ -119,7 +119,10 @@ class Courier {
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;
   std::map<std::string, int> unanswered_;  // how many questions each site was sent and has not answered
-  Instant publish_at_{}, fetch_at_{};      // the second is `never` during a fetch
+  // The agents whose reports are not read back from the log yet, each with its fleet record since then, if any. The
+  // claim is made again afterwards, since a site may have stopped meanwhile.
+  std::map<std::string, std::string> unread_reports_;
+  Instant publish_at_{}, fetch_at_{};  // the second is `never` during a fetch
   CourierMetrics metrics_;
 };
 

@@ -124,13 +124,6 @@ class Box(Case):
     def test_a_new_box_that_stops_before_it_reports_neither_hides_a_gap_nor_makes_one(self):
         site = self.begin('subscriber')
 
-        def has_stopped_in_order():
-            site.agent.stop()
-            site.start_agent()
-            return any(b'"drained":true' in value for _, value, _ in site.read('edgelog.sites'))
-
-        until(has_stopped_in_order, 'the gateway has read its own record of the box')
-
         def replace(end_old, end_new):
             end_old(site.agent)
             until(lambda: not site.is_online(), 'the old box is offline')
