@@ -124,8 +124,7 @@ class Box(Case):
     def test_a_new_box_that_stops_before_it_reports_neither_hides_a_gap_nor_makes_one(self):
         site = self.begin('subscriber')
 
-        def replace(end_old, end_new):
-            end_old(site.agent)
+        def replace(end_new):
             until(lambda: not site.is_online(), 'the old box is offline')
             shutil.rmtree(site.data)
             site.mosquitto.kill()  # An agent with a problem waits before it reports.
@@ -136,9 +135,12 @@ class Box(Case):
             site.start_mosquitto()
             site.start_agent()
 
-        replace(Agent.stop, Agent.kill)
+        site.agent.stop()  # at once after its report
+        until(lambda: any(b'"drained":true' in value for _, value, _ in site.read('edgelog.sites')), 'the stop is noted')
+        replace(Agent.kill)
         self.assertEqual(site.read('edgelog.gaps'), [])
-        replace(Agent.kill, Agent.stop)
+        site.agent.kill()
+        replace(Agent.stop)
         self.assertEqual([json.loads(value)['reason'] for _, value, _ in site.read('edgelog.gaps')], ['replaced'])
 
     def test_a_replaced_box_whose_backlog_never_came_is_one_gap(self):
