@@ -76,6 +76,8 @@ std::string encode(const PageRecord& record) {
   if (record.backlog > 0) out.integer("backlog", record.backlog);
   if (record.drained) out.boolean("drained", true);
   if (!record.sole_box.empty()) out.text("sole_box", record.sole_box);
+  if (!record.unreported.id.empty())
+    out.text("unreported_box", record.unreported.id).integer("unreported_backlog", record.unreported.backlog);
   if (record.page) out.raw("page", encode(*record.page));
   return out.json();
 }
@@ -85,8 +87,12 @@ std::optional<PageRecord> decode_page_record(std::string_view value) {
   if (!fields || fields->integer("v") != 1) return std::nullopt;
   const WallMillis until{fields->integer("until_ms")};
   if (until.value() != 0 && !is_plausible_time(until)) return std::nullopt;
-  return PageRecord{until, decode_coverage_page(fields->nested("page")), fields->integer("backlog"),
-                    fields->is_true("drained"), fields->text("sole_box")};
+  return PageRecord{.until = until,
+                    .page = decode_coverage_page(fields->nested("page")),
+                    .backlog = fields->integer("backlog"),
+                    .drained = fields->is_true("drained"),
+                    .sole_box = fields->text("sole_box"),
+                    .unreported = {fields->text("unreported_box"), fields->integer("unreported_backlog")}};
 }
 
 std::string encode(const ReplacedBox& gap) {

@@ -70,6 +70,13 @@ struct PageKey {
 std::string key_of(const PageKey& key);
 std::optional<PageKey> parse_page_key(std::string_view key);
 
+// A new box that has not reported yet, and has gone offline without being drained.
+struct UnreportedBox {
+  std::string id;  // Empty: there is none.
+  std::int64_t backlog = 0;
+  bool operator==(const UnreportedBox&) const = default;
+};
+
 // The value of both keys. `until` is when the gateway got the page, or until when the agent was complete.
 struct PageRecord {
   WallMillis until;
@@ -77,6 +84,7 @@ struct PageRecord {
   std::int64_t backlog = 0;   // of an agent that has gone offline
   bool drained = false;       // It has stopped in order, without a backlog.
   std::string sole_box = {};  // the only box that has run under this name, while it has reported no page
+  UnreportedBox unreported = {};
   bool operator==(const PageRecord&) const = default;
 };
 std::string encode(const PageRecord& record);

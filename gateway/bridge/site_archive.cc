@@ -1,6 +1,7 @@
 #include "gateway/bridge/site_archive.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/hash.h"
 #include "common/json/object.h"
@@ -22,6 +23,23 @@ bool add_hash(std::vector<std::uint64_t>& hashes, std::string_view text) {
   if (has_hash(hashes, text)) return false;
   hashes.push_back(fnv1a(text));
   return true;
+}
+
+// Once `box` has the name, an unreported box before it is replaced too, and so is the backlog that it left.
+fleet::PageRecord claim_before(const std::string& box, fleet::PageRecord claim) {
+  const fleet::UnreportedBox earlier = std::exchange(claim.unreported, {});
+  if (earlier.id.empty() || earlier.id == box) return claim;
+  claim.drained = false;
+  claim.backlog += earlier.backlog;
+  return claim;
+}
+
+// The old box's claim decides whether there is a gap, so what an unreported box has left is only added to it.
+fleet::PageRecord with_unreported(const std::string& box, const fleet::PageRecord& left, fleet::PageRecord claim) {
+  if (left.drained && claim.unreported.id != box) return claim;
+  claim = claim_before(box, std::move(claim));
+  if (!left.drained) claim.unreported = {box, left.backlog};
+  return claim;
 }
 
 }  // namespace
@@ -58,6 +76,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
   add_hash(known->pages, named->page);
   known->first_page_at = std::min(known->first_page_at, record->until);
   known->delivered.drained = false;  // It runs again.
+  known->delivered.unreported = {};
   if (add_hash(known->boxes, record->page->box)) known->box_since = record->page->since;
 }
 
@@ -73,9 +92,10 @@ SiteArchive::Filing SiteArchive::file(const std::string& agent, const fleet::Rep
   if (known.pages.size() >= pages_at_once + static_cast<std::size_t>(weeks)) return {};
   // An agent reports no page until it knows the time, and may have gone offline before that.
   const bool is_known = known.knows_box(page->box) || known.knows_box(report.run);
-  if (page->is_new_box && known.has_box && !is_known && !known.delivered.drained)
-    filing.gap = fleet::encode(fleet::ReplacedBox{agent, std::max(known.delivered.until, known.box_since),
-                                                  std::min(now, page->since), known.delivered.backlog});
+  const fleet::PageRecord before = claim_before(page->box, known.delivered);
+  if (page->is_new_box && known.has_box && !is_known && !before.drained)
+    filing.gap = fleet::encode(
+        fleet::ReplacedBox{agent, std::max(before.until, known.box_since), std::min(now, page->since), before.backlog});
   return filing;
 }
 
@@ -85,17 +105,17 @@ std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, 
   const auto known = agents_.find(agent);
   const auto proved = completeness_.claims().find(agent);
   if (known == agents_.end() || proved == completeness_.claims().end()) return std::nullopt;
-  // Until a new box has reported, the claim of the old one must stay as it is: it decides whether there is a gap.
   const bool names_box = !sender.box.empty(), has_box = known->second.has_box;
-  if (names_box && has_box && sender.box != known->second.reported_box && !known->second.knows_box(sender.box))
-    return std::nullopt;
+  const bool is_unreported =
+      names_box && has_box && sender.box != known->second.reported_box && !known->second.knows_box(sender.box);
   fleet::PageRecord& stored = known->second.delivered;
   fleet::PageRecord next{proved->second.until};
   reader_.clear(fleet_record.size(), 1);
   const json::Object told(reader_, fleet_record);
-  if (told.is_true("online") ? next.until < stored.until + claim_stored_every : told.integer("seen_ms") == 0)
+  const bool is_online = told.is_true("online");
+  if (is_online ? is_unreported || next.until < stored.until + claim_stored_every : told.integer("seen_ms") == 0)
     return std::nullopt;
-  if (!told.is_true("online")) {
+  if (!is_online) {
     for (const json::Object& stream : told.objects("streams"))
       next.backlog += std::clamp<std::int64_t>(stream.integer("backlog"), 0, INT32_MAX);
     next.drained = next.backlog == 0 && told.integer("since_ms") - told.integer("seen_ms") <= goodbye_within_ms &&
@@ -103,6 +123,7 @@ std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, 
   }
   const std::string& box = names_box ? sender.box : sender.run;
   if (known->second.page.empty() && (!has_box || stored.sole_box == box)) next.sole_box = box;
+  if (is_unreported) next = with_unreported(box, next, stored);
   if (next == stored && has_box) return std::nullopt;
   stored = next;
   return Record{fleet::key_of({fleet::PageKey::Of::delivered, agent, known->second.page}), fleet::encode(next)};

@@ -121,27 +121,42 @@ class Box(Case):
             sender.sendall(''.join(json.dumps(event) + '\n' for event in events).encode())
         return now_ms()
 
+    def stop_in_order(self):
+        self.site.agent.stop()
+        until(lambda: any(b'"drained":true' in value for _, value, _ in self.site.read('edgelog.sites')), 'the stop is noted')
+
+    def run_new_box_briefly(self, end):
+        site = self.site
+        until(lambda: not site.is_online(), 'the old box is offline')
+        shutil.rmtree(site.data)
+        site.mosquitto.kill()  # An agent with a problem waits before it reports.
+        site.start_agent(reports=False)
+        until(site.is_online, 'the new box is online')
+        end(site.agent)
+        until(lambda: not site.is_online(), 'the new box is offline')
+        site.start_mosquitto()
+
+    def gap_reasons(self):
+        return [json.loads(value)['reason'] for _, value, _ in self.site.read('edgelog.gaps')]
+
     def test_a_new_box_that_stops_before_it_reports_neither_hides_a_gap_nor_makes_one(self):
         site = self.begin('subscriber')
-
-        def replace(end_new):
-            until(lambda: not site.is_online(), 'the old box is offline')
-            shutil.rmtree(site.data)
-            site.mosquitto.kill()  # An agent with a problem waits before it reports.
-            site.start_agent(reports=False)
-            until(site.is_online, 'the new box is online')
-            end_new(site.agent)
-            until(lambda: not site.is_online(), 'the new box is offline')
-            site.start_mosquitto()
-            site.start_agent()
-
-        site.agent.stop()  # at once after its report
-        until(lambda: any(b'"drained":true' in value for _, value, _ in site.read('edgelog.sites')), 'the stop is noted')
-        replace(Agent.kill)
-        self.assertEqual(site.read('edgelog.gaps'), [])
+        self.stop_in_order()  # at once after its report
+        self.run_new_box_briefly(Agent.kill)
+        site.start_agent()
+        self.assertEqual(self.gap_reasons(), [])
         site.agent.kill()
-        replace(Agent.stop)
-        self.assertEqual([json.loads(value)['reason'] for _, value, _ in site.read('edgelog.gaps')], ['replaced'])
+        self.run_new_box_briefly(Agent.stop)
+        site.start_agent()
+        self.assertEqual(self.gap_reasons(), ['replaced'])
+
+    def test_a_new_box_that_dies_before_it_reports_is_a_gap_once_it_is_replaced(self):
+        site = self.begin('subscriber')
+        self.stop_in_order()
+        self.run_new_box_briefly(Agent.kill)
+        shutil.rmtree(site.data)
+        site.start_agent()
+        self.assertEqual(self.gap_reasons(), ['replaced'])
 
     def test_a_replaced_box_whose_backlog_never_came_is_one_gap(self):
         site = self.begin('socket', 'http')

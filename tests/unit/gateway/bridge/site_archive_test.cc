@@ -123,6 +123,55 @@ TEST_F(Archiving, ANewBoxThatCrashesBeforeItReportsMakesNoGap) {
   EXPECT_FALSE(report("b").gap);
 }
 
+class UnreportedBoxes : public Archiving {
+ protected:
+  void SetUp() override {
+    report("a");
+    stop("a");
+  }
+  void stop(const std::string& box) {
+    sending_box = box;
+    said_goodbye = true;
+    beat(false, 500'001);
+  }
+  bool die(const std::string& box, int backlog) {
+    sending_box = box;
+    said_goodbye = false;
+    return beat(false, 600'000, backlog);
+  }
+};
+
+TEST_F(UnreportedBoxes, OneThatDiesIsAGapOnceAnotherReports) {
+  EXPECT_TRUE(die("b", 30));
+  EXPECT_FALSE(die("b", 30));
+  stop("c");
+  EXPECT_THAT(report("c").gap.value(), testing::HasSubstr(R"("backlog":30,)"));
+}
+
+TEST_F(UnreportedBoxes, OneThatDiesEmptyIsAGapToo) {
+  die("b", 0);
+  EXPECT_TRUE(report("c").gap);
+}
+
+TEST_F(UnreportedBoxes, OneThatReturnsAndDrainsIsNoGap) {
+  die("b", 30);
+  stop("b");
+  EXPECT_FALSE(report("c").gap);
+}
+
+TEST_F(UnreportedBoxes, OneThatReportsAfterAllIsCountedOnlyByItsOwnClaim) {
+  die("b", 30);
+  EXPECT_FALSE(report("b").gap);
+  EXPECT_THAT(report("c").gap.value(), testing::Not(testing::HasSubstr("backlog")));
+}
+
+TEST_F(UnreportedBoxes, TheBacklogsOfAllButTheReportingOneAddUp) {
+  die("b", 30);
+  die("c", 4);
+  die("d", 500);
+  EXPECT_THAT(report("d").gap.value(), testing::HasSubstr(R"("backlog":34,)"));
+}
+
 TEST_F(Archiving, ACrashJustAfterAHeartbeatIsNoOrderlyStop) {
   sending_box = "a";
   report("a");
