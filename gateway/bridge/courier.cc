@@ -133,14 +133,20 @@ void Courier::site_record(const OwnTopic::Record& record) {
       if (!read->report.upgrade.key.empty()) report->upgrade = read->report.upgrade.received;
       events_.named(key->agent, {read->report.site, read->twin, !caught_up_});
     }
+    if (report) report_read_back(key->agent, report->hash);
     stamps_.logged(now, key->agent, std::move(report));
-    if (const auto unread = unread_reports_.extract(key->agent); unread && !unread.mapped().empty())
-      fleet_record_written(key->agent, unread.mapped());
   } else if (key->kind == fleet::Kind::upgrade) {
     upgrade_record(key->agent, record);
   } else if (key->kind == fleet::Kind::forgotten) {
     events_.forgotten(key->agent, record.value && *record.value == fleet::forgotten_mark);
   }
+}
+
+void Courier::report_read_back(const std::string& agent, const std::string& hash) {
+  auto unread = unread_reports_.extract(agent);
+  if (!unread) return;
+  if (!unread.mapped().fleet_record.empty()) fleet_record_written(agent, unread.mapped().fleet_record);
+  if (unread.mapped().hash != hash) unread_reports_.insert(std::move(unread));  // A later one is still to come.
 }
 
 void Courier::upgrade_record(const std::string& agent, const OwnTopic::Record& record) {
@@ -222,7 +228,7 @@ bool Courier::report_came(const std::string& agent, std::string_view report, con
   if (!stamps_.takes_report(now, agent)) return true;
   const auto decoded = fleet::decode_report(report);
   if (!decoded) return false;
-  unread_reports_.try_emplace(agent);
+  unread_reports_[agent].hash = fleet::short_hash(report);
   const SiteArchive::Filing filing = archive_->file(agent, *decoded, ports_.wall());
   const std::pair record{fleet::key_of(fleet::Kind::report, agent),
                          fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent))};
@@ -259,7 +265,8 @@ bool Courier::awaits_report(const std::string& agent) const {
 }
 
 void Courier::fleet_record_written(const std::string& agent, std::string_view value) {
-  if (const auto unread = unread_reports_.find(agent); unread != unread_reports_.end()) unread->second = value;
+  if (const auto unread = unread_reports_.find(agent); unread != unread_reports_.end())
+    unread->second.fleet_record = value;
   if (!caught_up_) return;
   if (auto claim = archive_->claim(agent, value, stamps_.sender(agent)))
     sites_.write(std::move(claim->key), std::move(claim->value));

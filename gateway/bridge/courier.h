@@ -88,6 +88,7 @@ class Courier {
   void declaration_record(const std::string& topic, const OwnTopic::Record& record);
   static void deletion_record(const OwnTopic::Record& record, std::map<std::string, WallMillis>& known);
   void bookmark_record(const std::string& topic, const OwnTopic::Record& record);
+  void report_read_back(const std::string& agent, const std::string& hash);
   void upgrade_record(const std::string& agent, const OwnTopic::Record& record);
   void epoch_seen(LeaderEpoch epoch);
   void question_record(const OwnTopic::Record& record);
@@ -119,10 +120,14 @@ class Courier {
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;
   std::map<std::string, int> unanswered_;  // how many questions each site was sent and has not answered
-  // The agents whose reports are not read back from the log yet, each with its fleet record since then, if any. The
-  // claim is made again afterwards, since a site may have stopped meanwhile.
-  std::map<std::string, std::string> unread_reports_;
-  Instant publish_at_{}, fetch_at_{};  // the second is `never` during a fetch
+  // A report that is not read back from the log yet. The claim is made again afterwards, since the site may have
+  // stopped meanwhile.
+  struct UnreadReport {
+    std::string hash;          // of the agent's latest
+    std::string fleet_record;  // the last one since, if any
+  };
+  std::map<std::string, UnreadReport> unread_reports_;  // by agent
+  Instant publish_at_{}, fetch_at_{};                   // the second is `never` during a fetch
   CourierMetrics metrics_;
 };
 
