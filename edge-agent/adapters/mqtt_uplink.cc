@@ -168,7 +168,7 @@ void MqttUplink::note_outcome(std::uint64_t ticket, int reason) {
 void MqttUplink::redial(const std::string& why, io::Culprit culprit) {
   untaken_.clear();
   test_ticket_ = 0;
-  say_goodbye();
+  say_offline({});
   link_.move_on(fmt::format("{}: {}", link_.address(), why), culprit);
 }
 
@@ -285,14 +285,15 @@ void MqttUplink::check_server() {
   alarm_.wake_at(now + server_check_period);
 }
 
+void MqttUplink::say_goodbye() { say_offline(uplink::goodbye_properties()); }
+
 // The DISCONNECT that follows suppresses the will. So if the send window is full, the goodbye goes at QoS 0, which
 // needs no place.
-void MqttUplink::say_goodbye() {
+void MqttUplink::say_offline(const uplink::Properties& properties) {
   if (said_goodbye_) return;
   const std::string topic = uplink::state_topic(agent_);
-  const uplink::Properties goodbye = uplink::goodbye_properties();
-  const auto told = link_.publish(topic, as_bytes("offline"), true, goodbye);
-  said_goodbye_ = told || link_.publish_unconfirmed(topic, as_bytes("offline"), goodbye, true);
+  const auto told = link_.publish(topic, as_bytes("offline"), true, properties);
+  said_goodbye_ = told || link_.publish_unconfirmed(topic, as_bytes("offline"), properties, true);
   if (!said_goodbye_) LOG(debug, "uplink: {}", told.error().what);
 }
 

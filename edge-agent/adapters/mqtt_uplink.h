@@ -30,7 +30,8 @@ class MqttUplink : public Uplink {
   Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                  bool retain) override;
   void listen_to_broadcast(bool wanted) override;
-  // The state topic says offline, unless that is the last word already. A will is for those who could not.
+  // The state topic says that the agent has stopped, unless offline is its last word already. A will is for those
+  // who could not.
   void say_goodbye();
   // Why there is no connection, which subscriptions are refused, or that nothing comes; empty: all is well.
   const std::string& trouble() const { return !trouble_.empty() ? trouble_ : !refused_.empty() ? refused_ : silence_; }
@@ -57,6 +58,7 @@ class MqttUplink : public Uplink {
   void update_link();
   void note_outcome(std::uint64_t ticket, int reason);
   void note_cut_off();
+  void say_offline(const uplink::Properties& properties);
   void redial(const std::string& why, io::Culprit culprit);
   void check_server();
   std::string stall(Instant now) const;

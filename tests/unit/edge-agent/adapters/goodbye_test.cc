@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/uplink/documents.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
 #include "tests/support/mosquitto.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
@@ -19,7 +20,7 @@ class GoodbyeTest : public ::testing::Test {
  protected:
   void SetUp() override {
     if (edgelog::testing::mosquitto_path().empty()) GTEST_SKIP() << "no mosquitto here";
-    server_ = std::make_unique<edgelog::testing::Mosquitto>();
+    server_ = std::make_unique<edgelog::testing::Mosquitto>("message_size_limit 20000\n");
     guard_.wake_at(io::boottime_now() + seconds(120));
     options_.port = server_->port();
     options_.client_id = "gateway";
@@ -33,7 +34,10 @@ class GoodbyeTest : public ::testing::Test {
 
   bool start_gateway() {
     io::MqttHandlers handlers;
-    handlers.message = [this](const io::MqttMessage& message) { heard_.emplace_back(as_text(message.payload)); };
+    handlers.message = [this](const io::MqttMessage& message) {
+      heard_.emplace_back(as_text(message.payload));
+      if (uplink::is_goodbye(message.properties)) heard_.back() += ", stopped";
+    };
     gateway_ = std::make_unique<io::MqttClient>(loop_, options_, handlers);
     gateway_->subscribe(uplink::state_topic("edge-1"), 0);
     gateway_->subscribe(uplink::heartbeat_topic("edge-1"), 0);
@@ -79,7 +83,7 @@ TEST_F(GoodbyeTest, IsRepeatedOnlyAfterAnAnnouncement) {
   site_->say_goodbye();
   site_->say_goodbye();
   ASSERT_TRUE(deliver_heartbeat("end"));
-  EXPECT_THAT(heard_, ::testing::ElementsAre("offline", "late", "offline", "end"));
+  EXPECT_THAT(heard_, ::testing::ElementsAre("offline, stopped", "late", "offline, stopped", "end"));
 }
 
 TEST_F(GoodbyeTest, PassesAFullSendWindowOnce) {
@@ -87,14 +91,21 @@ TEST_F(GoodbyeTest, PassesAFullSendWindowOnce) {
   site_->say_goodbye();
   site_->say_goodbye();
   ASSERT_TRUE(deliver_heartbeat("end"));
-  EXPECT_THAT(heard_, ::testing::ElementsAre("offline", "end"));
+  EXPECT_THAT(heard_, ::testing::ElementsAre("offline, stopped", "end"));
 
   // A gateway that starts later reads it too.
   heard_.clear();
   gateway_.reset();
   ASSERT_TRUE(start_gateway());
   ASSERT_TRUE(deliver_heartbeat("later"));
-  EXPECT_THAT(heard_, ::testing::ElementsAre("offline", "later"));
+  EXPECT_THAT(heard_, ::testing::ElementsAre("offline, stopped", "later"));
+}
+
+TEST_F(GoodbyeTest, ARedialIsNoStop) {
+  const std::string too_large(30'000, 'x');
+  ASSERT_TRUE(site_->publish(uplink::up_topic("edge-1", "doors"), as_bytes(too_large), 0, false));
+  ASSERT_TRUE(run_until([this] { return !heard_.empty(); }));
+  EXPECT_EQ(heard_.front(), "offline");
 }
 
 }  // namespace
