@@ -133,7 +133,7 @@ Status dispatch(int argc, const char* const* argv, Call& call) {
   if (!parsed) return parsed.error();
   if (parsed->version) return call.done("edgelog " EDGELOG_VERSION);
   const bool help_word = !call.words.empty() && call.words[0] == "help";
-  if (help_word) call.words.erase(call.words.begin());
+  while (!call.words.empty() && call.words[0] == "help") call.words.erase(call.words.begin());
   const bool help = parsed->help || help_word || call.words.empty();
   const Command* command = take_command(call.words);
   if (help && command) return show_help(*command);

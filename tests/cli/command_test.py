@@ -106,6 +106,7 @@ class Arguments(unittest.TestCase):
             self.assertIn(['device', 'list'], listed)
             self.assertEqual({first for first, _ in listed}, {'device'})
         self.assertIn('"devise" is no command; try device', world.run('help', 'devise', code=2).stderr)
+        self.assertEqual(world.run('help', 'help').stdout, world.run('help').stdout)
 
     def test_a_command_that_another_program_runs_lists_every_flag_under_its_own_name(self):
         def flags_in(text):
