@@ -1,5 +1,6 @@
 """The agent's own command line."""
 
+import socket
 import subprocess
 
 from tests.support import harness
@@ -20,7 +21,7 @@ class CommandLine(harness.TestCase):
             self.assertIn(advice, done.stderr)
 
     def test_a_wrong_input_gets_only_the_advice_that_fits(self):
-        http, socket = 'kind = "http"\nlisten = "127.0.0.1:8080"\n', 'kind = "socket"\npath = "s"\n'
+        http, unix = 'kind = "http"\nlisten = "127.0.0.1:8080"\n', 'kind = "socket"\npath = "s"\n'
         for inputs, expected in (
             (['kind = "htp"\nlisten = "127.0.0.1:8080"\ntoken_file = "t"'], ['kind: expected one of']),
             (['listen = "127.0.0.1:8080"'], ['kind: expected "mqtt-proxy" or "http"']),
@@ -28,7 +29,7 @@ class CommandLine(harness.TestCase):
             (['kind = "http"'], ['listen: expected HOST:PORT']),
             (['kind = "mqtt-proxy"'], ['listen: expected HOST:PORT', 'server: expected HOST:PORT']),
             ([http, http + 'name = "b"'], ["listen: expected another address than that of the input 'http'"]),
-            ([socket, socket + 'name = "b"'], ["path: expected another path than that of the input 'socket'"]),
+            ([unix, unix + 'name = "b"'], ["path: expected another path than that of the input 'socket'"]),
         ):
             config = self.folder / 'agent.toml'
             config.write_text(''.join(f'[[input]]\n{one}\n' for one in inputs))
@@ -38,3 +39,14 @@ class CommandLine(harness.TestCase):
             self.assertEqual((done.returncode, len(complaints)), (2, len(expected)), done.stderr)
             for complaint, words in zip(complaints, expected, strict=True):
                 self.assertIn(words, complaint)
+
+    def test_an_agent_whose_input_cannot_listen_does_not_say_that_it_is_ready(self):
+        port = self.enterContext(socket.create_server(('127.0.0.1', 0))).getsockname()[1]
+        config = self.folder / 'agent.toml'
+        config.write_text(f'[[input]]\nkind = "http"\nlisten = "127.0.0.1:{port}"\n')
+        command = [self.bin / 'edgelog-agent', '--config', config, '--id', 'a1', '--data', self.folder / 'data']
+        command += ['--admin', '127.0.0.1:0', '--uplink-host', '127.0.0.1', '--uplink-port', str(harness.free_port())]
+        done = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn(f'127.0.0.1:{port}', done.stderr)
+        self.assertNotIn('is ready', done.stdout + done.stderr)
