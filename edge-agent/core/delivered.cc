@@ -16,22 +16,29 @@ constexpr Offset anywhere{INT64_MAX / 2};
 
 bool is_named(const DeliveredSpan& span) { return span.offset == named_as_lost; }
 
-// Merging across a hole counts events that were never acknowledged, and merging origins lets another life's events pass
-// for ours. Otherwise the price is the precision of a gap's first time, relative to its age.
-std::tuple<bool, bool, std::int64_t> price_of_merging(const DeliveredSpan& a, const DeliveredSpan& b,
-                                                      WallMillis newest) {
+// In the log, it stands before the span with the earlier events.
+bool is_ahead(const std::vector<DeliveredSpan>& spans, std::size_t at) {
+  return at > 0 && !is_named(spans[at]) && spans[at].offset < spans[at - 1].offset;
+}
+
+// Merging across a hole counts events that were never acknowledged. Merging a span that is ahead lets a loss of the
+// earlier events pass for retention, and merging origins lets another life's events pass for ours. Otherwise the price
+// is the precision of a gap's first time, relative to its age.
+std::tuple<bool, bool, std::int64_t> price_of_merging(const std::vector<DeliveredSpan>& spans, std::size_t at) {
   constexpr std::int64_t hour_ms = 3'600'000, second_ms = 1'000;
+  const DeliveredSpan &a = spans[at], &b = spans[at + 1];
+  const WallMillis newest = spans.back().last_time;
   const std::int64_t age = std::max<std::int64_t>(0, newest.value() - b.last_time.value());
   const std::int64_t length = std::clamp<std::int64_t>(b.last_time.value() - a.first_time.value(), 0, INT64_MAX / 1024);
-  return {a.last + 1 < b.first || is_named(a) != is_named(b), a.origin != b.origin && age < hour_ms,
-          1024 * length / (age + second_ms)};
+  return {a.last + 1 < b.first || is_named(a) != is_named(b) || is_ahead(spans, at) || is_ahead(spans, at + 1),
+          a.origin != b.origin && age < hour_ms, 1024 * length / (age + second_ms)};
 }
 
 void merge_cheapest_spans(std::vector<DeliveredSpan>& spans) {
-  const WallMillis newest = spans.back().last_time;
-  auto best = spans.begin();
-  for (auto each = best + 1; each + 1 != spans.end(); ++each)
-    if (price_of_merging(each[0], each[1], newest) < price_of_merging(best[0], best[1], newest)) best = each;
+  std::size_t cheapest = 0;
+  for (std::size_t at = 1; at + 1 < spans.size(); ++at)
+    if (price_of_merging(spans, at) < price_of_merging(spans, cheapest)) cheapest = at;
+  const auto best = spans.begin() + static_cast<std::ptrdiff_t>(cheapest);
   const DeliveredSpan &a = best[0], &b = best[1];
   *best = {a.origin == b.origin ? a.origin : no_producer,
            a.first,
@@ -94,6 +101,16 @@ void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span
   while (spans.size() > delivered_spans_merged) merge_cheapest_spans(spans);
 }
 
+Offset offset_of_found(const uplink::LookAnswer& answer, EventIndex index) {
+  const auto holder = std::ranges::find_if(
+      answer.sightings, [&](const uplink::Sighting& s) { return !s.is_fence && s.first <= index && index <= s.last; });
+  const auto is_late = [&](const uplink::Sighting& s) {
+    return !s.is_fence && s.last < index && s.offset > holder->offset;
+  };
+  return holder != answer.sightings.end() && std::ranges::any_of(answer.sightings, is_late) ? answer.to + -1
+                                                                                            : answer.to;
+}
+
 Offset look_back_from(const StreamRow& row, Offset limit) {
   Offset from{0};
   for (const DeliveredSpan& span : row.delivered)
@@ -151,8 +168,9 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
     const bool is_oldest = !seen_any && checked.gaps.empty() && answer.log_start > Offset{0} && span.offset < anywhere;
     EventIndex next = is_oldest && !seen.empty() ? seen.front().first : span.first;
     // What the look has read may have moved, also upwards: as a late copy, or in the refill of another life.
-    if (is_named(span) || !precedes_look(span, answer)) span.offset = answer.to;
+    const bool may_have_moved = is_named(span) || !precedes_look(span, answer);
     for (const auto& [first, last] : seen) {
+      if (may_have_moved) span.offset = offset_of_found(answer, first);
       checked.lose(span, next, first + -1);
       checked.keep(span, std::max(next, first), last);
       next = std::max(next, last + 1);

@@ -82,7 +82,7 @@ struct Settlement {
   Lane& lane;
   const Found& found;
   bool range_is_gone;
-  Offset end;  // of the look
+  const uplink::LookAnswer& look;
   std::deque<Batch> kept;
   std::vector<Batch> in_doubt = {};
 
@@ -95,7 +95,9 @@ struct Settlement {
   void note_found(const BatchRow& row, const std::vector<std::pair<EventIndex, EventIndex>>& missing) {
     EventIndex next = row.first;
     const auto note_before = [&](EventIndex stop) {
-      if (next < stop) note_delivered(stream.row.delivered, {row.origin, next, stop + -1, row.taken, row.newest, end});
+      if (next >= stop) return;
+      note_delivered(stream.row.delivered,
+                     {row.origin, next, stop + -1, row.taken, row.newest, offset_of_found(look, next)});
     };
     for (const auto& [first, last] : missing) {
       note_before(first);
@@ -190,8 +192,8 @@ struct Settlement {
         continue;
       }
       ++state.counts.events_found;
-      note_delivered(stream.row.delivered,
-                     {lane.row.origin, event.index, event.index, event.timestamp, event.timestamp, end});
+      note_delivered(stream.row.delivered, {lane.row.origin, event.index, event.index, event.timestamp, event.timestamp,
+                                            offset_of_found(look, event.index)});
       account(stream, -event.bytes);
       lane.unsealed_bytes -= event.bytes;
       state.journal.add(DeleteEvents{stream.row.id, event.index, event.index});
@@ -283,7 +285,7 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   const std::vector<Gap> lost = stream.row.went_back ? take_lost(stream.row, answer) : std::vector<Gap>();
   stream.refill = {};
   copy_found_batches(state, stream, found, answer);
-  Settlement settlement{state, moment, stream, lane, found, range_is_gone, answer.to, {}};
+  Settlement settlement{state, moment, stream, lane, found, range_is_gone, answer, {}};
   for (const Batch& batch : lane.batches) settlement.one(batch);
   lane.batches = std::move(settlement.kept);
   settlement.unsealed();

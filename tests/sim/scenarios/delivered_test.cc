@@ -119,6 +119,28 @@ TEST(Delivered, ASecondRestoreNamesALossAgainOnlyIfItsGapIsLostToo) {
   EXPECT_EQ(gaps[0].count, 5);
 }
 
+// Events 4 and 5 were on their way at the first restore, and landed before the refill of 0 to 3.
+TEST(Delivered, ALossBehindEventsThatStandAheadIsNotTakenForRetention) {
+  StreamRow row = row_after(6);
+  uplink::LookAnswer look;
+  look.log_start = Offset{2};
+  look.to = Offset{9};
+  look.sightings = {{our_origin, our_origin, EventIndex{4}, EventIndex{5}, Offset{2}},
+                    {our_origin, our_origin, EventIndex{0}, EventIndex{3}, Offset{4}}};
+  expect_at_new_offsets(row, EventIndex{0});
+  ASSERT_TRUE(take_lost(row, look).empty());
+  for (std::int64_t n = 6; n < 1'000; ++n)
+    note_delivered(row.delivered, {our_origin, EventIndex{n}, EventIndex{n}, WallMillis{n * 1000}, WallMillis{n * 1000},
+                                   Offset{n + 3}});
+
+  look.to = Offset{4};
+  look.sightings.pop_back();
+  const auto gaps = take_lost(row, look);
+  ASSERT_EQ(gaps.size(), 2U);
+  EXPECT_EQ(gaps[0].first, EventIndex{0});
+  EXPECT_EQ(gaps[0].count, 4);
+}
+
 TEST(Delivered, WhatRetentionTookIsNoLoss) {
   StreamRow row = row_after(1000);
   const auto gaps = take_lost(row, log_with(333, 899));
