@@ -80,8 +80,10 @@ void CommandLog::supersede(Channel& line, Open& open) {
   superseded_.emplace(open.logged.id.topic, open.logged.id.offset);
 }
 
-// Of a new command and its device's newest that waits, one supersedes the other.
-void CommandLog::put_in_order(const CommandChannel& channel, Open& open, bool is_copy) {
+// Of a new command and its device's newest that waits, one supersedes the other. Another gateway may decide otherwise,
+// since it read them at another time and from another bookmark.
+void CommandLog::put_in_order(const CommandChannel& channel, Open& open) {
+  const bool is_copy = may_be_newest(open) && !recent_.add(open.logged.id, open.logged.key, open.logged.value);
   open.newest_sent = open.logged.id.sent;
   const auto found = channels_.find(channel);
   if (found == channels_.end()) return;
@@ -89,15 +91,14 @@ void CommandLog::put_in_order(const CommandChannel& channel, Open& open, bool is
   const auto newest = line.newest.find(open.logged.key);
   if (newest == line.newest.end()) return;
   Open& earlier = open_.at({channel.topic, newest->second});
+  earlier.contested = true;
+  if (!may_be_newest(open)) return;
   open.superseded = uplink::is_outdated(open.logged.id.sent, earlier.newest_sent) ||
                     (is_copy && uplink::copy_is_replay(open.logged.id.sent, earlier.logged.id.sent));
   if (open.superseded) return;
   open.newest_sent = std::max(open.newest_sent, earlier.newest_sent);
   // It may be the copy of a command before the bookmark. The site knows those, so it gets both and decides.
-  if (topics_.at(channel.topic).begin.offset > Offset{0} && open.logged.id.sent < earlier.logged.id.sent) {
-    earlier.contested = true;
-    return;
-  }
+  if (topics_.at(channel.topic).begin.offset > Offset{0} && open.logged.id.sent < earlier.logged.id.sent) return;
   supersede(line, earlier);
   line.newest.erase(newest);
 }
@@ -127,7 +128,7 @@ std::optional<CommandChannel> CommandLog::add(WallMillis wall, LoggedCommand com
   if (age.value() < -uplink::command_ahead_max.value()) open.age_when_ahead = age;
 
   const CommandChannel channel{id.topic, open.site};
-  if (may_be_newest(open)) put_in_order(channel, open, !recent_.add(id, open.logged.key, open.logged.value));
+  if (!open.history) put_in_order(channel, open);
   if (had_early_outcome(topic, id)) return channel;
 
   if (!open.refusal.empty()) {

@@ -76,7 +76,7 @@ class CommandLog {
     WallMillis deadline;
     std::optional<Duration> age_when_ahead = {};  // It was read when it lay in the future, and must not ripen.
     bool history = false, superseded = false, crowded_out = false;
-    bool contested = false;          // A later command supersedes it, unless the site knows that one for a replay.
+    bool contested = false;          // Its device has a later command in the topic, whatever the time of that one.
     bool may_lack_handover = false;  // It may have been handed over, although no record says so.
     std::optional<Instant> overdue_since = {};
     WallMillis newest_sent{0};  // of this command and those that it has superseded
@@ -150,7 +150,7 @@ class CommandLog {
   std::string refusal_of(const LoggedCommand& command) const;
   uplink::Command to_offer(WallMillis wall, const Open& open) const;
   bool had_early_outcome(Topic& topic, const fleet::CommandId& id);
-  void put_in_order(const CommandChannel& channel, Open& open, bool is_copy);
+  void put_in_order(const CommandChannel& channel, Open& open);
   void start_waiting(Open& open);
   void supersede(Channel& line, Open& open);
   Place next_to_evict() const;

@@ -364,6 +364,19 @@ TEST_F(CommandsTest, ANextRunRepeatsNoCommandThatALaterOneWithAnEarlierTimeMayHa
   EXPECT_FALSE(again.at(1).superseded);
 }
 
+// Whether a command lies in the future depends on when a gateway reads it.
+TEST_F(CommandsTest, ANextRunRepeatsNoCommandWhoseSuccessorAnotherGatewayMayHaveTakenForTheNewest) {
+  for (const int second : {0, -9}) command("ams/office", wall + seconds(second));
+  for (const int second : {0, 9}) command("ams/hall", wall + seconds(second));
+  poll();
+  const auto first = offered();
+  EXPECT_FALSE(first.at(0).superseded || first.at(2).superseded);
+  poll("ams", RunId{2});
+  const auto again = offered();
+  EXPECT_TRUE(again.at(0).superseded);
+  EXPECT_TRUE(again.at(2).superseded);
+}
+
 TEST_F(CommandsTest, ASiteThatIsRecordedLaterGetsItsCommandsWithSlashesInOrder) {
   for (const char* key : {"ams/office/west", "ams/annex/hall", "ams/office"}) command(key);
   poll();
