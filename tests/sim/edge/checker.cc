@@ -286,7 +286,10 @@ void Checker::answered(int agent, const uplink::Answers& answers) {
       succeeded_.insert({answer.batch.producer_id, answer.batch.first});
     }
   }
-  for (const uplink::LookAnswer& look : answers.looks) note_shown(agent, look);
+  for (const uplink::LookAnswer& look : answers.looks) {
+    note_shown(agent, look);
+    note_forgotten_id(agent, look);
+  }
   for (const uplink::LookAnswer& look : answers.looks)
     if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced) &&
         deposed_.contains({look.topic, look.partition.value(), look.leader_epoch}))
@@ -521,6 +524,7 @@ void Checker::finish_sources(int agent, const Store& store, const std::set<Event
     // What a ring had confirmed by a life of the log that is gone is named when its device speaks of it: of a boot
     // that is over, it cannot.
     if (!fine && ring && restores_ > 0) fine = fact->boot != boots_[fact->device];
+    if (!fine && !ring) fine = is_hidden_by_wrap(*fact);
     if (!fine)
       for (const auto& [from, to] : device_lost_[{fact->device, fact->boot}])
         fine = fine || (from <= fact->number && fact->number <= to);

@@ -149,9 +149,11 @@ class Checker {
   void note_plain_losses(const std::string& topic, std::int32_t partition);
   bool may_be_refilled_again(const Copy& copy) const;
   bool is_hidden_loss(const Copy& lost) const;
+  bool is_hidden_by_wrap(const Fact& missing) const;
   bool has_cause_to_fence(int agent, const agent::StreamRow& row, ProducerId id) const;
   bool must_split(int agent, const agent::StreamRow& row) const;
   void note_outdated_refusal(const uplink::BatchAnswer& answer);
+  void note_forgotten_id(int agent, const uplink::LookAnswer& look);
   void note_marks(int agent, const Store& store);
   bool forgotten_since(const Fact& fact, std::uint64_t of_device);
   void judge_repeat(const Event& event, const EventKey& key, const Copy& copy);

@@ -1,4 +1,4 @@
-// What a site cannot know of a log that went back (docs/internals/delivery.md, rule 12).
+// What a site cannot know of a log that went back (docs/internals/delivery.md, rule 12), or of a number that wraps.
 #include <algorithm>
 
 #include "tests/sim/edge/checker.h"
@@ -90,6 +90,17 @@ bool Checker::is_hidden_loss(const Copy& lost) const {
   const auto start = retained_from_.find({lost.topic, lost.partition});
   const bool is_passed = start != retained_from_.end() && lost.batch < start->second;
   return (is_passed && !lost.loss_was_plain) || hidden_from_image(lost);
+}
+
+// It lies in a run of missing numbers, of which the site's own server has lost half a modulus.
+bool Checker::is_hidden_by_wrap(const Fact& missing) const {
+  std::int64_t lost = 0;
+  for (const auto& [id, fact] : made_) {
+    if (fact->device != missing.device || fact->boot != missing.boot) continue;
+    if (keys_of_.contains(id) && id >= missing.id) break;
+    lost = keys_of_.contains(id) ? 0 : lost + (lost_at_site_.contains(id) ? 1 : 0);
+  }
+  return plan_.modulus > 0 && !keys_of_.contains(missing.id) && lost >= plan_.modulus / 2;
 }
 
 }  // namespace edgelog::sim::edge

@@ -38,6 +38,22 @@ void Checker::note_outdated_refusal(const uplink::BatchAnswer& answer) {
     may_be_fenced_.insert(answer.batch.producer_id);
 }
 
+// Rule 9: an id that the agent has had to forget looks like that of another life.
+void Checker::note_forgotten_id(int agent, const uplink::LookAnswer& look) {
+  const Store& store = *stores_.at(agent);
+  const agent::StreamRow* const row = store.stream(look.topic);
+  if (!plan_.ordinary || row == nullptr || look.sightings.empty()) return;
+  std::set<ProducerId> known;
+  for (const agent::ProducerRow& producer : store.read().producers)
+    if (producer.stream == row->id) known.insert(producer.id);
+  if (known.size() < agent::Config{}.producers_max) return;
+  for (const uplink::Sighting& sighting : look.sightings) {
+    if (known.contains(sighting.producer_id)) continue;
+    may_be_fenced_.insert(sighting.producer_id);
+    may_be_fenced_.insert(known.begin(), known.end());
+  }
+}
+
 void Checker::note_marks(int agent, const Store& store) {
   if (!plan_.ordinary || !plan_.link.resets()) return;
   for (const char* topic : {"climate", "doors", "edgelog.gaps"})
