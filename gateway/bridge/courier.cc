@@ -22,6 +22,7 @@ namespace {
 constexpr std::size_t documents_at_once = 50, document_bytes_at_once = 512 << 10;
 constexpr Duration documents_pause = milliseconds(50), failed_fetch_pause = seconds(1);
 constexpr std::size_t outgoing_bytes_max = 4 << 20, declarations_max = 1000, bookmarks_max = 10 * declarations_max;
+constexpr std::size_t unread_reports_max = 4;  // of one agent
 constexpr int unanswered_max = 8, failed_reads_max = 3;
 
 // The document follows the line with its signature, which only the site checks.
@@ -133,7 +134,7 @@ void Courier::site_record(const OwnTopic::Record& record) {
       if (!read->report.upgrade.key.empty()) report->upgrade = read->report.upgrade.received;
       events_.named(key->agent, {read->report.site, read->twin, !caught_up_});
     }
-    if (report) report_read_back(key->agent, report->hash);
+    report_read_back(key->agent, report ? report->hash : "");
     stamps_.logged(now, key->agent, std::move(report));
   } else if (key->kind == fleet::Kind::upgrade) {
     upgrade_record(key->agent, record);
@@ -145,8 +146,12 @@ void Courier::site_record(const OwnTopic::Record& record) {
 void Courier::report_read_back(const std::string& agent, const std::string& hash) {
   auto unread = unread_reports_.extract(agent);
   if (!unread) return;
-  if (!unread.mapped().fleet_record.empty()) fleet_record_written(agent, unread.mapped().fleet_record);
-  if (unread.mapped().hash != hash) unread_reports_.insert(std::move(unread));  // A later one is still to come.
+  auto& [hashes, fleet_record] = unread.mapped();
+  const auto own = std::ranges::find(hashes, hash);
+  if (own == hashes.end()) return;  // Another gateway has served the site since, and knows better.
+  if (!fleet_record.empty()) fleet_record_written(agent, fleet_record);
+  hashes.erase(hashes.begin(), own + 1);
+  if (!hashes.empty()) unread_reports_.insert(std::move(unread));
 }
 
 void Courier::upgrade_record(const std::string& agent, const OwnTopic::Record& record) {
@@ -228,7 +233,9 @@ bool Courier::report_came(const std::string& agent, std::string_view report, con
   if (!stamps_.takes_report(now, agent)) return true;
   const auto decoded = fleet::decode_report(report);
   if (!decoded) return false;
-  unread_reports_[agent].hash = fleet::short_hash(report);
+  std::deque<std::string>& unread = unread_reports_[agent].hashes;
+  if (unread.size() == unread_reports_max) unread.pop_front();
+  unread.push_back(fleet::short_hash(report));
   const SiteArchive::Filing filing = archive_->file(agent, *decoded, ports_.wall());
   const std::pair record{fleet::key_of(fleet::Kind::report, agent),
                          fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent))};

@@ -120,14 +120,14 @@ class Courier {
   std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
   std::size_t outgoing_bytes_ = 0;
   std::map<std::string, int> unanswered_;  // how many questions each site was sent and has not answered
-  // A report that is not read back from the log yet. The claim is made again afterwards, since the site may have
-  // stopped meanwhile.
-  struct UnreadReport {
-    std::string hash;          // of the agent's latest
-    std::string fleet_record;  // the last one since, if any
+  // The reports that this gateway has taken and not read back yet. The claim is made again after each, since the site
+  // may have stopped meanwhile.
+  struct UnreadReports {
+    std::deque<std::string> hashes;  // the oldest first
+    std::string fleet_record;        // the last one since, if any
   };
-  std::map<std::string, UnreadReport> unread_reports_;  // by agent
-  Instant publish_at_{}, fetch_at_{};                   // the second is `never` during a fetch
+  std::map<std::string, UnreadReports> unread_reports_;  // by agent
+  Instant publish_at_{}, fetch_at_{};                    // the second is `never` during a fetch
   CourierMetrics metrics_;
 };
 
