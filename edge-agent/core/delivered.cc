@@ -101,14 +101,16 @@ void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span
   while (spans.size() > delivered_spans_merged) merge_cheapest_spans(spans);
 }
 
-Offset offset_of_found(const uplink::LookAnswer& answer, EventIndex index) {
-  const auto holder = std::ranges::find_if(
-      answer.sightings, [&](const uplink::Sighting& s) { return !s.is_fence && s.first <= index && index <= s.last; });
-  const auto is_late = [&](const uplink::Sighting& s) {
+Offset offset_of_found(const uplink::LookAnswer& answer, ProducerId origin, EventIndex index) {
+  const auto holder = std::ranges::find_if(answer.sightings, [&](const uplink::Sighting& s) {
+    return !s.is_fence && (origin == no_producer || s.origin == origin) && s.first <= index && index <= s.last;
+  });
+  if (holder == answer.sightings.end()) return answer.to;
+  // The earlier events may be of an earlier run, and so of another origin.
+  const bool is_overtaking = std::ranges::any_of(answer.sightings, [&](const uplink::Sighting& s) {
     return !s.is_fence && s.last < index && s.offset > holder->offset;
-  };
-  return holder != answer.sightings.end() && std::ranges::any_of(answer.sightings, is_late) ? answer.to + -1
-                                                                                            : answer.to;
+  });
+  return is_overtaking ? answer.to + -1 : answer.to;
 }
 
 Offset look_back_from(const StreamRow& row, Offset limit) {
@@ -170,7 +172,7 @@ std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
     // What the look has read may have moved, also upwards: as a late copy, or in the refill of another life.
     const bool may_have_moved = is_named(span) || !precedes_look(span, answer);
     for (const auto& [first, last] : seen) {
-      if (may_have_moved) span.offset = offset_of_found(answer, first);
+      if (may_have_moved) span.offset = offset_of_found(answer, span.origin, first);
       checked.lose(span, next, first + -1);
       checked.keep(span, std::max(next, first), last);
       next = std::max(next, last + 1);

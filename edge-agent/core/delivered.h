@@ -16,7 +16,7 @@ void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span
 
 // The offset of a span whose first event a look has found. That is the look's end, or one less if earlier events stand
 // behind it, which keeps the two spans apart.
-Offset offset_of_found(const uplink::LookAnswer& answer, EventIndex index);
+Offset offset_of_found(const uplink::LookAnswer& answer, ProducerId origin, EventIndex index);
 
 // A partition may hold years, so the look after a restore steps back span by span. It may begin at the last batch of a
 // span: if that still stands at its offset, the log is unchanged up to there.

@@ -97,7 +97,7 @@ struct Settlement {
     const auto note_before = [&](EventIndex stop) {
       if (next >= stop) return;
       note_delivered(stream.row.delivered,
-                     {row.origin, next, stop + -1, row.taken, row.newest, offset_of_found(look, next)});
+                     {row.origin, next, stop + -1, row.taken, row.newest, offset_of_found(look, row.origin, next)});
     };
     for (const auto& [first, last] : missing) {
       note_before(first);
@@ -193,7 +193,7 @@ struct Settlement {
       }
       ++state.counts.events_found;
       note_delivered(stream.row.delivered, {lane.row.origin, event.index, event.index, event.timestamp, event.timestamp,
-                                            offset_of_found(look, event.index)});
+                                            offset_of_found(look, lane.row.origin, event.index)});
       account(stream, -event.bytes);
       lane.unsealed_bytes -= event.bytes;
       state.journal.add(DeleteEvents{stream.row.id, event.index, event.index});
