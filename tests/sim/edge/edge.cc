@@ -292,7 +292,8 @@ class World {
   // the call or the list may be lost, or the gateway that should make it may lose its shards first.
   void idle() {
     base_.say("--- idle");
-    // A site may last have heard a clock that was ahead. It asks for a minute once it hears the right one (rule 8).
+    // A site may last have heard a clock that was ahead. On hearing the right one, it asks for lists for one more
+    // minute (rule 8).
     if (plan_.gateway_clock.value() > 0)
       for (auto& agent : agents_) agent->cut_uplink(Duration{0});
     pass(settling_time);

@@ -92,15 +92,24 @@ bool Checker::is_hidden_loss(const Copy& lost) const {
   return (is_passed && !lost.loss_was_plain) || hidden_from_image(lost);
 }
 
-// It lies in a run of missing numbers, of which the site's own server has lost half a modulus.
+// It lies in a run of missing numbers, of which the site's own server has lost half a modulus. The server has lost it
+// too, or it looks like a repeat.
 bool Checker::is_hidden_by_wrap(const Fact& missing) const {
-  std::int64_t lost = 0;
+  if (plan_.modulus == 0 || keys_of_.contains(missing.id)) return false;
+  std::int64_t last_taken = 0, lost = 0;
   for (const auto& [id, fact] : made_) {
     if (fact->device != missing.device || fact->boot != missing.boot) continue;
-    if (keys_of_.contains(id) && id >= missing.id) break;
-    lost = keys_of_.contains(id) ? 0 : lost + (lost_at_site_.contains(id) ? 1 : 0);
+    if (!keys_of_.contains(id)) {
+      lost += lost_at_site_.contains(id) ? 1 : 0;
+      continue;
+    }
+    if (id > missing.id) break;
+    last_taken = fact->number;
+    lost = 0;
   }
-  return plan_.modulus > 0 && !keys_of_.contains(missing.id) && lost >= plan_.modulus / 2;
+  const std::int64_t half = plan_.modulus / 2, ahead = (missing.number - last_taken) % plan_.modulus;
+  const bool looks_repeated = kinds_.at(missing.device) == DeviceKind::numbered && (ahead == 0 || ahead > half);
+  return lost >= half && (lost_at_site_.contains(missing.id) || looks_repeated);
 }
 
 }  // namespace edgelog::sim::edge

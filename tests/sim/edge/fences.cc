@@ -48,7 +48,7 @@ void Checker::note_forgotten_id(int agent, const uplink::LookAnswer& look) {
     if (producer.stream == row->id) known.insert(producer.id);
   if (known.size() < agent::Config{}.producers_max) return;
   for (const uplink::Sighting& sighting : look.sightings) {
-    if (known.contains(sighting.producer_id)) continue;
+    if (!store.has_forgotten(sighting.producer_id)) continue;
     may_be_fenced_.insert(sighting.producer_id);
     may_be_fenced_.insert(known.begin(), known.end());
   }

@@ -55,7 +55,10 @@ struct Applying {
     if (store.origins_.erase({op.stream, op.origin}) == 0) broken("no such origin");
   }
   void operator()(const PutProducer& op) { store.producers_[{op.row.stream, op.row.id}] = op.row.stranger; }
-  void operator()(const DeleteProducer& op) { store.producers_.erase({op.row.stream, op.row.id}); }
+  void operator()(const DeleteProducer& op) {
+    store.producers_.erase({op.row.stream, op.row.id});
+    store.forgotten_ids_.insert(op.row.id);
+  }
   void operator()(const PutSource& op) { store.sources_[{op.row.source, op.row.incarnation}] = op.row; }
   void operator()(const DeleteSource& op) {
     store.sources_.erase({op.source, op.incarnation});

@@ -61,6 +61,7 @@ class Store {
   ProducerId origin_of(agent::StreamId stream, EventIndex index) const;
   // Was this event ever durable in this log (or in what it was copied from)?
   bool ever_had(const EventKey& key) const;
+  bool has_forgotten(ProducerId id) const { return forgotten_ids_.contains(id); }
   // Every event that ever was, with its topic.
   struct Life {
     std::string topic;
@@ -99,6 +100,7 @@ class Store {
   std::map<agent::StreamId, agent::StreamRow> streams_;
   std::map<std::pair<agent::StreamId, ProducerId>, agent::OriginRow> origins_;
   std::map<std::pair<agent::StreamId, ProducerId>, bool> producers_;
+  std::set<ProducerId> forgotten_ids_;
   std::map<Key, StoredBatch> batches_;
   std::map<agent::StreamId, StoredBatch> refills_;
   std::map<Key, Event> events_;
