@@ -91,7 +91,7 @@ void CommandLog::put_in_order(const CommandChannel& channel, Open& open) {
   const auto newest = line.newest.find(open.logged.key);
   if (newest == line.newest.end()) return;
   Open& earlier = open_.at({channel.topic, newest->second});
-  earlier.contested = true;
+  if (!earlier.successor) earlier.successor = position_of(open.logged.id);
   if (!may_be_newest(open)) return;
   open.superseded = uplink::is_outdated(open.logged.id.sent, earlier.newest_sent) ||
                     (is_copy && uplink::copy_is_replay(open.logged.id.sent, earlier.logged.id.sent));
@@ -257,6 +257,12 @@ const CommandHolder* CommandLog::holder_of(const Open& open) const {
   return covering == found->second.holders.end() ? nullptr : &covering->second;
 }
 
+bool CommandLog::went_to_earlier_run(const Channel& line, uplink::CommandPosition position,
+                                     const CommandHolder& asker) {
+  const auto covering = line.holders.lower_bound(position);
+  return covering != line.holders.end() && (covering->second != asker || std::next(covering) != line.holders.end());
+}
+
 uplink::Command CommandLog::to_offer(WallMillis wall, const Open& open) const {
   const LoggedCommand& logged = open.logged;
   return {.position = position_of(logged.id),
@@ -287,9 +293,12 @@ CommandLog::Selection CommandLog::select(WallMillis wall, const CommandChannel& 
     if (position <= taken || wall >= open.deadline || is_anothers) continue;
     if (holder) {
       uplink::Command& command = chosen.commands.emplace_back(to_offer(wall, open));
-      command.handed_before = open.may_lack_handover || *holder != asker || holder != &holders.rbegin()->second;  // K2
+      const auto was_handed = [&](uplink::CommandPosition at) {
+        return open.may_lack_handover || went_to_earlier_run(found->second, at, asker);
+      };
+      command.handed_before = was_handed(position);  // K2
       // The run before may have published the later command too, and this one may never be offered it.
-      command.superseded = command.superseded || (open.contested && command.handed_before);
+      command.superseded = command.superseded || (open.successor && was_handed(*open.successor));
     } else if (chosen.commands.empty()) {
       chosen.first = chosen.first.value_or(position);
       chosen.last = position;

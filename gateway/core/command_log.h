@@ -76,8 +76,8 @@ class CommandLog {
     WallMillis deadline;
     std::optional<Duration> age_when_ahead = {};  // It was read when it lay in the future, and must not ripen.
     bool history = false, superseded = false, crowded_out = false;
-    bool contested = false;          // Its device has a later command in the topic, whatever the time of that one.
-    bool may_lack_handover = false;  // It may have been handed over, although no record says so.
+    std::optional<uplink::CommandPosition> successor = {};  // its device's next command, whatever the time of that
+    bool may_lack_handover = false;                         // It may have been handed over, although no record says so.
     std::optional<Instant> overdue_since = {};
     WallMillis newest_sent{0};  // of this command and those that it has superseded
   };
@@ -148,6 +148,7 @@ class CommandLog {
 
   uplink::CommandPosition position_of(const fleet::CommandId& id) const;
   std::string refusal_of(const LoggedCommand& command) const;
+  static bool went_to_earlier_run(const Channel& line, uplink::CommandPosition position, const CommandHolder& asker);
   uplink::Command to_offer(WallMillis wall, const Open& open) const;
   bool had_early_outcome(Topic& topic, const fleet::CommandId& id);
   void put_in_order(const CommandChannel& channel, Open& open);

@@ -377,6 +377,17 @@ TEST_F(CommandsTest, ANextRunRepeatsNoCommandWhoseSuccessorAnotherGatewayMayHave
   EXPECT_TRUE(again.at(2).superseded);
 }
 
+TEST_F(CommandsTest, AnOutdatedCommandThatNoRunHasHadLeavesTheHeldOneToTheNextRun) {
+  command("ams/office");
+  poll();
+  EXPECT_EQ(offered().size(), 1U);
+  poll("ams", RunId{2});
+  command("ams/office", wall + seconds(-9));
+  const auto again = offered();
+  EXPECT_TRUE(again.at(0).handed_before);
+  EXPECT_FALSE(again.at(0).superseded);
+}
+
 TEST_F(CommandsTest, ASiteThatIsRecordedLaterGetsItsCommandsWithSlashesInOrder) {
   for (const char* key : {"ams/office/west", "ams/annex/hall", "ams/office"}) command(key);
   poll();
