@@ -232,6 +232,7 @@ void AgentNode::connect() {
       if (!driver_) return;
       if (!retained) checker_.told_time(index_, list.gateway_time);
       checker_.heard_broadcast(index_);
+      if (released() && !retained && driver_->link().estimate().bytes_per_second == 0) link_checker_.sends_unmeasured();
       hear(std::string(uplink::topics_topic), uplink::encode(list), retained);
     });
   };

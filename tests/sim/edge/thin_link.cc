@@ -41,7 +41,7 @@ void LinkChecker::committed(const std::string& topic, const Content& content) {
   if (!link.is_only_fault) return;
   for (const Record& record : content.records)
     if (record.fact && record.fact->of_backlog) backlog_arrived_.insert(record.fact->id);
-  if (topic != "doors" || link.resets() || (link.picture_bytes > 0 && !plan_.has_pieces())) return;
+  if (topic != "doors" || link.resets() || sent_unmeasured_ || (link.picture_bytes > 0 && !plan_.has_pieces())) return;
   first_door_at_ = std::min(first_door_at_, base_.now);
   for (const Record& record : content.records) {
     if (!record.fact || record.fact->made < first_door_at_) continue;  // it waited for the connection
