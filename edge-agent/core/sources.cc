@@ -43,12 +43,15 @@ void Sources::open(const Persisted& persisted) {
   }
   for (auto& [name, device] : devices_)
     if (const auto last = device.incarnations.find(""); last != device.incarnations.end())
-      device.next_slot = slot_behind(device.recent, last->second.last);
+      device.next_slot = slot_behind(device.recent, last->second.last, last->second.used);
 }
 
-// Which slot was written last is not stored: one that holds the source's last number, and behind it what was written
-// a round before, so not the next number.
-std::size_t Sources::slot_behind(const std::vector<Seen>& recent, std::int64_t last) {
+// `used` names the slot that was written last; see take(). Versions before 0.9 did not store it: there it is one that
+// holds the source's last number, and behind it what was written a round before, so not the next number.
+std::size_t Sources::slot_behind(const std::vector<Seen>& recent, std::int64_t last, std::int64_t used) {
+  if (recent.size() < recent_slots) return recent.size();
+  const std::size_t named = static_cast<std::size_t>(used) % recent_slots;
+  if (recent[named].number == last) return (named + 1) % recent_slots;
   std::size_t best = recent.size() % recent_slots;
   for (std::size_t slot = 0; slot < recent.size(); ++slot) {
     if (recent[slot].number != last) continue;
@@ -172,13 +175,19 @@ void Sources::forget(const Key& key) {
 void Sources::take(const Taken& in, const Config& config) {
   if (in.kind == SourceKind::plain) return;
   const Verdict verdict = may_send_late(in) ? judge(in) : Verdict{};
+  const bool is_remembered = in.kind == SourceKind::numbered && in.incarnation.empty();
+  if (const auto device = devices_.find(in.source); is_remembered && device != devices_.end()) {
+    // `used` only has to grow, so its remainder can store the message's slot without another row to write.
+    const auto slot = static_cast<std::int64_t>(device->second.next_slot);
+    used_ += (slot + recent_slots - (used_ + 1) % recent_slots) % recent_slots;
+  }
   Incarnation& state = touch(in.source, in.incarnation, config);
   if (!is_late(in, state.last)) {
     if (may_send_late(in)) track_holes(in, verdict, in.number < state.last);
     state.last = in.number;
   }
   state.ring = in.kind == SourceKind::ring;
-  if (in.kind == SourceKind::numbered && in.incarnation.empty()) remember(in);
+  if (is_remembered) remember(in);
 }
 
 void Sources::remember(const Taken& in) {

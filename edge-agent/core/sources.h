@@ -78,7 +78,7 @@ class Sources {
     std::vector<Verdict> holes;  // the latest of the present count, if the source may send late
   };
 
-  static std::size_t slot_behind(const std::vector<Seen>& recent, std::int64_t last);
+  static std::size_t slot_behind(const std::vector<Seen>& recent, std::int64_t last, std::int64_t used);
   std::span<const Seen> recent_of(const Taken&) const;
   // Whether the message fills a hole behind `last`, as opposed to starting a new count.
   bool is_late(const Taken&, std::int64_t last) const;
