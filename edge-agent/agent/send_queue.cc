@@ -113,8 +113,9 @@ void SendQueue::send() {
 bool SendQueue::send_one() {
   if (flights_.size() >= messages_max_) return false;
   const LinkBudget budget = ports_.budget();
+  const std::size_t finished_before = finished_.size();
   const std::vector<Candidate> waiting = candidates(budget);
-  if (waiting.empty()) return false;
+  if (waiting.empty() || finished_.size() > finished_before) return false;
   for (const Candidate& candidate : waiting)
     if (is_express(candidate, budget)) return publish(candidate, true);
   const Candidate& leader = waiting.front();

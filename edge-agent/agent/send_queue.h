@@ -42,7 +42,8 @@ class SendQueue {
   SendQueue(std::string agent, std::size_t messages_max, Ports ports);
 
   void add(Outgoing outgoing);
-  // Publishes as much as the link has room for.
+  // Publishes as much as the link has room for. It stops once it has dropped a batch, since an urgent one may be
+  // waiting for that place: call it again after take_finished().
   void send();
   // The MQTT server has taken this message.
   void taken(std::uint64_t ticket);

@@ -277,6 +277,30 @@ TEST(ThinLink, ABatchThatTheQueueHeldBackGoesBeforeLaterOnes) {
   EXPECT_EQ(b.batches.front().batch.first, held_back.batch.first);
 }
 
+TEST(ThinLink, APlaceThatADroppedBatchFreesIsOfferedBeforeMoreIsSent) {
+  int published = 0;
+  agent::SendQueue queue{
+      "a1",
+      20,
+      {[](agent::StreamId) { return agent::Rank{}; }, [](const agent::BatchRow& row) { return row.sequence > 0; },
+       [] { return agent::LinkBudget{}; },
+       [&](const std::string&, Bytes, std::optional<PartitionIndex>) {
+         return std::optional<std::uint64_t>(++published);
+       }}};
+  agent::BatchRow row;
+  for (row.sequence = 0; row.sequence < 2; ++row.sequence)
+    queue.add({{agent::StreamId{1}, static_cast<std::uint64_t>(row.sequence)},
+               "climate",
+               PartitionIndex{0},
+               Buffer(100),
+               row});
+  queue.send();
+  EXPECT_EQ(published, 0);
+  EXPECT_EQ(queue.take_finished().size(), 1U);
+  queue.send();
+  EXPECT_EQ(published, 1);
+}
+
 TEST_F(SendQueueTest, SendsWholeBatchesOnceOnlyReleasedGatewaysAnswer) {
   add(climate, 60'000);
   queue.listed(1, std::nullopt);
