@@ -280,6 +280,7 @@ void Checker::started(int agent) {
 void Checker::answered(int agent, const uplink::Answers& answers) {
   for (const auto& answer : answers.batches) {
     note_outdated_refusal(answer);
+    note_lasting_denial(answer);
     if (answer.error != 0) refused_.try_emplace({answer.batch.producer_id, answer.batch.first}, base_.now);
     if (answer.error == 0 && answer.batch.producer_epoch == uplink::event_epoch) {
       known_[agent].insert(answer.batch.producer_id);

@@ -153,6 +153,7 @@ class Checker {
   bool has_cause_to_fence(int agent, const agent::StreamRow& row, ProducerId id) const;
   bool must_split(int agent, const agent::StreamRow& row) const;
   void note_outdated_refusal(const uplink::BatchAnswer& answer);
+  void note_lasting_denial(const uplink::BatchAnswer& answer);
   void note_forgotten_id(int agent, const uplink::LookAnswer& look);
   void note_marks(int agent, const Store& store);
   bool forgotten_since(const Fact& fact, std::uint64_t of_device);
@@ -215,8 +216,9 @@ class Checker {
   std::map<std::pair<ProducerId, std::int64_t>, int>
       marked_on_;  // by batch: that count when it was marked as published
   struct Awaited {
-    Sequence first{0};  // It follows the last batch whose success has reached the agent.
-    int refusals = 0;   // as out of order, which have reached the agent since
+    Sequence first{0};       // It follows the last batch whose success has reached the agent.
+    int refusals = 0;        // as out of order, which have reached the agent since
+    Instant denied = never;  // the first refusal since, by a gateway that does not list the topic
   };
   std::map<ProducerId, Awaited> awaited_;
   Instant last_set_aside_{};

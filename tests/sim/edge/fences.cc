@@ -38,6 +38,14 @@ void Checker::note_outdated_refusal(const uplink::BatchAnswer& answer) {
     may_be_fenced_.insert(answer.batch.producer_id);
 }
 
+// Rule 6: the world hides topics from gateways for up to a minute, and an error that lasts 10 s begins a recovery.
+void Checker::note_lasting_denial(const uplink::BatchAnswer& answer) {
+  if (answer.error != static_cast<std::int16_t>(wire::ErrorCode::topic_authorization_failed)) return;
+  Instant& since = awaited_[answer.batch.producer_id].denied;
+  since = std::min(since, base_.now);
+  if (base_.now - since >= seconds(10)) may_be_fenced_.insert(answer.batch.producer_id);
+}
+
 // Rule 9: an id that the agent has had to forget looks like that of another life.
 void Checker::note_forgotten_id(int agent, const uplink::LookAnswer& look) {
   const Store& store = *stores_.at(agent);
