@@ -66,18 +66,22 @@ class Frameworks(recipes.Recipe):
             for name, folder in recipes.required(packages.frameworks).items()
         }
 
+    def await_numbers(self, loop, last):
+        def numbers():
+            return sorted(map(int, re.findall(r'^ams/\w+ .*"number": ?(\d+)', loop.log.read_text(), re.M)))
+
+        harness.until(lambda: loop.must_run() or numbers() == list(range(last + 1)), loop.tail)
+
     def test_each_loop_gets_every_event(self):
         agent = self.start_site()
         for number in range(10):  # Each is a batch of its own, and so has the binary header.
             self.send(agent, [{'stream': 'doors', 'device': 'front', 'number': number}])
         self.produce_late('doors', {'number': 10})
         loops = self.start_loops()
-        for loop in loops.values():
-
-            def numbers(loop=loop):
-                return sorted(map(int, re.findall(r'^ams/\w+ .*"number": ?(\d+)', loop.log.read_text(), re.M)))
-
-            harness.until(lambda loop=loop: loop.must_run() or numbers() == list(range(11)), loop.tail)
+        for last in range(10, 30):  # A loop may print the old events, and only then fail.
+            for loop in loops.values():
+                self.await_numbers(loop, last)
+            self.produce_late('doors', {'number': last + 1})
         self.assertIn(f'10}} {HAPPENED_MS}', loops['ClickHouse'].log.read_text())
 
     def test_the_query_for_telegraf_gives_the_time_of_the_reading(self):
