@@ -100,7 +100,7 @@ bool Checker::is_hidden_by_wrap(const Fact& missing) const {
   for (const auto& [id, fact] : made_) {
     if (fact->device != missing.device || fact->boot != missing.boot) continue;
     if (!keys_of_.contains(id)) {
-      lost += lost_at_site_.contains(id) ? 1 : 0;
+      lost += static_cast<std::int64_t>(lost_at_site_.count(id));
       continue;
     }
     if (id > missing.id) break;
