@@ -41,8 +41,9 @@ class Succession(UnionTest):
         self.world.add_user('lake', 'lake', '--topics', '*')
 
     def is_uploaded(self):
-        topic = json.loads(self.world.edgelog('topic', 'describe', 'climate', '--json'))
-        return topic['tiered_bytes'] and not topic['not_uploaded_bytes']
+        """A dry run asks for the current offsets, whereas `topic describe` may not yet count the last events."""
+        told = self.world.edgelog('topic', 'delete', 'climate', '--dry-run')
+        return 'in the bucket can be undeleted' in told and 'only on the disks' not in told
 
     def check(self, numbers, rows):
         """Readers get these from the lake alone, and analysts find so many rows."""
