@@ -3,7 +3,7 @@
 // the leader epochs, by which any console can tell later whether the log has gone back. After a restore,
 // it also holds its positions in the rows that only the lake has. One thread.
 #include "console/visit.h"
-#include "ops/lake/look_back.h"
+#include "lake/reader/look_back.h"
 
 namespace edgelog::ops::console {
 

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/text/strings.h"
-#include "ops/lake/holes.h"
+#include "lake/reader/holes.h"
 
 namespace edgelog::ops::console {
 

@@ -1,7 +1,7 @@
 #pragma once
 // How an answer names the events that the lake could not give. A viewer learns the period, but not the cause.
 #include "console/visit.h"
-#include "ops/lake/archive.h"
+#include "lake/reader/archive.h"
 
 namespace edgelog::ops::console {
 

@@ -1,6 +1,7 @@
 edgelog_library(edge-agent/core DEPENDS common_window common_record common_uplink)
 edgelog_library(edge-agent/port DEPENDS edge-agent_core)
-edgelog_library(edge-agent/agent HOT SUBFOLDERS hubs DEPENDS common_refill common_fleet common_json edge-agent_port edge-agent_core common_config ${CCTZ_LIBRARY} PkgConfig::EXPAT)
+edgelog_library(edge-agent/mapping HOT SUBFOLDERS hubs DEPENDS common_fleet common_json edge-agent_core common_config ${CCTZ_LIBRARY} PkgConfig::EXPAT)
+edgelog_library(edge-agent/agent HOT DEPENDS common_refill edge-agent_mapping edge-agent_port)
 
 # The mapping files as one source file: see mappings/shipped.h.
 file(GLOB mapping_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/mappings/*.toml)

@@ -26,6 +26,6 @@ set_target_properties(sync_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINA
 
 # Only ./run check runs these, on optimised programs. The preset quick builds one only when it is named.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG STREQUAL "-O0")
-  set_target_properties(test_cloud-broker_partition test_edge-agent_adapters test_connect_lake_tables test_power_cuts
+  set_target_properties(test_cloud-broker_partition test_edge-agent_adapters test_lake_tables test_power_cuts
     compat_gateway PROPERTIES EXCLUDE_FROM_ALL TRUE)
 endif()

@@ -13,8 +13,8 @@
 #include "common/enrol/form.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
-#include "connect/lake/rescue/accounting.h"
-#include "connect/lake/tables/records.h"
+#include "lake/rescue/accounting.h"
+#include "lake/tables/records.h"
 
 namespace edgelog::backup {
 namespace {

@@ -13,7 +13,7 @@
 #include "common/bucket/open.h"
 #include "common/io/files.h"
 #include "common/text/iso8601.h"
-#include "connect/lake/rescue/accounting.h"
+#include "lake/rescue/accounting.h"
 #include "ops/model/format.h"
 
 namespace edgelog::backup {

@@ -1,7 +1,7 @@
 #pragma once
 // The lake of this machine that a command works on.
 #include "cli/commands/call.h"
-#include "connect/lake/settings/settings.h"
+#include "lake/settings/settings.h"
 
 namespace edgelog::ops::cli {
 

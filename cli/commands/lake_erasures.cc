@@ -9,7 +9,7 @@
 #include "common/io/files.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
-#include "connect/lake/tables/records.h"
+#include "lake/tables/records.h"
 #include "ops/model/object.h"
 
 namespace edgelog::ops::cli {

@@ -13,9 +13,9 @@
 #include "cli/lake/files.h"
 #include "common/io/descriptor.h"
 #include "common/io/process.h"
-#include "connect/lake/rescue/copy.h"
-#include "connect/lake/rescue/repair.h"
-#include "connect/lake/tables/records.h"
+#include "lake/rescue/copy.h"
+#include "lake/rescue/repair.h"
+#include "lake/tables/records.h"
 
 namespace edgelog::ops::cli {
 namespace {

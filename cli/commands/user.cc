@@ -9,13 +9,13 @@
 #include "cli/lake/offer_rights.h"
 #include "common/config/quantity.h"
 #include "common/uplink/names.h"
+#include "lake/reader/offers.h"
 #include "ops/adapters/machine.h"
 #include "ops/kafka/brokers.h"
 #include "ops/kafka/sites.h"
 #include "ops/kafka/trail.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/users.h"
-#include "ops/lake/offers.h"
 
 namespace edgelog::ops::cli {
 namespace {

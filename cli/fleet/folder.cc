@@ -7,7 +7,7 @@
 #include <map>
 
 #include "common/text/lines.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/topic_filters.h"
 #include "edge-agent/mappings/bundle_mapping.h"
 
 namespace edgelog::ops::cli {

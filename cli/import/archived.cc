@@ -1,11 +1,11 @@
 #include "cli/import/archived.h"
 
-#include "common/lake/rows/fixed_columns.h"
-#include "common/lake/scan/record_maker.h"
 #include "common/text/history.h"
+#include "lake/reader/archive.h"
+#include "lake/reader/holes.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/scan/record_maker.h"
 #include "ops/adapters/terminal.h"
-#include "ops/lake/archive.h"
-#include "ops/lake/holes.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::importing {

@@ -1,9 +1,9 @@
 #pragma once
 // Counts the events of a file that the lake would drop, by the lake's own rules for erasures.
 #include "cli/import/file/event_file.h"
-#include "common/lake/rows/eraser.h"
-#include "common/lake/rows/fixed_columns.h"
-#include "common/lake/rows/row_maker.h"
+#include "lake/rows/eraser.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/rows/row_maker.h"
 
 namespace edgelog::ops::importing {
 

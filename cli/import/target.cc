@@ -4,10 +4,10 @@
 
 #include "cli/lake/queries.h"
 #include "common/text/numbers.h"
+#include "lake/reader/offers.h"
 #include "ops/kafka/declarations.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
-#include "ops/lake/offers.h"
 #include "ops/model/object.h"
 #include "ops/model/watched.h"
 

@@ -6,13 +6,13 @@
 
 #include "cli/lake/files.h"
 #include "common/io/files.h"
-#include "connect/lake/rescue/copy.h"
-#include "connect/lake/tables/records.h"
+#include "lake/reader/catalog_client.h"
+#include "lake/reader/lost_history.h"
+#include "lake/rescue/copy.h"
+#include "lake/tables/records.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/groups.h"
 #include "ops/kafka/topics.h"
-#include "ops/lake/catalog_client.h"
-#include "ops/lake/lost_history.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {

@@ -1,7 +1,7 @@
 #pragma once
 // Gives a lake in a folder the table of another lake, through that lake's catalog. It never merges two tables.
-#include "connect/lake/settings/settings.h"
-#include "ops/lake/offers.h"
+#include "lake/reader/offers.h"
+#include "lake/settings/settings.h"
 
 namespace edgelog::ops::cli {
 

@@ -6,9 +6,9 @@
 
 #include "common/bucket/retrying.h"
 #include "common/config/table.h"
-#include "common/lake/rows/fixed_columns.h"
 #include "common/text/iso8601.h"
-#include "connect/lake/rescue/accounting.h"
+#include "lake/rescue/accounting.h"
+#include "lake/rows/fixed_columns.h"
 #include "ops/adapters/terminal.h"
 #include "ops/model/format.h"
 

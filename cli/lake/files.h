@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "common/csv/writer.h"
-#include "common/lake/rows/eraser.h"
-#include "connect/lake/settings/settings.h"
+#include "lake/rows/eraser.h"
+#include "lake/settings/settings.h"
 
 namespace edgelog::ops::cli {
 

@@ -1,6 +1,6 @@
 #pragma once
 // What `edgelog topic` says of the lakes that keep a topic for union reads.
-#include "ops/lake/offers.h"
+#include "lake/reader/offers.h"
 
 namespace edgelog::ops::cli {
 

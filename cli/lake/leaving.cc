@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "cli/lake/kept_topics.h"
-#include "ops/lake/log_start.h"
-#include "ops/lake/lost_history.h"
+#include "lake/reader/log_start.h"
+#include "lake/reader/lost_history.h"
 
 namespace edgelog::ops::cli {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 // The lakes that `edgelog setup` has made on servers that leave the cluster.
-#include "ops/lake/offers.h"
+#include "lake/reader/offers.h"
 
 namespace edgelog::ops::cli {
 

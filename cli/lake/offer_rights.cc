@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "lake/reader/offers.h"
 #include "ops/kafka/trail.h"
-#include "ops/lake/offers.h"
 
 namespace edgelog::ops::cli {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <set>
 
+#include "lake/reader/lost_history.h"
 #include "ops/kafka/topics.h"
-#include "ops/lake/lost_history.h"
 
 namespace edgelog::ops::migrating {
 namespace {

@@ -10,11 +10,11 @@
 #include "connect/adapters/instance_id.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/adapters/sqlite_cache.h"
-#include "connect/lake/writer/lake.h"
 #include "connect/sink/sink.h"
 #include "connect/source/changes.h"
 #include "connect/source/source.h"
 #include "connect/worker/kinds.h"
+#include "lake/writer/lake.h"
 
 namespace edgelog::connect {
 namespace {

@@ -3,8 +3,8 @@
 #include <fmt/ranges.h>
 
 #include "common/text/host.h"
-#include "connect/catalog/service.h"
-#include "connect/catalog/survey.h"
+#include "lake/catalog/service.h"
+#include "lake/catalog/survey.h"
 
 namespace edgelog::connect {
 

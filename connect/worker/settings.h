@@ -8,8 +8,8 @@
 
 #include "common/base/time.h"
 #include "common/config/quantity.h"
-#include "connect/catalog/settings.h"
-#include "connect/lake/settings/settings.h"
+#include "lake/catalog/settings.h"
+#include "lake/settings/settings.h"
 
 namespace edgelog::connect {
 

@@ -8,11 +8,11 @@
 #include "common/rdkafka/writer.h"
 #include "connect/adapters/http_webhook.h"
 #include "connect/adapters/postgres_changes.h"
-#include "connect/catalog/service.h"
-#include "connect/lake/writer/lake.h"
 #include "connect/sink/sink.h"
 #include "connect/worker/connectors.h"
 #include "connect/worker/trial_sink.h"
+#include "lake/catalog/service.h"
+#include "lake/writer/lake.h"
 
 namespace edgelog::connect {
 namespace {

@@ -22,7 +22,7 @@ from machine import Service, SetupError, say
 from texts import ETC, Place
 
 PORT = 8181
-FOLDER = Path('/var/lib/edgelog-connect/lake')
+FOLDER = Path('/var/lib/edgelog-lake')
 FSTAB = Path('/etc/fstab')
 MARK = '  # `edgelog setup --lake` adds to this line'
 TOPIC_NAME = re.compile(r'[\w-][\w.-]{0,248}', re.A)
@@ -92,7 +92,7 @@ def check(topics: list[str], flag: str = '--lake') -> None:
 def copy_certificate() -> None:
     """The catalog notices a renewed certificate by itself."""
     for ending in ('key', 'pem'):
-        text, copy = (server.CA / f'server.{ending}').read_text(), ETC / f'connect/catalog.{ending}'
+        text, copy = (server.CA / f'server.{ending}').read_text(), ETC / f'lake/catalog.{ending}'
         if not copy.exists() or copy.read_text() != text:
             machine.replace(copy, text, copy.parent.stat().st_gid)
 

@@ -16,8 +16,8 @@
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/adapters/mapping_remarks.h"
-#include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/mapping_file.h"
+#include "edge-agent/mapping/topic_filters.h"
 #include "edge-agent/mappings/shipped.h"
 
 namespace edgelog::agent {

@@ -9,10 +9,10 @@
 #include "common/net/proxy.h"
 #include "edge-agent/adapters/input_kind.h"
 #include "edge-agent/adapters/inputs/http_input_options.h"
-#include "edge-agent/agent/mapping_options.h"
 #include "edge-agent/agent/server_ring.h"
 #include "edge-agent/commands/rule.h"
 #include "edge-agent/core/config.h"
+#include "edge-agent/mapping/mapping_options.h"
 
 namespace edgelog::agent {
 

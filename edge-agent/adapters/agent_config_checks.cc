@@ -8,7 +8,7 @@
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/line_feed.h"
 #include "edge-agent/adapters/site_inputs.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {

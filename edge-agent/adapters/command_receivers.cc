@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "common/io/loop.h"
-#include "edge-agent/agent/hubs/hub_status.h"
 #include "edge-agent/commands/dispatcher.h"
+#include "edge-agent/mapping/hubs/hub_status.h"
 
 namespace edgelog::agent {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "edge-agent/agent/json_text.h"
+#include "edge-agent/mapping/json_text.h"
 
 namespace edgelog::agent {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "common/base/bytes.h"
-#include "edge-agent/agent/json.h"
+#include "edge-agent/mapping/json.h"
 
 namespace edgelog::agent {
 

@@ -10,7 +10,7 @@
 #include "common/base/metrics.h"
 #include "edge-agent/adapters/command_outlet.h"
 #include "edge-agent/agent/driver.h"
-#include "edge-agent/agent/input_notes.h"
+#include "edge-agent/mapping/input_notes.h"
 
 namespace edgelog::agent {
 

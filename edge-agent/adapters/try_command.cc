@@ -14,10 +14,10 @@
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/agent/event_headers.h"
-#include "edge-agent/agent/hubs/entity_advice.h"
-#include "edge-agent/agent/json_text.h"
-#include "edge-agent/agent/mapping_review.h"
-#include "edge-agent/agent/translator.h"
+#include "edge-agent/mapping/hubs/entity_advice.h"
+#include "edge-agent/mapping/json_text.h"
+#include "edge-agent/mapping/mapping_review.h"
+#include "edge-agent/mapping/translator.h"
 #include "edge-agent/mappings/shipped.h"
 
 namespace edgelog::agent {

@@ -6,8 +6,8 @@
 
 #include "common/text/time_bounds.h"
 #include "common/text/uncertain_time.h"
-#include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/run.h"
+#include "edge-agent/mapping/mapping.h"
 
 namespace edgelog::agent {
 

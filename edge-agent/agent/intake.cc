@@ -9,8 +9,8 @@
 #include "common/base/hash.h"
 #include "common/uplink/late_numbers.h"
 #include "common/uplink/names.h"
-#include "edge-agent/agent/gap_record.h"
-#include "edge-agent/agent/mapping_secrets.h"
+#include "edge-agent/mapping/gap_record.h"
+#include "edge-agent/mapping/mapping_secrets.h"
 
 namespace edgelog::agent {
 namespace {

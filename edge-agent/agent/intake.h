@@ -14,16 +14,16 @@
 #include "common/base/metrics.h"
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/agent/event_headers.h"
-#include "edge-agent/agent/hubs/entity_advice.h"
-#include "edge-agent/agent/hubs/hub_watch.h"
 #include "edge-agent/agent/intake_topics.h"
 #include "edge-agent/agent/last_events.h"
-#include "edge-agent/agent/mapping.h"
-#include "edge-agent/agent/mapping_trial.h"
 #include "edge-agent/agent/recent_messages.h"
 #include "edge-agent/agent/republished.h"
-#include "edge-agent/agent/retained_states.h"
-#include "edge-agent/agent/translator.h"
+#include "edge-agent/mapping/hubs/entity_advice.h"
+#include "edge-agent/mapping/hubs/hub_watch.h"
+#include "edge-agent/mapping/mapping.h"
+#include "edge-agent/mapping/mapping_trial.h"
+#include "edge-agent/mapping/retained_states.h"
+#include "edge-agent/mapping/translator.h"
 
 namespace edgelog::agent {
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "edge-agent/agent/json.h"
+#include "edge-agent/mapping/json.h"
 
 namespace edgelog::agent {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "common/base/time.h"
-#include "edge-agent/agent/mapping.h"
+#include "edge-agent/mapping/mapping.h"
 
 namespace edgelog::agent {
 

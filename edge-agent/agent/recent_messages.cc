@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
-#include "edge-agent/agent/mapping_secrets.h"
+#include "edge-agent/mapping/mapping_secrets.h"
 
 namespace edgelog::agent {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "edge-agent/agent/translator.h"
+#include "edge-agent/mapping/translator.h"
 
 namespace edgelog::agent {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/base/hash.h"
-#include "edge-agent/agent/device_time.h"
+#include "edge-agent/mapping/device_time.h"
 
 namespace edgelog::agent {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "edge-agent/agent/mapping.h"
 #include "edge-agent/core/inputs.h"
+#include "edge-agent/mapping/mapping.h"
 
 namespace edgelog::agent {
 

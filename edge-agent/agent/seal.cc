@@ -9,7 +9,7 @@
 #include "common/text/time_bounds.h"
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
-#include "edge-agent/agent/json.h"
+#include "edge-agent/mapping/json.h"
 
 namespace edgelog::agent {
 namespace {

@@ -9,8 +9,8 @@
 #include "common/fleet/records.h"
 #include "edge-agent/adapters/agent_config_checks.h"
 #include "edge-agent/adapters/site_inputs.h"
-#include "edge-agent/agent/mapping_secrets.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/mapping_secrets.h"
+#include "edge-agent/mapping/topic_filters.h"
 #include "edge-agent/mappings/bundle_mapping.h"
 
 namespace edgelog::agent {

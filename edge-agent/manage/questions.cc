@@ -8,9 +8,9 @@
 #include "common/base/recent_log.h"
 #include "common/enrol/signed.h"
 #include "common/json/writer.h"
-#include "edge-agent/agent/hubs/entity_changes.h"
 #include "edge-agent/manage/replay.h"
 #include "edge-agent/manage/shown_settings.h"
+#include "edge-agent/mapping/hubs/entity_changes.h"
 
 namespace edgelog::agent {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "common/fleet/bundle.h"
-#include "edge-agent/agent/mapping_file.h"
+#include "edge-agent/mapping/mapping_file.h"
 #include "edge-agent/mappings/shipped.h"
 
 namespace edgelog::agent {

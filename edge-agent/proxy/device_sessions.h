@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "edge-agent/agent/input_notes.h"
+#include "edge-agent/mapping/input_notes.h"
 
 namespace edgelog::agent {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {

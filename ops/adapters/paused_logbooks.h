@@ -3,7 +3,7 @@
 #include <memory>
 #include <mutex>
 
-#include "ops/lake/logbook_reading.h"
+#include "lake/reader/logbook_reading.h"
 
 namespace edgelog::ops {
 

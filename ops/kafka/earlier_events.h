@@ -1,5 +1,5 @@
 #pragma once
-// Where a Scan gets the events that the log no longer has. ops/lake implements it.
+// Where a Scan gets the events that the log no longer has. lake/reader implements it.
 #include <deque>
 
 #include "ops/kafka/reader.h"

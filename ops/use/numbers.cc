@@ -3,9 +3,9 @@
 #include <cmath>
 
 #include "common/text/numbers.h"
+#include "lake/reader/numbers.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
-#include "ops/lake/numbers.h"
 #include "ops/model/happened.h"
 #include "ops/model/object.h"
 

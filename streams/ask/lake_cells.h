@@ -2,7 +2,7 @@
 // Reads the cells of a row group's columns. Inline, because it runs for each row. One thread.
 #include <vector>
 
-#include "common/lake/rows/rows.h"
+#include "lake/rows/rows.h"
 #include "streams/ask/byte_writer.h"
 #include "streams/ask/survey.h"
 #include "streams/ask/typed_values.h"

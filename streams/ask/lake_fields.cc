@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/lake/rows/fixed_columns.h"
 #include "common/sites/selection.h"
+#include "lake/rows/fixed_columns.h"
 
 namespace edgelog::streams {
 namespace {

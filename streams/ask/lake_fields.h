@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "common/lake/rows/rows.h"
-#include "common/lake/scan/selection.h"
+#include "lake/rows/rows.h"
+#include "lake/scan/selection.h"
 #include "streams/ask/scope.h"
 #include "streams/ask/survey.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "common/lake/rows/fixed_columns.h"
-#include "common/lake/scan/record_maker.h"
 #include "common/text/strings.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/scan/record_maker.h"
 
 namespace edgelog::streams {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 // Finds out whether rows of the lake make a scope void; see Scope::columns. All sites share a table's columns, so only
 // a cell in a row of the scope's sites counts.
-#include "ops/lake/archive.h"
+#include "lake/reader/archive.h"
 #include "streams/ask/scope.h"
 
 namespace edgelog::streams {

@@ -3,8 +3,8 @@
 #include <cmath>
 #include <map>
 
-#include "common/lake/rows/fixed_columns.h"
-#include "common/lake/scan/record_maker.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/scan/record_maker.h"
 #include "streams/ask/lake_cells.h"
 #include "streams/ask/lake_skipping.h"
 

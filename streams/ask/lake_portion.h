@@ -1,7 +1,7 @@
 #pragma once
 // Takes a row group of the lake into a portion, column by column and without JSON. Only the few rows that the typed
 // columns do not hold in full become records again. Any thread.
-#include "ops/lake/archive.h"
+#include "lake/reader/archive.h"
 #include "streams/ask/lake_fields.h"
 #include "streams/ask/portion.h"
 

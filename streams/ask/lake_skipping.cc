@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/lake/rows/fixed_columns.h"
 #include "common/sites/selection.h"
+#include "lake/rows/fixed_columns.h"
 
 namespace edgelog::streams {
 namespace {

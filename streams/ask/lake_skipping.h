@@ -1,7 +1,7 @@
 #pragma once
 // Skips the row groups that a lake::Selection cannot: for a device of any site, for a site in any case of letters, and
 // for a site in a table whose rows may name their own. Pure.
-#include "common/lake/scan/piece.h"
+#include "lake/scan/piece.h"
 #include "streams/ask/scope.h"
 
 namespace edgelog::streams {

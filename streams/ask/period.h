@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "ops/lake/archive.h"
+#include "lake/reader/archive.h"
 #include "streams/ask/portion.h"
 #include "streams/core/ranges.h"
 

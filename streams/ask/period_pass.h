@@ -1,6 +1,6 @@
 #pragma once
 // One read of a source by a period: first the lake's share of a scope, and then the log's.
-#include "ops/lake/archive.h"
+#include "lake/reader/archive.h"
 #include "streams/ask/period.h"
 
 namespace edgelog::streams {

@@ -25,7 +25,7 @@ set_target_properties(edgelog-sites PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_
 add_executable(edgelog-reads-years EXCLUDE_FROM_ALL)
 edgelog_compile(edgelog-reads-years optimised reads_years.cc)
 add_dependencies(benchmarks edgelog-reads-years)
-target_link_libraries(edgelog-reads-years PRIVATE edgelog_flags connect_lake_tables)
+target_link_libraries(edgelog-reads-years PRIVATE edgelog_flags lake_tables)
 set_target_properties(edgelog-reads-years PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_executable(edgelog-reads-fleet EXCLUDE_FROM_ALL)
 edgelog_compile(edgelog-reads-fleet optimised reads_fleet.cc)

@@ -199,7 +199,7 @@ def report_goal(what: str, figure: str, goal: str, met: bool) -> None:
 
 def simulated_year(bin_dir: Path) -> None:
     """The unit test prints its figures. It commits every two hours here, and each minute in the test lake.year."""
-    test = bin_dir.parent / 'tests/test_connect_lake_tables'
+    test = bin_dir.parent / 'tests/test_lake_tables'
     if not test.exists():
         say(f'simulated year: not run, because {test} is not built; ./run test builds it')
         return

@@ -10,7 +10,7 @@
 #include "common/base/prng.h"
 #include "common/bucket/open.h"
 #include "common/text/numbers.h"
-#include "connect/lake/tables/topic_table.h"
+#include "lake/tables/topic_table.h"
 
 namespace edgelog::lake {
 namespace {

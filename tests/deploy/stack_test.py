@@ -324,7 +324,7 @@ class Demo(unittest.TestCase):
     def test_a_pipe_gets_the_progress_of_the_build(self):
         with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()) as out:
             tools, screen = Tools(Path(BIN), '127.0.0.1:1', base_port(), Path(folder), ['doors'], must_build=True), Screen()
-            tools.build.command = ['echo', '   [7/31] ops_lake.cc.o, about 5 min left']
+            tools.build.command = ['echo', '   [7/31] lake_reader.cc.o, about 5 min left']
             tools.begin_build()
             tools.build.child.wait(SECONDS)
             screen.last_line -= QUIET_SECONDS

@@ -19,7 +19,7 @@
 #include "common/io/files.h"
 #include "common/sasl/scram.h"
 #include "edge-agent/adapters/inputs/mqtt_proxy.h"
-#include "edge-agent/agent/mapping_file.h"
+#include "edge-agent/mapping/mapping_file.h"
 
 namespace edgelog::agent::login_check {
 

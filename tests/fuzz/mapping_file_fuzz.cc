@@ -1,6 +1,6 @@
 // A mapping file, or anything else that somebody names as one: read, or refused with what is wrong.
 #include "common/base/assert.h"
-#include "edge-agent/agent/mapping_file.h"
+#include "edge-agent/mapping/mapping_file.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace edgelog;

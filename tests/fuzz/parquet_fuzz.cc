@@ -4,14 +4,14 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
-#include "common/lake/iceberg/manifest.h"
-#include "common/lake/parquet/encodings.h"
-#include "common/lake/parquet/reader.h"
-#include "common/lake/parquet/writer.h"
-#include "common/lake/requests/request.h"
-#include "common/lake/rows/eraser.h"
-#include "common/lake/rows/fixed_columns.h"
-#include "common/lake/rows/row_maker.h"
+#include "lake/iceberg/manifest.h"
+#include "lake/parquet/encodings.h"
+#include "lake/parquet/reader.h"
+#include "lake/parquet/writer.h"
+#include "lake/requests/request.h"
+#include "lake/rows/eraser.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/rows/row_maker.h"
 
 namespace {
 

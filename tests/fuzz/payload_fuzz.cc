@@ -6,10 +6,10 @@
 #include "common/base/assert.h"
 #include "common/text/strings.h"
 #include "edge-agent/adapters/json_parser.h"
-#include "edge-agent/agent/hubs/hub_status.h"
-#include "edge-agent/agent/hubs/renamed_detectors.h"
-#include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/translator.h"
+#include "edge-agent/mapping/hubs/hub_status.h"
+#include "edge-agent/mapping/hubs/renamed_detectors.h"
+#include "edge-agent/mapping/mapping_file.h"
+#include "edge-agent/mapping/translator.h"
 #include "edge-agent/mappings/shipped.h"
 
 namespace {

@@ -4,8 +4,8 @@
 #include "common/base/assert.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "edge-agent/agent/hubs/entity_model.h"
-#include "edge-agent/agent/hubs/value_template.h"
+#include "edge-agent/mapping/hubs/entity_model.h"
+#include "edge-agent/mapping/hubs/value_template.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace edgelog;

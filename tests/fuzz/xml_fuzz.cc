@@ -1,8 +1,8 @@
 // Any bytes as XML. What is accepted becomes a JSON object, and is still one without its secrets.
 #include "common/base/assert.h"
 #include "edge-agent/adapters/json_parser.h"
-#include "edge-agent/agent/mapping_secrets.h"
-#include "edge-agent/agent/payload_xml.h"
+#include "edge-agent/mapping/mapping_secrets.h"
+#include "edge-agent/mapping/payload_xml.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace edgelog;

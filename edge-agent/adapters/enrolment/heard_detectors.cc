@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "common/text/printable.h"
-#include "edge-agent/agent/standing_alarms.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/standing_alarms.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {

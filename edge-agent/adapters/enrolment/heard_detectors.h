@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "edge-agent/agent/hubs/entities.h"
+#include "edge-agent/mapping/hubs/entities.h"
 
 namespace edgelog::agent {
 

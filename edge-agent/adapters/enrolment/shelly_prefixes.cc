@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/mapping_options.h"
-#include "edge-agent/agent/mapping_secrets.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/mapping_file.h"
+#include "edge-agent/mapping/mapping_options.h"
+#include "edge-agent/mapping/mapping_secrets.h"
+#include "edge-agent/mapping/topic_filters.h"
 #include "edge-agent/mappings/shipped.h"
 
 namespace edgelog::agent {

@@ -8,8 +8,8 @@
 #include "common/text/printable.h"
 #include "edge-agent/adapters/enrolment/same_machine.h"
 #include "edge-agent/adapters/enrolment/shelly_prefixes.h"
-#include "edge-agent/agent/hubs/announcement.h"
-#include "edge-agent/agent/mapping_secrets.h"
+#include "edge-agent/mapping/hubs/announcement.h"
+#include "edge-agent/mapping/mapping_secrets.h"
 
 namespace edgelog::agent {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/text/strings.h"
-#include "edge-agent/agent/json_text.h"
+#include "edge-agent/mapping/json_text.h"
 
 namespace edgelog::agent {
 namespace {

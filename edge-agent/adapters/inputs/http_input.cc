@@ -13,8 +13,8 @@
 #include "common/text/host.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/posted_body.h"
-#include "edge-agent/agent/gap_record.h"
 #include "edge-agent/core/refusals.h"
+#include "edge-agent/mapping/gap_record.h"
 
 namespace edgelog::agent {
 namespace {

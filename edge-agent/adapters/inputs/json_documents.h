@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "common/text/lines.h"
-#include "edge-agent/agent/json_text.h"
+#include "edge-agent/mapping/json_text.h"
 
 namespace edgelog::agent {
 

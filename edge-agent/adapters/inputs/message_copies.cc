@@ -9,7 +9,7 @@
 #include "common/mqtt/filter_ids.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "edge-agent/agent/topic_pattern.h"
+#include "edge-agent/mapping/topic_pattern.h"
 
 namespace edgelog::agent {
 namespace {

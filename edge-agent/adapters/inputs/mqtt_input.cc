@@ -8,7 +8,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "edge-agent/agent/input_coverage.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {

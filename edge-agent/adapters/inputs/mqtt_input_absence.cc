@@ -5,7 +5,7 @@
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "edge-agent/adapters/inputs/mqtt_input.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {

@@ -9,7 +9,7 @@
 #include "common/sasl/scram.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
-#include "edge-agent/agent/mapping_secrets.h"
+#include "edge-agent/mapping/mapping_secrets.h"
 
 namespace edgelog::agent {
 namespace {

@@ -8,10 +8,10 @@
 #include "common/text/encoding.h"
 #include "common/text/utf8.h"
 #include "edge-agent/adapters/inputs/json_documents.h"
-#include "edge-agent/agent/gap_record.h"
-#include "edge-agent/agent/payload_charset.h"
-#include "edge-agent/agent/payload_forms.h"
-#include "edge-agent/agent/payload_xml.h"
+#include "edge-agent/mapping/gap_record.h"
+#include "edge-agent/mapping/payload_charset.h"
+#include "edge-agent/mapping/payload_forms.h"
+#include "edge-agent/mapping/payload_xml.h"
 
 namespace edgelog::agent {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "common/http/message.h"
 #include "edge-agent/adapters/inputs/forms.h"
-#include "edge-agent/agent/translator.h"
+#include "edge-agent/mapping/translator.h"
 
 namespace edgelog::agent {
 

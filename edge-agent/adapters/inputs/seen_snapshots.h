@@ -9,7 +9,7 @@
 #include "common/base/hash.h"
 #include "common/mqtt/filter_ids.h"
 #include "common/mqtt/packets.h"
-#include "edge-agent/agent/retained_states.h"
+#include "edge-agent/mapping/retained_states.h"
 
 namespace edgelog::agent {
 

@@ -9,7 +9,7 @@
 
 #include "common/base/log.h"
 #include "common/io/files.h"
-#include "edge-agent/agent/topic_pattern.h"
+#include "edge-agent/mapping/topic_pattern.h"
 
 namespace edgelog::agent {
 namespace {

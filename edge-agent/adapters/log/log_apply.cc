@@ -10,7 +10,7 @@
 #include "edge-agent/adapters/log/log_rows.h"
 #include "edge-agent/adapters/log/log_sql.h"
 #include "edge-agent/adapters/log/log_times.h"
-#include "edge-agent/agent/gap_record.h"
+#include "edge-agent/mapping/gap_record.h"
 
 namespace edgelog::agent {
 namespace {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "edge-agent/adapters/mapping_remarks.h"
-#include "edge-agent/agent/mapping_file.h"
+#include "edge-agent/mapping/mapping_file.h"
 #include "edge-agent/mappings/shipped.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 

@@ -1,5 +1,5 @@
 // Device times as payloads write them, and time zones across their changes.
-#include "edge-agent/agent/device_time.h"
+#include "edge-agent/mapping/device_time.h"
 
 #include <gtest/gtest.h>
 

@@ -18,8 +18,8 @@
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/adapters/log/log_apply.h"
-#include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/intake.h"
+#include "edge-agent/mapping/gap_record.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 
 namespace edgelog::agent {

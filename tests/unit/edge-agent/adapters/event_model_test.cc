@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "common/text/strings.h"
-#include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/mapping_secrets.h"
-#include "edge-agent/agent/mapping_types.h"
-#include "edge-agent/agent/payload_xml.h"
+#include "edge-agent/mapping/mapping_file.h"
+#include "edge-agent/mapping/mapping_secrets.h"
+#include "edge-agent/mapping/mapping_types.h"
+#include "edge-agent/mapping/payload_xml.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 
 namespace edgelog::agent {

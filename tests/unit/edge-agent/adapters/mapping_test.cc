@@ -1,11 +1,11 @@
 // The mappings that ship, from delivered bytes to events, with the parser that the agent uses.
-#include "edge-agent/agent/mapping.h"
+#include "edge-agent/mapping/mapping.h"
 
 #include <gtest/gtest.h>
 
 #include "edge-agent/adapters/json_parser.h"
-#include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mapping/mapping_file.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {

@@ -1,5 +1,5 @@
 // Which retained messages are events for a subscriber, with the notes in a real log.
-#include "edge-agent/agent/retained_states.h"
+#include "edge-agent/mapping/retained_states.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Sparkplug B payloads as the specification's chapter 6 gives them, encoded here field by field.
-#include "edge-agent/agent/sparkplug.h"
+#include "edge-agent/mapping/sparkplug.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

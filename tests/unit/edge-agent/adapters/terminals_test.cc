@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "edge-agent/agent/mapping_options.h"
-#include "edge-agent/agent/payload_charset.h"
+#include "edge-agent/mapping/mapping_options.h"
+#include "edge-agent/mapping/payload_charset.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 
 namespace edgelog::agent {

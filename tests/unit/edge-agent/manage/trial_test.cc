@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "edge-agent/adapters/inputs/session_notes.h"
-#include "edge-agent/agent/mapping_file.h"
+#include "edge-agent/mapping/mapping_file.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 #include "tests/unit/edge-agent/adapters/log_bench.h"
 

@@ -1,4 +1,0 @@
-edgelog_library(connect/lake/tables DEPENDS common_refill common_lake_scan)
-edgelog_library(connect/lake/rescue DEPENDS connect_lake_tables)
-edgelog_library(connect/lake/settings DEPENDS common_bucket common_config)
-edgelog_library(connect/lake/writer DEPENDS connect_lake_settings connect_lake_tables connect_sink ops_lake common_io common_rdkafka common_worker)

@@ -1,0 +1,303 @@
+#include "edge-agent/mapping/translator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "edge-agent/mapping/gap_record.h"
+#include "edge-agent/mapping/json_text.h"
+#include "edge-agent/mapping/mapping_lists.h"
+#include "edge-agent/mapping/mapping_observer.h"
+#include "edge-agent/mapping/mapping_secrets.h"
+#include "edge-agent/mapping/payload_charset.h"
+#include "edge-agent/mapping/payload_forms.h"
+#include "edge-agent/mapping/payload_xml.h"
+#include "edge-agent/mapping/standing_alarms.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t delivery_topic_bytes_max = 1024;
+constexpr std::size_t reused_messages_max = 16, reused_delivery_bytes_max = 256 << 10;
+
+}  // namespace
+
+Translator::Translator(Mapping mapping, std::string site, std::size_t message_bytes_max, ParseJson parse)
+    : mapping_(std::make_shared<const Mapping>(std::move(mapping))),
+      site_(std::move(site)),
+      message_bytes_max_(message_bytes_max),
+      parse_(std::move(parse)) {
+  object_.positions = mapping_->positions;
+  entities_->announced().use(*mapping_);
+}
+
+std::shared_ptr<const Mapping> Translator::exchange(std::shared_ptr<const Mapping> mapping) {
+  object_.positions = mapping->positions;
+  if (mapping->entities.used()) entities_->announced().use(*mapping);
+  return std::exchange(mapping_, std::move(mapping));
+}
+
+std::span<Translated> Translator::translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
+                                            WallMillis now) {
+  topic_ = topic;
+  now_ = now;
+  count_ = bytes_in_ = bytes_out_ = 0;
+  entities_->discard();
+  for (const Payload& payload : payloads) {
+    bytes_in_ += payload.bytes.size();
+    if (!overflows()) translate_one(payload, retained);
+  }
+  translate_missed_alarm();
+  if (overflows()) {
+    count_ = 0;
+    add_message({payloads.front().bytes, bytes_in_})
+        .refuse(reason_too_large, fmt::format("(more than {} messages or {} bytes of events at once)",
+                                              messages_per_delivery_max, message_bytes_max_ + list_growth_bytes_max));
+  }
+  for (Translated& message : std::span(messages_).first(count_))
+    if (message.verdict == Mapped::Verdict::refused) add_advice(message);
+  if (mapping_->republished.topic.empty()) release_parsed();  // nobody asks for last_parsed()
+  return {messages_.data(), count_};
+}
+
+bool Translator::overflows() const {
+  return count_ > messages_per_delivery_max || bytes_out_ > message_bytes_max_ + list_growth_bytes_max;
+}
+
+void Translator::release() {
+  const bool large = bytes_in_ > reused_delivery_bytes_max;
+  if (large || messages_.size() > reused_messages_max) std::vector<Translated>().swap(messages_);
+  release_parsed();
+}
+
+void Translator::release_parsed() {
+  if (bytes_in_ <= reused_delivery_bytes_max) return;
+  std::string().swap(decoded_);
+  std::string().swap(recoded_);
+  std::string().swap(without_secrets_);
+  parse_({}, object_);  // the parser frees a large buffer when it reads the next document
+}
+
+Translated& Translator::add_message(const Payload& payload) {
+  if (messages_.size() == count_) messages_.emplace_back();
+  Translated& message = messages_[count_++];
+  message.verdict = Mapped::Verdict::ignored;
+  message.reason = {};
+  message.count = 0;
+  message.payload = {payload.bytes, std::max(payload.whole_bytes, payload.bytes.size())};
+  message.numbered = message.snapshot = message.restarts = message.follows = message.heartbeat = message.detector =
+      false;
+  message.identity.reset();
+  for (std::string* text : {&message.device, &message.confirm, &message.element, &message.hub}) text->clear();
+  return message;
+}
+
+void Translator::translate_one(const Payload& payload, bool retained) {
+  Translated& message = add_message(payload);
+  message.snapshot = retained && !mapping_->snapshots;  // it comes at every connection, so it is no dead letter either
+  if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
+    return message.snapshot ? void() : message.refuse("topic too long or not UTF-8");
+  if (names_a_secret(mapping_->secrets, topic_)) return;
+  const bool discovery = mapping_->device_classes && DeviceClasses::is_discovery(topic_);
+  if (discovery || (mapping_->device_classes && DeviceClasses::is_attribute(topic_))) learn_classes(payload);
+  if (!topic_.empty() && topic_ == mapping_->models.list_topic) return learn_models(payload);
+  const TopicRule* rule = mapping_->match(topic_, captures_, true);
+  if (rule == nullptr && entities_->concerns(*mapping_, topic_)) return translate_entities(payload, retained);
+  if (rule == nullptr && (discovery || message.snapshot || (!topic_.empty() && topic_ == mapping_->hub.topic))) return;
+  if (rule == nullptr) return message.refuse(reason_no_rule);
+  if (rule->ignore && rule->bare.empty()) return;
+  const bool cleared = payload.bytes.empty() && payload.fault.empty() &&
+                       (mapping_->ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
+  if (message.snapshot || cleared) return;
+  if (mapping_->device_classes) classes_.remember(topic_, trim_payload(as_text(payload.bytes)));
+
+  mapping_->name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
+  if (!payload.fault.empty()) return message.refuse(payload.fault);
+  decoded_.clear();
+  const TopicRule& first_rule = *rule;
+  const std::string_view reason = decode_within_limit(rule, message.payload);
+  if (reason == reason_too_large) return message.refuse(reason, size_fault(first_rule, message.payload));
+  if (!reason.empty()) return message.refuse(reason);
+  if (rule == nullptr) return message.refuse(reason_no_rule);
+  if (rule->ignore) return;
+  const bool plain_text = object_.bare && decoded_.empty() && object_.fields.front().kind == JsonKind::string &&
+                          !trim_payload(as_text(payload.bytes)).starts_with('"');
+  if (payload.json && plain_text) return message.refuse("not valid JSON");
+  message.restarts = rule->sparkplug && Sparkplug::is_node_birth(topic_);
+  if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list);
+  apply(*rule);
+}
+
+bool Translator::may_make_events(std::string_view topic) {
+  const TopicRule* rule = mapping_->match(topic, captures_, true);
+  const bool has_use = rule == nullptr ? entities_->is_state(*mapping_, topic) : !rule->ignore || !rule->bare.empty();
+  return has_use && !names_a_secret(mapping_->secrets, topic);
+}
+
+// An empty message removes an entity. One that cannot be read changes nothing, as in Home Assistant.
+void Translator::learn_classes(const Payload& payload) {
+  if (payload.bytes.empty()) return classes_.learn(topic_, {});
+  if (parse_(payload.bytes, object_).empty()) classes_.learn(topic_, object_);
+}
+
+void Translator::learn_models(const Payload& payload) {
+  models_.learn(mapping_->models, trim_payload(as_text(payload.bytes)), [this](std::string_view element) {
+    return parse_(as_bytes(element), object_).empty() && !object_.bare ? &object_ : nullptr;
+  });
+}
+
+std::string_view Translator::model_of(const TopicRule& rule, Translated& message) {
+  const ModelsRule& models = mapping_->models;
+  for (const std::string* field : {&models.field, &models.or_field})
+    if (!field->empty() && present(object_, *field)) return object_.find(*field)->text;
+  if (models.list_topic.empty() || models_.empty()) return {};
+  mapping_->name_device(rule, {site_, topic_, &captures_, &object_}, message);
+  return models_.find(message.device);
+}
+
+void Translator::translate_missed_alarm() {
+  const auto& missed = classes_.missed_alarm();
+  if (!missed) return;
+  const std::string_view own_topic = std::exchange(topic_, missed->first);
+  translate_one({as_bytes(missed->second)}, false);
+  topic_ = own_topic;
+}
+
+void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
+  if (observer_ != nullptr) observer_->on_message(rule, object_);
+  Envelope envelope(rule, object_, list);
+  const auto elements = elements_of(envelope.list(), messages_per_delivery_max + 1);
+  // The elements take the place of the payload's own message, unless that has a number to carry.
+  const bool numbered = rule.sparkplug && mapping_->source.kind != SourceKind::plain;
+  if (numbered) apply(rule);
+  if (!numbered && !elements.empty()) --count_;
+  for (std::size_t position = 0; position < elements.size() && !overflows(); ++position) {
+    const std::string_view element = elements[position];
+    Translated& message = add_message({{}, element.size()});
+    message.follows = numbered;
+    message.element = element.substr(0, dead_letter_payload_max);
+    if (element.size() > message_bytes_max_) {
+      message.refuse(reason_too_large,
+                     fmt::format("({} bytes; message_bytes_max is {})", element.size(), message_bytes_max_));
+      continue;
+    }
+    if (const std::string_view reason = parse_(as_bytes(element), object_); !reason.empty()) {
+      message.refuse(reason);
+      continue;
+    }
+    envelope.add_envelope_fields(object_, position);
+    apply(rule);
+  }
+  object_.outer = nullptr;
+  object_.fields.clear();  // some point into the envelope
+}
+
+void Translator::apply(const TopicRule& rule) {
+  const std::size_t first = count_ - 1;
+  if (observer_ != nullptr) observer_->on_message(rule, object_);
+  const std::string_view model = model_of(rule, messages_[first]);
+  mapping_->apply(rule, {site_, topic_, &captures_, &object_, classes_.find(topic_), model, observer_}, now_,
+                  messages_[first]);
+  const std::size_t count = messages_[first].count;
+  for (const MappedEvent& event : std::span(messages_[first].events).first(count)) {
+    bytes_out_ += event.value.size() + event.key.size() - messages_[first].key.size();
+    if (!mapping_->hub.name.empty() && is_of_detector(event.value)) messages_[first].detector = true;
+  }
+  messages_[first].hub = mapping_->hub.name;
+  for (std::size_t at = events_per_message_max; at < count; at += events_per_message_max) {
+    Translated& more = add_message(Payload(messages_[first].payload));
+    Translated& message = messages_[first];
+    more.verdict = Mapped::Verdict::events;
+    more.follows = message.identity.has_value();
+    more.device = message.device;
+    more.key = message.key;
+    more.time = message.time;
+    more.count = std::min(count - at, events_per_message_max);
+    const auto events = std::make_move_iterator(message.events.begin() + static_cast<std::ptrdiff_t>(at));
+    more.events.assign(events, events + static_cast<std::ptrdiff_t>(more.count));
+    message.count = events_per_message_max;
+  }
+}
+
+std::string Translator::size_fault(const TopicRule& rule, const Payload& payload) const {
+  const std::size_t list_max = message_bytes_max_ + list_growth_bytes_max;
+  if (rule.takes_lists() && !rule.sparkplug && payload.bytes.size() > list_max)
+    return fmt::format("({} bytes; a list may have {}: message_bytes_max and 4 MiB)", payload.whole_bytes, list_max);
+  return fmt::format("({} bytes{}; message_bytes_max is {})", std::max(payload.whole_bytes, decoded_.size()),
+                     decoded_.empty() ? "" : " as JSON", message_bytes_max_);
+}
+
+void Translator::add_advice(Translated& message) const {
+  const bool malformed = message.reason != reason_too_large && message.reason != reason_no_rule;
+  if (malformed && !mapping_->advice.empty() && (message.detail.empty() || message.detail == topic_))
+    message.detail = fmt::format("({})", mapping_->advice);
+}
+
+// In a list that the input has read whole, the limit applies to each element.
+std::string_view Translator::decode_within_limit(const TopicRule*& rule, const Payload& payload) {
+  if (payload.whole_bytes <= message_bytes_max_) {
+    const std::string_view reason = decode(rule, payload.bytes);
+    return decoded_.size() > message_bytes_max_ ? reason_too_large : reason;
+  }
+  const bool list = rule->takes_lists() && !rule->sparkplug && payload.whole_bytes == payload.bytes.size() &&
+                    decode(rule, payload.bytes).empty() && rule != nullptr &&
+                    list_of_messages(*rule, object_) != nullptr;
+  return list ? std::string_view() : reason_too_large;
+}
+
+std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
+  if (rule->sparkplug) {
+    if (const auto reason = sparkplug_.decode(topic_, payload, decoded_); !reason.empty()) return reason;
+  } else if (rule->binary) {
+    decoded_ = binary_as_json(payload);
+  } else if (!rule->columns.empty()) {
+    if (!is_utf8(as_text(payload))) return "not valid UTF-8";
+    decoded_ = columns_as_json(*rule, as_text(payload));
+  } else {
+    return decode_json(rule, payload);
+  }
+  const bool had_secrets = remove_secrets(mapping_->secrets, decoded_, without_secrets_);
+  return parse_(as_bytes(had_secrets ? without_secrets_ : decoded_), object_);
+}
+
+std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) {
+  if (rule->xml && looks_like_xml(as_text(payload))) {
+    const auto fault = recoded_xml_as_json(as_text(payload), mapping_->charset, rule->each, decoded_);
+    if (!fault.empty()) return fault;
+    payload = as_bytes(decoded_);
+  } else if (!mapping_->charset.empty() && !is_utf8(as_text(payload))) {
+    payload = as_bytes(recoded_ = recoded(as_text(payload), mapping_->charset));
+  }
+  if (remove_secrets(mapping_->secrets, as_text(payload), without_secrets_)) payload = as_bytes(without_secrets_);
+  const std::string_view reason = parse_(payload, object_);
+  if (!reason.empty() || object_.bare) return decode_bare(*rule, trim_payload(as_text(payload)), reason);
+  if (!rule->bare.empty()) rule = mapping_->match(topic_, captures_);
+  return {};
+}
+
+// `text` is no JSON object; `reason` is what the parser said of it.
+std::string_view Translator::decode_bare(const TopicRule& rule, std::string_view text, std::string_view reason) {
+  bare_name_.clear();
+  if (rule.bare.empty() || !rule.bare.render({site_, topic_, &captures_, nullptr}, bare_name_)) bare_name_ = "value";
+  // A badge such as 12E345, NAN, [A1 or a GUID in braces only looks like JSON.
+  const JsonField* parsed = reason.empty() ? &object_.fields.front() : nullptr;
+  const bool understood =
+      parsed != nullptr && (parsed->kind == JsonKind::string || list_of_messages(rule, object_) != nullptr);
+  const bool object = text.starts_with('{') && text.find_first_of("\":") != std::string_view::npos;
+  const bool misread = parsed == nullptr ? !object : parsed->kind == JsonKind::null && text != "null";
+  const bool is_text =
+      keeps_text(rule) ? misread : !(object && rule.bare.empty()) && calls_it_a_string(rule, bare_name_);
+  if (!understood && is_text && !text.empty() && is_utf8(text) && decoded_.empty()) {
+    append_json_string(decoded_, text);
+    reason = parse_(as_bytes(decoded_), object_);
+  }
+  if (!reason.empty()) return reason;
+  bare_raw_name_.clear();
+  append_json_string(bare_raw_name_, bare_name_);
+  object_.fields.front().name = bare_name_;
+  object_.fields.front().raw_name = bare_raw_name_;
+  return {};
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,144 @@
+// Reads a row group, and keeps the rows that are selected, count, and may be seen.
+#include <algorithm>
+#include <array>
+#include <numeric>
+
+#include "lake/iceberg/table.h"
+#include "lake/reader/archive_state.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/scan/record_maker.h"
+
+namespace edgelog::ops {
+namespace {
+
+namespace fixed = lake::fixed;
+
+// The end of the rows, from `from` on, that surely have the same cell.
+std::size_t end_of_equal_cells(const lake::Rows& rows, std::size_t column, std::size_t from, std::size_t end) {
+  if (!rows.uses(column)) return end;
+  const std::span<const std::int64_t> values = rows.columns[column].values;
+  if (values.size() < rows.count) return from + 1;
+  std::size_t row = from + 1;
+  while (row < end && values[row] == values[from]) ++row;
+  return row;
+}
+
+// The tests that the rows of one group must pass. One that the footer has already decided is left out, with its
+// columns.
+class Sieve {
+ public:
+  Sieve(const Archive::State& state, const lake::Piece& piece, const std::optional<Range>& range)
+      : state_(state), range_(range), stored_ms_(lake::stored_ms_of(piece.file->described)) {
+    const lake::parquet::Group& group = *piece.group;
+    if (state.shows)
+      add(&Sieve::sift_by_key, {fixed::site, fixed::device, state.producer_column});
+    else if (state.selection.names_keys())
+      add(&Sieve::sift_by_key, {fixed::site, fixed::device});
+    if (!state.selection.has_all_times_of(group)) add(&Sieve::sift_by_time, {state.selection.time_column()});
+    if (range || !is_below_cuts(group)) add(&Sieve::sift_by_offset, {fixed::partition, fixed::offset});
+  }
+
+  const std::set<std::size_t>& columns() const { return columns_; }
+
+  std::vector<std::uint32_t> passing(const lake::Rows& rows) const {
+    Kept kept(rows.count);
+    std::iota(kept.begin(), kept.end(), 0);
+    for (const Test test : tests_) (this->*test)(rows, kept);
+    return kept;
+  }
+
+ private:
+  using Kept = std::vector<std::uint32_t>;
+  using Test = void (Sieve::*)(const lake::Rows&, Kept&) const;
+
+  void add(Test test, std::initializer_list<std::size_t> columns) {
+    tests_.push_back(test);
+    columns_.insert(columns);
+  }
+
+  bool is_below_cuts(const lake::parquet::Group& group) const {
+    const std::int64_t greatest = group.span_of(fixed::offset).second;
+    return std::ranges::all_of(state_.cuts, [&](const Cut& cut) { return greatest < cut.rows_below; });
+  }
+
+  bool admits(const std::string& key, std::optional<std::int64_t> producer) const {
+    if (!state_.selection.has_key(key)) return false;
+    if (!state_.shows) return true;
+    return producer && state_.shows(state_.topic, ProducerId{*producer}, std::nullopt) &&
+           state_.shows(state_.topic, ProducerId{*producer}, key);
+  }
+
+  // Each key and sender is judged once. In a clustered file, most rows have those of the row before.
+  void sift_by_key(const lake::Rows& rows, Kept& kept) const {
+    std::map<std::array<std::int64_t, 3>, bool> verdicts;
+    auto last = verdicts.end();
+    std::size_t compared_end = 0;
+    std::erase_if(kept, [&](std::uint32_t row) {
+      if (row < compared_end) return !last->second;
+      constexpr std::size_t compared_rows_max = 64;  // One column may change in each row, and another never.
+      compared_end = std::min(rows.count, row + compared_rows_max);
+      for (const std::size_t column : std::array<std::size_t, 3>{fixed::device, fixed::site, state_.producer_column})
+        compared_end = end_of_equal_cells(rows, column, row, compared_end);
+      const auto producer = rows.cell(state_.producer_column, row);
+      const std::array cells{rows.cell(fixed::site, row).value_or(-1), rows.cell(fixed::device, row).value_or(-1),
+                             producer.value_or(INT64_MIN)};
+      if (last == verdicts.end() || last->first != cells) last = verdicts.find(cells);
+      if (last == verdicts.end()) last = verdicts.emplace(cells, admits(lake::key_of(rows, row), producer)).first;
+      return !last->second;
+    });
+  }
+
+  void sift_by_time(const lake::Rows& rows, Kept& kept) const {
+    const lake::Cells& times = rows.columns[state_.selection.time_column()];
+    std::erase_if(kept,
+                  [&](std::uint32_t row) { return !state_.selection.has_time(times.at(row).value_or(-1000) / 1000); });
+  }
+
+  bool counts(std::int64_t partition, std::int64_t offset) const {
+    const PartitionIndex listed_in = range_of_row(state_.lost, {partition, offset, stored_ms_});
+    if (!is_lost(listed_in) && offset >= state_.cut(partition).rows_below) return false;
+    return !range_ || (listed_in == range_->partition && offset >= range_->from && offset < range_->to);
+  }
+
+  void sift_by_offset(const lake::Rows& rows, Kept& kept) const {
+    std::erase_if(kept, [&](std::uint32_t row) {
+      return !counts(rows.cell(fixed::partition, row).value_or(0), rows.cell(fixed::offset, row).value_or(0));
+    });
+  }
+
+  const Archive::State& state_;
+  const std::optional<Range> range_;
+  const std::int64_t stored_ms_;
+  std::vector<Test> tests_;
+  std::set<std::size_t> columns_;
+};
+
+Result<lake::Rows> read_sifted(const Archive::State& state, const lake::Piece& piece,
+                               std::span<const std::size_t> columns, const std::optional<Range>& range) {
+  ASSERT(state.table.has_value());
+  const Sieve sieve(state, piece, range);
+  std::set<std::size_t> fetched = sieve.columns();
+  fetched.insert(columns.begin(), columns.end());
+  auto rows = lake::read_piece(state.table->folder, state.table->metadata.columns, piece, fetched);
+  if (!rows) return rows;
+  const std::vector<std::uint32_t> kept = sieve.passing(*rows);
+  for (const std::size_t column : sieve.columns())
+    if (rows->uses(column) && std::ranges::find(columns, column) == columns.end()) rows->columns[column] = {};
+  if (kept.size() < rows->count) rows->rearrange(kept);
+  return rows;
+}
+
+}  // namespace
+
+Result<lake::Rows> Archive::read(const lake::Piece& piece, std::span<const std::size_t> columns) const {
+  return read_sifted(*state_, piece, columns, std::nullopt);
+}
+
+Result<lake::Rows> Archive::read(const lake::Piece& piece, std::span<const std::size_t> columns,
+                                 const Range& range) const {
+  const Range offsets = in_own_partition(state_->lost, range);
+  if (offset_bounds(*piece.group, state_->producer_column).within(offsets).size() == 0) return lake::Rows{};
+  return read_sifted(*state_, piece, columns, range);
+}
+
+}  // namespace edgelog::ops

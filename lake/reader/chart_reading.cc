@@ -1,0 +1,82 @@
+#include "lake/reader/chart_reading.h"
+
+#include "lake/reader/numbers.h"
+
+namespace edgelog::ops {
+namespace {
+
+// The chart of one device also lists its other fields.
+Result<Archive> read_archive(Cluster& cluster, const Search& search, Prefer prefer, SeriesByKey& series) {
+  lake::Selection selection = selection_of(search);
+  selection.keys.clear();
+  for (const auto& [key, one] : series) selection.keys.push_back(key);
+  auto archive = Archive::open(cluster, search.topic, std::move(selection), prefer);
+  if (!archive) return archive;
+  std::vector<std::string> fields;
+  if (series.size() > 1) fields = {series.begin()->second.field()};
+  TRY(visit_numbers(*archive, fields, [&series](const ArchivedNumber& number) {
+    series.find(number.key)->second.add_number(number.field, number.at_ms, number.value, number.is_state);
+  }));
+  return archive;
+}
+
+}  // namespace
+
+// If a file cannot be read, the log may still have its events.
+Status ChartReading::begin(std::vector<Range>& ranges) {
+  SeriesByKey empty;
+  for (const auto& [key, one] : series_) empty.try_emplace(key, one.field(), one.step_ms());
+  auto archive = read_archive(cluster_, search_, Prefer::lake, series_);
+  if (!archive && archive.error().code != Code::timeout) {
+    series_.swap(empty);
+    archive = read_archive(cluster_, search_, Prefer::log, series_);
+  }
+  if (!archive) return archive.error();
+  look_back_.keep_to_log(ranges);
+  archive->leave_to_log(ranges);
+  look_back_.adopt(cluster_, search_, *archive);
+  return Ok{};
+}
+
+void ChartReading::add(const EventView& event) {
+  const auto found = series_.find(event.key());
+  if (found != series_.end() && search_.matches(event)) found->second.add(event);
+}
+
+// The search keeps no event, so it sees each row once.
+Status ChartReading::read_rows(Range& range) {
+  const auto take = [this](const EventView& event) {
+    add(event);
+    return false;
+  };
+  Range part{range.partition, range.from, std::min(range.to, look_back_.end(range.partition))};
+  TRY(look_back_.read_some({.topic = search_.topic, .filter = {}, .also = take}, part, 0));
+  range.from = part.from;
+  return Ok{};
+}
+
+// Where retention has overtaken it, the lake has the rest.
+Status ChartReading::read_records(Range& range) {
+  Reader reader(cluster_);
+  reader.select_sites(search_.site_tags());
+  reader.select_period(search_.period());
+  const Reader::Visit take = [&](const EventView& event) {
+    if (!look_back_.repeats(event)) add(event);
+    return true;
+  };
+  const std::int64_t began = range.from;
+  TRY(reader.read_retrying(search_.topic, range, take));
+  if (!reader.was_overtaken()) return Ok{};
+  TRY(look_back_.renew(cluster_));
+  if (look_back_.end(range.partition) > began) range.from = began;
+  return Ok{};
+}
+
+Status ChartReading::read_until(std::vector<Range>& ranges, Instant deadline) {
+  for (Range& range : ranges)
+    while (range.size() > 0 && io::boottime_now() < deadline)
+      TRY(range.from < look_back_.end(range.partition) ? read_rows(range) : read_records(range));
+  return Ok{};
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,12 @@
+#pragma once
+// Searches a table's rows in the order of their offsets, although its files are sorted otherwise.
+#include "lake/reader/archive.h"
+#include "ops/kafka/scan.h"
+
+namespace edgelog::ops {
+
+// It keeps the contract of EarlierEvents::read_some().
+Result<EarlierEvents::Step> search_rows(const Archive& archive, const Search& search, Range& range,
+                                        std::size_t bytes_max);
+
+}  // namespace edgelog::ops

@@ -1,0 +1,139 @@
+#include "lake/writer/inbox.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "common/base/log.h"
+#include "lake/tables/records.h"
+
+namespace edgelog::lake {
+namespace {
+
+// A restore and `edgelog lake fetch` leave these in a lake's folder, and no request reaches them.
+std::vector<std::string> tables_set_aside(const std::filesystem::path& lake_folder, const std::string& topic) {
+  std::vector<std::string> tables;
+  std::error_code failure;
+  for (std::filesystem::directory_iterator entry(lake_folder, failure), end; entry != end; entry.increment(failure)) {
+    const std::filesystem::path table = entry->path() / "topics" / topic;
+    if (entry->path().filename().string().starts_with(".replaced-") && std::filesystem::exists(table, failure))
+      tables.push_back(table);
+  }
+  return tables;
+}
+
+}  // namespace
+
+void Inbox::forget() {
+  next_.clear();
+  in_log_.clear();
+  replies_.clear();
+  description_.clear();
+}
+
+Status Inbox::load_stored() {
+  const auto stored = load_requests(store_, limits_);
+  if (!stored) return stored.error();
+  requests_.clear();
+  in_store_.clear();
+  for (const Request& request : *stored) {
+    requests_[request.id] = request;
+    in_store_.insert(request.id);
+  }
+  return Ok{};
+}
+
+Result<bool> Inbox::catch_up() {
+  const auto ends = log_.ends(erasures_topic);
+  if (!ends && ends.error().code == Code::not_found) {
+    forget();
+    return false;
+  }
+  if (!ends && ends.error().code == Code::denied)
+    return Error{Code::io, fmt::format("a lake must read and write the topic {}, which has the requests to erase; give "
+                                       "this user the right with `edgelog user add USER --role lake`",
+                                       erasures_topic)};
+  if (!ends) return ends.error();
+  SideReader::Spans spans;
+  for (const auto& [partition, range] : *ends) {
+    const std::int64_t from = next_[partition] > range.end ? range.first : std::max(next_[partition], range.first);
+    if (from < range.end) spans[partition] = {from, range.end};
+  }
+  TRY(log_.read(erasures_topic, spans, [&](std::int32_t, const rdkafka::Record& record) { take(record); }));
+  for (const auto& [partition, range] : *ends) next_[partition] = range.end;
+  TRY(update_store());
+  return !spans.empty();
+}
+
+void Inbox::take(const rdkafka::Record& record) {
+  const std::string key(record.key.value_or(""));
+  if (key == std::string(description_prefix) + lake_) {
+    description_ = record.value.value_or("");
+  } else if (is_reply_key(key)) {
+    replies_.insert(key);
+  } else if (!record.value) {
+    requests_.erase(key);
+    in_log_.erase(key);
+  } else if (auto request = decode_request(key, *record.value, WallMillis{record.at_ms})) {
+    requests_.try_emplace(key, std::move(*request));
+    in_log_.insert(key);
+  } else {
+    LOG(warning, "{}: offset {} of {} is no request that this release knows; ignoring it", lake_, record.offset,
+        erasures_topic);
+  }
+}
+
+// A tombstone in the log withdraws a request.
+Status Inbox::update_store() {
+  for (const auto& [id, request] : requests_) {
+    if (in_store_.contains(id)) continue;
+    TRY(store_request(store_, request, limits_));
+    in_store_.insert(id);
+  }
+  for (auto id = in_store_.begin(); id != in_store_.end();) {
+    if (!requests_.contains(*id)) TRY(store_.remove(request_key(*id), limits_));
+    id = requests_.contains(*id) ? std::next(id) : in_store_.erase(id);
+  }
+  return Ok{};
+}
+
+Status Inbox::send(const std::string& key, const std::string& value) {
+  if (!writer_) {
+    auto writer = rdkafka::KafkaWriter::open(kafka_);
+    if (!writer) return writer.error();
+    writer_ = std::move(*writer);
+  }
+  writer_->look_up(erasures_topic);
+  TRY(writer_->send(erasures_topic, key, value, {}, nullptr));
+  return writer_->flush();
+}
+
+Status Inbox::reply(const std::string& id, Reply reply) {
+  auto copies = load_copies(store_, limits_);
+  if (!copies) return copies.error();
+  reply.copies = tables_set_aside(store_.url(), requests_[id].topic);
+  std::ranges::move(*copies, std::back_inserter(reply.copies));
+  TRY(send(reply_key(id, lake_), encode(reply)));
+  replies_.insert(reply_key(id, lake_));
+  LOG(info, "{}: request {} erased {} rows of {}", lake_, id, reply.rows, requests_[id].topic);
+  return Ok{};
+}
+
+// The description goes last, so that whoever has read it has also read the requests.
+Status Inbox::fill_log(const Description& description) {
+  if (next_.empty()) return Ok{};
+  for (const auto& [id, request] : requests_) {
+    if (in_log_.contains(id)) continue;
+    Request again = request;
+    again.repeated = true;
+    TRY(send(id, encode(again)));
+    in_log_.insert(id);
+  }
+  const std::string json = encode(description);
+  if (json != description_) TRY(send(std::string(description_prefix) + lake_, json));
+  description_ = json;
+  return Ok{};
+}
+
+}  // namespace edgelog::lake

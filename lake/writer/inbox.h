@@ -1,0 +1,54 @@
+#pragma once
+// The requests to erase, as one lake sees them, and its replies. It keeps each request in the log and in the lake, and
+// puts it back where a restore has lost it. One thread.
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "common/bucket/bucket.h"
+#include "common/rdkafka/writer.h"
+#include "lake/requests/request.h"
+#include "lake/writer/side_reader.h"
+
+namespace edgelog::lake {
+
+class Inbox {
+ public:
+  Inbox(std::string lake, rdkafka::KafkaSettings kafka, SideReader& log, bucket::Bucket& store, bucket::Limits limits)
+      : lake_(std::move(lake)), kafka_(std::move(kafka)), log_(log), store_(store), limits_(limits) {}
+
+  // Reads the requests that the lake has stored. Call it when this worker begins to write.
+  Status load_stored();
+  // Reads every request that has been made by now, and stores it in the lake. True if there was news.
+  Result<bool> catch_up();
+  // The next catch_up() reads from the start, because the log may be another one.
+  void forget();
+  const std::map<std::string, Request>& requests() const { return requests_; }
+
+  bool awaits_reply(const std::string& id) const {
+    return in_log_.contains(id) && !replies_.contains(reply_key(id, lake_));
+  }
+  Status reply(const std::string& id, Reply reply);
+  // Writes the description and the requests that the log lacks, if their topic exists.
+  Status fill_log(const Description& description);
+
+ private:
+  void take(const rdkafka::Record& record);
+  Status update_store();
+  Status send(const std::string& key, const std::string& value);
+
+  std::string lake_;
+  rdkafka::KafkaSettings kafka_;
+  SideReader& log_;
+  bucket::Bucket& store_;
+  bucket::Limits limits_;
+  std::map<std::int32_t, std::int64_t> next_;  // It is empty while there is no topic.
+  std::map<std::string, Request> requests_;
+  std::set<std::string> in_log_, in_store_;       // Their ids.
+  std::set<std::string> replies_;                 // Their keys.
+  std::string description_;                       // As the log has it.
+  std::unique_ptr<rdkafka::KafkaWriter> writer_;  // It is opened for the first record.
+};
+
+}  // namespace edgelog::lake
