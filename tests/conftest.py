@@ -1,4 +1,4 @@
-"""The options of the Python tests, and the rules for collecting and counting them."""
+"""The options of the Python tests, their shared fixtures, and the rules for collecting and counting them."""
 
 import os
 import re
@@ -9,6 +9,9 @@ import pytest
 from scratch import folder_on_disk
 
 from tests.support import harness, suites, tally
+from tests.support.apache_kafka import require_log
+from tests.support.estate import estate
+from tests.support.world import world
 
 
 def absolute(text):
@@ -34,7 +37,7 @@ OPTIONS = {
     '--image': dict(choices=('dockerfile', 'local', 'present'), default='dockerfile', help='where the image comes from'),
     '--karapace-python': dict(type=absolute, help='a Python that has Karapace'),
     '--kafdrop-jar': dict(type=absolute, help="Kafdrop's jar"),
-    '--suite': dict(help='only the tests of this suite, such as cli.backup:full'),
+    '--suite': dict(help='only the tests of this suite, such as restore.backup:full'),
     '--write-suites': dict(type=absolute, metavar='DIR', help="write the suites to DIR as ctest's tests, and run none"),
 }
 
@@ -75,3 +78,18 @@ def pytest_collection_modifyitems(config, items):
 
 def pytest_collection_finish(session):
     harness.selected_files.update(item.path for item in session.items)
+
+
+@pytest.fixture(scope='module')
+def opened_world():
+    require_log()
+    with world.opened(harness.options.bin, harness.options.log):
+        yield
+
+
+@pytest.fixture(scope='module')
+def furnished_estate():
+    require_log()
+    with estate.opened(harness.options.bin, harness.options.log):
+        estate.furnish()
+        yield

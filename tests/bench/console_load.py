@@ -22,9 +22,9 @@ from procs import Stack, metrics, programs
 from sites import Site
 
 from tests.bench.rounds import Figure
-from tests.cli.world import BASE, now_ms, report, until, world
 from tests.support import harness
 from tests.support.alerting import Webhook
+from tests.support.world import BASE, now_ms, report, until, world
 
 PATHS = [
     *(

@@ -12,8 +12,8 @@ from confluent_kafka import Consumer, TopicPartition
 from procs import Process, Stack
 
 from tests.bench.rounds import Figure
-from tests.cli.estate import BASE, basic, estate, until
 from tests.support import harness
+from tests.support.estate import BASE, basic, estate, until
 
 stopping = threading.Event()
 

@@ -7,11 +7,11 @@ import statistics
 import time
 from collections.abc import Iterator
 
-from tests.cli import school
-from tests.cli.estate import estate, until
-from tests.cli.world import now_ms
 from tests.compat.batches import batch
+from tests.console import school
 from tests.support import harness
+from tests.support.estate import estate, until
+from tests.support.world import now_ms
 
 WEEK_MS, DOORS, PEOPLE = 7 * 86_400_000, 20, 800
 EXTRA = {

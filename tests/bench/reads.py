@@ -32,10 +32,10 @@ from procs import get, programs
 from tests.bench.reads_delays import measure_delays
 from tests.bench.reads_sites import measure_sites
 from tests.bench.reads_years import Answer, against_goal, lake_total, measure_years, start_lake, timed
-from tests.cli.world import now_ms, report, site_report
 from tests.connect.databases import Postgres
 from tests.support import harness
 from tests.support.installation import Installation, free_base_port
+from tests.support.world import now_ms, report, site_report
 
 EVENTS, WEEK_MS, SITE, CARD = 20_000, 7 * 86_400_000, 's7', 'C0000042'
 ROOMS = [f'room-{number}' for number in range(12)]

@@ -9,13 +9,13 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.cli.building import ORIGIN
-from tests.cli.world import now_ms
 from tests.compat.batches import batch
 from tests.compat.raw import Connection
 from tests.support import harness
 from tests.support.alerting import Webhook, start_watch
+from tests.support.building import ORIGIN
 from tests.support.installation import Installation
+from tests.support.world import now_ms
 
 ALARMS, PAUSE_S, EVENTS_PER_ALARM = 8, 0.02, 50
 

@@ -20,9 +20,9 @@ from typing import Any
 
 from procs import ready, write_text
 
-from tests.cli.world import now_ms
 from tests.support import harness, lake_readers
 from tests.support.installation import Installation, free_base_port
+from tests.support.world import now_ms
 
 DAY_MS = 86_400_000
 # No question reads the neighbours' meters, which would be in another table than their thermometers.

@@ -7,11 +7,11 @@ a new console, which has nothing cached. The list of sites, which reads no event
 import itertools
 import statistics
 
-from tests.cli import campus
-from tests.cli.browser import require_browser
-from tests.cli.estate import BASE, estate, until
-from tests.cli.tapping import Page
+from tests.console import campus
+from tests.console.browser import require_browser
+from tests.console.tapping import Page
 from tests.support import harness
+from tests.support.estate import BASE, estate, until
 
 USER = 'manager'
 OPEN = """

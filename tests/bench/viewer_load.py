@@ -4,9 +4,9 @@ import json
 import statistics
 import time
 
-from tests.cli.estate import estate, until
-from tests.cli.world import now_ms, report
 from tests.support import harness
+from tests.support.estate import estate, until
+from tests.support.world import now_ms, report
 
 
 def produce(topic: str, records: list[tuple[str, str]]) -> None:

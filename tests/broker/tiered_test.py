@@ -29,8 +29,8 @@ from brokers import Brokers
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from procs import Stack, get, metrics, ready, say, write_text
 
-from tests.broker import restore_test as restore
 from tests.compat import kafka
+from tests.restore import broker_test as restore
 from tests.support import buckets, harness
 from tests.support.harness import wait_until
 

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from tests.cli.estate import BASE, LOGS, until
 from tests.support import harness
+from tests.support.estate import BASE, LOGS, until
 
 pytestmark = pytest.mark.full
 

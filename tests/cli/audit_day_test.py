@@ -6,9 +6,9 @@ import unittest
 import pytest
 from procs import ready, write_text
 
-from tests.cli.estate import BASE, basic, bearer, estate, until
 from tests.support import harness
 from tests.support.apache_kafka import require_log
+from tests.support.estate import BASE, basic, bearer, estate, until
 
 pytestmark = pytest.mark.full
 

@@ -5,9 +5,9 @@ import json
 import pytest
 from procs import Stack, get, ready
 
-from tests.cli.estate import BASE, Estate
-from tests.cli.world import SECONDS, until
 from tests.support import harness
+from tests.support.estate import BASE, Estate
+from tests.support.world import SECONDS, until
 
 
 @pytest.mark.check

@@ -13,9 +13,9 @@ import unittest
 import pytest
 from confluent_kafka import Producer, TopicPartition
 
-from tests.cli.relay import FETCH, LIST_GROUPS, LIST_OFFSETS, relay
-from tests.cli.world import BASE, ROOT, SECONDS, now_ms, report, until, world
 from tests.compat import kafka
+from tests.support.relay import FETCH, LIST_GROUPS, LIST_OFFSETS, relay
+from tests.support.world import BASE, ROOT, SECONDS, now_ms, report, until, world
 
 pytestmark = [pytest.mark.again('apache_kafka', '--log', 'apache-kafka'), pytest.mark.usefixtures('opened_world')]
 

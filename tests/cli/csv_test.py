@@ -8,7 +8,7 @@ import unittest
 
 import pytest
 
-from tests.cli.world import until, world
+from tests.support.world import until, world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

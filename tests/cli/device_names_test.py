@@ -6,9 +6,9 @@ import unittest
 
 import pytest
 
-from tests.cli.building import Sites, event
-from tests.cli.world import now_ms, until, world
 from tests.support.alerting import start_watch
+from tests.support.building import Sites, event
+from tests.support.world import now_ms, until, world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.cli.import_files_test import AMSTERDAM, events, ms, run
-from tests.cli.world import world
+from tests.support.world import world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

@@ -7,7 +7,7 @@ from datetime import datetime
 
 import pytest
 
-from tests.cli.world import world
+from tests.support.world import world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

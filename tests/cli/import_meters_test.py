@@ -12,8 +12,8 @@ import pytest
 from procs import write_text
 
 from tests.cli.import_files_test import AMSTERDAM, TOPICS, events, ms, run
-from tests.cli.world import BASE, SECONDS, until, world
 from tests.support import lake_readers
+from tests.support.world import BASE, SECONDS, until, world
 
 pytestmark = [
     pytest.mark.needs('lake_readers'),

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from tests.cli.world import world
 from tests.support import harness, lake_readers
+from tests.support.world import world
 
 pytestmark = [pytest.mark.full, pytest.mark.needs('lake_readers'), pytest.mark.usefixtures('opened_world')]
 

@@ -9,7 +9,7 @@ from procs import write_text
 
 from tests.cli.import_files_test import events, run
 from tests.cli.import_meters_test import COUNTER, export, stored, table, take
-from tests.cli.world import world
+from tests.support.world import world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

@@ -11,10 +11,10 @@ import pytest
 from confluent_kafka import TopicPartition
 from procs import write_text
 
-from tests.cli.building import Sites, event
-from tests.cli.world import BASE, SECONDS, now_ms, until, world
 from tests.compat.raw import Connection
 from tests.support import harness, lake_readers
+from tests.support.building import Sites, event
+from tests.support.world import BASE, SECONDS, now_ms, until, world
 
 pytestmark = [
     pytest.mark.needs('lake_readers'),

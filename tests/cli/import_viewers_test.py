@@ -2,9 +2,9 @@
 
 from procs import write_text
 
-from tests.cli.estate import Estate
-from tests.cli.world import until
 from tests.support import harness
+from tests.support.estate import Estate
+from tests.support.world import until
 
 
 def test_only_the_viewers_of_its_site_see_an_import():

@@ -5,9 +5,9 @@ import subprocess
 import pytest
 from procs import write_text
 
-from tests.cli.world import SECONDS
 from tests.compat import kafka
 from tests.support import harness
+from tests.support.world import SECONDS
 
 
 def check(programs, folder):

@@ -11,8 +11,8 @@ import pytest
 import yaml
 from procs import get, write_text
 
-from tests.cli.world import BASE, ROOT, SECONDS, now_ms, report, until, world
 from tests.support import harness
+from tests.support.world import BASE, ROOT, SECONDS, now_ms, report, until, world
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world')]
 

@@ -12,8 +12,8 @@ from zoneinfo import ZoneInfo
 import pytest
 from procs import write_text
 
-from tests.cli.world import BASE, until, world
 from tests.support import harness, lake_readers
+from tests.support.world import BASE, until, world
 
 pytestmark = [pytest.mark.needs('lake_readers'), pytest.mark.usefixtures('opened_world')]
 

@@ -9,9 +9,9 @@ import unittest
 import pytest
 from confluent_kafka.admin import AdminClient
 
-from tests.cli.relay import DESCRIBE_ACLS, INIT_PRODUCER_ID, PRODUCE, relay
-from tests.cli.world import SECONDS, now_ms, report, until, world
 from tests.support.alerting import start_watch
+from tests.support.relay import DESCRIBE_ACLS, INIT_PRODUCER_ID, PRODUCE, relay
+from tests.support.world import SECONDS, now_ms, report, until, world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

@@ -15,12 +15,12 @@ from confluent_kafka import Producer
 from procs import metrics
 
 from tests.broker.upgrading import build_release
-from tests.cli.world import now_ms, until
 from tests.compat.batches import batch
 from tests.compat.raw import Connection
 from tests.e2e.logs import ApacheKafka, CloudBroker, ThreeBrokers
 from tests.support import harness
 from tests.support.installation import SECONDS, Installation, free_base_port
+from tests.support.world import now_ms, until
 
 SEED = int(os.environ.get('EDGELOG_SEED', '1'))
 SITES = ['ams', 'AMS', 'ams-1', 'ams/b', 'nl/ams', 'nl/rot', 'nl/AMS', "d'or", 'köln', *(f's{number}' for number in range(20))]

@@ -21,13 +21,13 @@ from console import Console
 from procs import get, ready
 
 from tests.broker.tiered_test import remote_flags
-from tests.cli.building import event
-from tests.cli.estate import Estate, basic
-from tests.cli.world import now_ms, report, until
 from tests.support import harness
 from tests.support.alerting import Webhook, start_watch
+from tests.support.building import event
+from tests.support.estate import Estate, basic
 from tests.support.installation import Installation, free_base_port
 from tests.support.quirky_s3 import QuirkyS3, refusal
+from tests.support.world import now_ms, report, until
 
 EVENTS, SECONDS = 300, 90
 BRIEFLY = '6s'  # for probes that wait in vain; a busy broker must still be able to answer their other requests

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 from procs import ready, write_text
 
-from tests.cli.world import BASE, SECONDS, now_ms, until, world
+from tests.support.world import BASE, SECONDS, now_ms, until, world
 
 pytestmark = pytest.mark.usefixtures('opened_world')
 

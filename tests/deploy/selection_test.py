@@ -88,7 +88,7 @@ class Suites(harness.TestCase):
             ('broker.tiered:short', 'garage'),
             ('broker.tiered:long', 'apache_kafka garage'),
             ('cli.api', ''),
-            ('cli.api:apache_kafka', 'apache_kafka'),
+            ('console.api:apache_kafka', 'apache_kafka'),
             ('lake.filter:spark', 'lake_readers spark_jars'),
         ):
             self.assertEqual(suites[name][0].partition('tests.support.downloads ')[2].partition(' -- ')[0], wanted, name)

@@ -552,7 +552,7 @@ class Mirror(BuildingTest):
 @pytest.mark.needs('axe_core')
 class Page(BuildingTest):
     def test_the_devices_page_shows_commands_as_text(self):
-        from tests.cli.browser import Browser, require_browser
+        from tests.console.browser import Browser, require_browser
         from tests.support.alerting import start_watch
 
         require_browser()

@@ -107,4 +107,4 @@ def test_a_row_cannot_reach_beyond_one_statement(was, now, error):
 
 def test_a_row_needs_its_reason():
     with pytest.raises(TypeError, match='why'):
-        differences.parse('[["cli.alarms"]]\ntest = "test_alarm"\nwas = "1"\nnow = "2"\n')
+        differences.parse('[["watch.alarms"]]\ntest = "test_alarm"\nwas = "1"\nnow = "2"\n')

@@ -19,10 +19,10 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, To
 from procs import Stack, ready, write_text
 from security import Security
 
-from tests.broker.restore_test import QUERY, Site
 from tests.connect.databases import Postgres
 from tests.connect.mysql_servers import MariaDb
 from tests.e2e.fleet import OneWayLink
+from tests.restore.broker_test import QUERY, Site
 from tests.support import harness, lake_readers
 from tests.support.alerting import Webhook
 from tests.support.harness import wait_until

@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from tests.cli.estate import basic
 from tests.lake.union import Lake
 from tests.lake.union_test import DAY_MS, UnionTest, readings
+from tests.support.estate import basic
 from tests.support.harness import until
 
 pytestmark = pytest.mark.full

@@ -5,10 +5,10 @@ import time
 
 import pytest
 
-from tests.cli.estate import BASE
 from tests.compat.secured import LOGS
 from tests.lake.union import Follower, Lake, World
 from tests.lake.union_test import DAY_MS, UnionTest, readings
+from tests.support.estate import BASE
 
 pytestmark = [pytest.mark.full, pytest.mark.again('apache_kafka', '--log', 'apache-kafka')]
 LAST_YEAR_MS = int(time.time() * 1000) - 400 * DAY_MS

@@ -9,7 +9,7 @@ from typing import Any
 
 from procs import Process, Stack, get, write_text
 
-from tests.cli.estate import BASE, Estate, basic
+from tests.support.estate import BASE, Estate, basic
 from tests.support.harness import free_port, until
 
 Json = dict[str, Any]

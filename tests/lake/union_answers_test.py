@@ -6,10 +6,10 @@ import time
 import pytest
 from procs import write_text
 
-from tests.cli.browser import Browser, require_browser
-from tests.cli.estate import password_of
+from tests.console.browser import Browser, require_browser
 from tests.lake.union import Follower
 from tests.lake.union_test import DAY_MS, UnionTest, readings
+from tests.support.estate import password_of
 from tests.support.harness import until
 
 pytestmark = pytest.mark.full

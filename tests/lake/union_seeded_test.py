@@ -14,9 +14,9 @@ import time
 import pytest
 from procs import write_text
 
-from tests.cli.estate import basic
 from tests.lake.union import Follower, Lake, World
 from tests.support import harness
+from tests.support.estate import basic
 from tests.support.harness import until
 
 pytestmark = pytest.mark.full

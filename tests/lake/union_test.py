@@ -14,9 +14,9 @@ import pytest
 import union_read
 from procs import write_text
 
-from tests.cli.estate import basic
 from tests.lake.union import Follower, Lake, World
 from tests.support import harness, quirky_s3
+from tests.support.estate import basic
 from tests.support.harness import until
 
 DAY_MS, OFFERS = 86_400_000, 'edgelog.connect.lakes'

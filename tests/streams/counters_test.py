@@ -3,10 +3,10 @@
 import json
 import random
 
-from tests.cli.world import world
 from tests.streams import sql_test
 from tests.streams.sql_test import HOUR, WINDOW, record
 from tests.support import harness
+from tests.support.world import world
 
 CHART = harness.ROOT / 'deploy/monitoring/buildings/queries/hourly-energy.toml'
 SUMS = 'SELECT key, total(consumption(v)) AS used, sum(consumption_in_doubt(v)) AS doubts FROM t GROUP BY key'

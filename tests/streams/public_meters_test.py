@@ -15,9 +15,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.world import world
 from tests.streams.counters_test import CHART
 from tests.support import harness
+from tests.support.world import world
 
 pytestmark = pytest.mark.full
 

@@ -26,7 +26,7 @@ class Suite:
 
 
 def name_of(path):
-    """tests/cli/backup_test.py is cli.backup."""
+    """tests/restore/backup_test.py is cli.backup."""
     return '.'.join(path.relative_to(ROOT / 'tests').parts).removesuffix('_test.py')
 
 

@@ -23,7 +23,7 @@ T
   --shards lists their names
   ./run test
   ./run test tests/unit/common/record --gtest_filter='Batch*'
-  ./run test tests/cli/backup_test.py -k report
+  ./run test tests/restore/backup_test.py -k report
   ./run test --full lake
   ./run test --gate
   ./run test --gate '^(cli|lint)'

@@ -33,7 +33,7 @@ e2e_files() {
     upgrade) echo tests/e2e/fleet_upgrade_test.py ;;
     hubs) echo tests/e2e/hubs_test.py ;;
     bacnet) echo tests/agent/bacnet_test.py ;;
-    fleet) echo tests/cli/managed_fleet_test.py tests/cli/smoke_alarm_test.py ;;
+    fleet) echo tests/cli/managed_fleet_test.py tests/watch/smoke_alarm_test.py ;;
   esac
 }
 

@@ -1,0 +1,140 @@
+"""A viewer's questions about energy and cold rooms take three taps. With SCREENSHOTS=DIR it saves each answer."""
+
+import itertools
+
+import pytest
+
+from tests.console import campus
+from tests.console.browser import require_browser
+from tests.console.campus import DAY, HOUR, months_by_query
+from tests.console.tapping import Page
+from tests.support import harness
+from tests.support.estate import estate, until, write_text
+from tests.support.world import now_ms
+
+pytestmark = [pytest.mark.full, pytest.mark.needs('axe_core')]
+
+
+@pytest.fixture(scope='module')
+def page():
+    require_browser()
+    with estate.opened(harness.options.bin):
+        estate.furnish()
+        estate.add_user('manager', 'viewer', '--sites', 'north,town-hall,library', '--topics', '*')
+        for site, kw in (('north', 9), ('library', 4), ('town-hall', 21)):
+            campus.import_rows(site, campus.office(kw, 800, HOUR), '--total')
+        campus.leave_to_lake(campus.start_lake())
+        campus.heat_rooms('manager')
+        campus.await_import('town-hall', 'manager')
+        browser = Page(estate.folder / 'profile')
+        estate.started.callback(browser.driver.quit)
+        yield browser
+
+
+@pytest.mark.parametrize('width', [390, 1400])
+def test_three_questions(page, width):
+    used, labels = months_by_query('town-hall'), [bar['label'] for bar in estate.api('use/town-hall', 'manager')['bars']]
+    page.start(width)
+    page.tap('Sites', 'north')
+    page.shows(r'1 cold room\s+office-17\s+15.5 °C[^]*Energy this month[^]*Temperatures\s+Room.*\s+office-17\s+15.5 °C\s+21.0 °C')
+    page.examine('rooms')
+    page.tap('Room')
+    page.shows(r'office-1\s[^]*office-17')
+
+    page.start(width)
+    page.tap('Sites', 'Most energy last month')
+    page.shows(f'town-hall[^]*{used[labels[-2]]}[^]*north[^]*library')
+    page.examine('sites')
+
+    page.start(width)
+    page.tap('Sites', 'town-hall', 'Energy this month')
+    (year,) = (int(label[:4]) for label in labels if label.endswith('-01'))
+    page.shows(rf'January {year}\s+{used.get(f"{year}-01", ".")}\s+{used[f"{year - 1}-01"]}')
+    page.shows(r'11 whole months\s+\S+%')
+    page.examine('energy')
+
+
+def test_a_live_meter_opens_on_its_use_and_can_be_marked(page):
+    rows = [(now_ms() - (20 - n) * DAY, 500 + 3 * n + 900 * (n > 9)) for n in range(20)]
+    campus.import_rows('north', rows, name='kitchen', topic='climate')
+    estate.send('north', {'stream': 'climate', 'device': 'kitchen', 'energy_wh': 1_460_000})
+    until(lambda: estate.api('devices', 'admin', key='north/kitchen')['devices'], 'the meter is listed')
+    page.start(1400, 'admin')
+    page.tap('Sites', 'north', 'kitchen', 'Days')
+    page.shows(r'1,460 kWh[^]*960\skWh\s+in \d+ days[^]*The meter rose by 903\skWh')
+    page.examine('meter')
+    page.tap('Mark a replaced', 'Leave it out')
+    page.shows(r'57\skWh\s+in \d+ days[^]*Queries and their results ignore this mark')
+    page.tap('Add to total', 'Save')
+    page.shows('Remove from total')
+    page.tap('Download CSV')
+    until((estate.folder / 'profile/use-north-kitchen.csv').exists, 'the file is saved')
+    page.tap('Earlier')
+    page.shows('no readings in this period')
+
+
+def test_a_setpoint_stands_as_steps_beside_its_temperature(page):
+    for field, changes in (('setpoint_c', ((30, 21), (14, 16), (6, 21))), ('temperature_c', ((26, 20), (12, 18), (9, 17)))):
+        campus.import_rows(
+            'north',
+            [(now_ms() - hours * HOUR, value / 1000) for hours, value in changes],
+            '--overlap',
+            'add',
+            name='office-17',
+            field=field,
+            topic='climate',
+        )
+    page.start(1400, 'admin')
+    page.tap('Sites', 'north', 'office-17')
+    page.shows('Setpoint 21 °C')
+    drawn = page.run('return document.querySelector(".setpoint").getAttribute("d")')
+    corners = [corner.split() for corner in drawn[1:].split('L')]
+    assert (corners[0][0], len({y for _, y in corners})) == ('0.0', 2)
+    assert all(one[0] == other[0] or one[1] == other[1] for one, other in itertools.pairwise(corners))
+    page.examine('setpoint')
+    page.run('location.hash += "&from=dates&since=2020-01-01&until=2020-01-02"')
+    page.shows('First day[^]*no such numbers')
+    held = page.run(
+        'return import("./holding.js").then(({held}) => held([{at_ms: 0}, {at_ms: 9}], [{from_ms: 4, to_ms: 6}], 20))'
+    )
+    assert [(point['until_ms'], point['joins']) for point in held] == [(4, False), (20, True)]
+
+
+def test_a_value_is_held_while_its_device_sends_anything_and_not_through_a_silence(page):
+    """The temperature pauses twice. The valve goes on through the first pause."""
+    hours = {'temperature_c': (22, 21, 20, 14, 13, 12, 3, 2, 1), 'valve_percent': range(22, 11, -1)}
+    for field, ago in hours.items():
+        campus.import_rows(
+            'north', [(now_ms() - n * HOUR, 0.02) for n in ago], '--overlap', 'add', name='office-3', field=field, topic='climate'
+        )
+    estate.edgelog('device', 'set', 'north/office-3', '--interval', '30m')
+    until(
+        lambda: estate.api('devices', 'manager', key='north/office-3')['devices'][0]['silent_after_ms'] == 1.5 * HOUR,
+        'the limit applies',
+    )
+    count_parts = 'return document.querySelector(".line:not(.setpoint)")?.getAttribute("d").match(/M/g)?.length'
+    for address in ('devices/north%2Foffice-3?field=temperature_c', 'sites/north?value=temperature_c&compare=device:office-3'):
+        page.start(1400)
+        page.run('location.hash = arguments[0]', f'#/{address}')
+        until(lambda: page.run(count_parts) == 2, f'the line of {address} has one gap')
+        page.examine(f'silence-{address.split("/")[0]}')
+
+
+def test_a_file_of_months_opens_with_its_last_month(page):
+    """That month begins while it is still November in UTC."""
+    campus.import_rows('library', [(campus.ms(f'2024-{n:02}-01'), n) for n in range(1, 13)], name='bills', field='used_wh')
+    until(lambda: len(estate.api('meters/library', 'manager')['meters']) == 2, 'the meter is listed')
+    page.start(390)
+    page.tap('Sites', 'library', 'bills')
+    page.shows(r'January 2024 to December 2024\s+78\skWh\s+in 12 months\s+December')
+
+
+def test_an_imported_thermometer_has_a_chart(page):
+    rows = ''.join(f'2024-03-{day:02}T08:00Z,{10 + day}\n' for day in range(1, 11))
+    file = write_text(estate.folder / 'attic.csv', f'time,temperature_c\n{rows}')
+    estate.edgelog('import', file, '--site', 'library', '--topic', 'energy', '--yes')
+    until(lambda: estate.api('meters/library', 'manager')['thermometers'], 'the thermometer is listed')
+    page.start(390)
+    page.tap('Sites', 'library', 'attic')
+    page.shows(r'\b10 values')
+    page.examine('imported-thermometer')
