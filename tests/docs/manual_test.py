@@ -111,7 +111,7 @@ class Troubleshooting(harness.TestCase):
         """A reader searches the page for the words on the screen."""
         sources = ''.join(
             file.read_text()
-            for folder in ('cli', 'ops', 'watch', 'console', 'common', 'edge-agent', 'gateway')
+            for folder in ('cli', 'ops', 'watch', 'console', 'common', 'edge-agent', 'gateway', 'lake')
             for ending in ('cc', 'h')
             for file in (harness.ROOT / folder).rglob(f'*.{ending}')
         )
