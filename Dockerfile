@@ -30,12 +30,13 @@ RUN groupadd --system --gid 901 edgelog-admin && number=902 \
       groupadd --system --gid $number edgelog-$name && useradd --system --uid $number --gid $number edgelog-$name || exit 1; \
       number=$((number + 1)); \
     done \
- && ln -s /opt/edgelog/deploy/setup/main.py /usr/local/bin/edgelog-setup
+ && ln -s /opt/edgelog/setup/main.py /usr/local/bin/edgelog-setup
 # A new volume gets the owner of its mount point. docker-compose.yml hands out secrets through these.
 RUN cd /for && install -d -o edgelog -g edgelog mqtt broker gateway console watch streams connect overheating who-is-in \
       agent-1 agent-2 agent-3 site-1 site-2 site-3 devices-1 devices-2 devices-3
 COPY --from=build /src/build/package/bin/ /usr/local/bin/
 COPY deploy/ /opt/edgelog/deploy/
+COPY setup/ /opt/edgelog/setup/
 COPY examples/ /opt/edgelog/examples/
 COPY firmware-sim/profiles/ /opt/edgelog/profiles/
 COPY edge-agent/mappings/ /opt/edgelog/mappings/

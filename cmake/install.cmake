@@ -1,6 +1,6 @@
 # What `cmake --install` adds to the programs. The folders keep their places, so that deploy/demo.py runs from either copy.
 set(share share/edgelog)
-install(DIRECTORY deploy DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN __pycache__ EXCLUDE PATTERN systemd EXCLUDE
+install(DIRECTORY deploy setup DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN __pycache__ EXCLUDE PATTERN systemd EXCLUDE
   PATTERN portable EXCLUDE)
 install(DIRECTORY examples DESTINATION ${share} USE_SOURCE_PERMISSIONS PATTERN CMakeLists.txt EXCLUDE PATTERN __pycache__ EXCLUDE)
 install(DIRECTORY firmware-sim/profiles DESTINATION ${share}/firmware-sim)
@@ -20,5 +20,5 @@ install(FILES deploy/systemd/edgelog-server.conf DESTINATION lib/sysusers.d)
 install(CODE [[
   set(libexec $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/libexec/edgelog)
   file(MAKE_DIRECTORY ${libexec})
-  file(CREATE_LINK ../../share/edgelog/deploy/setup/main.py ${libexec}/edgelog-setup SYMBOLIC)
+  file(CREATE_LINK ../../share/edgelog/setup/main.py ${libexec}/edgelog-setup SYMBOLIC)
 ]])

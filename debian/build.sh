@@ -12,11 +12,11 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/edgelog"
 cp -rL "$bin" "$stage/edgelog/bin"
-cp -r "$tree"/{debian,deploy,docs,examples,edge-agent/mappings,edge-agent/bacnet} "$stage/edgelog"
+cp -r "$tree"/{debian,deploy,setup,docs,examples,edge-agent/mappings,edge-agent/bacnet} "$stage/edgelog"
 
 # The manual links to the changelog, and to the exact rules beside the code.
 mkdir "$stage/edgelog/pages"
-(cd "$tree" && find ./*.md cli cloud-broker connect console deploy edge-agent enrol examples streams watch -name '*.md' \
+(cd "$tree" && find ./*.md cli cloud-broker connect console deploy edge-agent enrol examples lake streams watch -name '*.md' \
   -exec cp --parents --target-directory "$stage/edgelog/pages" {} +)
 
 for library in libcli11-dev nlohmann-json3-dev; do

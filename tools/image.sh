@@ -15,7 +15,7 @@ case "${1:-} $#" in
     context=$(mktemp -d)
     trap 'rm -rf "$context"' EXIT
     cp -r "$2" "$context/package"
-    tar -C "$tree" -c --exclude __pycache__ --exclude deploy/portable deploy examples firmware-sim/profiles edge-agent/mappings |
+    tar -C "$tree" -c --exclude __pycache__ --exclude deploy/portable deploy setup examples firmware-sim/profiles edge-agent/mappings |
       tar -C "$context" -x
     {
       sed '/^FROM /,$d' "$tree/Dockerfile"

@@ -17,7 +17,7 @@ import tomllib
 from datetime import datetime, timedelta
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'setup'))
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / 'setup'))
 import runit
 from runit import VOLUME
 

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'setup'))  # Its server.py must hide the one beside this file.
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'setup'))  # Its server.py must hide the one beside this file.
 import runit
 import workers
 from machine import SetupError

@@ -83,7 +83,7 @@ Error hand_over(std::string_view program, std::vector<std::string> arguments) {
   ::setenv("EDGELOG_PROGRAM", self.c_str(), 1);
   const std::filesystem::path folder = self.parent_path();
   std::vector<std::filesystem::path> places{folder / program, folder / "../libexec/edgelog" / program};
-  if (program == "edgelog-setup") places.push_back(folder / "../../../deploy/setup/main.py");  // in a source tree
+  if (program == "edgelog-setup") places.push_back(folder / "../../../setup/main.py");  // in a source tree
   const auto found = std::ranges::find_if(places, [&](const auto& path) { return exists(path, ignored); });
   arguments.insert(arguments.begin(),
                    found == places.end() ? std::string(program) : found->lexically_normal().string());

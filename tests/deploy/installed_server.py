@@ -20,12 +20,13 @@ mkdir "$folder/etc" "$folder/work" "$folder/var"
 mount -t overlay -o "lowerdir=/etc,upperdir=$folder/etc,workdir=$folder/work" overlay /etc
 mount --bind "$folder/var" /var
 mount -t tmpfs -o mode=755 run /run
-mkdir /run/programs /run/deploy
+mkdir /run/programs /run/deploy /run/setup
 mount --bind "$programs" /run/programs
 mount --bind "$source/deploy" /run/deploy
+mount --bind "$source/setup" /run/setup
 mount -t tmpfs -o mode=755 bin /usr/local/bin
 ln -s /run/programs/edgelog* /usr/local/bin/
-ln -s /run/deploy/setup/main.py /usr/local/bin/edgelog-setup
+ln -s /run/setup/main.py /usr/local/bin/edgelog-setup
 groupadd --system edgelog-admin
 for name in enrol mosquitto broker gateway console watch connect streams; do useradd --system --user-group edgelog-$name; done
 mkdir -p /var/lib/edgelog /etc/edgelog /var/backups/nightly

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 FOLDER = Path('/run/edgelog-services')  # It exists only in the container of deploy/compose/server.yml.
-UNITS = Path(__file__).resolve().parents[1] / 'systemd'
+UNITS = Path(__file__).resolve().parents[1] / 'deploy/systemd'
 VOLUME = Path('/var/lib/edgelog')  # /var/lib/edgelog-NAME is a link to its folder NAME.
 STOP_SECONDS = 20
 

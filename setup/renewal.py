@@ -170,10 +170,8 @@ def foreign_settings(place: Place) -> list[str]:
         'broker/server.key',
         'connect/catalog.key',
     )
-    own = {
-        str(ETC / path)
-        for path in (*made, ADMIN_PASSWORD, CLUSTER_SECRET, LAKE_TOKEN, CATALOG_TOKENS, *own_logins(place).values())
-    }
+    named = (ADMIN_PASSWORD, CLUSTER_SECRET, LAKE_TOKEN, CATALOG_TOKENS, *own_logins(place).values())
+    own = {str(ETC / path) for path in made} | {str(ETC / path) for path in named}
     found = {path: sorted(set(secret_settings('', machine.read_toml(path), own))) for path in sorted(ETC.glob('*.toml'))}
     return [f'{path}: {", ".join(names)}' for path, names in found.items() if names]
 
