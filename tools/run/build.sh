@@ -36,6 +36,8 @@ configure() {
   inputs="$tests $PWD ${LD_LIBRARY_PATH:-}"
   inputs+=" $({ cat CMakePresets.json /var/lib/dpkg/status; ls "$unpacked" /usr/local/{include,lib}; } 2>/dev/null | cksum || true)"
   if [ -f "build/$preset/build.ninja" ] && [ "$(cat "build/$preset/configured" 2>/dev/null)" = "$inputs" ]; then return; fi
+  # A package's headers keep their old times, so Ninja would not notice that an upgrade has outdated the precompiled ones.
+  rm -f "build/$preset"/CMakeFiles/headers_*.dir/cmake_pch.hxx.[gp]ch
   stage "configuring $preset" run_cmake "$preset" -DEDGELOG_WERROR=OFF "-DEDGELOG_TESTS=$tests" \
     -DEDGELOG_DEBIAN_ONLY=ON && echo "$inputs" >"build/$preset/configured"
 }
