@@ -1,61 +1,84 @@
 #!/usr/bin/env python3
 """Biome checks the format of the console's JavaScript, and lints it, by biome.json. --fix (./run fmt) formats it.
-Biome is installed from npm into build/web-tools, in the version named here."""
+TypeScript's tsc checks the JSDoc types of each module but those that console/jsconfig.json excludes; add none there.
+Both are installed from npm into build/web-tools, in the versions named here."""
 
+import contextlib
+import json
 import platform
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 from pathlib import Path
 
 import sources
 
-VERSION = '2.6.12'
+BIOME_VERSION = '2.6.12'
+TYPESCRIPT_VERSION = '5.9.3'
+TYPES_CONFIG = 'console/jsconfig.json'
 
 
-def installed() -> Path:
-    """Biome's program; exits as skipped where it cannot be installed."""
-    program: Path = sources.ROOT / f'build/web-tools/biome-{VERSION}'
-    if program.exists():
-        return program
-    program.parent.mkdir(parents=True, exist_ok=True)
-    # This package holds the native program alone, so the version of Node.js does not matter.
-    package = f'@biomejs/cli-linux-{"arm64" if platform.machine() == "aarch64" else "x64"}@{VERSION}'
-    with tempfile.TemporaryDirectory(dir=program.parent) as folder:
+def installed(package: str, name: str) -> Path:
+    """The folder of an npm package that has no dependencies; exits as skipped where it cannot be installed."""
+    target: Path = sources.ROOT / 'build/web-tools' / name
+    if target.exists():
+        return target
+    target.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=target.parent) as folder:
         run = subprocess.run([sources.tool('npm'), 'pack', package], cwd=folder, capture_output=True, text=True, check=False)
         if run.returncode != 0:
             print(f'{run.stderr[-500:]}\nSKIPPED: {package} cannot be installed')
             sys.exit(sources.SKIPPED)
-        with tarfile.open(next(Path(folder).glob('*.tgz'))) as archive:
-            packed = archive.extractfile('package/biome')
-            assert packed is not None
-            unpacked = Path(folder, 'biome')
-            unpacked.write_bytes(packed.read())
-        unpacked.chmod(0o755)
-        unpacked.replace(program)
+        subprocess.run(['tar', '-xf', next(Path(folder).glob('*.tgz'))], cwd=folder, check=True)
+        with contextlib.suppress(OSError):  # The self-test may have installed it meanwhile.
+            Path(folder, 'package').rename(target)
+    return target
+
+
+def biome_program() -> Path:
+    # This package holds the native program alone, so the version of Node.js does not matter.
+    platform_name = f'cli-linux-{"arm64" if platform.machine() == "aarch64" else "x64"}'
+    program = installed(f'@biomejs/{platform_name}@{BIOME_VERSION}', f'biome-{platform_name}-{BIOME_VERSION}') / 'biome'
+    program.chmod(0o755)
     return program
 
 
 def biome(root: Path, *words: str) -> list[str]:
-    command = [str(installed()), *words, '--colors=off', '--reporter=concise', '--max-diagnostics=none', 'console/web']
+    command = [str(biome_program()), *words, '--colors=off', '--reporter=concise', '--max-diagnostics=none', 'console/web']
     run = subprocess.run(command, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if run.returncode == 0:
         return []
     return [line for line in run.stdout.splitlines() if 'console/web/' in line] or [f'biome: {run.stdout[-500:]}']
 
 
+def type_errors(root: Path) -> list[str]:
+    """tsc also reports on the excluded modules that another imports, so those lines are left out."""
+    untyped = {f'console/{name}' for name in json.loads((root / TYPES_CONFIG).read_text())['exclude']}
+    if all(str(file.relative_to(root)) in untyped for file in root.glob('console/web/*.js')):
+        return []
+    tsc = installed(f'typescript@{TYPESCRIPT_VERSION}', f'typescript-{TYPESCRIPT_VERSION}') / 'bin/tsc'
+    command = [sources.tool('node'), str(tsc), '--project', TYPES_CONFIG, '--checkJs', '--pretty', 'false']
+    run = subprocess.run(command, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    lines = [line for line in run.stdout.splitlines() if not line.startswith(' ')]
+    if run.returncode != 0 and not lines:
+        return [f'tsc: exit code {run.returncode}']
+    return [line for line in lines if line.partition('(')[0] not in untyped]
+
+
 def check(root: Path) -> list[str]:
-    if not (root / 'biome.json').exists():
-        shutil.copy(sources.ROOT / 'biome.json', root)  # the examples' folder
-    return biome(root, 'check', '--error-on-warnings')
+    for config in ('biome.json', TYPES_CONFIG):
+        if not (root / config).exists():
+            shutil.copy(sources.ROOT / config, root / config)  # the examples' folder
+    return biome(root, 'check', '--error-on-warnings') + type_errors(root)
 
 
 EXAMPLES = [
-    ({'console/web/a.js': "export const a = 'b';\n"}, None),
-    ({'console/web/a.js': 'export const a   = "b"\n'}, 'console/web/a.js'),
-    ({'console/web/a.js': 'export const a = misspelt;\n'}, 'noUndeclaredVariables'),
+    ({'console/web/a.js': '/** @param {number} n */\nexport const twice = (n) => 2 * n;\n'}, None),
+    ({'console/web/ui.js': 'export const a   = "b"\n'}, 'console/web/ui.js'),
+    ({'console/web/ui.js': 'export const a = misspelt;\n'}, 'noUndeclaredVariables'),
+    ({'console/web/ui.js': 'export const a = escape;\n'}, 'noRestrictedGlobals'),
+    ({'console/web/a.js': 'export const twice = (n) => 2 * n;\n'}, "implicitly has an 'any' type"),
 ]
 
 if __name__ == '__main__':

@@ -91,7 +91,7 @@ const readable = (value) =>
     : value.replace(/\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|\\u[\da-f]{4}|\\./gi, (sequence) => {
         const character =
           sequence.length > 2 && !sequence.includes('U') ? JSON.parse(`"${sequence}"`) : sequence === '\\/' ? '/' : sequence;
-        return /[\p{C}\p{Zl}\p{Zp}"\\]/u.test(character) ? escape : character;
+        return /[\p{C}\p{Zl}\p{Zp}"\\]/u.test(character) ? sequence : character;
       });
 
 const content = (m, part, none) => (m[`${part}_base64`] ? `(base64) ${m[`${part}_base64`]}` : (m[part] ?? none));

@@ -6,6 +6,7 @@ const handlers = ['onclick', 'onchange', 'oninput', 'onsubmit', 'onpointermove',
 
 // h('td', {class: 'num'}, 'text', element) creates an element. It skips null, undefined, false and ''.
 // Devices write topics, keys and values, so text is only ever added as text nodes, never as HTML.
+/** @type {(tag: string, props?: Record<string, unknown>, ...children: unknown[]) => HTMLElement} */
 export function h(tag, props = {}, ...children) {
   const element = svgTags.has(tag) ? document.createElementNS(SVG, tag) : document.createElement(tag);
   for (const [name, value] of Object.entries(props)) {
@@ -208,6 +209,7 @@ export function status(level, text) {
 }
 
 // link('topics', 'climate') opens that topic.
+/** @type {(view: string, name: string, text?: unknown, query?: Record<string, string> | string[][] | null) => HTMLAnchorElement} */
 export const link = (view, name, text = name, query = null) =>
   h('a', { href: `#/${view}/${encodeURIComponent(name)}${query ? `?${new URLSearchParams(query)}` : ''}` }, text);
 export const links = (view, names) => names.map((name, i) => [i > 0 && ', ', link(view, name)]);
@@ -294,6 +296,10 @@ export const firstOrder = (column) => ((column.num && !column.ascending) || colu
 // columns: {id, name, cell: (row) => content, num, sort, ascending, descending, narrow}
 // `narrow` is the cell's place on a small screen: 'main' and 'side' form the first line, 'wide' takes a line,
 // 'hide' is left out, all others form a grid. CSS grids remove table roles, so the roles are explicit.
+/**
+ * @param {{caption: string, columns: object[], rows: object[], key: (row: any) => unknown, sort?: string,
+ *   onsort?: (sort: string) => void, empty?: unknown}} options
+ */
 export function table({ caption, columns, rows, key, sort, onsort, empty = 'No data.' }) {
   const header = (c) => {
     const sorted = c.sort && sort?.replace('-', '') === c.id,
