@@ -39,7 +39,7 @@ from demo_tools import PORT_OFFSETS, Tools
 from flags import BROKERS, number, words
 from procs import (ROOT, Ports, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs,
                    raise_when_stopped, say)
-from sites import Site
+from sites import Site, row_mapping
 
 SITES = ['house-1', 'house-2', 'house-3']
 KEEPS = 'house-1'      # its devices keep an event until the agent confirms it
@@ -59,10 +59,10 @@ class Demo:
         self.brokers = None if args.brokers else Brokers(args.bin, directory, directory / 'logs', args.base_port)
         self.stack = Stack(args.bin, directory, args.base_port, SITES, [*(f'{topic}:3' for topic in self.topics), 'zigbee:1'],
                            self.brokers.bootstrap if self.brokers else ','.join(args.brokers))
-        mapping = 'nordwijk' if self.recorded else 'edgelog-devices'
+        mapping = row_mapping('nordwijk') if self.recorded else 'edgelog-devices'
         fast = ('[stream.doors]\nlinger = "{doors}ms"\npriority = 10\n\n'
                 '[stream.climate]\nlinger = "{climate}ms"\n').format(**LINGER_MS)
-        detector = f'\n[[input]]\nname = "zigbee"\nmapping = "zigbee2mqtt-2"\nport = {self.stack.ports.site(0)}\n'
+        detector = f'\n[[input]]\nname = "zigbee"\nmapping = "zigbee2mqtt"\nport = {self.stack.ports.site(0)}\n'
         self.sites = [Site(self.stack, k, name, mapping, name, fast + (detector if k == 0 else ''))
                       for k, name in enumerate(SITES)]
         self.services = [] if self.recorded else [

@@ -114,6 +114,11 @@ def socket_input(path):
     return f'kind = "socket"\npath = "{path}"\nmapping = "plain-json"'
 
 
+def row_mapping(recording: str) -> str:
+    """The path of the mapping that stores a recording's rows as they are."""
+    return str(Path(__file__).resolve().parents[1] / 'firmware-sim' / 'mappings' / f'{recording}.toml')
+
+
 class Site:
     """Agent number k with its own Mosquitto. `streams` are [stream.NAME] tables as TOML. Devices connect to mqtt_port:
     the agent's, which passes everything to Mosquitto, or with `subscribe` Mosquitto's own. The agent's way to the cloud

@@ -127,7 +127,7 @@ Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder) {
 Result<fleet::Bundle> bundle_of_mapping(const std::string& path_or_name, std::string& name) {
   const std::filesystem::path path(path_or_name);
   std::error_code ignored;
-  const bool ships = std::ranges::count(agent::shipped_mappings(), path_or_name, &agent::ShippedMapping::name) > 0;
+  const bool ships = agent::find_shipped_mapping(path_or_name).has_value();
   fleet::Bundle bundle{path.has_parent_path() ? path.parent_path().string() : "."};
   name = path_or_name;
   if (!ships && (fleet::is_mapping_file(name) || std::filesystem::exists(path, ignored))) {

@@ -30,7 +30,7 @@ constexpr std::size_t inputs_max = 32;
 constexpr const char* inputs_sample = R"toml([[input]]
 name = "site"                # in metrics and logs; under a new name, it goes on where it stopped
 kind = "mqtt"                # mqtt-proxy (devices connect to it), mqtt (it subscribes), http, stdin or socket
-mapping = "json"             # one that ships, by its name (docs/connect/mappings.md: zigbee2mqtt-2, shelly-2...), or a path
+mapping = "json"             # one that ships, by its name (docs/connect/mappings.md: zigbee2mqtt, shelly...), or a path
 host = "127.0.0.1"           # of the site's MQTT server
 port = 1883
 # user = "agent"
@@ -80,9 +80,7 @@ when_full = "block"          # block: senders wait, and nothing is lost here; or
 
 // A folder beside the file may well have the name of a mapping that ships.
 std::string locate_mapping(const Table& table, const std::string& name_or_path) {
-  for (const ShippedMapping& shipped : shipped_mappings())
-    if (shipped.name == name_or_path) return name_or_path;
-  return table.locate(name_or_path);
+  return find_shipped_mapping(name_or_path) ? name_or_path : table.locate(name_or_path);
 }
 
 void read_mapping_options(const Table& table, InputConfig& input) {
@@ -122,7 +120,7 @@ void read_input(const Table& table, AgentConfig& config) {
       table.refuse("name", fmt::format("a name that no other input has, not '{}'", input.name));
   const std::string mapping = table.text("mapping", std::string(input.kind->usual_mapping));
   input.mapping_source = locate_mapping(table, mapping);
-  input.mapping_is_file = std::ranges::count(shipped_mappings(), mapping, &ShippedMapping::name) == 0;
+  input.mapping_is_file = !find_shipped_mapping(input.mapping_source);
   auto found = find_mapping(input.mapping_source);
   if (found)
     input.mapping = std::move(*found);
@@ -289,7 +287,7 @@ Status check(AgentConfig& config) {
     input.name = stdin_kind.name;
     input.mapping = std::move(*mapping);
     input.mapping_source = config.stdin_mapping;
-    input.mapping_is_file = std::ranges::count(shipped_mappings(), config.stdin_mapping, &ShippedMapping::name) == 0;
+    input.mapping_is_file = !find_shipped_mapping(input.mapping_source);
     for (const Objection& objection : objections(input, config.inputs))
       return Error{Code::invalid, fmt::format("stdin: expected {}", objection.expected)};
     config.inputs.push_back(std::move(input));
@@ -370,17 +368,14 @@ void describe_manage(config::Settings& settings, ManageConfig& manage) {
 }  // namespace
 
 Result<Mapping> find_mapping(const std::string& name_or_path) {
-  std::vector<std::string> names;
-  for (const ShippedMapping& shipped : shipped_mappings()) {
-    if (is_current(shipped)) names.emplace_back(shipped.name);
-    if (shipped.name != name_or_path) continue;
-    auto document = config::Document::from_text(shipped.text, name_or_path + ".toml");
+  if (const auto shipped = find_shipped_mapping(name_or_path)) {
+    auto document = config::Document::from_text(*shipped, name_or_path + ".toml");
     if (!document) return std::move(document).error();
     return read_mapping(*document);
   }
   std::error_code error;
   if (!std::filesystem::exists(name_or_path, error))
-    return Error{Code::not_found, fmt::format("{}, or the path of a file", fmt::join(names, ", "))};
+    return Error{Code::not_found, fmt::format("{}, or the path of a file", shipped_mapping_names())};
   return load_mapping(name_or_path, find_shipped_mapping);
 }
 

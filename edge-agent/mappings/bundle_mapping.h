@@ -14,16 +14,14 @@ namespace edgelog::agent {
 // `folder` is for messages.
 inline Result<Mapping> read_bundle_mapping(const fleet::Bundle& bundle, const std::string& name,
                                            const std::string& folder) {
-  std::string names;
-  for (const ShippedMapping& shipped : shipped_mappings()) {
-    if (is_current(shipped)) names.append(shipped.name).append(", ");
-    if (shipped.name != name) continue;
-    const auto document = config::Document::from_text(shipped.text, name + ".toml");
+  if (const auto shipped = find_shipped_mapping(name)) {
+    const auto document = config::Document::from_text(*shipped, name + ".toml");
     TRY(document);
     return read_mapping(*document);
   }
   if (!fleet::is_mapping_file(name))
-    return Error{Code::invalid, fmt::format("no mapping \"{}\" ships; expected {}or a .toml file", name, names)};
+    return Error{Code::invalid,
+                 fmt::format("no mapping \"{}\" ships; expected {}, or a .toml file", name, shipped_mapping_names())};
   const auto document = fleet::open_mapping_file(bundle, name, folder);
   TRY(document);
   return read_mapping(*document, find_shipped_mapping);

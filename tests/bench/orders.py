@@ -146,7 +146,7 @@ def measure(bin_dir: Path, folder: Path, count: int, rounds: int, started: list[
     say(f'{count:,} sites are online')
     (folder / 'fleet/b').mkdir(parents=True)
     (folder / 'fleet/sites.csv').write_text('agent,bundle\n' + ''.join(f'{site.name},b\n' for site in sites.all))
-    (folder / 'fleet/b/own.toml').write_text((harness.ROOT / 'edge-agent/mappings/zigbee2mqtt-2.toml').read_text())
+    (folder / 'fleet/b/own.toml').write_text((harness.ROOT / 'edge-agent/mappings/zigbee2mqtt.toml').read_text())
     results = []
     for number in range(rounds):
         (folder / 'fleet/b/bundle.toml').write_text(BUNDLE % number)

@@ -26,6 +26,7 @@ import time
 from pathlib import Path
 from procs import (Process, Stopped, Trouble, has_librdkafka, port_is_free, programs, raise_when_stopped,
                    say, wait_until)
+from sites import row_mapping
 from tests.e2e.scene import Scene
 
 DIRECTORY = Path(__file__).resolve().parent
@@ -46,7 +47,7 @@ def enough(scene, least):
 
 def house(args, limit=0, rounds=5, least=4):
     files = house_files(args)
-    with Scene(args, 'house', HOUSE_TOPICS, 'nordwijk', 'nordwijk') as scene:
+    with Scene(args, 'house', HOUSE_TOPICS, row_mapping('nordwijk'), 'nordwijk') as scene:
         rate = args.rate or (limit or 380_768) // (40 * rounds) // 3
         for site in scene.sites:
             flags = [part for file in files for part in ('--input', file)]
@@ -63,7 +64,7 @@ def house(args, limit=0, rounds=5, least=4):
 def bounds(args):
     files = house_files(args)
     streams = ''.join(f'[stream.{topic}]\nbytes = "128KiB"\nwhen_full = "drop-oldest"\n' for topic in HOUSE_TOPICS)
-    with Scene(args, 'bounds', HOUSE_TOPICS, 'nordwijk', 'nordwijk', streams) as scene:
+    with Scene(args, 'bounds', HOUSE_TOPICS, row_mapping('nordwijk'), 'nordwijk', streams) as scene:
         for site in scene.sites:
             flags = [part for file in files for part in ('--input', file)]
             site.play('nordwijk', '--part', f'{site.k}/3', '--rate', '3000', '--ring', '64', '--when-full', 'lose',
@@ -89,7 +90,7 @@ def bounds(args):
 
 def thermostats(args):
     archive = recordings(args) / 'opensmarthome' / 'measurements.tar.zst'
-    with Scene(args, 'thermostats', ['thermostats'], 'opensmarthome', 'flat') as scene:
+    with Scene(args, 'thermostats', ['thermostats'], row_mapping('opensmarthome'), 'flat') as scene:
         for site in scene.sites:
             site.play('opensmarthome', '--part', f'{site.k}/3', '--input', archive)
         scene.finish(300)
@@ -99,7 +100,7 @@ def thermostats(args):
 def door(args):
     """The service is killed with -9 on its way; what it says at the end is as if nothing had been."""
     recording = recordings(args) / 'calit2' / 'CalIt2.data'
-    with Scene(args, 'door', ['door-flow'], 'calit2', 'calit2') as scene:
+    with Scene(args, 'door', ['door-flow'], row_mapping('calit2'), 'calit2') as scene:
         make_topic(scene.stack.brokers, 'building')
         scene.sites[0].play('calit2', '--input', recording, '--rate', '2000')
         command = [sys.executable, ROOT / 'examples' / 'who_is_in.py', '--kafka', scene.stack.brokers,

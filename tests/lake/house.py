@@ -26,7 +26,7 @@ from pathlib import Path
 
 import certificates
 from procs import Process, Stack, Trouble, get, metrics, programs, raise_when_stopped, say, wait_until
-from sites import Site
+from sites import Site, row_mapping
 
 from tests.e2e.logs import ApacheKafka
 from tests.support import buckets, harness, lake_readers
@@ -102,7 +102,7 @@ class Pipeline(contextlib.ExitStack):
         self.stack = self.enter_context(
             Stack(self.args.bin, self.folder, self.args.base_port, list(SITES), [f'{topic}:3' for topic in TOPICS], brokers)
         ).start()
-        self.sites = [Site(self.stack, k, agent, 'nordwijk', site) for k, (agent, site) in enumerate(SITES.items())]
+        self.sites = [Site(self.stack, k, agent, row_mapping('nordwijk'), site) for k, (agent, site) in enumerate(SITES.items())]
         for site in self.sites:
             self.callback(site.stop)
             site.start(300)

@@ -183,7 +183,9 @@ def deliver_house(site, server, args, folder, password):
     files = files or generated_house(folder / 'house.tsv.gz', 20_000)
     site.type(f'{SERVICE} stop')
     config = site.root / CONFIG[1:]
-    config.write_text('log_bytes_max = "8GiB"\n' + config.read_text().replace('mapping = "json"', 'mapping = "nordwijk"'))
+    (config.parent / 'rows.toml').write_text((harness.ROOT / 'firmware-sim/mappings/nordwijk.toml').read_text())
+    (config.parent / 'rows.toml').chmod(0o644)
+    config.write_text('log_bytes_max = "8GiB"\n' + config.read_text().replace('mapping = "json"', 'mapping = "rows.toml"'))
     database = site.root / DATA[1:] / 'agent.db'
     grown = grow_past_4_gib(database)
     server.gateway.stop()

@@ -31,19 +31,18 @@ def one_row_of_each_kind(files):
 
 
 class QuietBuildings(unittest.TestCase):
-    def test_they_raise_no_alarm_and_no_warning_with_either_mapping(self):
+    def test_they_raise_no_alarm_and_no_warning(self):
         files = {profile: sorted((harness.SHARED_DATA / profile).glob(name)) for profile, name in RECORDINGS.items()}
         if not all(files.values()):
             harness.skip(f'no recordings in {harness.SHARED_DATA}')
         files['nordwijk'] = [one_row_of_each_kind(files['nordwijk'])]
-        mappings = [profile + suffix for profile in RECORDINGS for suffix in ('', '-2')]
+        mappings = list(RECORDINGS)
         stack = Stack(world.bin, world.folder, BASE, [*mappings, 'last'], ['*'], world.log.brokers)
         self.enterContext(stack).start()
         hook = self.enterContext(Webhook())
         self.addCleanup(start_watch(world.bin, world.folder, world.log.brokers, hook.notify_table(), alert_after='1s').stop)
         for number, mapping in enumerate(mappings):
-            profile = mapping.removesuffix('-2')
-            self.play(Site(stack, number, mapping, mapping, mapping, link=False), profile, files[profile][-1])
+            self.play(Site(stack, number, mapping, mapping, mapping, link=False), mapping, files[mapping][-1])
 
         # The watcher has judged all of that once it has told of a later event in each topic.
         topics = [name for name in world.run('topic', 'list', '--names').stdout.split() if not name.startswith('edgelog.')]

@@ -99,20 +99,6 @@ TEST(DeviceModels, TheBridgesListSaysWhatAnUnnamedAlarmDetects) {
   EXPECT_EQ(value_of_last(b, "zigbee2mqtt/bath", state), plain);
 }
 
-TEST(MappingRemarks, EachOlderMappingNamesItsSuccessor) {
-  for (const ShippedMapping& shipped : shipped_mappings()) {
-    const std::string successor =
-        shipped.name.starts_with("homeassistant") ? "homeassistant-5" : std::string(shipped.name) + "-2";
-    EXPECT_EQ(is_current(shipped), shipped.name == successor || !find_shipped_mapping(successor)) << shipped.name;
-    if (!is_current(shipped)) {
-      EXPECT_EQ(find_mapping(std::string(shipped.name))->successor, successor);
-    }
-  }
-  Bench b("shelly");
-  EXPECT_NE(mapping_notes(*b.intake).at(0).find("misses alarms: leaks of every Flood"), std::string::npos);
-  EXPECT_NE(mapping_html(*b.intake).find("shelly-2"), std::string::npos);
-}
-
 TEST(MappingRemarks, AMistypedTopicIsShownForADayAlthoughOthersFit) {
   Bench b("json");
   b.deliver("events/climate/hall", "{\"t\":1}");
