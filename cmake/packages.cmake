@@ -24,6 +24,8 @@ else()
   pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
   pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
   pkg_check_modules(MARIADB REQUIRED IMPORTED_TARGET libmariadb)
+  # Only its headers: connect/adapters/mysql/library.h says why the library is loaded on demand.
+  set_property(TARGET PkgConfig::MARIADB PROPERTY INTERFACE_LINK_LIBRARIES ${CMAKE_DL_LIBS})
   pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
   find_library(RE2_LIBRARY re2 REQUIRED NO_CACHE)  # On Debian 13, pkg-config takes half a minute to follow it through Abseil.
 endif()

@@ -22,6 +22,7 @@ from machine import Service, SetupError, create, run, say
 from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
 CA = ETC / 'kafka-ca'  # signs the brokers' certificates; the sites have a CA of their own
+SOURCE_ROLE = ('--role', 'source', '--topics', '*')
 ENROL = Path('/var/lib/edgelog-enrol')
 MOSQUITTO = Path('/var/lib/edgelog-mosquitto')
 BROKER_DATA = Path('/var/lib/edgelog-broker')
@@ -219,6 +220,15 @@ def make_client(place: Place) -> None:
     create(CLIENT, texts.client(place, logins.kafka_table(KAFKA_CA, 'admin', password)), 'edgelog-admin')
 
 
+def is_earlier_source(user: str) -> bool:
+    """Until 0.9, a source could not limit its topic's compaction lag. A login that the operator has narrowed stays so."""
+    rights = json.loads(run('edgelog', 'user', 'describe', user, '--json', '--timeout', '2m'))['rights']
+    on_all = {
+        right['operation']: right['allowed'] for right in rights if (right['resource'].lower(), right['name']) == ('topic', '*')
+    }
+    return all(on_all.get(operation) for operation in ('Read', 'Write', 'Create')) and 'AlterConfigs' not in on_all
+
+
 def make_login(place: Place, name: str) -> str:
     """Each program on each server has a user of its own. Returns its [kafka] table."""
     user, password = f'{name}-{place.node}', ETC / name / 'kafka.password'
@@ -228,6 +238,9 @@ def make_login(place: Place, name: str) -> str:
         create_private(password, logins.new_secret())
         run('edgelog', *logins.add_user(user, logins.ROLES[name], password, brokers=','.join(place.brokers()), admin=CLIENT))
         create_private(done, table)
+    elif name == 'connect' and is_earlier_source(user):
+        run('edgelog', *logins.add_user(user, SOURCE_ROLE, password, brokers=','.join(place.brokers()), admin=CLIENT))
+        say('If edgelog-connect has sources, restart it, so that their topics forget deleted rows.')
     return table
 
 

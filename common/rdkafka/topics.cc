@@ -34,6 +34,30 @@ Result<int> replicas_for_new_topics(rd_kafka_t* client, const std::string& topic
   return metadata->broker_cnt >= safe_replicas ? safe_replicas : cluster_default;
 }
 
+// `only_own` leaves out the broker's defaults. A refusal is then an error, lest it pass for a topic without settings.
+Result<std::map<std::string, std::string>> read_topic_settings(rd_kafka_t* client, const std::string& topic,
+                                                               bool only_own, int wait_ms) {
+  const Owned<rd_kafka_ConfigResource_t> wanted(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str()));
+  const std::string what = "look up settings of topic " + topic;
+  const auto event = admin_request(client, what, wait_ms, [&](auto* options, auto* queue) {
+    rd_kafka_ConfigResource_t* one = wanted.get();
+    rd_kafka_DescribeConfigs(client, &one, 1, options, queue);
+  });
+  if (!event) return event.error();
+  std::size_t resources = 0, count = 0;
+  const auto* const* found =
+      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event->get()), &resources);
+  const auto* const* entries = resources == 0 ? nullptr : rd_kafka_ConfigResource_configs(found[0], &count);
+  if (only_own && count == 0) return Error{Code::io, what + ": the broker shows this user none"};
+  std::map<std::string, std::string> settings;
+  for (std::size_t i = 0; i < count; ++i) {
+    const bool is_own = rd_kafka_ConfigEntry_source(entries[i]) == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG;
+    if (const char* value = rd_kafka_ConfigEntry_value(entries[i]); value != nullptr && (is_own || !only_own))
+      settings[rd_kafka_ConfigEntry_name(entries[i])] = value;
+  }
+  return settings;
+}
+
 }  // namespace
 
 Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
@@ -61,22 +85,28 @@ Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int part
 }
 
 Result<std::map<std::string, std::string>> topic_settings(rd_kafka_t* client, const std::string& topic, int wait_ms) {
+  return read_topic_settings(client, topic, false, wait_ms);
+}
+
+// librdkafka 2.0 has only the request that replaces all of a topic's settings.
+Status set_unless_chosen(rd_kafka_t* client, const std::string& topic, const std::string& name,
+                         const std::string& value, int wait_ms) {
+  auto settings = read_topic_settings(client, topic, true, wait_ms);
+  if (!settings) return settings.error();
+  if (!settings->emplace(name, value).second) return Ok{};
   const Owned<rd_kafka_ConfigResource_t> wanted(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str()));
-  const auto event =
-      admin_request(client, "look up settings of topic " + topic, wait_ms, [&](auto* options, auto* queue) {
-        rd_kafka_ConfigResource_t* one = wanted.get();
-        rd_kafka_DescribeConfigs(client, &one, 1, options, queue);
-      });
+  for (const auto& [key, text] : *settings) rd_kafka_ConfigResource_set_config(wanted.get(), key.c_str(), text.c_str());
+  const std::string what = fmt::format("set {} of topic {}", name, topic);
+  const auto event = admin_request(client, what, wait_ms, [&](auto* options, auto* queue) {
+    rd_kafka_ConfigResource_t* one = wanted.get();
+    rd_kafka_AlterConfigs(client, &one, 1, options, queue);
+  });
   if (!event) return event.error();
-  std::size_t resources = 0, count = 0;
-  const auto* const* found =
-      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event->get()), &resources);
-  const auto* const* entries = resources == 0 ? nullptr : rd_kafka_ConfigResource_configs(found[0], &count);
-  std::map<std::string, std::string> settings;
-  for (std::size_t i = 0; i < count; ++i)
-    if (const char* value = rd_kafka_ConfigEntry_value(entries[i]))
-      settings[rd_kafka_ConfigEntry_name(entries[i])] = value;
-  return settings;
+  std::size_t count = 0;
+  const auto* const* results =
+      rd_kafka_AlterConfigs_result_resources(rd_kafka_event_AlterConfigs_result(event->get()), &count);
+  if (count == 0 || !rd_kafka_ConfigResource_error(results[0])) return Ok{};
+  return Error{Code::io, fmt::format("{}: {}", what, error_text(rd_kafka_ConfigResource_error(results[0])))};
 }
 
 }  // namespace edgelog::rdkafka

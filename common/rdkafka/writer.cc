@@ -156,7 +156,7 @@ Status KafkaWriter::flush() {
 
 Status KafkaWriter::ensure_topic(const std::string& topic, bool compacted) {
   KafkaProperties wanted;
-  if (compacted) wanted.emplace_back("cleanup.policy", "compact");
+  if (compacted) wanted = {{"cleanup.policy", "compact"}, {compaction_lag_name, compaction_lag_ms}};
   const auto created = create_topic(client_.get(), topic, 1, wanted, settings_.request_ms);
   if (!created) return Error{created.error().code, created.error().what + cause()};
   return compacted && !*created ? check_retention(topic) : Ok{};

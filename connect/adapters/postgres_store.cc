@@ -18,11 +18,24 @@ namespace {
 const char* declaration(Type type) {
   switch (type) {
     case Type::float64: return "double precision";
+    case Type::int64: return "bigint";
     case Type::boolean: return "boolean";
     case Type::timestamptz: return "timestamptz";
     case Type::json: return "jsonb";
     default: return "text";
   }
+}
+
+bool has_zoned_part(const Column& column) {
+  return column.type == Type::timestamptz || column.type == Type::timetz ||
+         std::ranges::any_of(column.parts, has_zoned_part);
+}
+
+// lay_out() adds the zone only to a plain timestamptz, and never to the key of a row that is deleted.
+bool needs_utc(const std::vector<Column>& columns, const std::string& key) {
+  return std::ranges::any_of(columns, [&](const Column& column) {
+    return !column.generated && has_zoned_part(column) && (column.type != Type::timestamptz || column.name == key);
+  });
 }
 
 // A duplicate of a number that the table gave itself is not the record's fault.
@@ -138,18 +151,43 @@ Result<Description> PostgresStore::describe(const std::string& table, NewTable s
     const auto traits = read_traits(database_, table);
     if (!traits) return traits.error();
     traits_[table] = *traits;
-    const auto ours =
-        database_.value("SELECT 1 FROM pg_description WHERE objoid = to_regclass($1) AND description = $2",
-                        {database_.quoted_table(table), device_time_comment});
-    if (!ours) return ours.error();
-    const auto marked = database_.value(
-        "SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = to_regclass($1) AND "
-        "attname IN ('site', 'device', 'event_time') AND col_description(attrelid, attnum) = $2",
-        {database_.quoted_table(table), event_column_comment});
-    if (!marked) return marked.error();
-    return Description{std::move(*columns), std::move(*current), !ours->empty(), text::split(*marked, ',')};
+    traits_[table].needs_utc = needs_utc(*columns, settings_.rules.key);
+    auto own = read_own(table);
+    if (!own) return std::move(own).error();
+    return Description{std::move(*columns), std::move(*current), std::move(*own)};
   }
   return Error{Code::not_found, fmt::format("database: table {} has no columns", table)};
+}
+
+// A table of 0.9 has only its comments, so it is noted while it still has them.
+Result<std::optional<OwnTable>> PostgresStore::read_own(const std::string& table) {
+  const auto readable = database_.value("SELECT has_table_privilege(to_regclass('edgelog_tables'), 'SELECT')");
+  if (!readable) return readable.error();
+  if (*readable == "t") {
+    const auto noted = database_.rows("SELECT event_columns FROM edgelog_tables WHERE name = $1", {table});
+    if (!noted) return noted.error();
+    if (!noted->empty()) return std::optional(OwnTable{text::split(noted->front().front(), ',')});
+  }
+  const auto marked = database_.rows(
+      R"(SELECT string_agg(attname, ',') FILTER (WHERE said = $3 AND attname IN ('site', 'device', 'event_time'))
+      FROM pg_attribute, col_description(attrelid, attnum) said
+      WHERE attrelid = to_regclass($1) HAVING bool_or(said IN ($2, $3)))",
+      {database_.quoted_table(table), device_time_comment, event_column_comment});
+  if (!marked) return marked.error();
+  if (marked->empty()) return std::optional<OwnTable>();
+  const OwnTable own{text::split(marked->front().front(), ',')};
+  note_own(table, own);
+  return std::optional(own);
+}
+
+// A user who may not do this still knows the table by its comments.
+void PostgresStore::note_own(const std::string& table, const OwnTable& own) {
+  std::string state;
+  const Status noted = alter(fmt::format(R"(SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets')); {};
+      INSERT INTO edgelog_tables VALUES ({}, '{}') ON CONFLICT (name) DO UPDATE SET event_columns = EXCLUDED.event_columns)",
+                                         own_tables_sql, database_.literal(table), fmt::join(own.event_columns, ",")),
+                             state);
+  if (!noted) LOG(info, "{}: note table {} in edgelog_tables: {}", settings_.connector, table, noted.error().what);
 }
 
 Status PostgresStore::create(const std::string& table, NewTable shape) {
@@ -180,6 +218,7 @@ Status PostgresStore::create(const std::string& table, NewTable shape) {
   const auto result = database_.run(sql, &state);
   if (result) {
     LOG(info, "{}: created table {}", settings_.connector, table);
+    note_own(table, settings_.own_table(shape));
     return Ok{};
   }
   back({});
@@ -232,6 +271,24 @@ Status PostgresStore::add_columns(const std::string& table, const std::vector<Co
   return Ok{};
 }
 
+Result<bool> PostgresStore::is_empty(const std::string& table) {
+  const std::string name = database_.quoted_table(table);
+  const auto allowed =
+      database_.value("SELECT has_table_privilege($1, 'SELECT') AND NOT row_security_active($1)", {name});
+  if (!allowed) return allowed.error();
+  if (*allowed != "t") return false;
+  const auto found = database_.rows(fmt::format("SELECT 1 FROM {} LIMIT 1", name));
+  if (!found) return found.error();
+  return found->empty();
+}
+
+Status PostgresStore::add_window_index(const std::string& table) {
+  std::string state;
+  return alter(fmt::format("CREATE INDEX ON {} ({}, {})", database_.quoted_table(table), window_column,
+                           database_.quoted(settings_.rules.key)),
+               state);
+}
+
 Outcome PostgresStore::back(Outcome why) {
   if (database_.get() != nullptr) {
     const PostgresResult result(PQexec(database_.get(), rehearses_ ? "ROLLBACK TO SAVEPOINT edgelog" : "ROLLBACK"));
@@ -242,7 +299,7 @@ Outcome PostgresStore::back(Outcome why) {
 // Moves the offsets first: their rows stay locked until the end, so a second worker waits here and then finds that it
 // is late. After that it waits only briefly for a lock: in a deadlock with the owner, we give up before PostgreSQL,
 // after a second, picks a victim.
-Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
+Outcome PostgresStore::begin(const std::string& table, const std::vector<Advance>& advances) {
   std::string sql = rehearses_ ? "SAVEPOINT edgelog" : "BEGIN";
   for (const auto& [place, before, after, last] : advances)
     sql += fmt::format(
@@ -251,6 +308,8 @@ Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
         after, last_records_ && !last.empty() ? ", last_record = " + database_.literal(last) : "",
         database_.literal(settings_.connector), database_.literal(place.topic), place.partition, before);
   sql += "; SET LOCAL lock_timeout = '500ms'";
+  // The owner's defaults and triggers see the server's zone.
+  sql += traits_[table].needs_utc ? "; SET LOCAL TimeZone = 'UTC'" : "; SET LOCAL TimeZone TO DEFAULT";
   if (PQsendQuery(database_.get(), sql.c_str()) == 0)
     return {WriteStatus::failed, "database: " + database_.message(nullptr)};
   std::size_t moved = 0;
@@ -292,7 +351,7 @@ Outcome PostgresStore::replace(const Write& write) {
 }
 
 Outcome PostgresStore::transact(const Write& write) {
-  Outcome outcome = begin(write.advances);
+  Outcome outcome = begin(write.table, write.advances);
   const auto good = [&] { return outcome.write_status == WriteStatus::written; };
   if (good() && !write.replaced.empty()) outcome = delete_replaced(database_, write, settings_.rules.key);
   if (good())
@@ -314,7 +373,7 @@ bool PostgresStore::fails_without_fields(const Write& write, const std::string& 
     bare.columns = {write.sheet.columns[i]};
     bare.cells = {write.sheet.row(0)[i]};
   }
-  Outcome outcome = begin({});
+  Outcome outcome = begin(write.table, {});
   if (outcome.write_status == WriteStatus::written)
     outcome = append_rows(database_, {write.table, write.columns, write.version, bare, {}, {}}, false);
   return back(std::move(outcome)).reason == reason;

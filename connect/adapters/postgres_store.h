@@ -23,6 +23,8 @@ class PostgresStore : public TableStore {
   Status begin_at(const Place& place, std::int64_t offset) override;
   Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
+  Result<bool> is_empty(const std::string& table) override;
+  Status add_window_index(const std::string& table) override;
   Outcome write(const Write& write) override;
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   bool takes_slices() const override { return !settings_.latest; }
@@ -30,8 +32,10 @@ class PostgresStore : public TableStore {
 
  private:
   Status create(const std::string& table, NewTable shape);
+  Result<std::optional<OwnTable>> read_own(const std::string& table);
+  void note_own(const std::string& table, const OwnTable& own);
   Status check_key(const std::string& table);
-  Outcome begin(const std::vector<Advance>& advances);
+  Outcome begin(const std::string& table, const std::vector<Advance>& advances);
   Status prepare_offsets();
   Status alter(const std::string& sql, std::string& state);
   Outcome transact(const Write& write);

@@ -9,6 +9,32 @@
 #include "connect/adapters/postgres_slot.h"
 
 namespace edgelog::connect {
+namespace {
+
+// SQL for a FROM list, whose table t has what this user may read. Without a right to any column, the server refuses it.
+//
+// A view or a policy may depend on the server's zone, but keys and JSON are written in UTC. So such rows are all found
+// first, and counting them switches the zone for the rest of the statement.
+Result<std::string> visible_rows(Postgres& database, const std::string& table) {
+  const auto found = database.rows(R"(SELECT relkind NOT IN ('r', 'p', 'm') OR relrowsecurity,
+      (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
+       WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND NOT has_table_privilege(c.oid, 'SELECT')
+       AND has_column_privilege(c.oid, attnum, 'SELECT'))
+      FROM pg_class c WHERE oid = to_regclass($1))",
+                                   {table});
+  if (!found) return found.error();
+  const bool computed = !found->empty() && found->front()[0] == "t";
+  const std::string columns = found->empty() ? "" : found->front()[1];
+  TRY(database.run(computed ? "SET TimeZone TO DEFAULT" : "SET TimeZone = 'UTC'"));
+  if (!computed && columns.empty()) return table + " t";
+  const std::string select = fmt::format("SELECT {} FROM {}", columns.empty() ? "*" : columns, table);
+  if (!computed) return fmt::format("({}) t", select);
+  return fmt::format(R"((WITH seen AS ({}) SELECT * FROM seen
+      WHERE (SELECT set_config('TimeZone', CASE WHEN count(*) >= 0 THEN 'UTC' END, true) FROM seen) IS NOT NULL) t)",
+                     select);
+}
+
+}  // namespace
 
 Result<std::vector<KeyPart>> key_parts(Postgres& database, const std::string& table, const std::string& key) {
   if (!key.empty()) return parse_key(key);
@@ -43,9 +69,10 @@ Status read_rows(Postgres& database, const CodePage& code_page, const std::vecto
   const auto sent = [&](const std::string& text) {
     return code_page.has_gaps() ? fmt::format(R"(pg_catalog.replace(({}) COLLATE "C", '\', '\\')::bytea)", text) : text;
   };
-  // A bare t would mean a column of that name.
-  const std::string sql = fmt::format("SELECT {}, {} FROM {}", sent(key_expression(database, key, "t")),
-                                      sent("pg_catalog.row_to_json(t.*)::text"), from);
+  // A bare t would mean a column of that name. OFFSET keeps the server from making the JSON twice.
+  const std::string sql = fmt::format(
+      "SELECT k, CASE WHEN octet_length(j) <= {} THEN j END FROM (SELECT {}, {} FROM {} OFFSET 0) r(k, j)",
+      row_bytes_max, sent(key_expression(database, key, "t")), sent("pg_catalog.row_to_json(t.*)::text"), from);
   Status status = Ok{};
   constexpr int binary = 1;  // text and bytea come as they are
   if (PQsendQueryParams(database.get(), sql.c_str(), 0, nullptr, nullptr, nullptr, nullptr, binary) == 0 ||
@@ -65,7 +92,7 @@ Status read_rows(Postgres& database, const CodePage& code_page, const std::vecto
     else if (const std::string_view json = text(1); PQgetisnull(result.get(), 0, 0) != 0)
       status = row({std::nullopt, json});
     else
-      status = row({text(0), json, encoding_problem(json)});
+      status = row({text(0), json, json.empty() ? large_row_problem : encoding_problem(json)});
   }
   if (!status) database.disconnect();  // discards the rest of the answer
   return status;
@@ -91,7 +118,9 @@ Status PostgresTable::read(const Row& row) {
   if (may_have_slot_) watch_old_slot();
   const auto parts = key_parts(database_, table_, key_);
   if (!parts) return parts.error();
-  return read_rows(database_, code_page_, *parts, database_.quoted_table(table_) + " t", row);
+  const auto from = visible_rows(database_, database_.quoted_table(table_));
+  if (!from) return from.error();
+  return read_rows(database_, code_page_, *parts, *from, row);
 }
 
 }  // namespace edgelog::connect

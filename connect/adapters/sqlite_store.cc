@@ -36,6 +36,7 @@ Type type_declared(std::string declared, bool strict) {
 const char* sqlite_declaration(Type type) {
   switch (type) {
     case Type::float64: return "REAL";
+    case Type::int64: return "INTEGER";
     case Type::boolean: return "BOOLEAN";
     default: return "TEXT";
   }
@@ -179,9 +180,9 @@ Result<Description> SqliteStore::describe(const std::string& table, NewTable sha
         "pragma_table_xinfo(?)",
         table);
     if (!found) return found.error();
-    Description description{{}, *sql, sql->find(device_time_comment) != std::string::npos};
-    for (const EventColumn& column : event_columns)
-      if (sql->find(marked_column(column)) != std::string::npos) description.event_columns.emplace_back(column.name);
+    const auto own = read_own(table, *sql);
+    if (!own) return own.error();
+    Description description{{}, *sql, *own};
     const bool strict = is_strict(table);
     for (const auto& row : *found)
       description.columns.push_back({row[0], type_declared(row[1], strict), row[1], 0, row[2] == "1", row[3] == "1"});
@@ -189,6 +190,31 @@ Result<Description> SqliteStore::describe(const std::string& table, NewTable sha
     TRY(create(table, shape));
   }
   return Error{Code::not_found, fmt::format("table {} has no columns", table)};
+}
+
+// A table of 0.9 has only the comments in its `definition`, so it is noted while it still has them.
+Result<std::optional<OwnTable>> SqliteStore::read_own(const std::string& table, const std::string& definition) {
+  const auto listed = version("edgelog_tables");
+  if (!listed) return listed.error();
+  if (!listed->empty()) {
+    const auto noted = rows("SELECT event_columns FROM edgelog_tables WHERE name = lower(?)", table);
+    if (!noted) return noted.error();
+    if (!noted->empty()) return std::optional(OwnTable{text::split(noted->front().front(), ',')});
+  }
+  if (definition.find(device_time_comment) == std::string::npos) return std::optional<OwnTable>();
+  OwnTable own;
+  for (const EventColumn& column : event_columns)
+    if (definition.find(marked_column(column)) != std::string::npos) own.event_columns.emplace_back(column.name);
+  TRY(note_own(table, own));
+  return std::optional(own);
+}
+
+Status SqliteStore::note_own(const std::string& table, const OwnTable& own) {
+  TRY(database_.execute(own_tables_sql));
+  auto statement = database_.prepare("INSERT OR REPLACE INTO edgelog_tables VALUES (lower(?), ?)");
+  if (!statement) return std::move(statement).error();
+  const std::string names = fmt::format("{}", fmt::join(own.event_columns, ","));
+  return statement->bind(1, table).bind(2, names).run();
 }
 
 Status SqliteStore::create(const std::string& table, NewTable shape) {
@@ -204,10 +230,10 @@ Status SqliteStore::create(const std::string& table, NewTable shape) {
                   sqlite::identifier(table), sqlite::identifier(names.key), settings_.latest ? " PRIMARY KEY" : "",
                   sqlite::identifier(names.at), device_time_comment, sqlite::identifier(names.misfits), more_columns));
   if (status && shape.for_results)
-    status = database_.execute(
-        fmt::format("ALTER TABLE {0} ADD {1} INTEGER; ALTER TABLE {0} ADD {2} TEXT; CREATE INDEX {3} ON {0} ({1}, {4})",
-                    sqlite::identifier(table), window_column, query_column, sqlite::identifier(table + " by window"),
-                    sqlite::identifier(names.key)));
+    status = database_.execute(fmt::format("ALTER TABLE {0} ADD {1} INTEGER; ALTER TABLE {0} ADD {2} TEXT",
+                                           sqlite::identifier(table), window_column, query_column));
+  if (status && shape.for_results) status = add_window_index(table);
+  if (status) status = note_own(table, settings_.own_table(shape));
   for (const std::string& more : settings_.on_create)
     if (status) status = database_.execute(with_table(more, table, sqlite::identifier(table)));
   if (!status) {
@@ -229,6 +255,19 @@ Status SqliteStore::add_columns(const std::string& table, const std::vector<Colu
     LOG(info, "{}: added column {} to table {}", settings_.connector, column.name, table);
   }
   return Ok{};
+}
+
+Result<bool> SqliteStore::is_empty(const std::string& table) {
+  const auto found =
+      database_.pragma(fmt::format("SELECT EXISTS (SELECT 1 FROM {})", sqlite::identifier(table)).c_str());
+  if (!found) return found.error();
+  return *found == 0;
+}
+
+Status SqliteStore::add_window_index(const std::string& table) {
+  return database_.execute(fmt::format("CREATE INDEX {} ON {} ({}, {})", sqlite::identifier(table + " by window"),
+                                       sqlite::identifier(table), window_column,
+                                       sqlite::identifier(settings_.rules.key)));
 }
 
 Outcome SqliteStore::classify_error(const Status& status) const {

@@ -21,12 +21,16 @@ class SqliteStore : public TableStore {
   Status begin_at(const Place& place, std::int64_t offset) override;
   Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
+  Result<bool> is_empty(const std::string& table) override;
+  Status add_window_index(const std::string& table) override;
   Outcome write(const Write& write) override;
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   void rehearse() override { rehearses_ = true; }
 
  private:
   Status create(const std::string& table, NewTable shape);
+  Result<std::optional<OwnTable>> read_own(const std::string& table, const std::string& definition);
+  Status note_own(const std::string& table, const OwnTable& own);
   Status prepare_offsets();
   Result<std::vector<std::vector<std::string>>> rows(const char* sql, const std::string& parameter);
   Result<std::string> version(const std::string& table);

@@ -45,6 +45,30 @@ void append_value(std::string& to, const sqlite::Statement& row, int column) {
   }
 }
 
+// Makes the JSON object of a row's first `columns`, and returns the row's problem, if it has one.
+std::string write_object(std::string& object, const sqlite::Statement& row, int columns) {
+  std::string problem;
+  std::size_t bytes = 0;
+  for (int column = 0; column < columns; ++column) {
+    const char* name = sqlite3_column_name(row.handle(), column);
+    const int type = sqlite3_column_type(row.handle(), column);
+    if (type == SQLITE_TEXT || type == SQLITE_BLOB)
+      bytes += static_cast<std::size_t>(sqlite3_column_bytes(row.handle(), column));
+    if (bytes > row_bytes_max) {
+      object.clear();
+      return large_row_problem;
+    }
+    if (type == SQLITE_TEXT && !text::is_utf8(utf8_of(row, column)))
+      problem = fmt::format("the column \"{}\" has text that is not UTF-8", name);
+    object += column == 0 ? '{' : ',';
+    json::append_string(object, name);
+    object += ':';
+    append_value(object, row, column);
+  }
+  object += '}';
+  return problem;
+}
+
 }  // namespace
 
 Result<std::string> SqliteTable::key_expression(sqlite::Database& database) {
@@ -97,18 +121,8 @@ Status SqliteTable::read(const Row& row) {
   const int key_column = sqlite3_column_count(rows->handle()) - 1;
   auto more = rows->step();
   for (; more && *more; more = rows->step()) {
-    std::string object, problem;
-    for (int column = 0; column < key_column; ++column) {
-      const char* name = sqlite3_column_name(rows->handle(), column);
-      if (sqlite3_column_type(rows->handle(), column) == SQLITE_TEXT &&
-          text::valid_utf8(utf8_of(*rows, column)) != utf8_of(*rows, column).size())
-        problem = fmt::format("the column \"{}\" has text that is not UTF-8", name);
-      object += column == 0 ? '{' : ',';
-      json::append_string(object, name);
-      object += ':';
-      append_value(object, *rows, column);
-    }
-    object += '}';
+    std::string object;
+    const std::string problem = write_object(object, *rows, key_column);
     TRY(row({rows->is_null(key_column) ? std::nullopt : std::optional(utf8_of(*rows, key_column)), object, problem}));
   }
   TRY(more);

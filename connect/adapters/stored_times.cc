@@ -3,7 +3,6 @@
 
 #include "common/io/loop.h"
 #include "common/json/writer.h"
-#include "common/text/iso8601.h"
 #include "connect/adapters/postgres_arrays.h"
 #include "connect/adapters/postgres_store.h"
 #include "connect/adapters/sqlite_store.h"
@@ -14,17 +13,16 @@ Outcome PostgresStore::read_times(const TimesQuestion& question, StoredTimes& ti
   if (database_.get() == nullptr) return {WriteStatus::failed, "database: not connected"};
   ArrayParameters parameters;
   parameters.add_texts(question.keys);
-  const std::string sql = fmt::format(
-      "SELECT {0}, (extract(epoch FROM event_time::timestamptz) * 1000)::bigint, {1} FROM {2} "
-      "WHERE {0}::text = ANY ($1::text[]) AND isfinite(event_time::timestamptz) AND {3}",
-      database_.quoted(settings_.rules.key), question.by_device(), database_.quoted_table(question.table),
-      question.is_certain());
+  const std::string sql =
+      fmt::format("SELECT {0}, to_json(event_time) #>> '{{}}', {1} FROM {2} WHERE {0}::text = ANY ($1::text[]) AND {3}",
+                  database_.quoted(settings_.rules.key), question.by_device(), database_.quoted_table(question.table),
+                  question.is_certain());
   const auto result = parameters.run(database_.get(), sql);
   if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return database_.classify_error(result.get());
   times.now_ms = io::wall_now().value();
   for (int row = 0; row < PQntuples(result.get()); ++row) {
     const auto cell = [&](int column) { return std::string(PQgetvalue(result.get(), row, column)); };
-    times.by_key[cell(0)] = {number_in<std::int64_t>(cell(1)), cell(2) == "t"};
+    times.add(cell(0), cell(1), cell(2) == "t");
   }
   return {};
 }
@@ -40,8 +38,7 @@ Outcome SqliteStore::read_times(const TimesQuestion& question, StoredTimes& time
   const auto found = rows(sql.c_str(), fmt::format("[{}]", keys));
   if (!found) return {WriteStatus::failed, found.error().what};
   times.now_ms = io::wall_now().value();
-  for (const auto& row : *found)
-    if (const auto time = text::parse_iso8601(row[1])) times.by_key[row[0]] = {time->wall().value(), row[2] == "1"};
+  for (const auto& row : *found) times.add(row[0], row[1], row[2] == "1");
   return {};
 }
 

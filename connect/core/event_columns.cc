@@ -23,7 +23,20 @@ bool introduces_column(std::string_view statement, std::string_view name) {
 }
 
 bool is_event_column(std::string_view name, const TableRules& rules) {
-  return std::ranges::find(rules.event_columns, name) != rules.event_columns.end();
+  return std::ranges::count(rules.event_columns, name) > std::ranges::count(rules.shared_columns, name);
+}
+
+bool is_named_by_settings(std::string_view name, const TableRules& rules) {
+  const auto has_name = [&](const std::string& own) { return folded(own, rules.ignores_case) == name; };
+  return has_name(rules.key) || has_name(rules.at) || has_name(rules.misfits);
+}
+
+bool can_fill(const Column& column, const EventColumn& with) {
+  if (column.generated || !column.parts.empty()) return false;
+  if (with.type == Type::text) return column.type != Type::json;
+  constexpr std::array times{Type::timestamptz, Type::timestamp, Type::date,   Type::text,           Type::int64,
+                             Type::float64,     Type::numeric,   Type::number, Type::number_or_text, Type::any};
+  return std::ranges::count(times, column.type) > 0;
 }
 
 // False if the value cannot stand in that column.
@@ -47,13 +60,23 @@ bool take_field(const Field& field, Row& row) {
 std::vector<EventColumn> event_columns_for(const TableRules& rules, const std::vector<std::string>& on_create) {
   std::vector<EventColumn> free;
   for (const EventColumn& column : event_columns) {
-    const auto has_name = [&](const std::string& own) { return folded(own, rules.ignores_case) == column.name; };
     const auto adds_it = [&](const std::string& statement) { return introduces_column(statement, column.name); };
-    if (!has_name(rules.key) && !has_name(rules.at) && !has_name(rules.misfits) &&
-        std::ranges::none_of(on_create, adds_it))
-      free.push_back(column);
+    if (!is_named_by_settings(column.name, rules) && std::ranges::none_of(on_create, adds_it)) free.push_back(column);
   }
   return free;
+}
+
+void find_event_columns(const std::vector<Column>& table, const std::vector<std::string>& made, TableRules& rules) {
+  const auto named = [&](std::string_view name) {
+    return std::ranges::find(table, name, [&](const Column& one) { return folded(one.name, rules.ignores_case); });
+  };
+  for (const EventColumn& column : event_columns) {
+    const auto found = named(column.name);
+    if (found == table.end() || !can_fill(*found, column) || is_named_by_settings(column.name, rules)) continue;
+    rules.event_columns.emplace_back(column.name);
+    if (std::ranges::count(made, column.name) == 0 && named(column.field_column) == table.end())
+      rules.shared_columns.emplace_back(column.name);
+  }
 }
 
 bool has_event_column_field(const Row& row, const TableRules& rules) {

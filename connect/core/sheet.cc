@@ -13,6 +13,7 @@
 #include "common/text/strings.h"
 #include "connect/core/fit.h"
 #include "connect/core/fit_parts.h"
+#include "connect/core/zoned_time.h"
 
 namespace edgelog::connect {
 namespace {
@@ -32,7 +33,10 @@ class Layout {
     device_time_ = claim(device_time_column);
     device_clock_ = claim(device_clock_column);
     for (const std::string& name : rules.event_columns)
-      (name == "site" ? site_ : name == "device" ? device_ : event_time_) = claim(name);
+      (name == "site"     ? site_
+       : name == "device" ? device_
+                          : event_time_) =
+          std::ranges::count(rules.shared_columns, name) > 0 ? position(name) : claim(name);
   }
 
   Sheet run() {
@@ -89,9 +93,35 @@ class Layout {
       if (position(column.name) == nowhere && !is_reserved(column.name)) sheet_.missing.push_back(column);
   }
 
+  // A source's row is no event, so only its own fields fill the owner's columns.
+  bool fills(std::size_t place, const Row& row) const {
+    return place != nowhere && (!row.from_table || claimed_.contains(place));
+  }
+
+  void use_event_columns(const Row& row) {
+    if (row.site && fills(site_, row)) used_[site_] = true;
+    if (row.device && fills(device_, row)) used_[device_] = true;
+    if (row.event_ms && fills(event_time_, row)) used_[event_time_] = true;
+  }
+
+  bool is_too_wide(const Row& row) {
+    if (row.fields.size() <= record_columns_max || !rules_.add_columns) return false;
+    const auto is_new = [&](const Field& field) {
+      return field.value.kind != Json::null && position(field.name) == nowhere;
+    };
+    const auto count = static_cast<std::size_t>(std::ranges::count_if(row.fields, is_new));
+    if (count <= record_columns_max) return false;
+    sheet_.crowded = fmt::format(
+        "a record has {} new fields, and may add at most {} columns; add the columns that you need yourself", count,
+        record_columns_max);
+    return true;
+  }
+
   // Records of a topic mostly have the same fields in the same order: the place of the last record's is tried first.
   void resolve(const Row& row) {
     if (guesses_.size() < row.fields.size()) guesses_.resize(row.fields.size(), {{}, nowhere});
+    use_event_columns(row);
+    const bool gets_columns = !is_too_wide(row);
     for (std::size_t i = 0; i < row.fields.size(); ++i) {
       const Field& field = row.fields[i];
       auto& [name, place] = guesses_[i];
@@ -104,7 +134,7 @@ class Layout {
       places_.push_back(place);
       if (place != nowhere)
         used_[place] = true;
-      else if (field.value.kind != Json::null)
+      else if (gets_columns && field.value.kind != Json::null)
         want(field);
     }
   }
@@ -121,7 +151,11 @@ class Layout {
     if (positions_.contains(name) || is_reserved(name) ||
         std::find(special_.begin(), special_.end(), name) != special_.end())
       return;
-    if (!wanted_.contains(name) && table_.size() + wanted_.size() >= rules_.columns_max) return;
+    if (!wanted_.contains(name) && table_.size() + wanted_.size() >= rules_.columns_max) {
+      sheet_.crowded =
+          fmt::format("a sink adds no columns beyond {}; drop those that you do not need", rules_.columns_max);
+      return;
+    }
     ++wanted_.try_emplace(name, Seen{field.name}).first->second.counts[static_cast<std::size_t>(field.value.kind)];
   }
 
@@ -157,9 +191,17 @@ class Layout {
     return fits;
   }
 
-  Fits put(std::size_t place, const Value& value, const Row& row, Cell* cells) {
+  // The session has the server's zone, so no time may leave its zone to the database.
+  Value in_zone_of(const Column& column, const Value& value) {
+    if (column.type != Type::timestamptz && column.type != Type::timestamp) return value;
+    const auto time = column.type == Type::timestamptz ? with_utc(value) : in_local_time(value, rules_.local_time);
+    return time ? Value{Json::string, keep(*time).text(), value.raw} : value;
+  }
+
+  Fits put(std::size_t place, const Value& given, const Row& row, Cell* cells) {
     const Column& column = table_[place];
-    if (!column.parts.empty()) return put_parts(place, value, row, cells);
+    if (!column.parts.empty()) return put_parts(place, given, row, cells);
+    const Value value = place == key_ ? given : in_zone_of(column, given);
     auto text = fit(column, value);
     const bool rounded = text && is_rounded(column, value);
     if (!text && row.from_table && rules_.special_values && is_special_value(column.type, value.text))
@@ -186,12 +228,57 @@ class Layout {
     return fits == Fits::yes || (fits == Fits::rounded && misfits_ == nowhere);
   }
 
-  void fill_event_columns(const Row& row, Cell* cells) {
-    if (site_ != nowhere && row.site) put(site_, {Json::string, *row.site, *row.site}, row, cells);
-    if (device_ != nowhere && row.device) put(device_, {Json::string, *row.device, *row.device}, row, cells);
-    if (event_time_ == nowhere || !row.event_ms) return;
-    const bool is_written = at_ != nowhere && row.event_ms == row.at_ms && table_[at_].type == table_[event_time_].type;
-    cells[slots_[event_time_]] = is_written ? cells[slots_[at_]] : time(event_time_, *row.event_ms);
+  // An owner's column for numbers may hold ids of its own, so only a text that is refused is a misfit.
+  bool put_name(std::size_t place, std::string_view name, const Row& row, Cell* cells) {
+    const Value value{Json::string, name, name};
+    if (!fit(table_[place], value)) return table_[place].type != Type::text;
+    return put(place, value, row, cells) != Fits::no;
+  }
+
+  // A time that the database rounded up would hide the next reading.
+  void put_event_time(const Row& row, std::int64_t ms, Cell* cells) {
+    const Column& column = table_[event_time_];
+    if (column.scale.value_or(3) < 3 && (column.type == Type::timestamp || column.type == Type::timestamptz)) {
+      const std::int64_t step = column.scale == 0 ? 1000 : column.scale == 1 ? 100 : 10;
+      ms -= (ms % step + step) % step;
+    }
+    const bool is_written = at_ != nowhere && ms == row.at_ms && table_[at_].type == column.type;
+    cells[slots_[event_time_]] = is_written ? cells[slots_[at_]] : time(event_time_, ms);
+  }
+
+  // Adds what does not fit to `misfits`. `places` are those of the row's fields.
+  void fill_event_columns(const Row& row, std::span<const std::size_t> places, Cell* cells,
+                          std::vector<Field>& misfits) {
+    const auto is_free = [&](std::size_t place) { return fills(place, row) && std::ranges::count(places, place) == 0; };
+    for (const auto& [place, name] : {std::pair{site_, row.site}, std::pair{device_, row.device}})
+      if (name && is_free(place) && !put_name(place, *name, row, cells))
+        misfits.push_back({table_[place].name, {Json::string, *name, keep(json::quoted(*name)).text()}});
+    if (row.event_ms && is_free(event_time_)) put_event_time(row, *row.event_ms, cells);
+  }
+
+  std::string misfit_reason(const Field& field) const {
+    const std::size_t place = position(field.name);
+    std::string reason = fmt::format("the field \"{}\" does not fit, and the table has no column \"{}\" to keep it in",
+                                     field.name, rules_.misfits);
+    if (place == nowhere && !sheet_.crowded.empty()) return fmt::format("{}; {}", reason, sheet_.crowded);
+    if (place != nowhere && table_[place].type == Type::timestamp && !rules_.local_time)
+      reason += "; for a time with a zone or in milliseconds, name the column's zone with time_zone";
+    return reason;
+  }
+
+  std::optional<Refused> put_misfits(std::size_t index, const std::vector<Field>& misfits, Cell* cells) {
+    if (misfits_ == nowhere)
+      return misfits.empty() ? std::nullopt : std::optional(Refused{index, misfit_reason(misfits.front()), true});
+    std::string object;
+    for (const auto& [name, value] : misfits) {
+      object += object.empty() ? '{' : ',';
+      json::append_string(object, name);
+      object += ':';
+      object += value.raw;
+    }
+    sheet_.misfits += misfits.size();
+    cells[slots_[misfits_]] = object.empty() ? Cell{} : keep(object + "}");
+    return std::nullopt;
   }
 
   std::optional<Refused> fill_cells(std::size_t index, const std::size_t* places, Cell* cells) {
@@ -202,26 +289,15 @@ class Layout {
     if (device_time_ != nowhere && row.device_ms) cells[slots_[device_time_]] = time(device_time_, *row.device_ms);
     if (device_clock_ != nowhere && !row.device_clock.empty())
       put(device_clock_, {Json::string, row.device_clock, row.device_clock}, row, cells);
-    fill_event_columns(row, cells);
-    std::string misfits;
+    std::vector<Field> misfits;
+    fill_event_columns(row, {places, row.fields.size()}, cells, misfits);
     for (std::size_t i = 0; i < row.fields.size(); ++i) {
       const auto& [name, value] = row.fields[i];
       if (value.kind == Json::string && has_nul(value.text))
         return Refused{index, fmt::format("the field \"{}\" contains \\u0000, which the database cannot store", name)};
-      if (put_field(places[i], row.fields[i], row, cells)) continue;
-      if (misfits_ == nowhere)
-        return Refused{index,
-                       fmt::format("the field \"{}\" does not fit, and the table has no column \"{}\" to keep it in",
-                                   name, rules_.misfits),
-                       true};
-      ++sheet_.misfits;
-      misfits += misfits.empty() ? '{' : ',';
-      json::append_string(misfits, name);
-      misfits += ':';
-      misfits += value.raw;
+      if (!put_field(places[i], row.fields[i], row, cells)) misfits.push_back(row.fields[i]);
     }
-    if (misfits_ != nowhere) cells[slots_[misfits_]] = misfits.empty() ? Cell{} : keep(misfits + "}");
-    return std::nullopt;
+    return put_misfits(index, misfits, cells);
   }
 
   void fill(std::size_t index, const std::size_t* places) {

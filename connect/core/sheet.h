@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -18,6 +19,9 @@ namespace edgelog::connect {
 inline constexpr const char* device_time_column = "edgelog_time";
 inline constexpr const char* device_clock_column = "edgelog_clock";
 
+// A record that needs more new columns gets none. Otherwise one device could use up all that a table can have.
+inline constexpr std::size_t record_columns_max = 250;
+
 // The columns that hold no field of the record, and limits of the database.
 struct TableRules {
   std::string key = "key";          // the record's key
@@ -25,13 +29,16 @@ struct TableRules {
   std::string misfits = "misfits";  // fields that did not fit, as one JSON object
   std::size_t columns_max = 1'000;
   std::size_t name_bytes_max = 63;
-  bool ignores_case = false;                    // of names: SQLite, MySQL
-  bool refuses_nul = false;                     // in text: PostgreSQL
-  bool special_values = false;                  // has NaN and infinite times: PostgreSQL
-  bool add_columns = true;                      // for new fields; otherwise they are misfits
-  bool add_device_time = false;                 // its columns, once a record has one
-  std::vector<std::string> reserved = {};       // names that the database does not take for a column
-  std::vector<std::string> event_columns = {};  // those of event_columns.h that the sink fills in this table
+  bool ignores_case = false;                     // of names: SQLite, MySQL
+  bool refuses_nul = false;                      // in text: PostgreSQL
+  bool special_values = false;                   // has NaN and infinite times: PostgreSQL
+  bool add_columns = true;                       // for new fields; otherwise they are misfits
+  bool add_device_time = false;                  // its columns, once a record has one
+  std::vector<std::string> reserved = {};        // names that the database does not take for a column
+  std::vector<std::string> event_columns = {};   // those of event_columns.h that the sink fills in this table
+  std::vector<std::string> shared_columns = {};  // those of them that a record's own field of that name fills instead
+  // "2026-12-18T03:00:05" in the zone of the owner's columns that have none. Empty if no setting names that zone.
+  std::function<std::string(std::int64_t ms)> local_time = {};
 };
 
 struct Cell {
@@ -59,6 +66,7 @@ struct Sheet {
   std::vector<std::uint32_t> newer;  // Row::newer of each row
   bool uneven = false;               // cells are omitted or keys repeat, so one plain statement cannot write it
   std::uint64_t misfits = 0;
+  std::string crowded;            // why new fields got no columns, if a limit is the cause
   std::deque<std::string> texts;  // what cells refer to and did not stand in a record
 
   const Cell* row(std::size_t i) const { return cells.data() + i * columns.size(); }

@@ -9,15 +9,14 @@
 namespace edgelog::connect {
 
 struct Report {
-  Counter records;               // written to the database, the log or the webhook
-  Counter dead_letters;          // records that could not be written, and went to the dead-letter topic
-  Counter misfits;               // values that did not fit their column
-  Counter missing;               // records that retention took before they were read
-  Counter fenced;                // batches that another worker had written already
-  Counter appended_corrections;  // a query's corrections that became further rows, without rows = "all"
-  Gauge lag;                     // records that wait in the log
-  Gauge waiting;                 // seconds since the connector last worked; 0 while it does
-  Gauge retained_wal;            // bytes that PostgreSQL keeps for the replication slot
+  Counter records;       // written to the database, the log or the webhook
+  Counter dead_letters;  // records that could not be written, and went to the dead-letter topic
+  Counter misfits;       // values that did not fit their column
+  Counter missing;       // records that retention took before they were read
+  Counter fenced;        // batches that another worker had written already
+  Gauge lag;             // records that wait in the log
+  Gauge waiting;         // seconds since the connector last worked; 0 while it does
+  Gauge retained_wal;    // bytes that PostgreSQL keeps for the replication slot
 
   // "running", "waiting", "standby" or "stopped", and the reason. Called on the connector's thread.
   std::function<void(const std::string& state, const std::string& reason)> state = [](const auto&, const auto&) {};

@@ -1,5 +1,6 @@
 #pragma once
 // A table as a source reads it. One thread.
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -7,6 +8,11 @@
 #include "common/base/result.h"
 
 namespace edgelog::connect {
+
+// A reader makes no JSON of a larger row, and passes its key with this problem.
+inline constexpr std::size_t row_bytes_max = 16 << 20;
+inline constexpr const char* large_row_problem =
+    "the row has more than 16 MiB; copy a view that leaves out its large columns";
 
 struct TableRow {
   std::optional<std::string_view> key;  // nothing: one of its columns is NULL

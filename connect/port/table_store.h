@@ -27,11 +27,16 @@ struct Stored {
   bool operator==(const Stored&) const = default;
 };
 
+// What a sink knows of a table that a sink has created. It is a row of edgelog_tables, under the table's name, so it
+// outlasts whatever the owner alters, and a copy that takes the name.
+struct OwnTable {
+  std::vector<std::string> event_columns;  // those of core/event_columns.h that it was created with
+};
+
 struct Description {
   std::vector<Column> columns;
-  std::string version;                          // changes with the table's columns, constraints, triggers and policies
-  bool device_time = false;                     // the sink created the table, and may add the device's time
-  std::vector<std::string> event_columns = {};  // the columns that have event_column_comment
+  std::string version;               // changes with the table's columns, constraints, triggers and policies
+  std::optional<OwnTable> own = {};  // nothing: somebody else has created it
 };
 
 // What a table gets if it has to be created.
@@ -120,6 +125,9 @@ struct StoredTimes {
   };
   std::int64_t now_ms = 0;
   std::map<std::string, Time, std::less<>> by_key;  // only the certain ones
+
+  // `written` is ISO 8601 or milliseconds. Anything else is no time, and holds no reading back.
+  void add(const std::string& key, std::string_view written, bool by_device);
 };
 
 struct StoreSettings {
@@ -127,7 +135,13 @@ struct StoreSettings {
   bool latest = false;
   std::vector<std::string> on_create;  // run once, after a table was created
   TableRules rules;
+
+  OwnTable own_table(NewTable shape) const;
 };
+
+// SQL that every database understands. MySQL appends its table options.
+inline constexpr const char* own_tables_sql =
+    "CREATE TABLE IF NOT EXISTS edgelog_tables (name varchar(255) PRIMARY KEY, event_columns varchar(255) NOT NULL)";
 
 // A comment on the time column of a table that the sink creates.
 inline constexpr const char* device_time_comment =
@@ -147,6 +161,10 @@ class TableStore {
   virtual Result<Description> describe(const std::string& table, NewTable shape) = 0;
   // A column that the table can never have becomes a reserved name of rules(). Code::unsupported: we cannot add any.
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
+  // False also if this user may not read it.
+  virtual Result<bool> is_empty(const std::string& table) = 0;
+  // On window_column and the key's column.
+  virtual Status add_window_index(const std::string& table) = 0;
   virtual Outcome write(const Write& write) = 0;
   // Its outcome is WriteStatus::written if it has filled in `times`.
   virtual Outcome read_times(const TimesQuestion& question, StoredTimes& times) = 0;

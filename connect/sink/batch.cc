@@ -23,7 +23,7 @@ void Batch::read(std::span<const Record* const> records, const std::vector<Colum
   bad_.clear();
   queries_.clear();
   names_queries_ = std::ranges::find(table, query_column, &Column::name) != table.end();
-  marks_guesses_ = latest_ && has_event_time(table, rules) &&
+  marks_guesses_ = latest_ && has_event_time(rules) &&
                    (rules.add_columns || std::ranges::count(table, uncertain_column, &Column::name) > 0);
   if (!latest_) {
     // A tombstone is a row too: it says when the key was deleted.

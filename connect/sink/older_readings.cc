@@ -17,8 +17,10 @@ struct DatedRecord {
   }
 };
 
-// Tombstones and results get no time, so they always apply and hold nothing back.
-DatedRecord dated_record(const LogReader& reader, const Record& record) {
+// Tombstones and results get no time, so they always apply and hold nothing back. Nor does a record whose own field
+// fills a `shared` column, since that time is of another clock.
+DatedRecord dated_record(const LogReader& reader, const Record& record, bool shared) {
+  if (shared && record.value.value_or("").find("\"event_time\"") != std::string_view::npos) return {&record, {}};
   const bool is_reading = record.key && record.value && record.owner && reader.header(record, "edgelog.query").empty();
   return {&record, is_reading ? time_of_record(reader, record) : RecordTime{}};
 }
@@ -43,19 +45,17 @@ void note_as_stored(const DatedRecord& reading, StoredTimes& times) {
 
 }  // namespace
 
-bool has_event_time(const std::vector<Column>& columns, const TableRules& rules) {
-  const auto column = std::ranges::find(columns, "event_time", &Column::name);
-  return column != columns.end() && (column->type == Type::timestamptz || column->type == Type::text) &&
-         std::ranges::count(rules.event_columns, column->name) > 0;
-}
+bool has_event_time(const TableRules& rules) { return std::ranges::count(rules.event_columns, "event_time") > 0; }
 
 Outcome drop_older_readings(TableStore& store, const LogReader& reader, const std::string& table,
-                            const std::vector<Column>& columns, std::vector<const Record*>& records) {
+                            const std::vector<Column>& columns, const TableRules& rules,
+                            std::vector<const Record*>& records) {
+  const bool shared = std::ranges::count(rules.shared_columns, "event_time") > 0;
   std::vector<DatedRecord> readings;
   std::set<std::string_view> keys;
   for (const Record* record : records) {
     if (text::is_history(reader, *record)) continue;  // It is never written to such a table.
-    if (readings.emplace_back(dated_record(reader, *record)).may_be_late()) keys.insert(*record->key);
+    if (readings.emplace_back(dated_record(reader, *record, shared)).may_be_late()) keys.insert(*record->key);
   }
   std::erase_if(keys, [](std::string_view key) { return !text::is_utf8(key) || key.find('\0') != key.npos; });
   if (keys.empty()) return {};

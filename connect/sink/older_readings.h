@@ -7,12 +7,13 @@
 
 namespace edgelog::connect {
 
-// Whether the sink fills the table's `event_time`, and can read it back.
-bool has_event_time(const std::vector<Column>& columns, const TableRules& rules);
+// Whether the sink fills the table's `event_time`.
+bool has_event_time(const TableRules& rules);
 
 // Removes the records that would be skipped if they were written one by one. It asks the table only if there may be
 // any.
 Outcome drop_older_readings(TableStore& store, const LogReader& reader, const std::string& table,
-                            const std::vector<Column>& columns, std::vector<const Record*>& records);
+                            const std::vector<Column>& columns, const TableRules& rules,
+                            std::vector<const Record*>& records);
 
 }  // namespace edgelog::connect

@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/text/numbers.h"
+#include "connect/core/event_columns.h"
 #include "connect/core/violation.h"
 #include "connect/sink/older_readings.h"
 
@@ -72,7 +73,7 @@ Status TableWriter::write(const std::vector<Record>& records) {
       if (!write_in_slices(table, part)) status = write_part(table, part);
       table.clean = status && dead == report_.dead_letters.value();
     }
-    if (status) note_appended_results(table);
+    if (status) note_history(table);
     table.records.clear();
     if (!status) table.known = false;
   }
@@ -86,35 +87,9 @@ bool TableWriter::take_repeat(const Record& record) {
                                   [&](const char* name) { return reader_.header(record, name); });
 }
 
-bool TableWriter::has_results(Records records) const {
-  return std::ranges::any_of(records,
-                             [&](const Record* record) { return window_result_of(reader_, *record).has_value(); });
-}
-
-bool TableWriter::follows_corrections(const Table& table) const {
-  const TableRules& rules = store_.rules();
-  bool has_key = false, has_window = false, has_query = settings_.latest;
-  for (const Column& column : table.description.columns) {
-    const bool holds_milliseconds = column.type == Type::int64 || column.type == Type::float64 ||
-                                    column.type == Type::numeric || column.type == Type::number;
-    has_key |= folded(column.name, rules.ignores_case) == folded(rules.key, rules.ignores_case);
-    has_window |= column.name == window_column && holds_milliseconds;
-    has_query |= column.name == query_column;
-  }
-  return has_key && has_window && has_query;
-}
-
-void TableWriter::note_appended_results(const Table& table) {
-  if (settings_.latest || follows_corrections(table) || !has_results(table.records)) return;
-  for (const Record* record : table.records) {
-    const auto result = settings_.keeps_history ? std::nullopt : window_result_of(reader_, *record);
-    if (result && (result->retracted || result->replaces > 0)) report_.appended_corrections.add(1);
-  }
+void TableWriter::warn(std::string notice) {
   if (!notice_.empty()) return;
-  notice_ = fmt::format(
-      "table {} holds a query's corrections and retractions as further rows, so sums over it are too high; for a "
-      "table of the current rows, give the sink a new name, a new table, and no setting `rows`",
-      table.name);
+  notice_ = std::move(notice);
   LOG(warning, "{}: {}", settings_.name, notice_);
 }
 
@@ -123,8 +98,7 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
   constexpr std::size_t slice_records = 1'000;  // their rows fit into a socket's buffer
   if (!store_.takes_slices() || !table.clean || !dead_.empty() || records.size() <= slice_records || !going_on_())
     return false;
-  const auto is_no_row = [&](const Record* record) { return is_relayed_retraction(reader_, *record); };
-  if (follows_corrections(table) || std::ranges::any_of(records, is_no_row)) return false;
+  if (follows_corrections(table) || would_append_results(table, records)) return false;
   const Description& description = table.description;
   const TableRules rules = rules_for(table);
   Records left = records;
@@ -137,7 +111,8 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
     const std::uint64_t misfits = sheet.misfits;
     sheet = lay_out(batch_.rows(), description.columns, rules, false);
     sheet.misfits += misfits;
-    return sheet.rows.size() == slice.size() ? Slice::more : Slice::abandon;
+    return sheet.rows.size() == slice.size() && (sheet.crowded.empty() || !notice_.empty()) ? Slice::more
+                                                                                            : Slice::abandon;
   };
   if (next_slice() != Slice::more) return false;
   const auto moves = advances(records, accepting_mark(description));
@@ -321,14 +296,19 @@ Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns
 
 TableRules TableWriter::rules_for(const Table& table) const {
   TableRules rules = store_.rules();
-  if (settings_.device_time && table.description.device_time) rules.add_device_time = true;
-  rules.event_columns = table.description.event_columns;
+  const auto& own = table.description.own;
+  if (settings_.device_time && own) rules.add_device_time = true;
+  const std::vector<std::string> made = own.value_or(OwnTable{}).event_columns;
+  // Records in Kafka Connect's envelope are no events.
+  if (!settings_.unwrap || !made.empty()) find_event_columns(table.description.columns, made, rules);
   if (table.fixed_columns) rules.add_columns = rules.add_device_time = false;
   return rules;
 }
 
 Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, Revision& revision) {
   if (const Status status = table.known ? Ok{} : describe(table); !status)
+    return {WriteStatus::failed, status.error().what};
+  if (const Status status = prepare_for_results(table, records); !status)
     return {WriteStatus::failed, status.error().what};
   if (!table.credited &&
       recalled_[reader_.place(records.front()->place)].ends_with(accepting_mark(table.description))) {
@@ -347,8 +327,8 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
   const TableRules rules = rules_for(table);
   const std::size_t offered = alive.size();
-  if (settings_.latest && !settings_.unwrap && has_event_time(table.description.columns, rules)) {
-    Outcome dropped = drop_older_readings(store_, reader_, table.name, table.description.columns, alive);
+  if (settings_.latest && !settings_.unwrap && has_event_time(rules)) {
+    Outcome dropped = drop_older_readings(store_, reader_, table.name, table.description.columns, rules, alive);
     if (dropped.write_status != WriteStatus::written) return dropped;
   }
   batch_.read(alive, table.description.columns, rules);
@@ -411,6 +391,7 @@ void TableWriter::note_written(Table& table, Records records, const std::vector<
   }
   report_.records.add(records.size() - std::min(records.size(), dead - dead_.size()));
   report_.misfits.add(sheet.misfits);
+  if (!sheet.crowded.empty()) warn(fmt::format("table {} keeps new fields as misfits: {}", table.name, sheet.crowded));
 }
 
 }  // namespace edgelog::connect

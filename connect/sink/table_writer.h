@@ -62,7 +62,7 @@ class TableWriter {
   // Whether this record has come again after a restore, and the table has its row. Ask once for each record.
   bool take_repeat(const Record& record);
 
-  // Not empty once a table has got corrections as further rows. It names the remedy.
+  // Not empty once a table has got the history of results, or a limit has kept fields from their columns.
   const std::string& notice() const { return notice_; }
 
  private:
@@ -95,7 +95,11 @@ class TableWriter {
   // Whether a correction can find the rows that it replaces.
   bool follows_corrections(const Table& table) const;
   bool has_results(Records records) const;
-  void note_appended_results(const Table& table);
+  bool would_append_results(const Table& table, Records records) const;
+  Status prepare_for_results(Table& table, Records records);
+  Status add_result_columns(Table& table);
+  void note_history(const Table& table);
+  void warn(std::string notice);
   Status describe(Table& table);
   Status add_columns(Table& table, const std::vector<Column>& columns);
   Status blame(Table& table, Records record, const Outcome& outcome);

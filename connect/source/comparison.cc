@@ -15,6 +15,12 @@ std::uint64_t row_hash(std::optional<std::string_view> key, std::optional<std::s
 
 }  // namespace
 
+Error too_many_rows(std::size_t rows_max) {
+  return {Code::full, fmt::format("the table has more than {} rows, which is too many to compare: copy a view with "
+                                  "fewer rows, or in PostgreSQL use mode = \"changes\"",
+                                  rows_max)};
+}
+
 Status Comparison::begin() {
   mirror_.clear();
   return scan_.begin();
@@ -70,10 +76,7 @@ Status Comparison::write_range(TableReader& table, const std::string& position, 
   std::size_t rows = 0;
   mirror_.begin();
   Status status = table.read([&](const TableRow& row) -> Status {
-    if (++rows > rows_max_)
-      return Error{Code::full, fmt::format("the table has more than {} rows, which is too many to compare: use mode = "
-                                           "\"changes\", or a view with fewer rows",
-                                           rows_max_)};
+    if (++rows > rows_max_) return too_many_rows(rows_max_);
     if (rows % rows_per_report == 0) TRY(scan_.progress("running", fmt::format("compared {} rows", rows)));
     return compare(row, position, cache);
   });

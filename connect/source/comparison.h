@@ -17,6 +17,8 @@ namespace edgelog::connect {
 
 inline constexpr const char* null_key_reason = "a column of the row's key is NULL";
 
+Error too_many_rows(std::size_t rows_max);
+
 class Comparison {
  public:
   Comparison(std::size_t rows_max, TopicScan& scan, Outbox& outbox)

@@ -14,7 +14,9 @@
 #include "connect/source/changes.h"
 #include "connect/source/source.h"
 #include "connect/worker/kinds.h"
+#include "connect/worker/source_topic.h"
 #include "lake/writer/lake.h"
+#include "ops/adapters/zones.h"
 
 namespace edgelog::connect {
 namespace {
@@ -62,7 +64,7 @@ Status follow_changes(KafkaSettings kafka, const SourceConfig& config, Report& r
   }
   auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
   if (!writer) return std::move(writer).error();
-  if (const auto status = (*writer)->ensure_topic(config.topic, true); !status)
+  if (const auto status = prepare_source_topic(**writer, kafka, config); !status)
     return Error{Code::io, status.error().what};
   // This reader never waits for new records, and its other requests queue behind a fetch.
   kafka.properties.emplace_back("fetch.wait.max.ms", "20");
@@ -88,7 +90,7 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
   if (config.changes) return run_changes(kafka, config, report, stop);
   auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
   if (!writer) return std::move(writer).error();
-  TRY((*writer)->ensure_topic(config.topic, true));
+  TRY(prepare_source_topic(**writer, kafka, config));
   const auto table = make_table(config, report.retained_wal);
   const auto compare = [&](LogReader& reader) {
     return Source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop)
@@ -119,6 +121,7 @@ StoreSettings store_settings(const SinkConfig& config) {
   rules.key = config.key_column;
   rules.at = config.time_column;
   rules.misfits = config.misfits_column;
+  rules.local_time = ops::times_in_zone(config.time_zone, "%E4Y-%m-%dT%H:%M:%S");
   rules.add_columns = config.add_columns;
   rules.add_device_time = config.device_time.value_or(false);
   return {config.name, config.latest, config.on_create, rules};

@@ -11,6 +11,7 @@
 #include "common/config/settings.h"
 #include "common/rdkafka/client.h"
 #include "connect/worker/kinds.h"
+#include "ops/adapters/local_times.h"
 #include "ops/adapters/worker_announcer.h"
 
 namespace edgelog::connect {
@@ -35,6 +36,7 @@ constexpr const char* sample = R"TOML(
 # key_column = "key"
 # time_column = "at"
 # misfits_column = "misfits"               # JSON of the fields that did not fit their column
+# time_zone = "Europe/Berlin"              # of your DATETIME or timestamp columns, for fields that have a zone
 # add_columns = true                       # for new fields; false: they are misfits
 # device_time = true                       # add edgelog_time and edgelog_clock; default: to new tables only
 #                                          # false: new tables also lack site, device and event_time
@@ -168,13 +170,17 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
   sink.key_column = table.text("key_column", sink.key_column);
   sink.time_column = table.text("time_column", sink.time_column);
   sink.misfits_column = table.text("misfits_column", sink.misfits_column);
+  sink.time_zone = table.text("time_zone", "");
+  if (table.has("time_zone") && !ops::moments_in_zone(sink.time_zone))
+    table.refuse("time_zone", "the name of a zone, such as \"Europe/Berlin\" or \"UTC\"");
   sink.add_columns = table.boolean("add_columns", true);
   if (table.has("device_time")) sink.device_time = table.boolean("device_time", true);
   sink.unwrap = table.choice("envelope", "none", {"none", "kafka-connect"}) != "none";
   sink.blame_records = table.choice("if_all_refused", "wait", {"wait", "dead-letter"}) != "wait";
   for (const std::string& target : sink.table.empty() ? sink.topics : std::vector{sink.table})
-    if (target.substr(target.find('.') + 1) == "edgelog_offsets")
-      table.refuse("table", "another name than edgelog_offsets, which holds the offsets");
+    if (const std::string plain = target.substr(target.find('.') + 1);
+        plain == "edgelog_offsets" || plain == "edgelog_tables")
+      table.refuse("table", fmt::format("another name than {}, which the sink keeps for itself", plain));
   sink.on_create = table.texts("on_create", {});
   // With "latest" the database writes one row per key and batch, so a backlog costs it less in larger batches.
   sink.batch = table.integer("batch", sink.latest ? 3 * sink.batch : sink.batch, {1, 100'000});

@@ -29,6 +29,7 @@ struct SinkConfig {
   bool latest = false, add_columns = true, unwrap = false, blame_records = false;
   bool keeps_history = false;       // the file says rows = "all"
   std::optional<bool> device_time;  // nothing: only in tables that the sink has created
+  std::string time_zone;            // of the columns that have none; may be empty
   std::vector<std::string> on_create;
   std::int64_t batch = 10'000;
   Duration linger = milliseconds(50);

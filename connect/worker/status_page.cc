@@ -56,7 +56,6 @@ std::string status_json(const Connectors& connectors, const std::string& worker)
     text("to", connector->to());
     text("state", status.state);
     text("reason", status.reason);
-    out += fmt::format("\"appended_corrections\":{},", report.appended_corrections.value());
     out += fmt::format(
         "\"since_ms\":{},\"records\":{},\"lag\":{},\"misfits\":{},\"dead_letters\":{},\"missing\":{},\"retained_wal_"
         "bytes\":{}}}",

@@ -9,6 +9,7 @@
 #include "connect/adapters/http_webhook.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/sink/sink.h"
+#include "connect/source/source.h"
 #include "connect/worker/connectors.h"
 #include "connect/worker/trial_sink.h"
 #include "lake/catalog/service.h"
@@ -107,6 +108,8 @@ int try_source(const SourceConfig& config) {
   const auto status = table->read([&](const TableRow& row) -> Status {
     if (!row.key)
       return Error{Code::invalid, fmt::format("a row of {} has no value in a column of its key", config.table)};
+    if (const std::size_t most = SourceSettings{}.rows_max; !config.changes && keys.size() == most)
+      return too_many_rows(most);
     const std::string_view key = *row.key;
     if (!row.problem.empty()) return Error{Code::invalid, fmt::format("key {}: {}", key, row.problem)};
     if (!keys.emplace(key).second)

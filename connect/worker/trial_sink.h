@@ -96,6 +96,8 @@ class TrialStore : public TableStore {
     std::printf("  would add to table %s: %s\n", table.c_str(), fmt::format("{}", fmt::join(names, ", ")).c_str());
     return store_.add_columns(table, columns);
   }
+  Result<bool> is_empty(const std::string& table) override { return store_.is_empty(table); }
+  Status add_window_index(const std::string& table) override { return store_.add_window_index(table); }
   Outcome write(const Write& write) override {
     auto outcome = store_.write(write);
     if (outcome.write_status == WriteStatus::written) show_misfits(write);

@@ -148,8 +148,6 @@ constexpr FaultRow faults[] = {
     {"query", today, warning, "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
     {"connector_warning", later, warning, "{} running with a warning", "connector", "connectors", "Follow its advice."},
     {"query_warning", record, warning, "{} running with a warning", "query", "queries", "Follow its advice; its results may mislead."},
-    {"corrections", later, warning, "Corrected results count twice in {}", "sink", "connectors",
-     "Give the sink a new name and a new table, or accept the further rows with rows = \"all\"."},
     {"worker", today, warning, "No status from {}", "worker", "connectors",
      "Start edgelog-connect or edgelog-streams there. If you have removed it, run `edgelog worker forget NAME`, or "
      "take its address out of `workers`."},

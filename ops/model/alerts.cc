@@ -219,7 +219,6 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
 
 void examine_job(const Job& job, const std::string& kind, Findings& findings) {
   if (!job.watched) return;
-  if (job.appended_corrections > 0) findings.push_back({"corrections", job.name, job.output});
   if (job.has_problem()) return findings.push_back(finding_by_reason(kind, job.name, job.reason, job.since_ms));
   if (kind == "connector" && reported_cause(job.reason) == ReportedCause::bucket_versioning)
     findings.push_back({"bucket", job.name, job.reason});

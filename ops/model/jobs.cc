@@ -23,7 +23,6 @@ Job parse_job(const Object& told, const std::string& worker) {
   job.lag = told.count("lag");
   job.late = told.count("late");
   job.dead_letters = told.count("dead_letters");
-  job.appended_corrections = told.count("appended_corrections");
   job.sql = told.text("sql", 16 << 10);
   job.window = told.text("window");
   const bool query = told.value("output").kind == json::Kind::string;

@@ -15,12 +15,11 @@ struct Job {
   std::string output, sql;
   std::int64_t since_ms = unknown, lag = unknown, records = unknown, late = unknown, dead_letters = unknown;
   double records_per_s = unknown;
-  std::int64_t appended_corrections = unknown;  // that a sink wrote beside the results which they replace
-  std::vector<std::string> topics = {};         // whose events it reads
-  std::vector<std::string> tables = {};         // the topics that a query reads as lookup tables
-  std::string window = {};                      // of a query, such as "15m"; empty: it has none, or does not tell
-  bool watched = true;                          // Otherwise it is shown, but raises no alert.
-  bool announced = false;                       // It is known from the log, and not from its worker's address.
+  std::vector<std::string> topics = {};  // whose events it reads
+  std::vector<std::string> tables = {};  // the topics that a query reads as lookup tables
+  std::string window = {};               // of a query, such as "15m"; empty: it has none, or does not tell
+  bool watched = true;                   // Otherwise it is shown, but raises no alert.
+  bool announced = false;                // It is known from the log, and not from its worker's address.
 
   bool has_problem() const { return state != "running" && state != "standby" && state != "starting"; }
 };

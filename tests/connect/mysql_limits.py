@@ -12,7 +12,7 @@ from tests.connect.world import LONG_SESSION, Connectors
 def a_new_table_meets_the_servers_limits(world: Connectors, database: MySql) -> None:
     """The server demands a primary key, and a row has no room for so many columns of text."""
     database.sql(f'SET GLOBAL {"innodb_force_primary_key" if database.scheme == "mariadb" else "sql_require_primary_key"} = ON')
-    fields = {f'f{n}': 'x' * 40 for n in range(400)}
+    fields = {f'f{n}': 'x' * 40 for n in range(240)}
     fill(world, climate=[('a', fields)])
     written(world, world.worker(sink(database)).start(), climate=1)
     names = [name for name, *_ in database.sql('SHOW COLUMNS FROM climate')]

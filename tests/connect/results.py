@@ -2,7 +2,6 @@
 
 import contextlib
 import sqlite3
-import subprocess
 import threading
 from collections.abc import Callable
 
@@ -72,7 +71,6 @@ def tables_follow_corrections_and_retractions(world: Connectors, database: Datab
         world.expect(lambda values=values: len(values('history')), 14)
     world.wait(lambda: 'sums over it are too high' in worker.reason('history0'), 'the notice')
     world.expect(lambda: (worker.state('history0'), worker.reason('current0'), late.reason('late1')), ('running', '', ''))
-    assert not any(each['appended_corrections'] for each in worker.connectors().values())
 
 
 def the_latest_row_is_that_of_the_newest_window(world: Connectors, database: Database) -> None:
@@ -96,22 +94,29 @@ def the_latest_row_is_that_of_the_newest_window(world: Connectors, database: Dat
         world.expect(lambda values=values: values('hourly'), [7, 20])
 
 
-def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: Connectors, database: Database) -> None:
-    database.sql('CREATE TABLE hourly (key text, at timestamptz, misfits jsonb, window_start_ms float8, kwh float8)')
-    first_results(world)
-    corrections(world)
-    worker = world.worker(sink(database, 'hourly', 'hourly')).start()
-    world.expect(lambda: count(database, 'hourly'), 14)
-    world.wait(lambda: 'a new name, a new table' in worker.reason('hourly'), 'the remedy')
-    assert worker.connectors()['hourly']['appended_corrections'] == 5
-    command = [world.bin / 'edgelog', 'status', '--brokers', world.brokers, '--workers', worker.admin.removeprefix('http://')]
-    wanted = ['Corrected results count twice in 1 sink', 'a new name and a new table']
-
-    def warnings() -> list[str]:  # The command leaves out a worker that takes two seconds to answer.
-        status = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-        return [text for text in wanted if text in status.stdout]
-
-    world.expect(warnings, wanted)
+def an_owners_table_never_gets_a_correction_as_a_further_row(world: Connectors, database: Database) -> None:
+    """An empty one gets the columns that it lacks. One with rows waits until its owner has said whose they are."""
+    database.sql("""CREATE TABLE fresh (window_start_ms bigint, kwh float8);
+        CREATE TABLE used (key text, window_start_ms float8, kwh float8); INSERT INTO used VALUES ('a', 0, 1)""")
+    with contextlib.closing(sqlite3.connect(world.folder / 'r.db')) as file:
+        file.execute('CREATE TABLE fresh (key TEXT, kwh REAL)')
+    (_, on_server), (sqlite_url, in_sqlite) = readers(world, database)
+    world.create('hourly')
+    result(world, 'a', 1, 10)
+    worker = world.worker(
+        ''.join(sink(database, 'hourly', name, table=name) for name in ('fresh', 'used'))
+        + f'[sink.file]\ntopics = ["hourly"]\ntable = "fresh"\ndatabase = "{sqlite_url}"\n'
+    )
+    code, said = worker.check()
+    assert code == 0 and 'would add to table fresh: key, edgelog_query' in said, said
+    worker.start()
+    world.expect(lambda: (on_server('fresh'), in_sqlite('fresh'), on_server('used')), ([10], [10], [1, 10]))
+    result(world, 'a', 1, 11, replaces=1)
+    world.wait(lambda: 'ALTER TABLE used' in worker.reason('used'), 'the remedy')
+    world.expect(lambda: (on_server('fresh'), in_sqlite('fresh'), on_server('used')), ([11], [11], [1, 10]))
+    database.sql(worker.reason('used').rpartition(': ')[2])
+    world.expect(lambda: on_server('used'), [1, 11])
+    assert 'scans table' not in worker.process.log.read_text()
 
 
 def a_rejected_correction_still_removes_the_old_row(world: Connectors, database: Database) -> None:
@@ -149,7 +154,7 @@ def a_webhook_is_told_what_a_result_replaces(world: Connectors, _: Postgres) -> 
 ALL = [
     tables_follow_corrections_and_retractions,
     the_latest_row_is_that_of_the_newest_window,
-    a_table_of_an_earlier_version_keeps_its_rows_and_says_so,
+    an_owners_table_never_gets_a_correction_as_a_further_row,
     a_rejected_correction_still_removes_the_old_row,
     a_webhook_is_told_what_a_result_replaces,
 ]

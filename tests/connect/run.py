@@ -30,6 +30,7 @@ from tests.connect import (
     mysql_habits,
     mysql_limits,
     neighbours,
+    owners,
     refusals,
     results,
     sink_tables,
@@ -62,11 +63,12 @@ SCENARIOS = [
     *results.ALL,
     *kills.ALL,
     *event_times.ALL,
+    *owners.ALL,
     *mysql_habits.ALL,
     *mysql_access.ALL,
     *mysql_limits.ALL,
 ]
-LONG = [*java_worker.ALL]  # only when named, or with --full
+LONG = [*java_worker.ALL, *owners.LONG]  # only when named, or with --full
 MYSQLS = {'mariadb': MariaDb, 'mysql': MySql}
 
 

@@ -25,7 +25,6 @@ from tests.support import harness
 SERVICES = {SERVER: ('broker', 'connect', 'console', 'enrol', 'gateway', 'streams', 'watch'), 'site-1': ('agent',)}
 SERVER_PACKAGES = './edgelog{,-broker,-connect,-gateway,-server,-streams}_*.deb'
 PAGE = (ROOT / 'docs/install/upgrade.md').read_text()
-MYSQL_SETTINGS = '/etc/mysql/mysql.cnf'
 
 
 def follow(words: str) -> str:
@@ -75,9 +74,6 @@ def install_release(server: System, site: System, packages: list[Path]) -> Traff
     server.type("sudo sed -i 's/7d/30d/' /etc/edgelog/gateway.toml; sudo systemctl restart edgelog-gateway")
     server.type("sudo sed -i 's/^keep = 7/keep = 3/' /etc/edgelog/backup.toml")
     site.type("""sudo sed -i 's/"json"/"plain-json"/' /etc/edgelog/agent.toml; sudo systemctl restart edgelog-agent""")
-    # As the packages of Oracle's and Percona's MySQL do.
-    server.type(f'sudo install -D /dev/null {MYSQL_SETTINGS}')
-    server.type(f'sudo update-alternatives --install /etc/mysql/my.cnf my.cnf {MYSQL_SETTINGS} 200')
     return Traffic(server, site, password)
 
 
@@ -114,10 +110,9 @@ class Installation:
     def upgrade(self, packages: list[Path]) -> None:
         server, site = self.server, self.site
         hand_out(packages, (server, site))
-        server.type(follow('sudo update-alternatives --set my.cnf "$(readlink /etc/alternatives/my.cnf)"'))
         server.type(follow('sudo edgelog backup FILE').replace('FILE', 'before.backup'))
         follow('`apt install` the new packages')
-        assert 'my.cnf to its own file' not in server.type(f'sudo apt install {SERVER_PACKAGES} 2>&1')
+        server.type(f'sudo apt install {SERVER_PACKAGES}')
         follow("when the upgraded broker's `/readyz` returns 200")
         await_ready(server, 9292)
         self.traffic.check()
@@ -142,10 +137,8 @@ class Installation:
         server.type(f"sudo sed -i '1i {line}' /etc/edgelog/console.toml; sudo systemctl restart edgelog-console")
 
     def check_mysql(self) -> None:
-        """The page's command has kept the link. Whoever has skipped it is warned."""
-        assert self.server.type('readlink -f /etc/mysql/my.cnf') == f'{MYSQL_SETTINGS}\n'
-        told = self.server.type('sudo update-alternatives --auto my.cnf; sudo dpkg-reconfigure edgelog-connect 2>&1')
-        assert 'my.cnf to its own file' in told, told
+        """That library would take my.cnf from another MySQL."""
+        assert 'mariadb' not in self.server.type("dpkg-query -W -f '${Depends} ${Recommends}' edgelog-connect")
 
     def roll_back(self, packages: list[Path]) -> None:
         server, site = self.server, self.site

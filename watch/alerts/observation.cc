@@ -58,7 +58,7 @@ bool cannot_be_known(const Snapshot& snapshot, const std::string& kind, const st
   if (!snapshot.unreadable.empty()) return true;
   if (kind == "no_gateway") return gateways_of(snapshot) == Gateways::unknown && !any_connected(snapshot.agents);
   if (kind == "gateway") return gateways_of(snapshot) == Gateways::gone;
-  if (is_among(kind, {"connector", "connector_warning", "corrections", "query", "query_warning"}))
+  if (is_among(kind, {"connector", "connector_warning", "query", "query_warning"}))
     return !snapshot.silent_workers.empty();
   if (is_among(kind, {"disk", "disk_full", "overdue", "group_lag", "group_overtaken", "group_expiring", "restored"}))
     return !std::ranges::all_of(snapshot.nodes, &Node::online);

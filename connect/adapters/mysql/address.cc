@@ -34,9 +34,10 @@ Status read_authority(std::string_view authority, Address& address) {
 
 Result<Tls> tls_named(const std::string& mode) {
   if (mode == "VERIFY_IDENTITY") return Tls::verify_identity;
+  if (mode == "VERIFY_CA") return Tls::verify_ca;
   if (mode == "REQUIRED") return Tls::required;
   if (mode == "DISABLED") return Tls::disabled;
-  return Error{Code::invalid, "an ssl-mode of VERIFY_IDENTITY, REQUIRED or DISABLED"};
+  return Error{Code::invalid, "an ssl-mode of VERIFY_IDENTITY, VERIFY_CA, REQUIRED or DISABLED"};
 }
 
 std::string* path_named(std::string_view name, Address& address) {
@@ -63,6 +64,9 @@ Status read_parameters(std::string_view query, Address& address) {
   }
   if (!address.socket.empty() && !address.host.empty() && address.host != "localhost")
     return Error{Code::invalid, "either a host or a socket"};
+  // Anybody can get a certificate for some name from a public authority.
+  if (chosen == Tls::verify_ca && address.ca_file.empty())
+    return Error{Code::invalid, "ssl-ca=FILE beside ssl-mode=VERIFY_CA"};
   if (!address.socket.empty()) address.host.clear();
   const bool local = address.host.empty() || text::is_loopback(address.host);
   const bool has_files = !address.ca_file.empty() || !address.certificate_file.empty();

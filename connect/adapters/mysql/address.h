@@ -8,7 +8,7 @@
 
 namespace edgelog::connect::mysql {
 
-enum class Tls : unsigned char { disabled, required, verify_identity };
+enum class Tls : unsigned char { disabled, required, verify_ca, verify_identity };
 
 struct Address {
   std::string user, database;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/text/utf8.h"
+#include "connect/adapters/mysql/library.h"
 
 namespace edgelog::connect::mysql {
 namespace {
@@ -26,7 +27,7 @@ struct ColumnArray {
   }
 
   void append(Type type, std::string_view value) {
-    if (type == Type::timestamptz || type == Type::timestamp)
+    if (type == Type::timestamp)
       bytes += plain_time(type, value);
     else if (type == Type::boolean && (value == "true" || value == "false"))
       bytes += value == "true" ? '1' : '0';
@@ -44,15 +45,15 @@ struct ColumnArray {
 };
 
 bool takes_texts(const Column& column) {
-  for (const Type type : {Type::boolean, Type::int16, Type::int32, Type::int64, Type::float64, Type::text,
-                          Type::timestamptz, Type::timestamp})
+  for (const Type type :
+       {Type::boolean, Type::int16, Type::int32, Type::int64, Type::float64, Type::text, Type::timestamp})
     if (column.type == type) return !column.declared.starts_with("bit");
   return false;
 }
 
 bool knows_bulk(MYSQL* handle) {
   decltype(MYSQL::server_capabilities) extended = 0;
-  return mariadb_get_infov(handle, MARIADB_CONNECTION_EXTENDED_SERVER_CAPABILITIES, &extended) == 0 &&
+  return library().mariadb_get_infov(handle, MARIADB_CONNECTION_EXTENDED_SERVER_CAPABILITIES, &extended) == 0 &&
          (extended & (MARIADB_CLIENT_STMT_BULK_OPERATIONS >> 32)) != 0;
 }
 
@@ -67,12 +68,14 @@ Status execute(MYSQL* handle, const std::string& sql, std::vector<ColumnArray> a
     binds[i].length = arrays[i].sizes.data();
     binds[i].u.indicator = arrays[i].indicators.data();
   }
-  const std::unique_ptr<MYSQL_STMT, decltype(&mysql_stmt_close)> statement(mysql_stmt_init(handle), mysql_stmt_close);
+  const std::unique_ptr<MYSQL_STMT, decltype(&mysql_stmt_close)> statement(library().mysql_stmt_init(handle),
+                                                                           library().mysql_stmt_close);
   if (!statement) return Error{Code::io, "database: no memory for a statement"};
-  if (mysql_stmt_prepare(statement.get(), sql.data(), sql.size()) != 0 ||
-      mysql_stmt_attr_set(statement.get(), STMT_ATTR_ARRAY_SIZE, &rows) != 0 ||
-      mysql_stmt_bind_param(statement.get(), binds.data()) != 0 || mysql_stmt_execute(statement.get()) != 0)
-    return Error{Code::io, std::string("database: ") + mysql_stmt_error(statement.get())};
+  if (library().mysql_stmt_prepare(statement.get(), sql.data(), sql.size()) != 0 ||
+      library().mysql_stmt_attr_set(statement.get(), STMT_ATTR_ARRAY_SIZE, &rows) != 0 ||
+      library().mysql_stmt_bind_param(statement.get(), binds.data()) != 0 ||
+      library().mysql_stmt_execute(statement.get()) != 0)
+    return Error{Code::io, std::string("database: ") + library().mysql_stmt_error(statement.get())};
   return Ok{};
 }
 

@@ -28,18 +28,28 @@ Result<std::vector<Definition>> read_definitions(Connection& database, const std
     const std::string json_check = fmt::format("CHECK (json_valid({}))", quoted_name(cell(name)));
     columns.push_back({cell(name), cell(type), cell(collation), cell(comment), text::lower_case(cell(extra)),
                        cell(nullable) == "YES", row.at(default_value).has_value(),
-                       create.find(json_check) != std::string::npos});
+                       create.find(json_check) != std::string::npos,
+                       cell(privileges).find("select") != std::string::npos});
   }
   return columns;
 }
 
-Result<std::vector<UniqueIndex>> read_unique_indexes(Connection& database, const std::string& table) {
+// MariaDB appends the end of a row's period to each unique index of a system-versioned table.
+bool is_row_end(const std::string& column, const std::string& create) {
+  if (create.find(" WITH SYSTEM VERSIONING") == std::string::npos) return false;
+  const std::size_t period = create.find("PERIOD FOR SYSTEM_TIME (");
+  if (period == std::string::npos) return column == "row_end";
+  return create.substr(period, create.find(')', period) - period).ends_with(quoted_name(column));
+}
+
+Result<std::vector<UniqueIndex>> read_unique_indexes(Connection& database, const std::string& table,
+                                                     const std::string& create) {
   constexpr std::size_t non_unique = 1, name = 2, column = 4, prefix_length = 7, index_type = 10;
   const auto shown = database.rows("SHOW INDEX FROM " + quoted_table(table));
   if (!shown) return shown.error();
   std::vector<UniqueIndex> indexes;
   for (const auto& row : *shown) {
-    if (row.at(non_unique) != "0") continue;
+    if (row.at(non_unique) != "0" || is_row_end(row.at(column).value_or(""), create)) continue;
     if (indexes.empty() || indexes.back().name != row.at(name)) indexes.push_back({row.at(name).value_or("")});
     indexes.back().columns.push_back(row.at(column).value_or(""));
     if (row.at(prefix_length) || row.at(index_type) != "BTREE") indexes.back().is_plain = false;
@@ -103,7 +113,7 @@ Result<TableFacts> read_facts(Connection& database, const std::string& table) {
   if (!version) return std::move(version).error();
   auto columns = read_definitions(database, table, version->definition);
   if (!columns) return std::move(columns).error();
-  auto indexes = read_unique_indexes(database, table);
+  auto indexes = read_unique_indexes(database, table, version->definition);
   if (!indexes) return std::move(indexes).error();
   return TableFacts{std::move(*version), std::move(*columns), std::move(*indexes)};
 }
@@ -112,6 +122,17 @@ Result<TableFacts> read_view_facts(Connection& database, const std::string& view
   auto columns = read_definitions(database, view, "");
   if (!columns) return std::move(columns).error();
   return TableFacts{{}, std::move(*columns), {}};
+}
+
+Result<TableFacts> read_readable_facts(Connection& database, const std::string& table) {
+  auto facts = read_facts(database, table);
+  if (facts || !database.was_denied()) return facts;
+  facts = read_view_facts(database, table);
+  if (!facts) return facts;
+  auto indexes = read_unique_indexes(database, table, "");
+  if (!indexes && !database.was_denied()) return std::move(indexes).error();
+  if (indexes) facts->indexes = std::move(*indexes);
+  return facts;
 }
 
 }  // namespace edgelog::connect::mysql

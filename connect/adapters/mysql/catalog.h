@@ -45,5 +45,7 @@ Result<TableVersion> read_version(Connection& database, const std::string& table
 Result<TableFacts> read_facts(Connection& database, const std::string& table);
 // A view needs the right SHOW VIEW for its version, so this leaves that out.
 Result<TableFacts> read_view_facts(Connection& database, const std::string& view);
+// As read_facts(), but without the version for a user who has rights on single columns only.
+Result<TableFacts> read_readable_facts(Connection& database, const std::string& table);
 
 }  // namespace edgelog::connect::mysql

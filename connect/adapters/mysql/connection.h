@@ -1,6 +1,6 @@
 #pragma once
 // A connection to MySQL or MariaDB through MariaDB Connector/C. Its session is the same whatever the server's defaults
-// are: strict, in UTC and in utf8mb4. It never reconnects by itself. One thread.
+// are: strict and in utf8mb4. It keeps the server's time zone. It never reconnects by itself. One thread.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -52,6 +52,8 @@ class Connection {
   const std::vector<std::uint64_t>& matched() const { return matched_; }
   // The server's or the library's number for the last error.
   unsigned error_number() const { return error_number_; }
+  // Whether that error was a missing right on a table or a column.
+  bool was_denied() const;
   const std::string& sqlstate() const { return sqlstate_; }
 
  private:
@@ -74,6 +76,10 @@ class Connection {
   std::string sqlstate_;
   bool is_mariadb_ = false, awaits_results_ = false;
 };
+
+// SQL that sets the session's zone to the offset that the server's zone has now. NOW() is then the owner's, and no
+// local time occurs twice.
+const char* fix_offset_sql();
 
 std::string quoted_name(std::string_view name);
 // A table of the connection's database, or DATABASE.TABLE.

@@ -12,7 +12,7 @@ namespace {
 
 // The library's header has only MariaDB's numbers.
 constexpr unsigned mysql_invalid_json = 3140, mysql_json_too_deep = 3157, mysql_check_violated = 3819,
-                   mysql_cannot_convert = 3854, mysql_impossible_conversion = 3988;
+                   mysql_cannot_convert = 3854, mysql_impossible_conversion = 3988, mysql_refused_by_plugin = 3098;
 
 // As in "Data too long for column 'x' at row 1", or "Incorrect string value: '..' for column `db`.`t`.`x` at row 1".
 std::vector<std::string> named_column(const std::string& message, const TableFacts& table) {
@@ -88,6 +88,9 @@ Outcome classify(const Connection& database, const std::string& message, const T
       return {WriteStatus::rejected, message, Blame::either, "", checked_columns(message, table, write)};
     case ER_NO_PARTITION_FOR_GIVEN_VALUE:
       return {WriteStatus::rejected, message + "; create that partition, or one for MAXVALUE", Blame::table};
+    case mysql_refused_by_plugin:
+      return {WriteStatus::failed, message + "; Group Replication needs a primary key, such as that of ALTER TABLE " +
+                                       quoted_table(write.table) + " ADD edgelog_id bigint AUTO_INCREMENT PRIMARY KEY"};
     default: break;
   }
   // A data exception, a foreign key, or the SIGNAL of a trigger, which may have any number.

@@ -4,8 +4,11 @@
 #include <fmt/ranges.h>
 #include <mysqld_error.h>
 
+#include <algorithm>
+
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/text/strings.h"
 #include "connect/core/event_columns.h"
 #include "connect/core/on_create.h"
 
@@ -58,6 +61,15 @@ Status run_on_create(Connection& database, const std::string& table, const std::
   return database.run(comment_sql(table, own_comment));
 }
 
+// Group Replication and Galera may create a table without a primary key, and then refuse its rows.
+Result<bool> is_in_cluster(Connection& database) {
+  const auto found = database.rows(
+      "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('group_replication_group_name', 'wsrep_provider') "
+      "AND Value NOT IN ('', 'none')");
+  if (!found) return found.error();
+  return !found->empty();
+}
+
 Code code_of_alteration(unsigned error) {
   switch (error) {
     case ER_DUP_FIELDNAME: return Code::exists;
@@ -66,7 +78,12 @@ Code code_of_alteration(unsigned error) {
     case ER_INVALID_CHARACTER_STRING:
     case ER_TOO_MANY_FIELDS:
     case ER_TOO_BIG_ROWSIZE: return Code::invalid;
-    case ER_TABLEACCESS_DENIED_ERROR: return Code::unsupported;
+    // The last two are about the owner's own defaults or rows.
+    case ER_TABLEACCESS_DENIED_ERROR:
+    case ER_ALTER_OPERATION_NOT_SUPPORTED:
+    case ER_ALTER_OPERATION_NOT_SUPPORTED_REASON:
+    case ER_INVALID_DEFAULT:
+    case ER_TRUNCATED_WRONG_VALUE: return Code::unsupported;
     default: return Code::io;
   }
 }
@@ -84,7 +101,9 @@ Definition new_column(const Connection& database, const Column& column) {
     case Type::int64: return {column.name, "bigint"};
     case Type::boolean: return {column.name, "tinyint(1)"};
     case Type::timestamptz: return {column.name, "datetime(6)"};  // TIMESTAMP ends in 2038
-    default: return {column.name, "longtext", exact_collation(database)};
+    default:
+      return {column.name, column.characters_max > 0 ? fmt::format("varchar({})", column.characters_max) : "longtext",
+              exact_collation(database)};
   }
 }
 
@@ -93,8 +112,10 @@ std::vector<Definition> new_table_columns(const Connection& database, const Stor
   // An index takes 768 such characters, so this leaves room for a second column.
   std::vector<Definition> columns{{names.key, "varchar(512)", exact_collation(database)}};
   columns.back().nullable = !settings.latest;
+  // One index can have site, device and event_time, or the key, the window and the query.
   const auto add = [&](std::string_view name, Type type, const char* comment = "") {
-    columns.push_back(new_column(database, {std::string(name), type}));
+    const std::int64_t length = name == "device" ? 512 : name == "site" || name == query_column ? 250 : 0;
+    columns.push_back(new_column(database, {std::string(name), type, "", type == Type::text ? length : 0}));
     columns.back().comment = comment;
   };
   add(names.at, Type::timestamptz, device_time_comment);
@@ -121,6 +142,32 @@ Status create_offsets(Connection& database) {
       table_options(database));
 }
 
+// A user who may not do this still knows the table by its comments.
+void note_own(Connection& database, const std::string& table, const OwnTable& own) {
+  const Status noted =
+      database.run(fmt::format("{} {}; REPLACE INTO edgelog_tables VALUES ({}, '{}')", own_tables_sql,
+                               table_options(database), literal(table), fmt::join(own.event_columns, ",")));
+  if (!noted) LOG(info, "note table {} in edgelog_tables: {}", table, noted.error().what);
+}
+
+Result<std::optional<OwnTable>> read_own(Connection& database, const std::string& table) {
+  const auto noted = database.rows("SELECT event_columns FROM edgelog_tables WHERE name = " + literal(table));
+  if (!noted && database.error_number() != ER_NO_SUCH_TABLE && !database.was_denied()) return noted.error();
+  if (!noted || noted->empty()) return std::optional<OwnTable>();
+  return std::optional(OwnTable{text::split(noted->front().front().value_or(""), ',')});
+}
+
+std::optional<OwnTable> own_by_comments(const std::vector<Definition>& columns) {
+  OwnTable own;
+  for (const Definition& column : columns)
+    if (column.comment == event_column_comment &&
+        std::ranges::count(event_columns, column.name, &EventColumn::name) > 0)
+      own.event_columns.push_back(column.name);
+  if (own.event_columns.empty() && std::ranges::count(columns, device_time_comment, &Definition::comment) == 0)
+    return std::nullopt;
+  return own;
+}
+
 Status create_table(Connection& database, const std::string& table, const StoreSettings& settings, NewTable shape) {
   std::vector<std::string> parts;
   for (const Definition& column : new_table_columns(database, settings, shape)) parts.push_back(column_sql(column));
@@ -130,13 +177,20 @@ Status create_table(Connection& database, const std::string& table, const StoreS
     return database.run(fmt::format("CREATE TABLE {} ({}) {} COMMENT {}", quoted_table(table), fmt::join(parts, ", "),
                                     table_options(database), literal(settings.on_create.empty() ? "" : progress(0))));
   };
+  constexpr const char* id_sql = "edgelog_id bigint AUTO_INCREMENT PRIMARY KEY";
+  const auto clustered = is_in_cluster(database);
+  if (!clustered) return clustered.error();
+  // Other servers get none unasked, because it would stand in the way of the owner's own key and partitions.
+  if (*clustered && !settings.latest) parts.emplace_back(id_sql);
   Status status = create();
-  // Clusters and hosted servers may demand a primary key.
   if (database.error_number() == ER_REQUIRES_PRIMARY_KEY || database.error_number() == mysql_requires_primary_key) {
-    parts.emplace_back("edgelog_id bigint AUTO_INCREMENT PRIMARY KEY");
+    parts.emplace_back(id_sql);
     status = create();
   }
-  if (status) LOG(info, "{}: created table {}", settings.connector, table);
+  if (status) {
+    LOG(info, "{}: created table {}", settings.connector, table);
+    note_own(database, table, settings.own_table(shape));
+  }
   if (status || database.error_number() == ER_TABLE_EXISTS_ERROR) return Ok{};
   return Error{Code::io, fmt::format("create table {}: {}", table, status.error().what)};
 }
@@ -160,7 +214,10 @@ Status add_to_table(Connection& database, const std::string& table, const std::v
   std::vector<std::string> parts;
   parts.reserve(columns.size());
   for (const Column& column : columns) parts.push_back("ADD COLUMN " + column_sql(new_column(database, column)));
-  const Status status = database.run(fmt::format("ALTER TABLE {} {}", quoted_table(table), fmt::join(parts, ", ")));
+  // The history of a system-versioned table stays true, since its rows had no such value.
+  const Status status = database.run(
+      fmt::format("/*M!100304 SET STATEMENT system_versioning_alter_history = KEEP FOR */ ALTER TABLE {} {}",
+                  quoted_table(table), fmt::join(parts, ", ")));
   return status ? status : Error{code_of_alteration(database.error_number()), status.error().what};
 }
 

@@ -7,11 +7,9 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
-#include "common/text/iso8601.h"
 #include "connect/adapters/mysql/errors.h"
 #include "connect/adapters/mysql/rows.h"
 #include "connect/adapters/mysql/schema.h"
-#include "connect/core/event_columns.h"
 #include "connect/core/table_rules.h"
 
 namespace edgelog::connect::mysql {
@@ -126,19 +124,18 @@ Status Store::check_key(const std::string& table, const TableFacts& facts) const
 }
 
 Result<Description> Store::describe(const std::string& table, NewTable shape) {
+  TRY(database_.run(fix_offset_sql()));  // as in begin(): the version has a TIMESTAMP's default in the session's zone
   auto facts = prepare(table, shape);
   if (!facts) return std::move(facts).error();
   Description description{{}, facts->version.text()};
   std::vector<Definition> columns = facts->columns;
   if (const auto more = pretended_.find(table); more != pretended_.end())
     columns.insert(columns.end(), more->second.begin(), more->second.end());
-  for (const Definition& column : columns) {
-    description.columns.push_back(column_of(column));
-    description.device_time |= column.comment == device_time_comment;
-    if (column.comment == event_column_comment &&
-        std::ranges::count(event_columns, column.name, &EventColumn::name) > 0)
-      description.event_columns.push_back(column.name);
-  }
+  for (const Definition& column : columns) description.columns.push_back(column_of(column));
+  const auto noted = read_own(database_, table);
+  if (!noted) return noted.error();
+  description.own = *noted ? *noted : own_by_comments(columns);
+  if (!*noted && description.own && !rehearses_) note_own(database_, table, *description.own);
   TRY(check_time_column(table, description.columns, settings_.rules, "DATETIME(6)"));
   tables_[table] = std::move(*facts);
   return description;
@@ -182,10 +179,26 @@ Status Store::add_columns(const std::string& table, const std::vector<Column>& c
   return cannot_add_columns(table, names, error);
 }
 
+Result<bool> Store::is_empty(const std::string& table) {
+  if (tables_.at(table).columns.empty()) return true;  // A rehearsal only pretends that it exists.
+  const auto found = database_.rows(fmt::format("SELECT 1 FROM {} LIMIT 1", quoted_table(table)));
+  if (!found && !database_.was_denied()) return found.error();
+  return found && found->empty();
+}
+
+// The owner's column for the key may be too long for an index.
+Status Store::add_window_index(const std::string& table) {
+  if (rehearses_) return Ok{};
+  const Definition* const key = tables_.at(table).column(settings_.rules.key);
+  ASSERT(key != nullptr);
+  return database_.run(fmt::format("ALTER TABLE {} ADD INDEX ({}, {}{})", quoted_table(table), window_column,
+                                   quoted_name(key->name), key->type_name().ends_with("text") ? "(63)" : ""));
+}
+
 // Moves the offsets first: their rows stay locked until the end, so a second worker waits here and then finds that it
 // is late. It looks at the table before it writes, since one that has lost its transactions would keep the rows.
 Outcome Store::begin(const Write& write) {
-  std::string sql = begin_sql;
+  std::string sql = fmt::format("{}; {}", fix_offset_sql(), begin_sql);
   for (const auto& [place, before, after, last] : write.advances)
     sql += fmt::format(
         "; UPDATE edgelog_offsets SET next = {}{} WHERE connector = {} AND topic = {} AND `partition` = {} AND next = "
@@ -240,6 +253,9 @@ Outcome Store::try_rows(const Write& write) {
         fmt::format("writing to table {}, whose triggers may change tables without transactions", write.table));
     return {};
   }
+  // The column that tells which rows a result replaces may be one that is only pretended.
+  const bool replaces = settings_.latest || (facts.column(query_column) && facts.column(window_column) &&
+                                             facts.column(settings_.rules.key));
   const Sheet sheet = narrowed(write.sheet, facts.columns.size());
   return transact({write.table,
                    write.columns,
@@ -249,7 +265,7 @@ Outcome Store::try_rows(const Write& write) {
                    {},
                    true,
                    {},
-                   write.replaced,
+                   replaces ? write.replaced : std::span<const Replaced>(),
                    write.keeps_newer_windows});
 }
 
@@ -267,17 +283,14 @@ Outcome Store::read_times(const TimesQuestion& question, StoredTimes& times) {
   times.now_ms = io::wall_now().value();
   const TableFacts& facts = tables_.at(question.table);
   const Definition* const key = facts.column(settings_.rules.key);
-  if (key == nullptr || pretended_.contains(question.table)) return {};
+  const Definition* const time = facts.column("event_time");
+  if (key == nullptr || time == nullptr || pretended_.contains(question.table)) return {};
   for (const std::string& condition : key_conditions(column_of(*key), question.keys)) {
-    const auto rows = database_.rows(fmt::format("SELECT {}, event_time, {} FROM {} WHERE {} AND {}",
-                                                 quoted_name(key->name), question.by_device(),
+    const auto rows = database_.rows(fmt::format("SELECT {}, {}, {} FROM {} WHERE {} AND {}", quoted_name(key->name),
+                                                 selected_in_utc(*time), question.by_device(),
                                                  quoted_table(question.table), condition, question.is_certain()));
     if (!rows) return classify(database_, rows.error().what, facts, {question.table, {}, "", {}, {}, {}});
-    for (const auto& row : *rows) {
-      const std::string written = row[1].value_or("");
-      if (const auto time = text::parse_iso8601(written))
-        times.by_key[row[0].value_or("")] = {time->wall().value(), row[2] == "1"};
-    }
+    for (const auto& row : *rows) times.add(row[0].value_or(""), row[1].value_or(""), row[2] == "1");
   }
   return {};
 }

@@ -21,6 +21,8 @@ class Store : public TableStore {
   Status begin_at(const Place& place, std::int64_t offset) override;
   Result<Description> describe(const std::string& table, NewTable shape) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
+  Result<bool> is_empty(const std::string& table) override;
+  Status add_window_index(const std::string& table) override;
   Outcome write(const Write& write) override;
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   bool takes_slices() const override { return !settings_.latest && !rehearses_; }

@@ -33,7 +33,7 @@ Form form_of(const Definition& column) {
 std::string selected(const Definition& column) {
   const std::string name = quoted_name(column.name);
   if (column.type_name() == "float") return name + " + 0e0";
-  return column.type_name() == "bit" ? name + " + 0" : name;
+  return column.type_name() == "bit" ? name + " + 0" : selected_in_utc(column);
 }
 
 // SQL that is true if the server would send a ? for a byte that means nothing in its column's character set.
@@ -84,6 +84,10 @@ class RecordMaker {
   }
 
   Status pass(std::span<const Text> values, const TableReader::Row& row) {
+    const auto key = key_of_row(values);
+    std::size_t bytes = 0;
+    for (const Text& value : values) bytes += value.value_or("").size();
+    if (bytes > row_bytes_max) return row({key ? Text(*key) : std::nullopt, "", large_row_problem});
     problem_ = values.back() == "1" ? "the row has bytes that are no characters of their column's character set" : "";
     std::string object = "{";
     for (std::size_t i = 0; i < forms_.size(); ++i) {
@@ -94,7 +98,6 @@ class RecordMaker {
       append_json(object, i, values[i]);
     }
     object += '}';
-    const auto key = key_of_row(values);
     return row({key ? Text(*key) : std::nullopt, object, problem_});
   }
 
@@ -157,8 +160,10 @@ Status Table::read_in_transaction(const Row& row) {
   const auto kind = read_kind(database_, table_);
   if (!kind) return kind.error();
   const std::string engine = kind->value_or(TableKind{}).engine;
-  const auto facts = engine.empty() ? read_view_facts(database_, table_) : read_facts(database_, table_);
+  auto facts = engine.empty() ? read_view_facts(database_, table_) : read_readable_facts(database_, table_);
   if (!facts) return facts.error();
+  if (std::ranges::any_of(facts->columns, &Definition::readable))
+    std::erase_if(facts->columns, [](const Definition& column) { return !column.readable; });
   auto key = key_parts(table_, *facts, key_);
   if (!key) return std::move(key).error();
   RecordMaker records(*facts, std::move(*key));

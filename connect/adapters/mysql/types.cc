@@ -1,5 +1,7 @@
 #include "connect/adapters/mysql/types.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -11,9 +13,7 @@
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "connect/adapters/mysql/connection.h"
-#include "connect/core/event_columns.h"
 #include "connect/core/fit.h"
-#include "connect/port/table_store.h"
 
 namespace edgelog::connect::mysql {
 namespace {
@@ -160,10 +160,16 @@ constexpr std::array<TypeRow, 33> type_rows{{
     {"longblob", Type::other, holds_bytes, 4'294'967'295},
 }};
 
+bool is_geometry(std::string_view name) {
+  return name.starts_with("geom") || name.ends_with("point") || name.ends_with("linestring") ||
+         name.ends_with("polygon");
+}
+
 TypeRow row_of(const Definition& definition) {
   std::string name(definition.type_name());
   if (definition.checked_as_json) return {"", Type::json};
   if (name.ends_with("binary")) return {"", Type::other, holds_bytes};
+  if (is_geometry(name)) name = "longblob";  // in the server's own format, as a source reads it
   if (definition.type == "tinyint(1)" || definition.type == "bit(1)") return {"", Type::boolean};
   if (name.ends_with("int") && definition.type.find("unsigned") != npos) name += " unsigned";
   const auto* const found = std::ranges::find(type_rows, name, &TypeRow::name);
@@ -204,6 +210,16 @@ std::string plain_time(Type type, std::string_view time) {
   return plain;
 }
 
+// UNIX_TIMESTAMP() takes a column's stored value, also in the hour that occurs twice. A zero date has none.
+std::string selected_in_utc(const Definition& column) {
+  std::string name = quoted_name(column.name);
+  if (column.type_name() != "timestamp") return name;
+  return fmt::format(
+      "IF(UNIX_TIMESTAMP({0}) > 0, CAST(CAST(TIMESTAMP '1970-01-01 00:00:00' + INTERVAL UNIX_TIMESTAMP({0}) SECOND "
+      "AS DATETIME({1})) AS CHAR), CAST({0} AS CHAR))",
+      name, number_after('(', column.type).value_or(0));
+}
+
 bool fits_utf8mb3(std::string_view text) {
   return std::ranges::none_of(text, [](unsigned char byte) { return byte >= 0xf0; });
 }
@@ -219,10 +235,6 @@ Column column_of(const Definition& definition) {
   column.generated = definition.extra.find(" generated") != npos;
   // With NO_AUTO_VALUE_ON_ZERO, the word DEFAULT would store 0.
   if (definition.numbers_itself()) column.next_number = "NULL";
-  // A DATETIME has no zone. Only of our own columns do we know that they are in UTC.
-  const bool ours = definition.comment == device_time_comment || definition.comment == event_column_comment ||
-                    definition.name == device_time_column;
-  if (column.type == Type::timestamp && ours) column.type = Type::timestamptz;
   return column;
 }
 
@@ -249,7 +261,9 @@ bool append_value(std::string& sql, const Column& column, std::string_view text)
       if (!is_plain_number(text)) break;
       sql += text;
       return true;
-    case Type::timestamptz:
+    case Type::timestamptz:  // The session's zone is a fixed offset, so this is exact.
+      sql += fmt::format("CONVERT_TZ({}, '+00:00', @@time_zone)", literal(plain_time(column.type, text)));
+      return true;
     case Type::timestamp:
     case Type::date: append_literal(sql, plain_time(column.type, text)); return true;
     default: break;

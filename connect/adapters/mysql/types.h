@@ -16,6 +16,7 @@ struct Definition {
   std::string extra = {};  // in lower case, such as "auto_increment"
   bool nullable = true, has_default = false;
   bool checked_as_json = false;  // MariaDB's JSON is a LONGTEXT with a CHECK
+  bool readable = true;          // by this user
 
   std::string_view type_name() const { return std::string_view(type).substr(0, type.find_first_of("( ")); }
   std::string_view character_set() const { return std::string_view(collation).substr(0, collation.find('_')); }
@@ -31,6 +32,9 @@ bool append_value(std::string& sql, const Column& column, std::string_view text)
 
 // An ISO 8601 time in UTC and without a zone, which MariaDB does not read.
 std::string plain_time(Type type, std::string_view time);
+
+// SQL that reads the column, and a TIMESTAMP in UTC whatever the session's zone is.
+std::string selected_in_utc(const Definition& column);
 
 // Whether `text` has no character of four bytes, which names and the character set utf8mb3 lack.
 bool fits_utf8mb3(std::string_view text);

@@ -38,6 +38,22 @@ TEST(EventColumns, LeaveTheirNamesToTheSettings) {
               ElementsAre("device", "event_time"));
 }
 
+TEST(EventColumns, AreFoundByTheirNames) {
+  TableRules rules{.ignores_case = true};
+  find_event_columns({{"Site", Type::text}, {"device", Type::text}, {"event_time", Type::timestamp}, {"site_field"}},
+                     {"event_time"}, rules);
+  EXPECT_THAT(rules.event_columns, ElementsAre("site", "device", "event_time"));
+  EXPECT_THAT(rules.shared_columns, ElementsAre("device"));
+}
+
+TEST(EventColumns, ThatCannotBeFilledAreLeftAlone) {
+  TableRules rules{.key = "device"};
+  find_event_columns(
+      {{.name = "site", .type = Type::text, .generated = true}, {"device", Type::text}, {"event_time", Type::int32}},
+      {}, rules);
+  EXPECT_THAT(rules.event_columns, ElementsAre());
+}
+
 TEST(EventColumns, AFieldOfAnEventMovesAside) {
   Row event = row_named_like_the_columns();
   move_event_column_fields(event, {.event_columns = {"site", "event_time"}}, false);

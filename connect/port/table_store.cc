@@ -1,0 +1,20 @@
+#include "connect/port/table_store.h"
+
+#include "common/text/iso8601.h"
+#include "connect/core/event_columns.h"
+
+namespace edgelog::connect {
+
+void StoredTimes::add(const std::string& key, std::string_view written, bool by_device) {
+  const auto time = text::parse_iso8601(written);
+  if (const auto ms = time ? std::optional(time->wall().value()) : time_in(written)) by_key[key] = {*ms, by_device};
+}
+
+OwnTable StoreSettings::own_table(NewTable shape) const {
+  OwnTable own;
+  if (!shape.for_events) return own;
+  for (const EventColumn& column : event_columns_for(rules, on_create)) own.event_columns.emplace_back(column.name);
+  return own;
+}
+
+}  // namespace edgelog::connect

@@ -1,0 +1,260 @@
+"""What the owner of a database does to a connector's table, and the zone that the owner's server has."""
+
+import json
+import sqlite3
+import threading
+from contextlib import closing
+from functools import partial
+
+from confluent_kafka.admin import AdminClient, ConfigResource
+
+from tests.connect.databases import Database, Postgres
+from tests.connect.event_times import HOUR, dated
+from tests.connect.mysql_servers import MySql
+from tests.connect.sink_tables import file_sink, fill, in_file, written
+from tests.connect.sinks import sink
+from tests.connect.sources import latest, source, until_topic
+from tests.connect.world import LONG_SESSION, Connectors
+
+START = 1_700_000_000_000
+COLUMNS = 'key, at, site, device, event_time, n'
+OWN = 'CREATE TABLE copy ({key}, at {time}, site varchar(20) NOT NULL, device varchar(20) NOT NULL, event_time {event}, n int)'
+POSTGRES_STEPS = [
+    'ALTER TABLE climate ALTER site TYPE varchar(64), ALTER device TYPE varchar(128), ALTER event_time TYPE timestamptz(3)',
+    ';'.join(f"COMMENT ON COLUMN climate.{name} IS 'mine'" for name in ('at', 'site', 'device', 'event_time')),
+    'CREATE INDEX ON climate (site, device, event_time)',
+    *(
+        f"""BEGIN; LOCK climate; {create}; INSERT INTO copy ({COLUMNS}) SELECT {COLUMNS} FROM climate; DROP TABLE climate;
+        ALTER TABLE copy RENAME TO climate; COMMIT"""
+        for create in (
+            'CREATE TABLE copy (LIKE climate INCLUDING DEFAULTS)',
+            OWN.format(key='key text', time='timestamptz', event='timestamptz'),
+        )
+    ),
+]
+MYSQL_STEPS = [
+    'CREATE INDEX as_created ON climate (site, device, event_time)',
+    'ALTER TABLE climate MODIFY site varchar(64), MODIFY device varchar(128), MODIFY event_time datetime(3)',
+    "ALTER TABLE climate COMMENT 'mine', MODIFY at datetime(6) NOT NULL COMMENT 'mine'",
+    *(
+        f"""{create}; LOCK TABLES climate WRITE, copy WRITE; INSERT INTO copy ({COLUMNS}) SELECT {COLUMNS} FROM climate;
+        DROP TABLE climate; ALTER TABLE copy RENAME TO climate; UNLOCK TABLES"""
+        for create in ('CREATE TABLE copy LIKE climate', OWN.format(key='key text', time='datetime(6)', event='timestamptz'))
+    ),
+]
+SQLITE_STEPS = [
+    'CREATE INDEX by_owner ON climate (site, device, event_time)',
+    'ALTER TABLE climate RENAME site TO place; ALTER TABLE climate RENAME place TO "Site"',
+    *(
+        f"""{create}; INSERT INTO copy ({COLUMNS}) SELECT {COLUMNS} FROM climate; DROP TABLE climate;
+        ALTER TABLE copy RENAME TO climate"""
+        for create in (
+            'CREATE TABLE copy AS SELECT * FROM climate WHERE 0',
+            'CREATE TABLE copy (key, at, site VARCHAR(9), device VARCHAR(9), event_time DATETIME, n INT, misfits)',
+            OWN.format(key='key TEXT', time='TEXT', event='TEXT'),
+        )
+    ),
+]
+
+
+def rows_stay_complete_while_the_owner_alters_the_table(world: Connectors, database: Database) -> None:
+    """Records arrive during each step and after it. The worker restarts once the comments are gone."""
+    world.create('climate')
+    worker = world.worker(sink(database) + file_sink(world, 'climate') + LONG_SESSION).start()
+    sent = []
+
+    def send() -> None:
+        numbers = range(len(sent), len(sent) + 5)
+        world.produce(
+            'climate', [{'key': f'ams/d{n}', 'value': json.dumps({'n': n}), 'headers': dated(START + n * 1000)} for n in numbers]
+        )
+        sent.extend(numbers)
+
+    def caught_up() -> bool:
+        return database.value('SELECT count(*) FROM climate') == str(len(sent)) and in_file(
+            world, 'SELECT count(*) FROM climate'
+        ) == [(len(sent),)]
+
+    def alter(on_server: str, in_sqlite: str) -> None:
+        database.sql(on_server)
+        with closing(sqlite3.connect(world.folder / 'sink.db', timeout=30)) as file:
+            file.executescript(f'BEGIN IMMEDIATE; {in_sqlite}; COMMIT')
+        done.append(on_server)
+
+    send()
+    written(world, worker, climate=5, file=5)
+    steps, done = database.pick(POSTGRES_STEPS, MYSQL_STEPS), []
+    for step in zip(steps, SQLITE_STEPS, strict=True):
+        owner = threading.Thread(target=alter, args=step)
+        send()
+        owner.start()
+        while owner.is_alive():
+            send()
+        if len(done) == 4:
+            worker.process.stop()
+            worker.start()
+        send()
+        world.wait(caught_up, f'every record has its row after: {step}')
+    assert done == steps
+    wanted = [('ams', f'd{n}', START // 1000 + n) for n in sent]
+    seconds = database.pick('extract(epoch FROM event_time)', 'unix_timestamp(event_time)')
+    rows = database.sql(f'SELECT site, device, {seconds} FROM climate ORDER BY n')
+    assert [(site, device, float(time)) for site, device, time in rows] == wanted
+    assert in_file(world, 'SELECT site, device, unixepoch(event_time) FROM climate ORDER BY n') == wanted
+    assert database.sql('SELECT * FROM edgelog_tables') == [['climate', 'site,device,event_time']]
+    assert in_file(world, 'SELECT * FROM edgelog_tables') == [('climate', 'site,device,event_time')]
+
+
+def an_owners_table_gets_site_device_and_time(world: Connectors, database: Database) -> None:
+    """Its row stays the newest reading, a record's own field wins, and a name that does not fit is not lost."""
+    database.sql(f"""CREATE TABLE climate (key text PRIMARY KEY, site varchar(3), device varchar(9), misfits jsonb, n int,
+        event_time {database.pick('timestamp', 'datetime')});
+        CREATE TABLE made (n int, site varchar(9) GENERATED ALWAYS AS ('own') STORED)""")
+    world.create('climate')
+    records = [('ams/a', {}, START), ('ams/a', {}, START - HOUR), ('ams/b', {'device': 'own'}, START), ('long/c', {}, START)]
+    world.produce(
+        'climate',
+        [{'key': key, 'value': json.dumps({'n': n, **more}), 'headers': dated(ms)} for n, (key, more, ms) in enumerate(records)],
+    )
+    worker = world.worker(sink(database, rows='latest', batch=1) + sink(database, name='made', table='made')).start()
+    written(world, worker, climate=4, made=4)
+    rows = database.sql('SELECT n, site, device, event_time, misfits FROM climate ORDER BY n')
+    assert [[*row[:4], json.loads(row[4] or '{}')] for row in rows] == [
+        ['0', 'ams', 'a', '2023-11-14 22:13:20', {}],
+        ['2', 'ams', 'own', '2023-11-14 22:13:20', {}],
+        ['3', '', 'c', '2023-11-14 22:13:20', {'site': 'long'}],
+    ], rows
+    assert database.sql('SELECT DISTINCT site FROM made') == [['own']] and 'edgelog_tables' not in database.tables()
+
+
+def move_to_tokyo(database: Database) -> None:
+    database.sql(database.pick("ALTER DATABASE postgres SET TimeZone = 'Asia/Tokyo'", "SET GLOBAL time_zone = '+09:00'"))
+
+
+def a_sink_keeps_the_servers_zone_and_its_own_times_in_utc(world: Connectors, database: Database) -> None:
+    move_to_tokyo(database)
+    local = database.pick('timestamp', 'datetime')
+    database.sql(f"""CREATE TABLE climate (at {local}, plain timestamptz, zoned {local}, ms {local}, small {local}, misfits jsonb,
+        stored_at {local} DEFAULT CURRENT_TIMESTAMP,
+        moment {database.pick('timestamptz', 'timestamp')} DEFAULT CURRENT_TIMESTAMP);
+        CREATE TABLE strict (zoned {local})""")
+    fields = {'plain': '2023-11-14 22:13:20', 'zoned': '2024-07-01T12:00:00Z', 'ms': START, 'small': START // 1000}
+    world.create('climate')
+    world.produce('climate', [{'key': 'a', 'value': json.dumps(fields), 'timestamp': START}])
+    fill(world, strict=[('a', {'zoned': fields['zoned']})])
+    worker = world.worker(sink(database, time_zone='Europe/Berlin') + sink(database, 'strict', 'strict')).start()
+    written(world, worker, climate=1)
+    seconds, ahead = database.pick(
+        ('extract(epoch FROM plain)', "extract(epoch FROM stored_at - (moment AT TIME ZONE 'UTC'))"),
+        ('unix_timestamp(plain)', 'timestampdiff(SECOND, moment, stored_at)'),
+    )
+    [row] = database.sql(f'SELECT at, zoned, ms, misfits, {seconds}, {ahead} FROM climate')
+    assert row[:3] == ['2023-11-14 22:13:20', '2024-07-01 14:00:00', '2023-11-14 23:13:20'], row
+    assert (json.loads(row[3]), float(row[4]), float(row[5])) == ({'small': START // 1000}, START // 1000, 9 * 3600), row
+    world.wait(lambda: any('time_zone' in why for _, why in world.dead_letters('strict')), 'the remedy')
+    code, said = world.worker(sink(database, time_zone='Berlin')).check()
+    assert code == 2 and 'Europe/Berlin' in said, said
+
+
+def a_source_sees_what_the_owner_sees(world: Connectors, database: Database) -> None:
+    """A view in the server's zone, with its times in UTC; and a user with rights on single columns."""
+    move_to_tokyo(database)
+    local, now = database.pick(('timestamp', "now() AT TIME ZONE 'Asia/Tokyo'"), ('datetime', "now() + INTERVAL '9' HOUR"))
+    database.sql(f"""CREATE TABLE badges (card varchar(9) PRIMARY KEY, valid_until {local}, issued timestamptz, pin int);
+        INSERT INTO badges VALUES ('expired', {now} - INTERVAL '1' HOUR, NULL, 1),
+        ('valid', {now} + INTERVAL '1' HOUR, '2024-01-01 12:00:00.25{database.pick('Z', '')}', 2);
+        CREATE VIEW current_badges AS SELECT card, issued FROM badges WHERE valid_until > LOCALTIMESTAMP;
+        CREATE USER reader; GRANT SELECT (card, issued) ON badges TO reader""")
+    as_reader = database.url.replace('user=edgelog', 'user=reader').replace('edgelog@', 'reader@')
+    worker = world.worker(
+        source(database.url, 'seen', table='current_badges', key='{card}')
+        + source(as_reader, 'some', table='badges', key='{card}')
+    )
+    code, said = worker.check()
+    assert code == 0, said
+    worker.start()
+    world.wait(lambda: until_topic(world, 'seen') and until_topic(world, 'some'), 'the topics are there')
+    valid = {'valid': {'card': 'valid', 'issued': f'2024-01-01T12:00:00.25{database.pick("", "0000")}+00:00'}}
+    world.expect(partial(latest, world, 'seen'), valid)
+    world.expect(partial(latest, world, 'some'), valid | {'expired': {'card': 'expired', 'issued': None}})
+
+
+def zero_dates_versions_and_shapes_stop_nothing(world: Connectors, database: MySql) -> None:
+    versioned = 'WITH SYSTEM VERSIONING' if database.scheme == 'mariadb' else ''
+    database.as_typed(f"""CREATE TABLE zero (n int, checked datetime DEFAULT '0000-00-00 00:00:00') ENGINE = InnoDB;
+        INSERT INTO zero (n) VALUES (0);
+        CREATE TABLE kept (`key` varchar(9) PRIMARY KEY, n int) ENGINE = InnoDB {versioned};
+        CREATE TABLE places (id int PRIMARY KEY, spot geometry NOT NULL) ENGINE = InnoDB; CREATE TABLE copied LIKE places;
+        INSERT INTO places VALUES (1, point(4, 52))""")
+    fill(world, climate=[('a', {'n': 1}), ('a', {'n': 2, 'new': 3})])
+    world.create('places', **{'cleanup.policy': 'compact'})
+    worker = world.worker(
+        sink(database, name='zero', table='zero')
+        + sink(database, name='kept', table='kept', rows='latest', batch=1)
+        + source(database.url, 'places', table='places')
+        + sink(database, 'places', 'copied', table='copied')
+    ).start()
+    written(world, worker, zero=2, kept=2, copied=1)
+    assert database.sql('SELECT checked, new FROM zero WHERE n = 2') == [['0000-00-00 00:00:00', '3']]
+    assert database.sql('SELECT n, new FROM kept') == [['2', '3']]
+    assert database.value('SELECT ST_AsText(spot) FROM copied') == 'POINT(4 52)'
+
+
+def one_record_or_row_cannot_take_everything(world: Connectors, database: Database) -> None:
+    """A record with too many new fields leaves the columns to others, and a row above 16 MiB is set aside."""
+    wide = {f'f{n}': n for n in range(251)}
+    fill(world, climate=[('a', wide), ('a', {'t': 1})])
+    half, text = 8 * 2**20 + 1, database.pick('text', 'longtext')
+    if isinstance(database, MySql):
+        database.sql('SET GLOBAL max_allowed_packet = 67108864')
+    database.sql(f"""CREATE TABLE rooms (id int PRIMARY KEY, a {text}, b {text});
+        INSERT INTO rooms VALUES (1, repeat('x', {half}), repeat('x', {half})), (2, 'x', 'x')""")
+    with closing(sqlite3.connect(world.folder / 'rooms.db')) as file:
+        file.executescript(f'CREATE TABLE rooms (id PRIMARY KEY, a); INSERT INTO rooms VALUES (1, zeroblob({2 * half})), (2, 0)')
+    sources = {'server': database.url, 'sqlite': f'sqlite:{world.folder}/rooms.db'}
+    worker = world.worker(
+        sink(database) + ''.join(source(url, name, table='rooms').replace('200ms', '1h') for name, url in sources.items())
+    ).start()
+    written(world, worker, climate=2, server=1, sqlite=1)
+    assert json.loads(database.value('SELECT misfits FROM climate WHERE t IS NULL')) == wide
+    world.wait(lambda: 'at most 250 columns' in worker.reason('climate'), 'the status says why')
+    for name in sources:
+        assert [(key, '16 MiB' in why) for key, why in world.dead_letters(name)] == [('1', True)]
+        assert list(latest(world, name)) == ['2']
+
+
+def a_check_refuses_a_table_that_is_too_long(world: Connectors, postgres: Postgres) -> None:
+    postgres.sql('CREATE VIEW many AS SELECT generate_series(0, 1000000) AS id')
+    code, said = world.worker(source(postgres.url, table='many', key='{id}')).check()
+    assert code == 2 and 'more than 1000000 rows' in said, said
+
+
+def a_sources_topic_forgets_deleted_rows(world: Connectors, postgres: Postgres) -> None:
+    """A topic that exists keeps its other settings, and a lag that somebody has chosen."""
+    postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY); INSERT INTO rooms VALUES (1)')
+    lag, compact = 'max.compaction.lag.ms', {'cleanup.policy': 'compact', 'max.message.bytes': '2000000'}
+    world.create('earlier', **compact)
+    world.create('chosen', **compact, **{lag: '1000'})
+    names = ('new', 'earlier', 'chosen')
+    worker = world.worker(''.join(source(postgres.url, name, table='rooms') for name in names)).start()
+    written(world, worker, **dict.fromkeys(names, 1))
+    admin = AdminClient({'bootstrap.servers': world.brokers})
+
+    def settings(topic: str) -> dict[str, str]:
+        [found] = admin.describe_configs([ConfigResource('topic', topic)]).values()
+        return {name: entry.value for name, entry in found.result(30).items()}
+
+    assert [settings(name)[lag] for name in names] == ['259200000', '259200000', '1000']
+    assert compact.items() <= settings('earlier').items()
+
+
+ALL = [
+    rows_stay_complete_while_the_owner_alters_the_table,
+    an_owners_table_gets_site_device_and_time,
+    a_sink_keeps_the_servers_zone_and_its_own_times_in_utc,
+    a_source_sees_what_the_owner_sees,
+    zero_dates_versions_and_shapes_stop_nothing,
+    one_record_or_row_cannot_take_everything,
+    a_sources_topic_forgets_deleted_rows,
+]
+LONG = [a_check_refuses_a_table_that_is_too_long]
