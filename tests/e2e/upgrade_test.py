@@ -187,16 +187,13 @@ class Upgrade(harness.TestCase):
             self.perform('read the lake', self.check_lake)
             self.perform('restore the tier', self.check_tier)
 
+    def keep_appending_results(self) -> None:
+        follow('Before the upgrade, give such a sink `rows = "all"`')
+        self.world.appending.add('counts')
+        self.world.write_connect_config()
+
     def replace_table_of_results(self) -> None:
         world = self.world
-        follow('`edgelog status` warns after the next correction')
-
-        def warns_after_outage() -> bool:
-            """An outage that begins between two windows replaces no result, so it may take more than one."""
-            self.interrupt(world.sites[0])
-            return 'a new name and a new table' in world.status().stdout
-
-        harness.until(warns_after_outage, lambda: world.status().stdout, TIMEOUT, 2)
         follow('give the sink a new name and a new table')
         world.sinks['current_counts'] = world.sinks.pop('counts')
         world.write_connect_config()
@@ -630,6 +627,10 @@ class From04(EstateUpgrade):
         follow('beginning with those that are still on')
         super().finish_servers()
 
+    def upgrade_servers(self, offline: Site) -> None:
+        self.keep_appending_results()
+        super().upgrade_servers(offline)
+
     def finish(self) -> None:
         self.perform('replace the table of results', self.replace_table_of_results)
         super().finish()
@@ -661,6 +662,10 @@ class From03(Upgrade):
         self.world.edgelog(*follow('edgelog topic expire').split()[1:], '--yes')
         follow('Without setup, run `edgelog audit --enable`')
         self.world.edgelog('audit', '--enable')
+
+    def upgrade_servers(self, offline: Site) -> None:
+        self.keep_appending_results()
+        super().upgrade_servers(offline)
 
     def finish(self) -> None:
         self.perform('replace the table of results', self.replace_table_of_results)

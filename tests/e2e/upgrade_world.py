@@ -109,6 +109,7 @@ class Installation(contextlib.ExitStack):
         self.command, self.lake = bin_dir / 'edgelog', folder / 'lake'
         self.security = Security(bin_dir, folder / 'security')
         self.sinks = {name: name for name in (TOPIC, *QUERIES)}  # the topic of each sink, whose table has the sink's name
+        self.appending: set[str] = set()  # the sinks with rows = "all"
         self.roles = {
             'gateway': ('--role', 'gateway', '--topics', TOPIC),
             'streams': ('--role', 'streams', '--topics', TOPIC, '--outputs', ','.join(QUERIES)),
@@ -214,6 +215,7 @@ class Installation(contextlib.ExitStack):
     def write_connect_config(self) -> Path:
         text = ''.join(
             f'[sink.{name}]\ntopics = ["{topic}"]\ntable = "{name}"\ndatabase = "{self.database.url}"\n'
+            + 'rows = "all"\n' * (name in self.appending)
             for name, topic in self.sinks.items()
         )
         if self.history:
