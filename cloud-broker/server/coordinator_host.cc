@@ -14,7 +14,7 @@ CoordinatorHost::CoordinatorHost(InternalLog& log, std::string topic, Events eve
     : log_(log), topic_(std::move(topic)), events_(std::move(events)) {}
 
 void CoordinatorHost::open(std::size_t partitions) {
-  ASSERT(places_.empty());
+  for (const Place& place : places_) ASSERT(!place.epoch);
   places_.resize(partitions);
 }
 

@@ -69,7 +69,11 @@ void GroupService::start(At at) {
   if (!leads_) remove_orphans(at);  // K26
 }
 
+// A controller sees its own decision before it is committed. If it is deposed first, the topic is created again, with
+// another id and perhaps another number of partitions.
 void GroupService::open(const Topic& topic) {
+  for (std::size_t index = 0; index < shards_.size(); ++index) host_.lead(index, nullptr, std::nullopt);
+  topic_id_ = topic.id;
   shards_.resize(static_cast<std::size_t>(topic.partitions));
   host_.open(shards_.size());
 }
@@ -78,7 +82,7 @@ void GroupService::leading_changed(At at) {
   at_ = at;
   const Topic* const topic = controller_.find(offsets_topic);
   if (topic == nullptr) return;
-  if (shards_.empty()) open(*topic);
+  if (topic->id != topic_id_) open(*topic);
   for (std::size_t index = 0; index < shards_.size(); ++index) {
     const PartitionId id{topic->id, PartitionIndex{static_cast<std::int32_t>(index)}};
     shards_[index].partition = store_.find(id);  // in a cluster it may come later than the topic, or never
@@ -171,6 +175,11 @@ void GroupService::unload(std::size_t index) {
   deliver(std::move(answers), ErrorCode::not_coordinator);
 }
 
+bool GroupService::ready() const {
+  const Topic* const topic = controller_.find(offsets_topic);
+  return topic != nullptr && topic->id == topic_id_;
+}
+
 void GroupService::when_ready(At at, std::function<void(bool)> done) {
   if (ready()) return done(true);
   metadata_.perform(controller_.create_offsets_topic(metadata_.fresh_id()), at.wall, [](ErrorCode, std::string) {});
@@ -180,7 +189,7 @@ void GroupService::when_ready(At at, std::function<void(bool)> done) {
 }
 
 std::size_t GroupService::number_of(const std::string& group) const {
-  ASSERT(ready());
+  ASSERT(!shards_.empty());
   return static_cast<std::size_t>(group_partition(group, static_cast<std::int32_t>(shards_.size())));
 }
 
@@ -191,7 +200,7 @@ GroupService::Shard& GroupService::shard_of(const std::string& group) {
 }
 
 PartitionId GroupService::partition_of(const std::string& group) const {
-  return {controller_.find(offsets_topic)->id, PartitionIndex{static_cast<std::int32_t>(number_of(group))}};
+  return {topic_id_, PartitionIndex{static_cast<std::int32_t>(number_of(group))}};
 }
 
 ErrorCode GroupService::refusal(const std::string& group) const {

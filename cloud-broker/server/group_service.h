@@ -90,7 +90,7 @@ class GroupService {
   Instant deadline() const;
   void count();  // groups and members for the metrics, where a step was made since
   // Whether `__consumer_offsets` exists. Without it there are no groups.
-  bool ready() const { return !shards_.empty(); }
+  bool ready() const;
   // Not none: this broker cannot speak for the group, for the reason that the client is to be told. All calls about a
   // group need none.
   wire::ErrorCode refusal(const std::string& group) const;
@@ -151,6 +151,7 @@ class GroupService {
   BrokerMetrics& metrics_;
   Prng& prng_;
   const group::Settings settings_;
+  Uuid topic_id_{};  // of `__consumer_offsets`, for which the shards are open
   std::vector<Shard> shards_;
   struct Waiting {
     std::size_t shard;

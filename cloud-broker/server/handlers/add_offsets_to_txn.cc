@@ -15,8 +15,7 @@ void handle_add_offsets_to_txn(World& world, const Context& context, const wire:
     world.replies.send(kept, response);
   };
   // FindCoordinator creates the topic before the first transaction.
-  if (!world.groups.ready() || world.controller.find(offsets_topic) == nullptr)
-    return answer(ErrorCode::not_coordinator, {});
+  if (!world.groups.ready()) return answer(ErrorCode::not_coordinator, {});
   const PartitionId offsets = world.groups.partition_of(request.group_id);
   const transaction::Add add{{request.producer_id, request.producer_epoch}, {{offsets.topic, offsets.index}}};
   world.transactions->request(context, request.transactional_id, add, answer);

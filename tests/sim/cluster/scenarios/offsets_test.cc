@@ -85,6 +85,34 @@ class GroupOffsets : public ::testing::Test {
   ThreeBrokers cluster;
 };
 
+class NoGroupYet : public GroupOffsets {
+  void SetUp() override {}
+};
+
+TEST_F(NoGroupYet, AControllerWhoseTopicOfOffsetsWasNeverCommittedCreatesItAgain) {
+  Node& first = controller();
+  cluster.net().isolate(first.machine());
+  EXPECT_EQ(coordinator("doors"), nullptr);
+  cluster.pass(seconds(10));
+  cluster.net().heal();
+  cluster.pass(seconds(5));
+  for (int round = 0; round < 30 && &controller() != &first; ++round) {
+    Node& other = controller();
+    other.kill(false);
+    cluster.pass(seconds(5));
+    other.start();
+    cluster.pass(seconds(3));
+  }
+  ASSERT_EQ(&controller(), &first);
+
+  cluster.reconnect();
+  coordinator("doors");
+  cluster.pass(seconds(5));
+  create_topic();
+  EXPECT_EQ(commit("doors", Offset{7}), wire::ErrorCode::none);
+  EXPECT_EQ(committed("doors"), Offset{7});
+}
+
 // After the cut, no broker knows that the topic's record was committed until a controller is elected.
 TEST_F(GroupOffsets, OfANewTopicSurviveAPowerCutOfAllBrokers) {
   for (int cut = 0; cut < 6; ++cut) {
