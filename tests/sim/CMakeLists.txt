@@ -23,6 +23,9 @@ foreach(kind edge refill commands broker cluster transactions tiered groups rest
   set_tests_properties(sim.${kind} PROPERTIES LABELS sim TIMEOUT 1800)
   set_tests_properties(sim.${kind}.more sim.${kind}.twice PROPERTIES LABELS seeds TIMEOUT 3600)
 endforeach()
+# In this one, a broker's restart is still due when the world decides that it stays dead.
+add_test(NAME sim.cluster.late_restart COMMAND edgelog-sim cluster --seed 730664468)
+set_tests_properties(sim.cluster.late_restart PROPERTIES LABELS seeds TIMEOUT 3600)
 
 # The runner, with seeds that fail, crash or never end.
 add_executable(test_sim_runner)

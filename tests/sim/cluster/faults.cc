@@ -32,7 +32,7 @@ void World::draw_weather() {
 void World::restart_later(Node& node) {
   if (node.machine() == resting_ || held_.contains(node.machine())) return;
   events_.after(between(10, faulty_ && chance(1, 4) ? 6'000 : 500), [this, &node] {
-    if (net_.up(node.machine()) || held_.contains(node.machine())) return;
+    if (net_.up(node.machine()) || node.machine() == resting_ || held_.contains(node.machine())) return;
     say("broker {} starts", node.id().value());
     node.start();
   });

@@ -145,6 +145,7 @@ shard::BrokerSettings Node::broker_settings() {
 }
 
 void Node::start() {
+  if (shard_ != nullptr) return told_.failed("the simulator starts broker " + std::to_string(machine_ + 1) + " twice");
   net_.start(machine_);
   seen.clear();
   dying_ = turn_ = stopping_ = false;
