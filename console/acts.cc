@@ -5,7 +5,10 @@
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
+#include "console/mutes.h"
 #include "ops/adapters/zones.h"
+#include "ops/devices/flags.h"
+#include "ops/devices/rule_changes.h"
 #include "ops/kafka/readings.h"
 #include "ops/model/format.h"
 
@@ -96,7 +99,10 @@ Result<DeviceRule> rule_of_form(const Object& form) {
   using Test = DeviceRule::Test;
   const std::string test = form.text("test");
   const std::int64_t for_ms = form.value("for_ms").raw.empty() ? 0 : form.count("for_ms");
-  if (test == "above" || test == "below")
+  const bool is_limit = test == "above" || test == "below";
+  if (is_limit && !is_number({json::Kind::string, form.value("limit").text, form.value("limit").text}))
+    return Error{Code::invalid, "limit: expected a number, such as -15 or 2.5."};
+  if (is_limit)
     return DeviceRule{"",
                       form.text("field"),
                       test == "above" ? Test::above : Test::below,
@@ -132,6 +138,28 @@ Status check_measures(Visit& visit, DeviceRow& row, const DeviceRule& rule) {
   visit.entry.topic = reading->topic;
   visit.entry.fields = rule.field;
   return Ok{};
+}
+
+Status check_zone(const Visit& visit, const DeviceRule& rule) {
+  const auto is_zone = [](const std::string& zone) { return static_cast<bool>(minutes_in_zone(zone)); };
+  if (sites_without_zone(rule, {}, visit.snapshot.buildings, is_zone).empty()) return Ok{};
+  return Error{Code::invalid, "zone: expected a time zone, such as Europe/Amsterdam, since this site has none."};
+}
+
+Result<DeviceRule> limit_with_id(const Visit& visit, const DeviceRow& row, const std::string& id) {
+  for (const DeviceRule& rule : visit.limits_of(row))
+    if (rule_key(rule) == id) return rule;
+  return Error{Code::not_found, "This is not among the limits that caretakers have set for this device."};
+}
+
+// A mute that stayed would hide the next limit with this title.
+void remove_mutes_of(const Visit& visit, const DeviceRow& row, const DeviceRule& gone, Act& act) {
+  const auto shares_title = [&](const DetectorRow& one) {
+    return one.detector.title == gone.title() && one.condition != gone.condition();
+  };
+  if (std::ranges::any_of(row.detectors, shares_title)) return;
+  for (const Mute& mute : mutes_of(visit.snapshot, row))
+    if (mute.caretaker && mute.alarm == gone.title()) act.then_removed.emplace_back(alerts_topic, mute_key(mute));
 }
 
 }  // namespace
@@ -177,8 +205,7 @@ Result<Act> plan_unmute(Visit& visit, const Object& form) {
   const auto mute = std::ranges::find(visit.snapshot.mutes, id, mute_key);
   if (mute == visit.snapshot.mutes.end())
     return Error{Code::not_found, "This is not among the mutes. It may have ended."};
-  if (!mute->caretaker)
-    return Error{Code::locked, "An operator has set this mute. Only `edgelog alert unmute` ends it."};
+  if (!mute->caretaker) return Error{Code::locked, "An operator has set this mute, and only an operator can end it."};
   visit.entry.site = mute->site;
   return Act{alerts_topic, id, std::nullopt, muted_thing(*mute), "The mute has ended."};
 }
@@ -211,21 +238,32 @@ Result<Act> plan_limit(Visit& visit, const Object& form) {
       scope ? std::vector<std::string>(scope->topics.begin(), scope->topics.end()) : std::vector<std::string>{"*"};
   TRY(check_measures(visit, *row, rule));
   TRY(check(rule));
-  bool has_room = false;
-  visit.console.devices.read([&](const Registry& all) { has_room = all.detectors().rules.has_room_for(rule); });
-  if (!has_room) return Error{Code::invalid, "This site has too many limits. Remove one first."};
-  return Act{devices_topic, rule_key(rule), encode(rule), "set the limit " + rule.condition(),
-             "Saved. The limit applies from the device's next value."};
+  TRY(check_zone(visit, rule));
+  Result<RuleChanges> changes = RuleChanges{};
+  visit.console.devices.read(
+      [&](const Registry& all) { changes = plan_rules(all.detectors().rules, {&rule, 1}, Saving::add); });
+  if (!changes) return Error{Code::invalid, "This site has too many limits. Remove one first."};
+  const RuleChanges::Record& saved = changes->records.back();
+  Act act{devices_topic, saved.key, saved.value, "set the limit " + rule.condition(),
+          "Saved. The limit applies from the device's next value."};
+  const std::string replaces = form.text("replaces", act_key_bytes_max);
+  if (replaces.empty() || replaces == saved.key) return act;
+  const auto old = limit_with_id(visit, *row, replaces);
+  TRY(old);
+  act.detail += " instead of " + old->condition();
+  act.then_removed.emplace_back(devices_topic, replaces);
+  if (old->title() != rule.title()) remove_mutes_of(visit, *row, *old, act);
+  return act;
 }
 
 Result<Act> plan_unlimit(Visit& visit, const Object& form) {
   const auto row = device_of(visit, form);
   TRY(row);
-  for (const DeviceRule& rule : visit.limits_of(*row))
-    if (rule_key(rule) == form.text("id", act_key_bytes_max))
-      return Act{devices_topic, rule_key(rule), std::nullopt, "removed the limit " + rule.condition(),
-                 "Removed the limit."};
-  return Error{Code::not_found, "This is not among the limits that caretakers have set for this device."};
+  const auto rule = limit_with_id(visit, *row, form.text("id", act_key_bytes_max));
+  TRY(rule);
+  Act act{devices_topic, rule_key(*rule), std::nullopt, "removed the limit " + rule->condition(), "Removed the limit."};
+  remove_mutes_of(visit, *row, *rule, act);
+  return act;
 }
 
 }  // namespace edgelog::ops::console

@@ -1,5 +1,6 @@
 #include "console/alerts.h"
 
+#include "console/mutes.h"
 #include "ops/devices/alarm_devices.h"
 #include "ops/model/alert_log.h"
 
@@ -67,7 +68,10 @@ Status write_notices(Document& out, Visit& visit, const Notices& notices) {
   });
   out.put("matching", std::ssize(listing->rows));
   out.put("next", begin + limit < std::ssize(listing->rows) ? begin + limit : unknown);
-  out.put_rows(request.rest, page);
+  out.put_rows(request.rest, page, [&](const Notice& notice) {
+    describe(out, notice);
+    put_mutes(out, mutes_of(visit.snapshot, notice));
+  });
   for (const Notice& notice : page) visit.named_sites.insert(notice.site);
   return Ok{};
 }

@@ -52,6 +52,12 @@ std::string note_filters(const Visit& visit, audit::Entry& entry) {
   return sasl::digest(sasl::Scram::sha256, values);
 }
 
+// A large download takes hundreds of requests, and is one download.
+bool is_later_step(const ApiRoute& route, const http::Request& request) {
+  return std::string_view(route.action) == "download" &&
+         !(request.parameter("cursor").empty() && request.parameter("until").empty());
+}
+
 // Scopes and labels change, so an entry names the sites themselves.
 std::string sites_in_view(const Snapshot& own) {
   std::vector<std::string> names;
@@ -155,11 +161,17 @@ Status Api::perform(const ApiRoute& route, Visit& visit) {
 
 Status Api::write_act(const Act& act) const {
   Cluster cluster(state_.watcher.options().cluster);
-  TRY(cluster.refresh(act.topic));
-  TRY(cluster.topic(act.topic));
-  TableWriter writer(cluster, act.topic);
-  writer.put(act.key, act.value);
-  return writer.flush();
+  const auto write = [&](const std::string& topic, const std::string& key,
+                         const std::optional<std::string>& value) -> Status {
+    TRY(cluster.refresh(topic));
+    TRY(cluster.topic(topic));
+    TableWriter writer(cluster, topic);
+    writer.put(key, value);
+    return writer.flush();
+  };
+  TRY(write(act.topic, act.key, act.value));
+  for (const auto& [topic, key] : act.then_removed) TRY(write(topic, key, std::nullopt));
+  return Ok{};
 }
 
 // Events are shown only once the trail has the request. The state of the fleet is shown even while the log is down.
@@ -189,7 +201,8 @@ Status Api::record(const ApiRoute& route, const Visit& visit, const Snapshot& al
   const std::string filters = note_filters(visit, entry);
   for (const std::string& topic : visit.topics_read.empty() ? std::set<std::string>{""} : visit.topics_read) {
     entry.topic = topic;
-    const Status recorded = recorder_.record(entry, filters, excess);
+    const Status recorded = is_later_step(route, visit.request) ? recorder_.record_step(entry, filters, excess)
+                                                                : recorder_.record(entry, filters, excess);
     if (recorded) continue;
     if (recorded.error().code == Code::full) return recorded.error();
     return Error{Code::io, "Events are not shown while the audit trail cannot be written: " + recorded.error().what};

@@ -1,6 +1,7 @@
 // The parts of the API that list devices. They need the right to read events: a device's name may be a person's.
 #include <fmt/core.h>
 
+#include "console/mutes.h"
 #include "console/routes.h"
 #include "ops/devices/device_sheet.h"
 #include "ops/kafka/readings.h"
@@ -68,6 +69,7 @@ void put_limit(Document& out, const DeviceRule& rule) {
   out.put("field", rule.field);
   out.put("test", rule.test_name());
   out.put("limit", rule.limit);
+  out.put("for_ms", rule.for_ms);
   out.put("zone", rule.zone);
 }
 
@@ -108,7 +110,10 @@ Status write_devices(Document& out, Visit& visit) {
   });
   out.put("matching", page->matching);
   out.put("next", begin + limit < page->matching ? begin + limit : unknown);
-  out.put_rows("devices", page->rows);
+  out.put_rows("devices", page->rows, [&](const DeviceRow& row) {
+    describe(out, row);
+    put_mutes(out, mutes_of(snapshot, row));
+  });
   for (const DeviceRow& row : page->rows) visit.named_sites.insert(row.site);
   if (!request.parameter("key").empty() && !page->rows.empty()) put_device_settings(out, visit, page->rows[0]);
   // A pattern may name any site, so viewers see none.

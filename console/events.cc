@@ -5,9 +5,11 @@
 #include "common/sites/key_tags.h"
 #include "common/text/event_columns.h"
 #include "common/text/strings.h"
+#include "common/text/utf8.h"
 #include "console/cursors.h"
 #include "console/missing.h"
 #include "console/routes.h"
+#include "console/site_names.h"
 #include "lake/reader/chart_reading.h"
 #include "ops/kafka/letter_rights.h"
 #include "ops/kafka/recent_events.h"
@@ -221,6 +223,13 @@ void put_messages(Document& out, const Visit& visit, const std::vector<Event>& e
   });
 }
 
+std::set<std::string> keys_of_events(const std::vector<Event>& events) {
+  std::set<std::string> keys;
+  for (const Event& event : events)
+    if (event.key && text::valid_utf8(*event.key) == event.key->size()) keys.insert(*event.key);
+  return keys;
+}
+
 // Whether the request is a chart's first step, and selects by keys and time alone.
 bool begins_plain_chart(const Visit& visit, const Search& search) {
   const auto is_absent = [&](const char* name) { return visit.request.parameter(name).empty(); };
@@ -282,6 +291,7 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   CaughtUp end{std::move(awaited), cursors.of(whole, &Range::to)};
   out.put("end", end.cursor);
   put_messages(out, visit, *found);
+  if (!request.parameter("names").empty()) put_device_names(out, visit, keys_of_events(*found));
   if (found->empty() && scan.finished() && !look_back.missing()) visit.caught_up = std::move(end);
   return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), moving);
 }

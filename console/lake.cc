@@ -6,6 +6,7 @@
 #include "common/http/client.h"
 #include "common/text/strings.h"
 #include "console/routes.h"
+#include "console/sources.h"
 #include "ops/model/object.h"
 
 namespace edgelog::ops::console {
@@ -64,10 +65,13 @@ Result<http::Answer> answer_lake(Visit& visit) {
       }));
     }
   }
+  std::vector<Job> jobs = known_jobs(visit.snapshot, &Snapshot::connectors, &Worker::connectors);
+  std::erase_if(jobs, [](const Job& job) { return job.kind != "lake"; });
   return http::Answer{.body = document([&](Document& out) {
                         describe_console(out, visit, io::wall_now().value());
                         out.put_texts("unreadable", {});
                         out.put_texts("silent_workers", visit.snapshot.silent_workers);
+                        out.put_rows("jobs", jobs);
                         out.put("shows_token", shows_token);
                         out.put_json("lakes", fmt::format("[{}]", fmt::join(lakes, ",")));
                       })};

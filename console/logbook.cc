@@ -120,7 +120,17 @@ struct LogbookFindings {
   const Logbook::Timeline& timeline;
   const LogbookAnswer& answer;
   const LogbookReading& reading;
+  const LogbookQuestion& question;
 };
+
+// What a site missed by day is not missing from its nights.
+bool concerns(const LogbookQuestion& question, TimeSpan span) {
+  constexpr std::int64_t minute_ms = 60'000, day_ms = 86'400'000;
+  if (question.show != LogbookQuestion::Show::night || span.to_ms - span.from_ms >= day_ms) return true;
+  for (std::int64_t minute = span.from_ms / minute_ms; minute <= span.to_ms / minute_ms; ++minute)
+    if (question.night.contains(question.minute_of_day(minute * minute_ms))) return true;
+  return false;
+}
 
 Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindings& found) {
   constexpr std::int64_t hour_ms = 3'600'000;
@@ -130,7 +140,9 @@ Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindi
     if (asked.from_ms >= asked.to_ms) return Ok{};
     const auto coverage = read_coverage(cluster, *find_named(visit.snapshot.buildings, visit.name), asked);
     TRY(coverage);
-    caveats = caveats_of(with_silences(*coverage, visit.snapshot.notices));
+    Coverage all = with_silences(*coverage, visit.snapshot.notices);
+    std::erase_if(all.periods, [&](const CoveredPeriod& period) { return !concerns(found.question, period.span); });
+    caveats = caveats_of(all);
     return Ok{};
   });
   if (is_busy(read)) return read.error();
@@ -162,7 +174,7 @@ Status answer_logbook(Document& out, Visit& visit, const std::function<Status(co
   visit.topics_read = reading->topics();
   const Logbook::Timeline timeline = reading->book().timeline(io::wall_now().value());
   const LogbookAnswer answer = answer_from(timeline, *question);
-  TRY(write({*subject, timeline, answer, *reading}));
+  TRY(write({*subject, timeline, answer, *reading, *question}));
   put_logbook_reach(out, visit, *reading);
   out.put("matching", std::ssize(answer.rows));
   out.put("next", reading->finished() ? "" : cursor);

@@ -7,10 +7,12 @@
 #include "console/alerts.h"
 #include "console/meters.h"
 #include "console/site_names.h"
+#include "console/sources.h"
 #include "ops/adapters/zones.h"
 #include "ops/kafka/topics.h"
 #include "ops/kafka/trail.h"
 #include "ops/model/flow_graph.h"
+#include "ops/model/format.h"
 #include "ops/model/listing.h"
 #include "ops/model/metrics.h"
 
@@ -65,10 +67,10 @@ Status write_list(Document& out, Visit& visit) {
   return write_page(out, visit.request, visit.snapshot.*rows);
 }
 
-template <auto jobs>
+template <auto running, auto announced>
 Status write_jobs(Document& out, Visit& visit) {
   out.put_texts("silent_workers", visit.snapshot.silent_workers);
-  return write_list<jobs>(out, visit);
+  return write_page(out, visit.request, known_jobs(visit.snapshot, running, announced));
 }
 
 Status write_flow(Document& out, Visit& visit) {
@@ -117,9 +119,13 @@ Status write_group(Document& out, Visit& visit) {
 
 // Of several instances, it describes one that runs the query.
 Status write_query(Document& out, Visit& visit) {
+  const std::vector<Job> queries = known_jobs(visit.snapshot, &Snapshot::queries, &Worker::queries);
   const Job* found = nullptr;
-  for (const Job& job : visit.snapshot.queries)
+  for (const Job& job : queries)
     if (job.name == visit.name && (!found || found->state == "standby")) found = &job;
+  if (!found && !visit.snapshot.silent_workers.empty())
+    return Error{Code::not_found, fmt::format("No worker that answers has \"{}\". No status from {}.", visit.name,
+                                              joined(visit.snapshot.silent_workers))};
   if (!found) return not_among(visit, "queries");
   describe(out, *found);
   return Ok{};
@@ -262,8 +268,8 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/groups",            Need::state,  refused,   "view",     answer_json<write_list<&Snapshot::groups>>},
     {"/api/v1/groups/*",          Need::state,  refused,   "view",     answer_json<write_named<write_group>>},
     {"/api/v1/flow",              Need::state,  refused,   "view",     answer_json<write_flow>},
-    {"/api/v1/connectors",        Need::state,  refused,   "view",     answer_json<write_jobs<&Snapshot::connectors>>},
-    {"/api/v1/queries",           Need::state,  refused,   "view",     answer_json<write_jobs<&Snapshot::queries>>},
+    {"/api/v1/connectors",        Need::state,  refused,   "view",     answer_json<write_jobs<&Snapshot::connectors, &Worker::connectors>>},
+    {"/api/v1/queries",           Need::state,  refused,   "view",     answer_json<write_jobs<&Snapshot::queries, &Worker::queries>>},
     {"/api/v1/queries/*",         Need::state,  refused,   "view",     answer_json<write_query>},
     {"/api/v1/lake",              Need::state,  refused,   "view",     answer_lake},
     {"/api/v1/audit",             Need::trail,  refused,   "view",     answer_json<write_trail_page>},
@@ -302,6 +308,8 @@ void describe_console(Document& out, const Visit& visit, std::int64_t updated_ms
   out.put("now_ms", io::wall_now().value());
   out.put("updated_ms", updated_ms);
   out.put("log_error", visit.snapshot.log_error);
+  out.put("watched_ms", visit.snapshot.watch.written_ms);
+  put_sources_down(out, visit.snapshot);
   if (!visitor.session.person) return;
   out.put("user", visitor.name);
   out.put("acts", visitor.acts());

@@ -20,6 +20,23 @@ void put_site_names(Document& out, const Visit& visit) {
   out.put_object("site_names", [&] {
     for (const Building* building : buildings) out.put(building->name, display_name(*building));
   });
+  out.put_object("site_zones", [&] {
+    for (const Building* building : buildings)
+      out.put(building->name, building->labels ? zone_of(*building->labels) : "");
+  });
+}
+
+void put_device_names(Document& out, Visit& visit, const std::set<std::string>& keys) {
+  out.put_object("device_names", [&] {
+    visit.console.devices.read([&](const Registry& all) {
+      for (const std::string& key : keys) {
+        const std::string site(all.site_of(key));
+        if (visit.is_viewer() && !visit.view()->whole_sites.contains(site)) continue;
+        visit.named_sites.insert(site);
+        out.put(key, all.names().text_for(site, key));
+      }
+    });
+  });
 }
 
 bool sort_by_display_name(const http::Request& request, std::vector<SiteSummary>& sites) {

@@ -1,5 +1,7 @@
 // The parts of the API that describe buildings.
+#include "console/mutes.h"
 #include "console/routes.h"
+#include "ops/model/alerts.h"
 #include "ops/model/site_summary.h"
 
 namespace edgelog::ops::console {
@@ -13,10 +15,10 @@ Status write_site(Document& out, Visit& visit) {
   out.put("watched", snapshot.watch.written_ms >= 0 && !snapshot.watch.misses_alarms(snapshot.at_ms));
   out.put_rows("serving", site->agents, [&](const Agent* agent) { describe(out, *agent); });
   const auto mutes = std::ranges::equal_range(snapshot.mutes, site->name, {}, &Mute::site);
-  out.put_rows("mutes", mutes, [&](const Mute& mute) {
-    out.put("id", mute_key(mute));
-    describe(out, mute);
-  });
+  put_mutes(out, {mutes.begin(), mutes.end()});
+  std::vector<Finding> findings = findings_of(snapshot);
+  std::erase_if(findings, [&](const Finding& finding) { return finding.site != site->name; });
+  out.put_rows("faults", alerts_of(findings, 3), [&](const Alert& alert) { describe(out, alert); });
   return Ok{};
 }
 

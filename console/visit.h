@@ -42,9 +42,10 @@ struct ConsoleState {
 // One record that a caretaker has asked for.
 struct Act {
   std::string topic, key;
-  std::optional<std::string> value;  // Nothing removes the key.
-  std::string detail;                // for the audit trail
-  std::string message;               // for the caretaker
+  std::optional<std::string> value;                                    // Nothing removes the key.
+  std::string detail;                                                  // for the audit trail
+  std::string message;                                                 // for the caretaker
+  std::vector<std::pair<std::string, std::string>> then_removed = {};  // the topics and keys of what it outdates
 };
 
 // A search that has reached the end of its topic without finding anything.

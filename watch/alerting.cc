@@ -220,6 +220,11 @@ class Alerting {
       out.put("unusable_devices", term_->alerts.unusable_devices());
       out.put("refilled_ms", term_->alerts.alarms().memo(RefillWait::memo));
       out.put("paused", paused_);
+      out.put_rows("rule_faults", term_->alerts.rule_faults(), [&](const RuleFault& fault) {
+        out.put("kind", fault.kind);
+        out.put("site", fault.site);
+        out.put("note", fault.note);
+      });
     });
     if (text == term_->state_text && io::boottime_now() < term_->state_due) return Ok{};
     term_->state.put(std::string(watch_state_key), text);

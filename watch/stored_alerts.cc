@@ -143,6 +143,7 @@ Result<bool> StoredAlerts::follow_log(const Presences& sites) {
 }
 
 void StoredAlerts::update_faults(Observation observation, const Presences& sites) {
+  rule_faults_ = alarms_->sensing().rule_faults(sites);
   const std::vector<Sensing::Warning> warnings = alarms_->sensing().warnings(sites);
   for (const Sensing::Warning& warning : warnings) observation.findings.push_back(warning.finding);
   ledger_.update(observation, {sites, mutes_}, alerts_now());

@@ -30,6 +30,8 @@ class StoredAlerts {
     return {alarm_journal_.repeats(), alarms_->sensing().table(), faults_.notices(), mishaps, {sites, mutes_}};
   }
   std::int64_t unusable_devices() const { return alarms_->sensing().unusable_devices(); }
+  // As of the last update_faults().
+  const std::vector<RuleFault>& rule_faults() const { return rule_faults_; }
   // Why alarms may go unnoticed; empty: they do not.
   std::string problem() const;
 
@@ -54,6 +56,7 @@ class StoredAlerts {
   std::int64_t since_ms_ = unknown;                          // when alarms were first watched
   bool alarms_changed_ = false;
   Instant places_due_{}, current_at_ = io::boottime_now();
+  std::vector<RuleFault> rule_faults_;
   std::string feed_error_;
   json::Reader json_;
 };

@@ -21,6 +21,10 @@ Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
   if (device.low_battery()) battery += battery.empty() ? "Low" : ", low";
   std::string state = row.state == DeviceState::ok ? "OK" : label(row.state_name());
   if (!row.silent_keys.empty()) state += ": " + joined(row.silent_keys);
+  for (const Reading& reading : row.readings)
+    if (row.has_lost(reading))
+      state += fmt::format(", no {} for {}", reading.name,
+                           duration_text(std::max<std::int64_t>(0, now_ms - reading.time_ms)));
   if (!row.alarms.empty()) state = "Alarm: " + row.alarms.front().title;
   const bool named = !row.given.name.empty() || !row.given.room.empty();
   return {named ? fmt::format("{} ({})", row.key(), row.given.text(device.name)) : row.key(),
@@ -97,8 +101,8 @@ Status device_list(Call& call) {
 Status device_set(Call& call) {
   if (call.has("file") != call.words.empty()) return Error{Code::invalid, "expected either SITE/DEVICE or --file"};
   if (call.has("dry-run") && !call.has("file")) return Error{Code::invalid, "--dry-run needs --file"};
-  constexpr std::array rule_flags{"field", "alarm",  "when",     "above",        "below",
-                                  "for",   "remove", "open-for", "entry-between"};
+  constexpr std::array rule_flags{"field",  "alarm",    "when",          "above", "below", "for",
+                                  "remove", "open-for", "entry-between", "zone",  "add"};
   const bool is_rule = std::ranges::any_of(rule_flags, [&](const char* flag) { return call.has(flag); });
   const bool is_name = call.has("name") || call.has("room");
   const std::array kinds{call.has("interval"), call.has("exempt"), call.has("learn"), is_rule, is_name,
@@ -257,14 +261,17 @@ std::vector<Command> device_commands() {
       {"for", "DURATION", "only once the value has lasted this long"},
       {"open-for", "DURATION", "a door that is open for longer raises an alarm; its field is open"},
       {"entry-between", "HH:MM-HH:MM", "any entry in these hours of the site's time zone raises an alarm; its field is entry"},
-      {"remove", "", "remove the alarms and limits that were set for this name or pattern"},
+      {"zone", "ZONE", "with --entry-between: the time zone of the sites that have none"},
+      {"add", "", "keep the rules that differ only in their figures; otherwise this changes the one that there is"},
+      {"remove", "", "remove the alarms and limits of this name or pattern; --field and figures choose among them"},
       {"interval", "DURATION", "it reports this often, and is silent after three times as long"},
       {"exempt", "", "it is never called silent or offline"}, {"learn", "", "go by the rhythm that it shows, as by default"},
       {"name", "TEXT", "the name that people see; '' removes it"}, {"room", "TEXT", "its room; '' removes it"},
       {"file", "FILE", "names and rooms of many devices: CSV with the columns site, device, given_name and given_room"},
       {"dry-run", "", "with --file: only tell what would change"}, {"yes", "", "with --file: replace names and rooms without asking"}},
      {"ams-0042/cellar --alarm water_leak --field decoded.leakage_status --when leak",
-      "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --remove",
+      "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --above -5 --add",
+      "'*/freezer*' --field temperature_c --remove",
       "ams-0042/back-door --open-for 10m", "ams-0042/ --entry-between 22:00-06:00", "ams-0042/ --field entry --remove",
       "ams-0042/side-door --field forced --alarm none", "ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt",
       "ams-0042/TQ-1004 --room 'Server room'", "--file devices.csv"}},

@@ -12,6 +12,7 @@
 #include "common/text/strings.h"
 #include "ops/adapters/zones.h"
 #include "ops/devices/flags.h"
+#include "ops/devices/rule_changes.h"
 #include "ops/kafka/readings.h"
 #include "ops/kafka/table_writer.h"
 
@@ -19,6 +20,8 @@ namespace edgelog::ops::cli {
 namespace {
 
 std::string devices_of_call(const Call& call) { return call.words[0] + (call.words[0].ends_with('/') ? "*" : ""); }
+
+bool is_known_zone(const std::string& zone) { return static_cast<bool>(minutes_in_zone(zone)); }
 
 Result<std::vector<DeviceRule>> door_rules_of_call(const Call& call) {
   for (const char* flag : {"field", "alarm", "when", "above", "below", "for"})
@@ -31,9 +34,15 @@ Result<std::vector<DeviceRule>> door_rules_of_call(const Call& call) {
                    fmt::format("--open-for: expected 1s to 30d, such as 10m, got \"{}\"", call.text("open-for"))};
     rules.push_back({.devices = devices_of_call(call), .field = DeviceRule::open_field, .for_ms = to_millis(*time)});
   }
+  if (call.has("zone") && !is_known_zone(call.text("zone")))
+    return Error{Code::invalid,
+                 fmt::format("--zone: expected a time zone, such as Europe/Amsterdam, got \"{}\"", call.text("zone"))};
   if (call.has("entry-between"))
-    rules.push_back(
-        {devices_of_call(call), DeviceRule::entry_field, DeviceRule::Test::entry, call.text("entry-between")});
+    rules.push_back({.devices = devices_of_call(call),
+                     .field = DeviceRule::entry_field,
+                     .test = DeviceRule::Test::entry,
+                     .limit = call.text("entry-between"),
+                     .zone = call.text("zone")});
   for (DeviceRule& rule : rules) {
     rule.by = author_name();
     TRY(check(rule));
@@ -43,6 +52,7 @@ Result<std::vector<DeviceRule>> door_rules_of_call(const Call& call) {
 
 // --above and --below together are two rules.
 Result<std::vector<DeviceRule>> rules_of_call(const Call& call) {
+  if (call.has("zone") && !call.has("entry-between")) return Error{Code::invalid, "--zone needs --entry-between"};
   if (call.has("open-for") || call.has("entry-between")) return door_rules_of_call(call);
   const auto time = config::parse_duration(call.text("for", "0s"));
   if (!time)
@@ -81,7 +91,6 @@ bool quiets_events(const DeviceRule& rule) {
 struct RuleReach {
   std::int64_t devices = 0, examined = 0, with_field = 0, alarming = 0;
   std::set<std::string> other_fields;
-  std::set<std::string> sites;
 };
 
 // The latest values of the first devices tell whether the field is spelt right.
@@ -94,7 +103,6 @@ Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vect
   for (const DeviceListing::Entry& entry : listing->entries) {
     const auto is_covered = [&](const Device* key) { return rules[0].covers(entry.site->first + '/' + key->name); };
     if (std::ranges::none_of(entry.keys, is_covered)) continue;
-    reach.sites.insert(entry.site->first);
     if (++reach.devices <= examined_max) rows.push_back(row_of(registry, {}, entry));
   }
   TRY(fetch_readings(call.cluster(), rows));
@@ -147,23 +155,34 @@ void tell_reach(const RuleReach& reach, const DeviceRule& rule) {
                      plural(reach.alarming, "device")));
 }
 
-void warn_of_missing_zones(const RuleReach& reach, const Snapshot& snapshot) {
-  std::vector<std::string> without;
-  for (const std::string& name : reach.sites) {
-    const Building* const site = find_named(snapshot.buildings, name);
-    if (!site || !site->labels || !minutes_in_zone(zone_of(*site->labels))) without.push_back(name);
-  }
-  if (without.empty()) return;
-  tell(
-      printable(fmt::format("edgelog: warning: the hours are those of UTC at {}, such as {}; give each the label zone, "
-                            "such as Europe/Amsterdam",
-                            plural(std::ssize(without), "site"), without.front())));
+Status check_zones(const DeviceRule& rule, const Registry& registry, const Snapshot& snapshot) {
+  const std::vector<std::string> without = sites_without_zone(rule, registry, snapshot.buildings, is_known_zone);
+  if (without.empty()) return Ok{};
+  return Error{
+      Code::invalid,
+      fmt::format("the hours need a time zone, and {}{} has none; give the site the label zone, or add --zone, "
+                  "such as --zone Europe/Amsterdam",
+                  without.front(),
+                  without.size() > 1 ? fmt::format(", like {},", plural(std::ssize(without) - 1, "more site")) : "")};
+}
+
+// Figures choose among the rules of a field. Without --for, a limit is meant whatever its time.
+bool is_chosen_by(const Call& call, const std::vector<DeviceRule>& named, const DeviceRule& rule) {
+  if (rule.devices != devices_of_call(call)) return false;
+  if (named.empty()) return rule.field == call.text("field", rule.field);
+  return std::ranges::any_of(named, [&](DeviceRule one) {
+    if (!call.has("for") && !one.is_open_too_long()) one.for_ms = rule.for_ms;
+    return one.condition() == rule.condition() && (one.alarm.empty() || one.alarm == rule.alarm);
+  });
 }
 
 // Without --field, all rules for these devices go. So do those of caretakers.
 Status remove_rules(Call& call) {
-  for (const char* flag : {"alarm", "when", "above", "below", "for", "open-for", "entry-between"})
-    if (call.has(flag)) return Error{Code::invalid, "--remove takes only --field"};
+  if (call.has("add")) return Error{Code::invalid, "expected either --add or --remove"};
+  constexpr std::array figures{"alarm", "when", "above", "below", "for", "open-for", "entry-between"};
+  const bool has_figures = std::ranges::any_of(figures, [&](const char* flag) { return call.has(flag); });
+  const auto named = has_figures ? rules_of_call(call) : std::vector<DeviceRule>{};
+  TRY(named);
   TRY(call.connect());
   Registry registry;
   TRY(read_devices(call, call.words[0].substr(0, call.words[0].find_first_of("/*")), registry));
@@ -171,7 +190,7 @@ Status remove_rules(Call& call) {
   std::vector<std::string> removed;
   for (const auto& [key, entry] : registry.detectors().rules.all()) {
     const DeviceRule& rule = entry.rule;
-    if (rule.devices != devices_of_call(call) || rule.field != call.text("field", rule.field)) continue;
+    if (!is_chosen_by(call, *named, rule)) continue;
     writer.put(key, std::nullopt);
     removed.push_back(rule.condition());
     note_in_trail(call, "removed", rule, registry);
@@ -229,27 +248,11 @@ Status check_none_takes_effect(const DeviceRule& none, const DetectorTable& tabl
           none.field)};
 }
 
-// A field is either an alarm or none, so each of the two replaces the other.
-Status write_rules(Call& call, const Rules& known, const std::vector<DeviceRule>& rules) {
+Status write_rules(Call& call, const RuleChanges& changes) {
   TableWriter writer(call.cluster(), devices_topic);
-  std::vector<std::string> replaced;
-  for (const DeviceRule& rule : rules) {
-    if (!known.has_room_for(rule))
-      return Error{Code::full, fmt::format("there may be {} rules, {} of them with a pattern; --remove makes room",
-                                           count_text(Rules::rules_max), count_text(Rules::patterns_max))};
-    const std::string own_key = rule_key(rule);
-    writer.put(own_key, encode(rule));
-    for (const auto& [key, entry] : known.all()) {
-      const DeviceRule& old = entry.rule;
-      if (old.of_caretaker() || old.devices != rule.devices || old.field != rule.field) continue;
-      const bool opposed = !old.alarm.empty() && !rule.alarm.empty() &&
-                           (old.alarm == DeviceRule::no_alarm) != (rule.alarm == DeviceRule::no_alarm);
-      if (opposed) writer.put(key, std::nullopt);
-      if (opposed || (key == own_key && old.condition() != rule.condition())) replaced.push_back(old.condition());
-    }
-  }
+  for (const auto& [key, value] : changes.records) writer.put(key, value);
   TRY(writer.flush());
-  if (!replaced.empty()) tell(printable("This replaces: " + joined(replaced)));
+  for (const DeviceRule& old : changes.replaced) tell(printable("This replaces: " + old.condition()));
   return Ok{};
 }
 
@@ -265,14 +268,16 @@ Status set_device_rule(Call& call) {
   Registry registry;
   TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));
   if (first.alarm == DeviceRule::no_alarm) TRY(check_none_takes_effect(first, registry.detectors()));
+  TRY(check_zones(rules->back(), registry, *snapshot));
+  const auto changes = plan_rules(registry.detectors().rules, *rules, call.has("add") ? Saving::add : Saving::replace);
+  TRY(changes);
   const auto reach = reach_of(call, registry, *rules);
   for (const DeviceRule& rule : *rules) note_in_trail(call, "set", rule, registry);
-  TRY(write_rules(call, registry.detectors().rules, *rules));
+  TRY(write_rules(call, *changes));
   if (reach)
     tell_reach(*reach, first);
   else
     tell("edgelog: warning: the field was not checked against the latest values: " + reach.error().what);
-  if (reach && call.has("entry-between")) warn_of_missing_zones(*reach, *snapshot);
   if (snapshot->watch.paused) return Error{Code::io, fmt::format("the rule is stored, but {}", paused_watch_text)};
   if (snapshot->watch.stopped(snapshot->at_ms))
     return Error{Code::io, "the rule is stored, but raises nothing until `edgelog watch` runs again"};

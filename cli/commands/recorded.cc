@@ -14,7 +14,7 @@ namespace edgelog::ops::cli {
 namespace {
 
 // What a command's words are. The names of devices and files are left out, since they may be people's.
-enum class RecordedWords : std::uint8_t { left_out, site, keys, topics };
+enum class RecordedWords : std::uint8_t { left_out, site, keys, topics, group };
 
 struct RecordedCommand {
   std::string_view name;
@@ -32,7 +32,8 @@ constexpr RecordedCommand recorded_commands[] = {
     {"alert unmute", "unmute", RecordedWords::site},       {"alert ack", "acknowledge", RecordedWords::keys},
     {"agent move", "change-site", RecordedWords::site},    {"send", "send-command", RecordedWords::keys},
     {"fleet upgrade", "upgrade", RecordedWords::left_out}, {"import", "import", RecordedWords::left_out},
-    {"migrate", "migrate", RecordedWords::left_out},       {"agent replace-ca", "replace-ca", RecordedWords::left_out}};
+    {"migrate", "migrate", RecordedWords::left_out},       {"agent replace-ca", "replace-ca", RecordedWords::left_out},
+    {"group seek", "seek", RecordedWords::group}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);
@@ -68,6 +69,7 @@ std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, Call& cal
   entry.site = joined(call.texts("label"));
   if (kind.name == "import") std::tie(entry.site, entry.topic) = std::pair(call.text("site"), call.text("topic"));
   if (kind.words == RecordedWords::site || kind.words == RecordedWords::keys) name_sites(kind, call, entry);
+  if (kind.words == RecordedWords::group) entry.detail = "group " + joined(call.words);
   if (kind.words != RecordedWords::topics) return {entry};
   std::vector<audit::Entry> entries;
   for (const std::string& word : call.words)

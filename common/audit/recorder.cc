@@ -70,6 +70,14 @@ Status Recorder::record(Entry entry, std::string_view variant, Excess excess) {
   return Ok{};
 }
 
+Status Recorder::record_step(Entry entry, std::string_view variant, Excess excess) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!doubted_ && problem_.empty() && repeats_.knows(Repeats::key_of(entry, variant))) return Ok{};
+  }
+  return record(std::move(entry), variant, excess);
+}
+
 void Recorder::record_soon(Entry entry) {
   entry.time_ms = io::wall_now().value();
   std::string key = Repeats::key_of(entry, {});

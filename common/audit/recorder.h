@@ -29,6 +29,8 @@ class Recorder {
 
   // Returns once the request is on record. Code::full: it is refused. After any error, it must not be served.
   Status record(Entry entry, std::string_view variant = {}, Excess excess = Excess::refused);
+  // As record(), for a later step of one request. It is not counted as a repeat.
+  Status record_step(Entry entry, std::string_view variant, Excess excess);
   // Keeps the entry in memory until it can be written. An excess is summed.
   void record_soon(Entry entry);
   // Forgets which requests are on record, because the trail has begun again.

@@ -30,6 +30,7 @@ paths:
         - $ref: '#/components/parameters/wait_ms'
         - $ref: '#/components/parameters/order'
         - $ref: '#/components/parameters/limit_events'
+        - $ref: '#/components/parameters/names'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Messages'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -823,6 +824,11 @@ components:
       in: query
       description: 'Up to 48 devices, one on each line, in place of `key`.'
       schema: {type: string}
+    names:
+      name: names
+      in: query
+      description: 'With 1, the `device_names` that people have given.'
+      schema: {type: integer, enum: [1]}
     values:
       name: values
       in: query
@@ -1000,6 +1006,9 @@ components:
         zone: {type: string, description: 'The time zone of the one site that the answer is about.'}
         site_unknown: {type: boolean}
         site_names: {type: object, additionalProperties: {type: string}, description: 'The display names of sites in this answer.'}
+        site_zones: {type: object, additionalProperties: {type: string}, description: 'Their time zones, or nothing.'}
+        watched_ms: {type: [integer, 'null'], format: int64, description: 'When the watcher last wrote its state.'}
+        down: {type: object, additionalProperties: {type: string}, description: 'A sentence for each of `log`, `watcher` and `workers` that does not work.'}
     Page:
       allOf:
         - $ref: '#/components/schemas/Answer'
@@ -1062,6 +1071,7 @@ components:
           required: [messages]
           properties:
             messages: {type: array, items: {$ref: '#/components/schemas/Message'}}
+            device_names: {type: object, additionalProperties: {type: string}, description: 'By key, with `names=1`.'}
     EventSheet:
       allOf:
         - $ref: '#/components/schemas/Step'
@@ -1116,6 +1126,7 @@ components:
         time_ms: {type: [integer, 'null'], format: int64}
         event_ms: {type: [integer, 'null'], format: int64}
         time_uncertain: {type: boolean}
+        missing: {type: boolean, description: 'A rule watches it, and the device goes on sending without it.'}
     Detector:
       type: object
       required: [key, kind, field, state, rule, set_by, went_off_ms]
@@ -1156,6 +1167,7 @@ components:
         battery_low: {type: boolean}
         values_unreadable: {type: boolean, description: 'The log has not delivered some of its values.'}
         silent_keys: {type: array, items: {type: string}}
+        mutes: {type: array, items: {$ref: '#/components/schemas/Mute'}}
         alarms: {type: array, items: {$ref: '#/components/schemas/DeviceAlarm'}}
         detectors: {type: array, items: {$ref: '#/components/schemas/Detector'}}
         values: {type: array, items: {$ref: '#/components/schemas/Reading'}}
@@ -1169,6 +1181,7 @@ components:
         field: {type: string}
         test: {type: string}
         limit: {type: string}
+        for_ms: {type: integer, format: int64}
         zone: {type: string}
     IdleRule:
       type: object
@@ -1233,6 +1246,7 @@ components:
         urgent: {type: boolean}
         event_unreadable: {type: boolean}
         doubts: {type: array, items: {type: string}}
+        mutes: {type: array, items: {$ref: '#/components/schemas/Mute'}}
         event: {$ref: '#/components/schemas/Record'}
         values: {type: object}
     Alarms:
@@ -1274,6 +1288,10 @@ components:
         agents: {type: array, items: {type: string}}
         former_agents: {type: array, items: {type: string}}
         claimed_by: {type: array, items: {type: string}}
+        lost: {type: integer, format: int64}
+        gaps: {type: integer, format: int64}
+        away_since_ms: {type: [integer, 'null'], format: int64}
+        muted_until_ms: {type: [integer, 'null'], format: int64}
         dangers: {type: array, items: {type: string}}
         alarms: {type: [integer, 'null'], format: int64}
         devices: {type: [integer, 'null'], format: int64}
@@ -1395,6 +1413,7 @@ components:
           properties:
             watched: {type: boolean}
             serving: {type: array, items: {$ref: '#/components/schemas/Agent'}}
+            faults: {type: array, items: {$ref: '#/components/schemas/Alert'}}
             mutes: {type: array, items: {$ref: '#/components/schemas/Mute'}}
     Flow:
       type: object
@@ -1681,6 +1700,7 @@ components:
         type: {type: string}
         assignor: {type: string}
         trend: {type: string}
+        fault: {type: string, description: 'Why its consumers do not pass data on, if they do not.'}
         members: {type: [integer, 'null'], format: int64}
         lag: {type: [integer, 'null'], format: int64}
         lag_ms: {type: [integer, 'null'], format: int64}
@@ -1826,6 +1846,7 @@ components:
           properties:
             lakes: {type: array, items: {$ref: '#/components/schemas/Lake'}}
             silent_workers: {type: array, items: {type: string}}
+            jobs: {type: array, items: {$ref: '#/components/schemas/Job'}}
             shows_token: {type: boolean}
     TrailEntry:
       type: object
@@ -1864,6 +1885,7 @@ components:
         detail: {type: string}
         remedy: {type: string}
         link: {type: string}
+        causes: {type: integer, format: int64, description: '`since_ms` is that of the oldest.'}
         class: {type: string, enum: [danger, today, later, record]}
         since_ms: {type: [integer, 'null'], format: int64}
     Node:
@@ -2013,7 +2035,8 @@ components:
         limit: {type: number}
         for_ms: {type: integer, format: int64}
         hours: {type: string}
-        zone: {type: string}
+        zone: {type: string, description: 'Of the hours. It is needed at a site that has none.'}
+        replaces: {type: string, description: 'The `id` of a limit to change. Without it, the others stay.'}
     Unlimit:
       type: object
       required: [key, id]

@@ -68,6 +68,8 @@ Snapshot Watcher::next_snapshot(Survey& survey) {
   }
   if (!before->log_error.empty()) LOG(info, "the log answers again");
   ask_workers(workers_in_use(options_.workers), *taken);
+  const Group* const watchers = find_named(taken->groups, watch_group);
+  taken->watch.has_left = watchers != nullptr && watchers->state == "empty" && taken->watch.written_ms < taken->at_ms;
   add_rates(*taken, *before);
   record_history(*taken);
   return std::move(*taken);

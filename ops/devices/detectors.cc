@@ -39,6 +39,8 @@ void visit_detector_numbers(auto& detector, auto number) {
   number("unquiet_until_ms", detector.unquiet_until_ms);
   number("alarms_counted", detector.alarms_counted);
   number("released_ms", detector.released_ms);
+  number("presences", detector.habit.presences);
+  number("familiar", detector.habit.familiar);
 }
 
 void visit_partition_numbers(auto& other, auto number) {
@@ -88,6 +90,7 @@ Detector decode_detector(json::Reader& reader, const Object& told) {
   detector.reading = told.is_true("reading");
   detector.unusable = told.is_true("unusable");
   detector.open = told.is_true("open");
+  detector.habit.missing = told.is_true("missing");
   detector.topic = told.text("topic");
   for (const json::Value& other : told.array("others", Detector::others_max))
     detector.others.push_back(decode_other_partition(reader, Object(reader, other.raw)));
@@ -108,6 +111,7 @@ bool Detector::has_overtaken_wait() const {
 }
 
 std::string_view Detector::state_name() const {
+  if (habit.missing && state != State::on) return "missing";
   return unusable && state != State::on ? "unusable" : detector_states[static_cast<std::size_t>(state)];
 }
 
@@ -145,6 +149,7 @@ std::string detectors_row(const std::vector<Detector>& detectors) {
       if (detector.reading) out.put("reading", true);
       if (detector.unusable) out.put("unusable", true);
       if (detector.open) out.put("open", true);
+      if (detector.habit.missing) out.put("missing", true);
       out.put("topic", detector.topic);
       if (const std::int64_t behind_ms = detector.stopwatch.behind_ms; behind_ms != 0)
         out.put(behind_ms > 0 ? "behind_ms" : "ahead_ms", std::abs(behind_ms));

@@ -1,6 +1,7 @@
 #pragma once
 // What `edgelog watch` remembers of each field that raises alarms, or looks as if it should. It keeps these beside the
 // rules in edgelog.devices (docs/internals/formats.md, "Watch"). They name devices, but hold no reading and no person.
+#include "ops/devices/field_habit.h"
 #include "ops/devices/reading_order.h"
 #include "ops/devices/rules.h"
 #include "ops/devices/stopwatch.h"
@@ -64,12 +65,13 @@ struct Detector {
   std::int64_t alarms_counted = unknown;    // by a device that only counts them
   std::int64_t released_ms = unknown;       // of a door, until an opening has used that release
   bool open = false;                        // of a door
+  FieldHabit habit = {};                    // only of a rule that is not for doors
 
   // Whether its rule's time may have elapsed for an overtaken reading.
   bool has_overtaken_wait() const;
   // A gas meter is remembered, but is no detector.
   bool is_listed() const { return state != State::none || unusable; }
-  // "quiet", "waiting", "on", or "unusable" unless it is on.
+  // "quiet", "waiting", "on", or unless it is on, "unusable" or "missing".
   std::string_view state_name() const;
 };
 

@@ -260,6 +260,12 @@ void add_object_readings(std::vector<Reading>& readings, json::Reader& reader, s
 
 }  // namespace
 
+bool DeviceRow::has_lost(const Reading& reading) const {
+  return std::ranges::any_of(detectors, [&](const DetectorRow& one) {
+    return one.detector.habit.missing && one.key == reading.key && one.detector.field == reading.field;
+  });
+}
+
 Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceQuery& query) {
   const bool descending = query.list.sort.starts_with('-');
   const auto filter = index_among(device_filters, query.list.show, "show");
@@ -413,6 +419,7 @@ void describe(Document& out, const DeviceRow& row) {
     out.put("time_ms", reading.time_ms);
     out.put("event_ms", reading.happened.at_ms);
     if (reading.happened.uncertain) out.put("time_uncertain", true);
+    if (row.has_lost(reading)) out.put("missing", true);
   });
 }
 

@@ -47,6 +47,8 @@ struct DeviceRow {
   DeviceName given = {};
 
   std::string key() const { return site + '/' + device.name; }
+  // Whether a rule watches this value, and the device goes on sending without it.
+  bool has_lost(const Reading& reading) const;
   std::string_view state_name() const { return device_state_names[static_cast<std::size_t>(state)]; }
 };
 

@@ -67,7 +67,8 @@ void DeviceSheet::write(const std::function<void(std::string_view)>& line) const
 
 DetectorSheet::DetectorSheet(std::function<std::string(std::int64_t ms)> time_text, char separator)
     : time_text_(std::move(time_text)), out_(separator) {
-  for (const char* name : {"site", "device", "status", "key", "kind", "state", "last_went_off", "field", "rule"})
+  for (const char* name : {"site", "device", "status", "key", "kind", "state", "last_went_off", "field", "rule",
+                           "given_name", "given_room"})
     out_.text(name);
   out_.end_row();
 }
@@ -78,7 +79,7 @@ void DetectorSheet::add(const DeviceRow& row) {
     out_.text(row.site).text(row.device.name).text(row.state_name()).text(one.key);
     out_.text(detector.title).text(detector.state_name());
     out_.text(detector.went_off_ms < 0 ? "" : time_text_(detector.went_off_ms));
-    out_.text(detector.field).text(one.condition).end_row();
+    out_.text(detector.field).text(one.condition).text(row.given.name).text(row.given.room).end_row();
   }
 }
 

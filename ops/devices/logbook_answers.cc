@@ -49,7 +49,9 @@ class LogbookSearch {
  public:
   explicit LogbookSearch(const SearchText& wanted) : wanted_(wanted) {}
 
-  bool finds(const Logbook::Door& door) { return finds(&door, {door_title(door), door.room}); }
+  bool finds(const Logbook::Door& door) {
+    return finds(&door, {door_title(door), door.room, std::string_view(door.key).substr(door.key.find('/') + 1)});
+  }
   bool finds(const Logbook::Wording& words) {
     return finds(&words, {words.sentence, words.event, words.result, words.person, words.person_name, words.card});
   }

@@ -77,12 +77,14 @@ DeviceRule decode_rule(const Object& told) {
   rule.by = told.text("by");
   rule.site = told.text("site");
   rule.zone = told.text("zone");
+  rule.further = told.is_true("further");
   for (const json::Value& topic : told.array("topics", rule_topics_max)) rule.topics.emplace_back(topic.text);
   return rule;
 }
 
 std::int64_t rule_id(DeviceRule rule) {
   rule.by.clear();
+  rule.further = false;
   return static_cast<std::int64_t>(fnv1a(encode(rule)) % ((std::uint64_t{1} << 47) - 1)) + 1;
 }
 
@@ -184,8 +186,12 @@ Status check(const DeviceRule& rule) {
 }
 
 std::string rule_key(const DeviceRule& rule) {
-  const std::string identity = document(
-      [&](Document& out) { out.put_texts("", {rule.devices, rule.field, std::string(rule.test_name()), rule.alarm}); });
+  std::vector<std::string> parts{rule.devices, rule.field, std::string(rule.test_name()), rule.alarm};
+  if (rule.further) {
+    parts.insert(parts.end(), {rule.limit, std::to_string(rule.for_ms)});
+    parts.insert(parts.end(), rule.words.begin(), rule.words.end());
+  }
+  const std::string identity = document([&](Document& out) { out.put_texts("", parts); });
   return fmt::format("{}{}{:016x}", rule_prefix, rule.of_caretaker() ? rule.site + '/' : "", fnv1a(identity));
 }
 
@@ -202,6 +208,7 @@ void describe(Document& out, const DeviceRule& rule) {
   out.put_texts("topics", rule.topics);
   // A rule's id is a hash of this text, so a further member would end the alarms of all older rules.
   if (!rule.zone.empty()) out.put("zone", rule.zone);
+  if (rule.further) out.put("further", true);
 }
 
 std::string encode(const DeviceRule& rule) {

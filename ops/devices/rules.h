@@ -39,6 +39,7 @@ struct DeviceRule {
   std::string site = {};
   std::vector<std::string> topics = {};
   std::string zone = {};  // of its hours, at a site that has no label for its time zone
+  bool further = false;   // It stands beside the rules that differ from it only in their figures; see rule_key().
 
   bool of_caretaker() const { return !site.empty(); }
   bool is_open_too_long() const { return test == Test::when && field == open_field && words.empty() && alarm.empty(); }
@@ -59,7 +60,8 @@ struct DeviceRule {
 
 // Code::invalid says what is wrong, by the flags of `edgelog device set`.
 Status check(const DeviceRule& rule);
-// A rule replaces the one with the same devices, field, test and alarm. A caretaker's never has an operator's key.
+// The key is made of the devices, field, test and alarm, and for a further rule also of its figures. A caretaker's rule
+// never has an operator's key. rule_changes.h decides which keys a change writes.
 std::string rule_key(const DeviceRule& rule);
 std::string encode(const DeviceRule& rule);
 void describe(Document& out, const DeviceRule& rule);

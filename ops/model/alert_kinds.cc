@@ -87,6 +87,11 @@ constexpr FaultRow faults[] = {
     {"rule", today, warning, "A rule has lost its device at {}", "site", "devices?show=detectors",
      "`edgelog device list --show detectors --site SITE` names it. Repair it, or set the rule for its new name and run "
      "`edgelog device forget` for the old one."},
+    {"rule_field", today, warning, "A rule has lost its field at {}", "site", "devices?show=detectors",
+     "The device goes on sending without it, so the rule raises nothing. `edgelog device list --show detectors --site "
+     "SITE` names it. Correct the mapping, or the rule's field."},
+    {"rule_zone", today, warning, "A night rule has no time zone at {}", "site", "sites",
+     "Its hours are those of UTC. Give the site the label zone, or set the rule again with `--zone`."},
     {"devices", later, warning, "Too many devices at {}", "site", "devices",
      "Further ones are not watched. Correct the mapping's device names, then run `edgelog device forget SITE/`."},
     {"detector", today, warning, "A field looks like an alarm, but raises none", "", "devices?show=detectors",

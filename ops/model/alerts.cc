@@ -176,6 +176,8 @@ void examine_devices(const Snapshot& snapshot, Findings& findings) {
   for (const std::string& problem : watch.problems) findings.push_back(finding_by_reason("watch", "", problem));
   if (watch.unusable_devices > 0)
     findings.push_back({std::string(unusable_kind), "", plural(watch.unusable_devices, "device")});
+  for (const RuleFault& fault : watch.rule_faults)
+    findings.push_back({fault.kind, fault.site, fault.note, unknown, "", fault.site});
   for (const SiteDevices& site : snapshot.sites) {
     if (site.dead_hubs > 0 && site.present)
       findings.push_back({"hub", site.name, plural(site.dead_hubs, "hub"), unknown, "", site.name});
@@ -251,6 +253,7 @@ void add_alert(const FaultRow& rule, const Findings& findings, std::int64_t exam
   if (count == 0) return;
   if (count > examples_max) alert.detail += fmt::format(" and {} more", count_text(count - examples_max));
   alert.title = fmt::format(fmt::runtime(rule.title), plural(std::ssize(subjects), rule.noun));
+  alert.causes = count;
   alerts.push_back(std::move(alert));
 }
 

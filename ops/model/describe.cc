@@ -5,6 +5,7 @@
 #include "common/text/base64.h"
 #include "common/text/utf8.h"
 #include "ops/model/alerts.h"
+#include "ops/model/flow_steps.h"
 #include "ops/model/format.h"
 #include "ops/model/upgrades.h"
 
@@ -63,17 +64,20 @@ void put_totals(Document& out, const Snapshot& snapshot) {
 
 }  // namespace
 
+void describe(Document& out, const Alert& alert) {
+  out.put("kind", alert.kind);
+  out.put("level", alert.critical ? "critical" : "warning");
+  out.put("class", class_name(class_of_fault(alert.kind)));
+  out.put("title", alert.title);
+  out.put("detail", alert.detail);
+  out.put("remedy", alert.remedy);
+  out.put("link", alert.link);
+  out.put("since_ms", alert.since_ms);
+  out.put("causes", alert.causes);
+}
+
 void describe(Document& out, const Snapshot& snapshot) {
-  out.put_rows("alerts", snapshot.alerts, [&](const Alert& alert) {
-    out.put("kind", alert.kind);
-    out.put("level", alert.critical ? "critical" : "warning");
-    out.put("class", class_name(class_of_fault(alert.kind)));
-    out.put("title", alert.title);
-    out.put("detail", alert.detail);
-    out.put("remedy", alert.remedy);
-    out.put("link", alert.link);
-    out.put("since_ms", alert.since_ms);
-  });
+  out.put_rows("alerts", snapshot.alerts, [&](const Alert& alert) { describe(out, alert); });
   constexpr std::size_t listed_max = 100;
   out.put("alarm_count", std::ssize(snapshot.alarms));
   out.put_rows("alarms", std::span(snapshot.alarms).first(std::min(snapshot.alarms.size(), listed_max)),
@@ -216,6 +220,7 @@ void describe(Document& out, const Group& group) {
   out.put("lag_ms", group.lag_ms);
   out.put("expired", group.expired);
   out.put("trend", group.trend);
+  out.put("fault", fault_of_group(group));
   out.put_texts("topics", group.topics);
 }
 

@@ -7,6 +7,7 @@
 namespace edgelog::ops {
 
 // Alerts, totals and nodes.
+void describe(Document& out, const Alert& alert);
 void describe(Document& out, const Snapshot& snapshot);
 void describe(Document& out, const Node& node);
 void describe(Document& out, const Agent& agent);

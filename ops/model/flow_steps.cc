@@ -52,15 +52,6 @@ void add_job_links(FlowStep& step, const Job& job) {
   if (writes_topic && !job.output.empty()) step.writes.insert(job.output);
 }
 
-std::string fault_of_group(const Group& group) {
-  const bool has_waited = group.lag_ms < 0 || group.lag_ms > unattended_after_ms;
-  if (group.state == "empty" && group.lag > 0 && has_waited)
-    return fmt::format("no consumer is running; {} unread", plural(group.lag, "event"));
-  if (group.expired > 0) return fmt::format("retention deleted {}", plural(group.expired, "unread event"));
-  if (group.lag_ms > lagging_after_ms) return fmt::format("it is {} behind", duration_text(group.lag_ms));
-  return "";
-}
-
 // A service that dies at its first event commits no offset, so it has no lag, and the log soon drops its group.
 void examine_declared_service(const Snapshot& snapshot, FlowPart& part) {
   const Group* group = find_named(snapshot.groups, part.name);
@@ -230,6 +221,16 @@ void FlowSteps::add_loss(const Loss& loss) {
 }
 
 }  // namespace
+
+std::string fault_of_group(const Group& group) {
+  if (is_own_group(group)) return "";
+  const bool has_waited = group.lag_ms < 0 || group.lag_ms > unattended_after_ms;
+  if (group.state == "empty" && group.lag > 0 && has_waited)
+    return fmt::format("no consumer is running; {} unread", plural(group.lag, "event"));
+  if (group.expired > 0) return fmt::format("retention deleted {}", plural(group.expired, "unread event"));
+  if (group.lag_ms > lagging_after_ms) return fmt::format("it is {} behind", duration_text(group.lag_ms));
+  return "";
+}
 
 std::vector<FlowStep> steps_of(const Snapshot& snapshot) { return FlowSteps(snapshot).collect(); }
 

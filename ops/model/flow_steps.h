@@ -9,6 +9,9 @@ struct FlowStep {
   std::set<std::string> reads = {}, tables = {}, writes = {};
 };
 
+// Why its consumers do not pass data on; empty: they do.
+std::string fault_of_group(const Group& group);
+
 // By kind and name. The instances of a job on several workers are one step, together with its consumer group.
 std::vector<FlowStep> steps_of(const Snapshot& snapshot);
 

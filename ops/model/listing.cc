@@ -5,6 +5,7 @@
 #include <cctype>
 
 #include "ops/model/alerts.h"
+#include "ops/model/flow_steps.h"
 #include "ops/model/search_text.h"
 #include "ops/model/upgrades.h"
 
@@ -154,7 +155,8 @@ Result<Listing> list(const std::vector<Group>& rows, const ListQuery& query) {
   const Figures<Group> filters{
       {"consumers", [](const Group& g) { return !g.internal(); }},
       {"all", every_row},
-      {"attention", [](const Group& g) { return g.lag_ms > lagging_after_ms || g.expired > 0; }},
+      {"attention",
+       [](const Group& g) { return g.lag_ms > lagging_after_ms || g.expired > 0 || !fault_of_group(g).empty(); }},
       {"empty", [](const Group& g) { return g.state == "empty"; }},
   };
   const Figures<Group> figures{

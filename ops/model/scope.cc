@@ -124,7 +124,7 @@ Notices own_notices(const Notices& all, const View& view) {
     if (!find_named(view.snapshot.buildings, notice.site)) return false;
     if (notice.is_alarm()) return notice.alarm.sender <= 0 || view.has(notice.site, notice.alarm.sender);
     if (notice.kind == "site_silent" || notice.kind == "hub" || notice.kind == "devices" || notice.kind == muted_kind ||
-        notice.kind == unusable_kind || notice.kind == "stuck" || notice.kind == "rule")
+        notice.kind == unusable_kind || notice.kind == "stuck" || notice.kind.starts_with("rule"))
       return view.whole_sites.contains(notice.site);
     return view.has(notice.site, sender_named(notice.subject)) && !is_loss_of_former_site(notice, view.snapshot);
   };
@@ -207,6 +207,7 @@ View view_of(const Snapshot& all, const Scope& scope) {
   own.watch.written_ms = all.watch.written_ms;
   own.watch.destinations = all.watch.destinations;
   own.watch.paused = all.watch.paused;
+  own.watch.has_left = all.watch.has_left;
 
   add_buildings(view, all, scope);
   hide_other_senders(view, all);
@@ -216,6 +217,8 @@ View view_of(const Snapshot& all, const Scope& scope) {
     if (view.whole_sites.contains(site.name)) own.sites.push_back(site);
   for (const Mute& mute : all.mutes)
     if (view.whole_sites.contains(mute.site)) own.mutes.push_back(mute);
+  std::ranges::copy_if(all.watch.rule_faults, std::back_inserter(own.watch.rule_faults),
+                       [&](const RuleFault& fault) { return view.whole_sites.contains(fault.site); });
   own.alarms = own_notices(all.alarms, view);
   own.notices = own_notices(all.notices, view);
   attribute_losses(own);

@@ -43,13 +43,17 @@ std::string folded_utf8(std::string_view utf8, int more_options = 0) {
   return out;
 }
 
+bool is_ascii(std::string_view text) {
+  return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
+}
+
 // Bytes that are no UTF-8 stay as they are.
-std::string folded(std::string_view rest) {
-  if (std::ranges::all_of(rest, [](unsigned char c) { return c < 0x80; })) return text::lower_case(rest);
+std::string folded(std::string_view rest, int more_options = 0) {
+  if (is_ascii(rest)) return text::lower_case(rest);
   std::string out;
   while (!rest.empty()) {
     const std::size_t valid = text::valid_utf8(rest);
-    if (valid > 0) out += folded_utf8(rest.substr(0, valid));
+    if (valid > 0) out += folded_utf8(rest.substr(0, valid), more_options);
     out += rest.substr(valid, 1);
     rest.remove_prefix(std::min(valid + 1, rest.size()));
   }
@@ -105,6 +109,8 @@ bool SearchText::is_in(std::string_view text) const {
   std::string decoded;
   for (int layer = 0;; ++layer) {
     if (folded(text).find(folded_) != std::string::npos) return true;
+    if (is_ascii(folded_) && !is_ascii(text) && folded(text, UTF8PROC_STRIPMARK).find(folded_) != std::string::npos)
+      return true;
     if (layer == escape_layers_max || text.find('\\') == std::string_view::npos) return false;
     text = decoded = unescaped(text, false);
   }

@@ -6,6 +6,7 @@
 namespace edgelog::ops {
 
 // Finds a text regardless of case, of JSON's escapes, and of whether an accent is a character of its own.
+// A text that is typed without any accents also finds those with them.
 class SearchText {
  public:
   SearchText() = default;  // is in everything

@@ -65,6 +65,17 @@ void describe(Document& out, const SiteSummary& site) {
   out.put_texts("claimed_by", claiming);
   out.put("alarms", site.alarms);
   out.put_texts("dangers", site.dangers);
+  std::int64_t lost = 0, gaps = 0, away_ms = unknown, muted_until_ms = unknown;
+  for (const Agent* agent : site.agents) {
+    lost += agent->lost;
+    gaps += agent->gaps;
+    muted_until_ms = std::max(muted_until_ms, agent->muted_until_ms);
+    if (!agent->connected()) away_ms = std::max({away_ms, agent->report->since_ms, agent->report->seen_ms});
+  }
+  out.put("lost", lost);
+  out.put("gaps", gaps);
+  out.put("away_since_ms", away_ms);
+  out.put("muted_until_ms", muted_until_ms);
   out.put("devices", site.devices ? site.devices->devices : unknown);
   out.put("silent_devices", site.devices && site.devices->present ? site.devices->silent_devices : unknown);
   out.put("low_batteries", site.devices ? site.devices->low_batteries : unknown);

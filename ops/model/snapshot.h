@@ -17,8 +17,9 @@ struct Alert {
   std::string kind;
   bool critical = false;
   std::string title, detail, remedy;
-  std::string link;  // to a view of the console
-  std::int64_t since_ms = unknown;
+  std::string link;                 // to a view of the console
+  std::int64_t since_ms = unknown;  // of the oldest of its causes
+  std::int64_t causes = 1;
 };
 
 struct Snapshot {

@@ -69,6 +69,10 @@ void Watched::add(const EventView& record) {
     state_.unusable_devices = std::max<std::int64_t>(0, told.count("unusable_devices"));
     state_.refilled_ms = told.count("refilled_ms");
     state_.paused = told.is_true("paused");
+    for (const json::Value& one : told.array("rule_faults", RuleFault::listed_max)) {
+      const Object fault(reader_, one.raw);
+      state_.rule_faults.push_back({fault.text("kind"), fault.text("site"), fault.text("note")});
+    }
   }
   if (!record.key().starts_with(watch_site_prefix)) return;
   const std::string name(record.key().substr(watch_site_prefix.size(), 256));

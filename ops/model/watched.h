@@ -14,6 +14,13 @@ inline constexpr const char* paused_watch_text =
     "alarms are paused after a restore. Unless this is a rehearsal, run on the restored server: "
     "sudo edgelog restore --take-over";
 
+// Why a rule does not do at one site what its author meant.
+struct RuleFault {
+  static constexpr std::size_t listed_max = 500;
+
+  std::string kind, site, note;  // as in a Finding
+};
+
 struct WatchState {
   static constexpr std::int64_t period_ms = 30'000;  // it is written at least this often
 
@@ -26,8 +33,12 @@ struct WatchState {
   std::int64_t unusable_devices = 0;   // have a field that looks like an alarm and raises none
   bool paused = false;                 // Its server was restored and has not taken over, so it raises no alarm.
   std::int64_t refilled_ms = unknown;  // when it last read an event that a site had sent again, within an hour
+  std::vector<RuleFault> rule_faults = {};
+  bool has_left = false;  // Its group is empty. Only the console looks, so that no page waits for the record to age.
 
-  bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
+  bool stopped(std::int64_t now_ms) const {
+    return written_ms >= 0 && (has_left || now_ms - written_ms > 4 * period_ms);
+  }
   bool misses_alarms(std::int64_t now_ms) const { return paused || stopped(now_ms); }
 };
 

@@ -175,7 +175,7 @@ class Clocks(Outage):
         self.await_ready()
         dawn = (time.time() + 90) // 60 * 60
         night = '-'.join(time.strftime('%H:%M', time.gmtime(at)) for at in (dawn - 8 * 3600, dawn))
-        self.edgelog('device', 'set', 'a1/*', '--entry-between', night)
+        self.edgelog('device', 'set', 'a1/*', '--entry-between', night, '--zone', 'UTC')
         harness.until(lambda: enter('night') or alarms(), 'an entry at night is an alarm', pause=2)
         time.sleep(dawn + 70 - time.time())  # A quiet agent notes once a minute that it runs.
         for name, end in ('cut', self.cut_power), ('shutdown', agent.stop):

@@ -469,6 +469,17 @@ class Caretaker(unittest.TestCase):
         self.assertEqual(estate.api('alerts', 'of-north', values=1, text='vault-door')['alerts'], [])
         self.assertEqual(estate.api('alerts', 'of-south', text='vault-door')['alerts'], [])
 
+    def test_the_trail_counts_a_download_once_and_has_a_seek(self):
+        estate.add_user('collector', 'viewer', '--sites', 'south', '--topics', 'doors')
+        first = estate.api('topics/doors/csv', 'collector')
+        for _ in range(3):
+            estate.api('topics/doors/csv', 'collector', until=first['end'], cursor=first['end'])
+        estate.edgelog('group', 'seek', 'billing', '--topic', 'doors', '--to', 'start', '--yes')
+        estate.await_entry(action='seek', detail='group billing')
+        estate.console.stop()  # It writes its sums of repeats.
+        estate.console.start()
+        self.assertEqual([one['count'] for one in estate.await_entry(user='collector', action='download')], [1])
+
     def test_the_trail_says_which_rule_was_set_for_which_sites(self):
         rule = 'device', 'set', '*/vault*', '--field', 'gas'
         estate.edgelog(*rule, '--alarm', 'none')

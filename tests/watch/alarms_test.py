@@ -151,6 +151,36 @@ class Alarms(unittest.TestCase):
         until(lambda: alarm in self.notified('resolved'), 'its alarm ends with it')
         world.run(*limit, '--remove', code=1)
 
+    def test_a_second_limit_is_added_only_on_request(self):
+        limit = 'device', 'set', 'ams/chest', '--field', 'c'
+        self.addCleanup(world.run, *limit, '--remove')
+        world.run(*limit, '--above', '-18')
+        self.assertIn('This replaces: c above -18', world.run(*limit, '--above', '-15').stderr)
+        world.run(*limit, '--above', '-5', '--for', '30m', '--add')
+        self.assertIn('several such rules', world.run(*limit, '--above', '-7', code=2).stderr)
+        self.assertRegex(world.run(*limit, '--above', '-5', '--remove').stdout, r'chest: c above -5 for 30 min\.?$')
+        self.assertIn('ams/chest yet: c above -15', self.detectors().stderr)
+
+    def test_a_night_rule_needs_a_zone(self):
+        night = '--entry-between', '22:00-06:00'
+        self.assertIn('ams has none', world.run('device', 'set', 'ams/', *night, code=2).stderr)
+        world.run('device', 'set', 'ams/', *night, '--zone', 'Amsterdam', code=2)
+        world.run('device', 'set', '*/gate', *night)
+        self.say('ams/gate', open=False)
+        until(lambda: 'A night rule has no time zone at 1 site' in self.status(), 'the door that came later is a fault')
+        world.run('device', 'set', '*/gate', *night, '--zone', 'Europe/Amsterdam')
+        until(lambda: 'A night rule' not in self.status(), 'the fault ends')
+        world.run('device', 'set', '*/gate', '--remove')
+
+    def test_a_renamed_field_is_a_fault_of_its_limit(self):
+        world.run('device', 'set', 'ams/hall', '--field', 'temp', '--above', '26')
+        self.addCleanup(world.run, 'device', 'set', 'ams/hall', '--remove')
+        for field in ('temp', 'temperature'):
+            world.produce('safety', [event('ams/hall', now_ms(), **{field: 21})] * 20)
+        until(lambda: 'A rule has lost its field at 1 site' in self.status(), 'it is a fault')
+        self.assertIn('ams/hall\ttemp above 26\tMissing', self.detectors().stdout)
+        until(lambda: ', no temp for ' in world.run('device', 'list').stdout, 'its last value has its age')
+
     def test_a_limit_judges_stored_readings_by_their_own_times(self):
         limit = 'device', 'set', 'ams/logger', '--field', 'c'
         world.run(*limit, '--above', '8', '--for', '10m')

@@ -352,6 +352,9 @@ bool Alarms::needs_successor(const Source& source, const Step& step, const Notic
   if (recurrence != Recurrence::same_state && is_live_after_history(next, newest, step.now)) return true;
   if (recurrence == Recurrence::news && follows_quiet_hours(next, newest, step.now)) return true;
   if (returns_after_taker(newest, step.event, step.now)) return true;
+  // One that is still held is told anyway, unless it began by day.
+  const bool may_be_counted = newest.id > 0 || !is_night_news(newest, step.sites, step.now);
+  if (may_be_counted && is_night_news(next, step.sites, step.now)) return true;
   if (newest.id == 0 || (source.in_a_row >= flaps_at && is_recent(source, step.now))) return false;
   return recurrence == Recurrence::news || is_outdated(newest, step.event, step.sites, step.now);
 }

@@ -104,6 +104,8 @@ class Alarms {
   void remind(Now now);
   void note_door_closed(const Step& step, std::int64_t key_hash);
   void tell_of_open_doors(Now now);
+  // Whether this onset is a forced door that people must hear of at once, although it may be counted.
+  bool is_night_news(const Notice& onset, const Presences& sites, Now now) const;
   void add_note(std::string_view id, const Acknowledgement& acknowledgement, Now now);
   void store(const Source& source);
   // Takes the alarms out of `due` whose site may be known after the next survey.

@@ -17,6 +17,12 @@ void Alarms::note_door_closed(const Step& step, std::int64_t key_hash) {
   store(source);
 }
 
+bool Alarms::is_night_news(const Notice& onset, const Presences& sites, Now now) const {
+  return onset.subject == forced_title && has_counted_repeats(onset) &&
+         onset.alarm.arrival != AlarmFacts::Arrival::refilled && journal_.repeats().is_night_news(onset, now.wall_ms) &&
+         sensing_.is_night_at(sites, onset.site, onset.since_ms);
+}
+
 void Alarms::tell_of_open_doors(Now now) {
   for (auto& [key, alarm] : journal_.notices()) {
     if (alarm.id == 0 || alarm.alarm.door_told || !has_stood_open(alarm, now.wall_ms)) continue;

@@ -101,7 +101,8 @@ void Alarms::release(const std::string& key, const Presences& sites, Now now) {
     return drop_unsent(key, "it came in a refill, and its device has a newer alarm");
   if (!mutes_.hides(alarm, now.wall_ms)) {
     Life(alarm).tell(telling(now));
-    if (journal_.repeats().continues(alarm, now.wall_ms))
+    const bool at_night = is_night_news(alarm, sites, now);
+    if (journal_.repeats().continues(alarm, now.wall_ms) && !at_night)
       alarm.alarm.reach = AlarmFacts::Reach::programs;
     else
       alarm.alarm.door_told = alarm.alarm.door_open_ms >= 0;
@@ -109,6 +110,7 @@ void Alarms::release(const std::string& key, const Presences& sites, Now now) {
     journal_.store(key);
     // A crash between the two records must not make the first alarm a repeat of itself.
     journal_.repeats().note_alarm(alarm, now.wall_ms);
+    if (at_night) journal_.repeats().note_night_news(alarm, now.wall_ms);
   } else if (!alarm.open) {
     drop_unsent(key, mutes_.mutes(alarm.site, Level::alarm, now.wall_ms) ? "the site was muted" : "it was muted");
   } else if (was_old) {

@@ -15,6 +15,8 @@ std::string fault_key(const Finding& finding) {
   return key_without_cause(finding) + (finding.cause.empty() ? "" : fmt::format("/{:016x}", fnv1a(finding.cause)));
 }
 
+bool is_about_mute(const std::string& key) { return key.starts_with(key_without_cause({std::string(muted_kind), ""})); }
+
 // These say that alarms do not arrive. They are no passing faults, and wait for nothing.
 bool is_sent_at_once(const Finding& finding) {
   return finding.kind == muted_kind || finding.kind == long_pause_kind || finding.kind == disk_full_kind ||
@@ -102,7 +104,7 @@ void Ledger::weigh_suspects(const Found& found, const Observation& observation, 
     suspect.flaps = true;
     if (!was_found) suspect.weight_ms -= passed_ms;
   }
-  std::erase_if(suspects_, [](const auto& entry) { return !entry.second.found && entry.second.weight_ms <= 0; });
+  drop_suspects(facts, now);
   for (const auto& [key, finding] : found) {
     if (!may_open(key, found, facts) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
     if (!suspects_.contains(key))
@@ -114,6 +116,20 @@ void Ledger::weigh_suspects(const Found& found, const Observation& observation, 
       suspect.since_ms = std::min(suspect.since_ms, before->second.since_ms);
     }
   }
+}
+
+// Events stay lost, so a loss enters the history even if somebody has acknowledged it before it was sent.
+void Ledger::drop_suspects(const SiteFacts& facts, Now now) {
+  std::erase_if(suspects_, [&](const auto& entry) {
+    const Suspect& suspect = entry.second;
+    if (suspect.found || suspect.weight_ms > 0) return false;
+    if (suspect.finding.kind != "lost_events") return true;
+    Notice loss = notice_of(suspect.finding, suspect.since_ms, 0, facts);
+    loss.open = false;
+    loss.ended_ms = now.wall_ms;
+    journal_.archive(loss);
+    return true;
+  });
 }
 
 void Ledger::time_absences(const Found& found, const Observation& observation, Now now) {
@@ -132,7 +148,9 @@ std::vector<Ledger::Due> Ledger::waiting_changes(const SiteFacts& facts, Now now
         (suspect.finding.kind == muted_kind || !facts.mutes.mutes(suspect.finding.site, Level::critical, now.wall_ms)))
       // The events that wait for a deleted topic may be alarms.
       changes.push_back({key, suspect.finding.kind == "held_name" ? 2 * wait_ms_ : suspect.weight_ms});
-  for (const auto& [key, since_ms] : absent_since_) changes.push_back({key, now.steady_ms - since_ms});
+  // The end of a mute is no passing change.
+  for (const auto& [key, since_ms] : absent_since_)
+    changes.push_back({key, is_about_mute(key) ? 2 * wait_ms_ : now.steady_ms - since_ms});
   return changes;
 }
 
@@ -143,8 +161,8 @@ bool Ledger::is_time_to_tell(const std::vector<Due>& changes, std::int64_t stead
   std::int64_t longest_ms = unknown;
   bool more_soon = false;
   for (const auto& [key, waited_ms] : changes) {
-    if (const auto one = suspects_.find(key); one != suspects_.end() && is_sent_at_once(one->second.finding))
-      return true;
+    const auto one = suspects_.find(key);
+    if (is_about_mute(key) || (one != suspects_.end() && is_sent_at_once(one->second.finding))) return true;
     longest_ms = std::max(longest_ms, waited_ms);
     more_soon = more_soon || (waited_ms < wait_ms_ && waited_ms >= wait_ms_ / 2);
   }

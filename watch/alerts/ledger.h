@@ -54,6 +54,7 @@ class Ledger {
   void adopt_earlier_records(const Found& found, const SiteFacts& facts);
   bool may_open(const std::string& key, const Found& found, const SiteFacts& facts) const;
   void weigh_suspects(const Found& found, const Observation& observation, const SiteFacts& facts, Now now);
+  void drop_suspects(const SiteFacts& facts, Now now);
   void time_absences(const Found& found, const Observation& observation, Now now);
   std::vector<Due> waiting_changes(const SiteFacts& facts, Now now) const;
   bool is_time_to_tell(const std::vector<Due>& changes, std::int64_t steady_ms) const;

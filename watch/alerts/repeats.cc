@@ -29,6 +29,7 @@ void visit_series(auto& series, auto number) {
   number("told_onsets", series.told_onsets);
   number("counts_told", series.counts_told);
   number("id", series.id);
+  number("night_ms", series.night_ms);
 }
 
 // The alarms of a backlog arrive together and are told in any order, so only their events know of a door's quiet hours.
@@ -159,6 +160,21 @@ void Repeats::tell_now(const Notice& alarm, Telling telling) {
   series.id = telling.id;
   series.told_onsets = series.onsets;
   store(key, series);
+}
+
+bool Repeats::is_night_news(const Notice& alarm, std::int64_t wall_ms) const {
+  constexpr std::int64_t hour_ms = 3'600'000;
+  const Series* const series = find(alarm);
+  return series == nullptr || series->night_ms < 0 || std::abs(wall_ms - series->night_ms) >= hour_ms;
+}
+
+void Repeats::note_night_news(const Notice& alarm, std::int64_t wall_ms) {
+  const auto found = by_key_.find(series_key(alarm));
+  if (found == by_key_.end()) return;
+  Series& series = found->second;
+  series.night_ms = series.told_ms = wall_ms;
+  series.told_onsets = series.onsets;
+  store(found->first, series);
 }
 
 void Repeats::end(const Notice& alarm) {

@@ -18,7 +18,8 @@ struct Series {
   std::int64_t began_ms = 0, last_ms = 0, onsets = 0;
   std::int64_t resumed_ms = 0;  // when a door last alarmed after its quiet hours
   std::int64_t told_ms = 0, told_onsets = 0, counts_told = 0;
-  std::int64_t id = 0;  // the change of the journal that tells its newest count
+  std::int64_t id = 0;              // the change of the journal that tells its newest count
+  std::int64_t night_ms = unknown;  // when people last heard at once that its door was forced at night
 
   // Whether the device has been quiet for so long that its next onset is news.
   bool is_quiet(std::int64_t wall_ms) const;
@@ -52,6 +53,9 @@ class Repeats {
   void note_onset(const Notice& alarm, std::int64_t wall_ms);
   // Mail and chat hear of this alarm with its series, whether a count is due or not.
   void tell_now(const Notice& alarm, Telling telling);
+  // A door that is forced at night is news once an hour, even while it is counted. Call the second when people hear.
+  bool is_night_news(const Notice& alarm, std::int64_t wall_ms) const;
+  void note_night_news(const Notice& alarm, std::int64_t wall_ms);
   void end(const Notice& alarm);
   // Gives the counts that are due a change of the journal, and drops the series that are long over.
   void update(const Mutes& mutes, const std::function<std::int64_t()>& next_id, std::int64_t wall_ms);

@@ -156,6 +156,10 @@ void Sensing::index(const std::string& key) {
     unusable_.insert(key);
   else
     unusable_.erase(key);
+  if (any([](const Detector& one) { return one.habit.missing; }))
+    missing_.insert(key);
+  else
+    missing_.erase(key);
   if (any([](const Detector& one) { return one.state == Detector::State::waiting || one.has_overtaken_wait(); }))
     waiting_.try_emplace(key);
   else

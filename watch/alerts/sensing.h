@@ -29,6 +29,9 @@ class Sensing {
   using Zones = std::function<MinuteOfDay(const std::string& zone)>;
   void use_zones(Zones zones) { zones_ = std::move(zones); }
 
+  // Whether it is night by the site's own zone. At a site without one, it never is.
+  bool is_night_at(const Presences& sites, std::string_view site, std::int64_t at_ms) const;
+
   // Takes any record of edgelog.devices: at first all, and later the rules and the devices that are forgotten.
   void load(const EventView& record);
   void follow(const EventView& record);
@@ -52,6 +55,8 @@ class Sensing {
   // One for each unusable field, up to a limit.
   std::vector<Warning> warnings(const Presences& sites) const;
   std::int64_t unusable_devices() const { return std::ssize(unusable_); }
+  // Up to a limit. It may look at every detector.
+  std::vector<RuleFault> rule_faults(const Presences& sites) const;
   // Why some detectors are not remembered; empty: all are.
   std::string problem() const;
   const DetectorTable& table() const { return table_; }
@@ -84,6 +89,7 @@ class Sensing {
   bool has_working(std::string_view key, const AlarmKind& kind) const;
   void withdraw_suspicion_of_channel(std::string_view key);
   void apply(const Sighting& seen, const Rules::Entry& entry);
+  void note_absence(const Sighting& seen, const Rules::Entry& entry);
   void apply_entry_rules(const Sighting& seen, const RuleMatches& rules, const Presences& sites);
   // Takes each event of a door, and returns whether it is an entry.
   bool follow_door(const Sighting& seen, const DoorEvent& event, std::int64_t at_ms);
@@ -92,7 +98,9 @@ class Sensing {
   bool may_be_released_elsewhere(const Sighting& seen) const;
   // Drops the opening that has waited for a release at this time. Returns whether there was one.
   bool excuse_opening(std::string_view door, std::int64_t at_ms);
-  MinuteOfDay clock_of(const Presence* site, const DeviceRule& rule) const;
+  // By the site's zone, or else by `own_zone`. It is empty without either.
+  MinuteOfDay clock_of(const Presence* site, const std::string& own_zone) const;
+  void add_zone_faults(const Presences& sites, std::vector<RuleFault>& faults) const;
   std::optional<Stopwatch::Lap> time_reading(const Sighting& seen, Detector& detector, const DeviceRule& rule,
                                              bool alarming);
   void follow_match(const Sighting& seen, Detector& detector, const DeviceRule& rule, DeviceRule::RuleMatch match);
@@ -122,7 +130,7 @@ class Sensing {
 
   DetectorTable table_;
   Zones zones_;
-  std::set<std::string> changed_, unusable_;  // keys
+  std::set<std::string> changed_, unusable_, missing_;  // keys
   std::map<std::string, Wait, std::less<>> waiting_;
   std::set<std::string> stale_;  // the beginnings of the keys whose rules have changed
   Detector unremembered_;

@@ -23,8 +23,10 @@ bool is_exit(const DoorEvent& event) {
 }
 
 // An entry at an uncertain time may have been at any minute within its bounds, and without them at any time.
-bool may_be_within(const Hours& hours, const MinuteOfDay& minute_of_day, const EventView& entry, const Happened& time) {
+// A rule without a zone goes by UTC, and has a fault.
+bool may_be_within(const Hours& hours, MinuteOfDay minute_of_day, const EventView& entry, const Happened& time) {
   constexpr std::int64_t minute_ms = 60'000, day_ms = 86'400'000;
+  if (!minute_of_day) minute_of_day = [](std::int64_t at_ms) { return static_cast<int>(at_ms % day_ms / minute_ms); };
   if (!time.uncertain) return hours.contains(minute_of_day(time.at_ms));
   text::BoundHeaders given;
   record::HeaderReader headers(entry.record);
@@ -40,10 +42,16 @@ bool may_be_within(const Hours& hours, const MinuteOfDay& minute_of_day, const E
 }  // namespace
 
 // The site's label is read for each entry, so a rule for many sites follows the clock of each.
-MinuteOfDay Sensing::clock_of(const Presence* site, const DeviceRule& rule) const {
-  for (const std::string& zone : {site && site->labels ? zone_of(*site->labels) : "", rule.zone})
+MinuteOfDay Sensing::clock_of(const Presence* site, const std::string& own_zone) const {
+  for (const std::string& zone : {site && site->labels ? zone_of(*site->labels) : "", own_zone})
     if (MinuteOfDay minute_of_day = zones_ ? zones_(zone) : nullptr) return minute_of_day;
-  return [](std::int64_t at_ms) { return static_cast<int>(at_ms / 60'000 % 1440); };
+  return {};
+}
+
+bool Sensing::is_night_at(const Presences& sites, std::string_view site, std::int64_t at_ms) const {
+  const auto found = sites.find(site);
+  const MinuteOfDay minute_of_day = found == sites.end() ? nullptr : clock_of(&found->second, "");
+  return minute_of_day && Hours{}.contains(minute_of_day(at_ms));
 }
 
 // Each reader or button has at most one release, and the oldest is used first.
@@ -151,7 +159,7 @@ void Sensing::apply_entry_rules(const Sighting& seen, const RuleMatches& rules, 
     if (!is_for_entries(entry)) continue;
     const DeviceRule& rule = entry->rule;
     Detector& detector = detector_of(seen, key, {rule.field, rule.title(), entry->id});
-    const bool alarming = entered && may_be_within(rule.hours(), clock_of(site, rule), seen.event, time);
+    const bool alarming = entered && may_be_within(rule.hours(), clock_of(site, rule.zone), seen.event, time);
     change_state(seen, key, detector, Detector::State::quiet);
     if (!alarming) continue;
     settle_overtaken(std::string(key), detector, seen.emit);  // Only one opening waits, and alarms keep their order.

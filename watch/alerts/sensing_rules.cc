@@ -39,6 +39,13 @@ std::optional<json::Value> door_state_in(const std::vector<json::Field>& fields)
   return json::Value{json::Kind::boolean, word, word};
 }
 
+// A door that nobody opens says nothing about its contact.
+bool has_habit(const DeviceRule& rule) { return !rule.is_for_doors() && rule.alarm != DeviceRule::no_alarm; }
+
+FieldHabit::Counts counts_of(const DeviceRule& rule) {
+  return rule.test == DeviceRule::Test::when ? FieldHabit::of_flags : FieldHabit::of_limits;
+}
+
 }  // namespace
 
 std::vector<json::Field> Sensing::members_of(const json::Value& nested) {
@@ -68,12 +75,13 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
   const DeviceRule& rule = entry.rule;
   const std::string_view key = seen.event.key(), field = rule.field_in(key);
   const auto value = rule.is_open_too_long() ? door_state_in(fields_) : find_value(fields_, field);
-  if (!value) return;
+  if (!value) return note_absence(seen, entry);
   const RuleMatch match = rule.alarm == DeviceRule::no_alarm ? RuleMatch::nothing : rule.evaluate(*value);
   if (match != RuleMatch::alarming && table_.by_key.size() >= DetectorTable::quiet_rule_keys_max &&
       !table_.by_key.contains(key))
     return;
   Detector& detector = detector_of(seen, key, {std::string(field), rule.title(), entry.id});
+  if (has_habit(rule) && detector.habit.note_presence(counts_of(rule))) note_change(key, detector);
   if (match == RuleMatch::nothing) return;
   const Novelty novelty = note_event(detector, seen.event, seen.origin, seen.now);
   if (novelty == Novelty::overtaken && match != RuleMatch::unusable &&
@@ -93,6 +101,17 @@ void Sensing::apply(const Sighting& seen, const Rules::Entry& entry) {
   if (!put_in_order(seen, key, detector, match == RuleMatch::alarming) && !is_timed) return;
   follow_match(seen, detector, rule, match);
   keep_waiting_value(seen, key, detector, *value);
+}
+
+// A device may send other fields to other topics, and those are read in any order.
+void Sensing::note_absence(const Sighting& seen, const Rules::Entry& entry) {
+  const auto known = table_.by_key.find(seen.event.key());
+  if (known == table_.by_key.end() || seen.origin.stranger || seen.origin.possible_repeat) return;
+  for (Detector& detector : known->second) {
+    const bool counts = detector.rule == entry.id && detector.topic == seen.origin.topic;
+    if (counts && seen.event.time_ms >= detector.last_ms && detector.habit.note_absence(counts_of(entry.rule), fields_))
+      note_change(known->first);
+  }
 }
 
 void Sensing::keep_waiting_value(const Sighting& seen, std::string_view key, const Detector& detector,

@@ -11,6 +11,7 @@ TEST(SearchText, FindsANameHoweverItIsSpelled) {
                                R"({"payload":"{\"person\":\"Zo\\u00EB"})", "\xff\xfe Zoë"})
       EXPECT_TRUE(SearchText(typed).is_in(stored)) << typed << " in " << stored;
   EXPECT_TRUE(SearchText("strasse").is_in(R"("Stra\u00dfe")"));
+  EXPECT_TRUE(SearchText("muller").is_in(R"("M\u00fcller")"));
   EXPECT_TRUE(SearchText("ismail").is_in(R"("\u0130smail")"));
   EXPECT_TRUE(SearchText("😀").is_in(R"("\ud83d\ude00")"));
   EXPECT_TRUE(SearchText(R"(a/b "c")").is_in(R"("A\/B \"C\"")"));
