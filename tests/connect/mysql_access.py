@@ -1,6 +1,8 @@
 """Logins, rights and TLS at MySQL and MariaDB, and what --check-config can try there."""
 
+import os
 from pathlib import Path
+from unittest import mock
 
 from procs import get
 
@@ -122,7 +124,16 @@ def a_check_sends_no_ddl_and_says_so(world: Connectors, database: MySql) -> None
     assert 'dead letters: climate-0 offset 1' in said and 'rolled back' not in said, said
 
 
+def a_missing_client_library_is_named(world: Connectors, database: MySql) -> None:
+    fill(world, climate=[('a', {'n': 1})])
+    (world.folder / 'libmariadb.so.3').touch()
+    with mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(world.folder)):
+        code, said = world.worker(sink(database)).check()
+    assert code == 1 and 'package libmariadb3' in said, said
+
+
 ALL = [
+    a_missing_client_library_is_named,
     a_password_comes_from_its_file_and_is_shown_nowhere,
     tls_checks_the_server_unless_the_url_opts_out,
     a_check_sends_no_ddl_and_says_so,

@@ -6,7 +6,7 @@ from tests.connect.mysql_servers import MySql
 from tests.connect.refusals import dead
 from tests.connect.sink_tables import fill, written
 from tests.connect.sinks import count, sink
-from tests.connect.world import LONG_SESSION, Connectors
+from tests.connect.world import LONG_SESSION, Connectors, free_port
 
 
 def a_new_table_meets_the_servers_limits(world: Connectors, database: MySql) -> None:
@@ -19,6 +19,25 @@ def a_new_table_meets_the_servers_limits(world: Connectors, database: MySql) -> 
     row = dict(zip(names, database.sql('SELECT * FROM climate')[0], strict=True))
     assert {name: row[name] for name in fields if name in row} | json.loads(row['misfits']) == fields
     assert row['edgelog_id']
+
+
+def a_new_table_has_a_primary_key_in_a_cluster(world: Connectors, database: MySql) -> None:
+    """Group Replication creates a table without one, and refuses its rows. The tests' MariaDB has no Galera."""
+    if database.scheme == 'mariadb':
+        return
+    database.kill()
+    database.settings |= {'gtid-mode': 'ON', 'enforce-gtid-consistency': 'ON', 'report-host': '127.0.0.1'}
+    database.sizes = ()  # The plugin needs the performance schema.
+    database.settings['plugin-dir'] = str(database.program().parents[1] / 'lib/plugin')
+    database.start().as_typed(f"""INSTALL PLUGIN group_replication SONAME 'group_replication.so';
+        SET GLOBAL group_replication_group_name = uuid(), GLOBAL group_replication_bootstrap_group = ON,
+        GLOBAL group_replication_local_address = '127.0.0.1:{free_port()}'; START GROUP_REPLICATION""")
+    world.expect(lambda: database.value('SELECT @@read_only'), '0')
+    database.sql('CREATE TABLE keyless (n int)')
+    fill(world, climate=[('a', {'n': 1})])
+    worker = world.worker(sink(database) + sink(database, name='keyless', table='keyless')).start()
+    written(world, worker, climate=1)
+    world.wait(lambda: 'needs a primary key' in worker.reason('keyless'), 'the remedy')
 
 
 def a_batch_above_a_limit_of_time_or_size_is_halved(world: Connectors, database: MySql) -> None:
@@ -63,6 +82,7 @@ def a_trigger_that_mixes_collations_discards_no_record(world: Connectors, databa
 
 ALL = [
     a_new_table_meets_the_servers_limits,
+    a_new_table_has_a_primary_key_in_a_cluster,
     a_long_key_costs_only_its_record,
     a_trigger_that_mixes_collations_discards_no_record,
     a_batch_above_a_limit_of_time_or_size_is_halved,

@@ -1,10 +1,12 @@
 """What the owner of a database does to a connector's table, and the zone that the owner's server has."""
 
 import json
+import os
 import sqlite3
 import threading
 from contextlib import closing
 from functools import partial
+from unittest import mock
 
 from confluent_kafka.admin import AdminClient, ConfigResource
 
@@ -179,6 +181,36 @@ def a_source_sees_what_the_owner_sees(world: Connectors, database: Database) -> 
     world.expect(partial(latest, world, 'some'), valid | {'expired': {'card': 'expired', 'issued': None}})
 
 
+def the_hour_that_occurs_twice_stays_exact(world: Connectors, database: MySql) -> None:
+    """Both times are 02:30 in the server's zone."""
+    database.kill()
+    database.settings['default-time-zone'] = 'SYSTEM'
+    with mock.patch.dict(os.environ, TZ='Europe/Berlin'):
+        database.start()
+    assert database.as_typed('SELECT from_unixtime(1729992600)') == [['2024-10-27 02:30:00']]
+    database.sql("""CREATE TABLE climate (key text PRIMARY KEY, seen timestamp NULL,
+        winter timestamp NOT NULL DEFAULT '2024-01-01', summer timestamp NOT NULL DEFAULT '2024-07-01')""")
+    times = {'a': '2024-10-27T00:30:00+00:00', 'b': '2024-10-27T01:30:00+00:00'}
+    fill(world, climate=[(key, {'seen': time}) for key, time in times.items()])
+    worker = world.worker(sink(database) + source(database.url, table='climate')).start()
+    written(world, worker, climate=2, rooms=2)
+    assert database.sql('SELECT seen FROM climate ORDER BY key') == [['2024-10-27 00:30:00'], ['2024-10-27 01:30:00']]
+    assert {key: row['seen'] for key, row in latest(world, 'rooms').items()} == times
+
+
+def a_table_of_0_9_is_listed_while_it_has_its_comments(world: Connectors, database: Database) -> None:
+    fill(world, climate=[('ams/a', {'n': 1})])
+    worker = world.worker(sink(database) + file_sink(world, 'climate')).start()
+    written(world, worker, climate=1, file=1)
+    worker.process.stop()
+    database.sql('DROP TABLE edgelog_tables')
+    in_file(world, 'DROP TABLE edgelog_tables')
+    world.produce('climate', [('ams/a', {'n': 2})])
+    written(world, worker.start(), climate=1, file=1)
+    assert database.sql('SELECT * FROM edgelog_tables') == [['climate', 'site,device,event_time']]
+    assert in_file(world, 'SELECT * FROM edgelog_tables') == [('climate', 'site,device,event_time')]
+
+
 def zero_dates_versions_and_shapes_stop_nothing(world: Connectors, database: MySql) -> None:
     versioned = 'WITH SYSTEM VERSIONING' if database.scheme == 'mariadb' else ''
     database.as_typed(f"""CREATE TABLE zero (n int, checked datetime DEFAULT '0000-00-00 00:00:00') ENGINE = InnoDB;
@@ -253,6 +285,8 @@ ALL = [
     an_owners_table_gets_site_device_and_time,
     a_sink_keeps_the_servers_zone_and_its_own_times_in_utc,
     a_source_sees_what_the_owner_sees,
+    the_hour_that_occurs_twice_stays_exact,
+    a_table_of_0_9_is_listed_while_it_has_its_comments,
     zero_dates_versions_and_shapes_stop_nothing,
     one_record_or_row_cannot_take_everything,
     a_sources_topic_forgets_deleted_rows,
