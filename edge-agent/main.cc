@@ -91,6 +91,8 @@ class AgentProcess {
     auto folder = DataFolder::open(config_.data);
     if (!folder) return std::move(folder).error();
     folder_ = std::make_unique<DataFolder>(std::move(*folder));
+    auto plan = liaison_.first_plan();
+    TRY(plan);
     LogOptions options;
     options.path = config_.data + "/agent.db";
     options.agent = config_.id;
@@ -129,9 +131,8 @@ class AgentProcess {
     if (!uplink.tls.certificate_file.empty()) open_renewal();
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const InputRows input_rows = std::move(opened->persisted.of_inputs);
-    Plan plan = liaison_.first_plan();
     Config core = config_.core;
-    core.streams = std::move(plan.streams);
+    core.streams = std::move(plan->streams);
     core.boot = boot_id();
     limit_linger(core, config_.data, program_.launch);
     const Medium medium = medium_of(config_.data);
@@ -146,7 +147,7 @@ class AgentProcess {
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version, ports);
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
     if (medium == Medium::memory || medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
-    open_inputs(std::move(plan.inputs), input_rows);
+    open_inputs(std::move(plan->inputs), input_rows);
     if (!config_.command_rules.empty()) open_commands(input_rows);
     const config::Endpoint& admin = config_.admin_endpoint;
     return board_->start(admin.host, admin.port);
@@ -279,7 +280,7 @@ int main(int argc, char** argv) {
        {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent listen", "sudo edgelog-agent subscribe",
         "sudo edgelog-agent manage on", "sudo edgelog-agent upgrades on --key release.pub",
         "edgelog-agent --config agent.toml", "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
-        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2"}});
+        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
   if (const auto no_file = config::Document::empty("flags"); config.manage.enabled)

@@ -71,6 +71,8 @@ void print_agent(const Agent& agent) {
     const fleet::Report& health = agent.health->report;
     table.insert(table.end(), {Cells{"Site", agent.site()}, Cells{"Host", health.host}});
     table.push_back({"Disk writes", writes_text(health)});
+    for (const auto& [input, mapping] : health.mappings)
+      table.push_back({"Input", fmt::format("{}, with the mapping {}", input, mapping)});
     table.push_back({"Settings", health.running.serial > 0 ? fmt::format("bundle {}, version {}", health.running.bundle,
                                                                          health.running.digest)
                                                            : "its own file"});

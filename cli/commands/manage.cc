@@ -10,7 +10,6 @@
 #include "cli/commands/upgrade.h"
 #include "cli/fleet/rollout.h"
 #include "common/fleet/entity_change.h"
-#include "common/io/files.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
@@ -77,24 +76,7 @@ Status agent_logs(Call& call) { return ask_site(call, {.agent = {}, .what = std:
 
 Status agent_settings(Call& call) { return ask_site(call, {.agent = {}, .what = std::string(fleet::ask::settings)}); }
 
-// A site that takes no orders answers no question, so somebody brings its list.
-Status try_saved_entities(Call& call) {
-  const std::string mapping = call.text("mapping", "homeassistant-5");
-  if (call.has("input") || (mapping != "homeassistant-5" && mapping != "homeassistant-4"))
-    return Error{Code::invalid, "--entities tries homeassistant-5 on all inputs; leave --mapping and --input out"};
-  const auto changes = io::read_file(call.text("entities"));
-  TRY(changes);
-  if (changes->find('{') == std::string::npos)
-    return Error{Code::invalid, fmt::format("{} lists no entity: either none would change, or it is no copy of the "
-                                            "page /entities of an agent from 0.8 on",
-                                            call.text("entities"))};
-  TRY(call.connect());
-  const MappingEffects effects = effects_on_alarms(call, *changes);
-  return print_site_answer(call, {0, effects.has_checked_rules, effects.lines, effects.summary});
-}
-
 Status agent_try(Call& call) {
-  if (call.has("entities")) return try_saved_entities(call);
   if (!call.has("mapping")) return Error{Code::invalid, "--mapping is required: a file, or the name of one that ships"};
   fleet::Question question{.agent = {}, .what = std::string(fleet::ask::try_mapping), .input = call.text("input")};
   auto bundle = bundle_of_mapping(call.text("mapping"), question.mapping);
@@ -163,10 +145,9 @@ std::vector<Command> manage_commands() {
     {"agent settings", "AGENT", "Print a managed site's settings as a bundle, without secrets", agent_settings,
      {answer_flag, authority_flag}, {"ams-0042 > fleet/offices/bundle.toml"}},
     {"agent try", "AGENT", "Try a mapping on a managed site's last messages", agent_try,
-     {{"mapping", "FILE", "a file, or the name of one that ships; required without --entities"},
-      {"entities", "FILE", "for an unmanaged site: its page /entities, to list what homeassistant-5 would stop"},
+     {{"mapping", "FILE", "a file, or the name of one that ships; required"},
       {"input", "NAME", "needed if the site has several"}, answer_flag, authority_flag},
-     {"ams-0042 --input site --mapping new.toml", "ams-0043 --entities entities.json"}},
+     {"ams-0042 --input site --mapping new.toml"}},
     {"fleet apply", "FOLDER", "Roll bundles out in waves; exit code 3 if only offline sites are left", fleet_apply,
      {{"label", "NAME=VALUE", "only the sites with this in sites.csv; may be repeated"},
       {"dry-run", "", "only have the online sites check their bundles"},

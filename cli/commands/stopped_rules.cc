@@ -62,8 +62,7 @@ MappingEffects effects_on_alarms(Call& call, std::string_view changes) {
   const std::string detectors = plural(found.detectors, "detector");
   return {found.changed + found.stopped,
           read ? fmt::format("{} and {} would stop", detectors, plural(std::ssize(found.rules), "alarm rule"))
-               : fmt::format("{} would stop. Alarm rules were not checked: {}", detectors, read.error().what),
-          static_cast<bool>(read)};
+               : fmt::format("{} would stop. Alarm rules were not checked: {}", detectors, read.error().what)};
 }
 
 }  // namespace edgelog::ops::cli

@@ -9,9 +9,8 @@ namespace edgelog::ops::cli {
 
 struct MappingEffects {
   std::string lines, summary;
-  bool has_checked_rules = false;
 };
-// `changes` is a site's answer to fleet::ask::entity_changes, or its page /entities. The summary says so if the rules
+// `changes` is a site's answer to fleet::ask::entity_changes. The summary says so if the rules
 // could not be read.
 MappingEffects effects_on_alarms(Call& call, std::string_view changes);
 

@@ -43,11 +43,9 @@ Result<std::vector<std::string>> chosen_agents(const Call& call, const Snapshot&
   return chosen;
 }
 
-Outcomes planned_outcomes(const UpgradePlan& plan, const SiteLog& log) {
+Outcomes planned_outcomes(const UpgradePlan& plan) {
   Outcomes outcomes;
-  for (const UpgradeSite& site : plan.sites)
-    outcomes[site.agent] = {"planned",
-                            log.site(site.agent).record->report.upgrade.falls_back ? "" : "its launcher is of 0.6"};
+  for (const UpgradeSite& site : plan.sites) outcomes[site.agent] = {"planned"};
   return outcomes;
 }
 
@@ -143,7 +141,7 @@ Status fleet_upgrade(Call& call) {
     tally.say(plural(std::ssize(plan->turns.called_off), "open order") + " of earlier commands will be withdrawn.");
   TRY(flush_output());
   if (call.has("dry-run")) {
-    tally.add("dry run", planned_outcomes(*plan, log));
+    tally.add("dry run", planned_outcomes(*plan));
   } else {
     if (!plan->sites.empty() && !call.has("yes"))
       TRY(confirm("A site that has passed its trial cannot be sent back to an older version.", version));

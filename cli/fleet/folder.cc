@@ -41,14 +41,13 @@ class BundleFolder {
     std::erase_if(values, [&](const auto& value) { return !columns_.contains(value.first); });
     auto found = rendered_.find(values);
     if (found == rendered_.end()) {
-      auto bundle = render(values);
-      TRY(bundle);
-      const std::string digest = bundle->digest();
-      found =
-          rendered_.emplace(values, Rendered{std::make_shared<const fleet::Bundle>(std::move(*bundle)), digest}).first;
+      auto rendered = render(values);
+      TRY(rendered);
+      found = rendered_.emplace(values, std::move(*rendered)).first;
     }
     site.bundle = found->second.bundle;
     site.digest = found->second.digest;
+    site.retired = found->second.retired;
     return Ok{};
   }
 
@@ -56,6 +55,7 @@ class BundleFolder {
   struct Rendered {
     std::shared_ptr<const fleet::Bundle> bundle;
     std::string digest;
+    agent::RetiredSetting retired;
   };
 
   Status find_columns(const fleet::Labels& values) {
@@ -68,19 +68,22 @@ class BundleFolder {
     return Ok{};
   }
 
-  Result<fleet::Bundle> render(const fleet::Labels& values) {
+  Result<Rendered> render(const fleet::Labels& values) {
     fleet::Bundle bundle{name_, settings_, {}, values};
     const auto read = fleet::read_bundle(bundle, path_);
     TRY(read);
+    agent::RetiredSetting retired;
     for (const fleet::BundleInput& input : read->inputs) {
       for (const std::string& filter : input.filters.value_or(std::vector<std::string>{}))
         if (!agent::valid_filter(filter))
           return Error{Code::invalid,
                        fmt::format("{}: filters: expected MQTT topic filters, not '{}'", input.where, filter)};
       if (input.mapping) TRY(add_mapping(bundle, *input.mapping, input.where));
+      if (retired.text.empty()) retired = retired_[input.mapping.value_or("")];
     }
     TRY(check_size(bundle, path_));
-    return bundle;
+    std::string digest = bundle.digest();
+    return Rendered{std::make_shared<const fleet::Bundle>(std::move(bundle)), std::move(digest), std::move(retired)};
   }
 
   Status add_mapping(fleet::Bundle& bundle, const std::string& name, const std::string& where) {
@@ -94,14 +97,17 @@ class BundleFolder {
     if (is_file) bundle.files[name] = known->second;
     if (!is_new) return Ok{};
     const auto mapping = agent::read_bundle_mapping(bundle, name, path_);
-    if (mapping) return Ok{};
-    return Error{Code::invalid, is_file ? mapping.error().what : fmt::format("{}: {}", where, mapping.error().what)};
+    if (!mapping)
+      return Error{Code::invalid, is_file ? mapping.error().what : fmt::format("{}: {}", where, mapping.error().what)};
+    retired_[name] = mapping->retired;
+    return Ok{};
   }
 
   const std::string path_, name_;
   std::string settings_;
   std::set<std::string> columns_;
-  std::map<std::string, std::string> mappings_;  // that are checked, with their text if they are files
+  std::map<std::string, std::string> mappings_;           // that are checked, with their text if they are files
+  std::map<std::string, agent::RetiredSetting> retired_;  // of those
   std::map<fleet::Labels, Rendered> rendered_;
 };
 
@@ -129,7 +135,7 @@ Result<fleet::Bundle> bundle_of_mapping(const std::string& path_or_name, std::st
   std::error_code ignored;
   const bool ships = agent::find_shipped_mapping(path_or_name).has_value();
   fleet::Bundle bundle{path.has_parent_path() ? path.parent_path().string() : "."};
-  name = path_or_name;
+  name = agent::numbered_mapping_name(path_or_name);  // It means the same to an agent of any version.
   if (!ships && (fleet::is_mapping_file(name) || std::filesystem::exists(path, ignored))) {
     auto text = read_text_file(path);
     TRY(text);

@@ -7,6 +7,7 @@
 
 #include "cli/fleet/site_table.h"
 #include "common/fleet/order.h"
+#include "edge-agent/mapping/mapping_names.h"
 
 namespace edgelog::ops::cli {
 
@@ -14,6 +15,7 @@ struct PlannedSite {
   SiteRow row;
   std::shared_ptr<const fleet::Bundle> bundle;  // with this site's values; null: it has none
   std::string digest;
+  agent::RetiredSetting retired = {};  // in the bundle
 };
 
 // Code::invalid names file, line and cause.

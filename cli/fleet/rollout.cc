@@ -90,6 +90,18 @@ class Rollout {
            log_.site(agent).record->report.running.serial > io::wall_now().value() - bundle_suspected_ms;
   }
 
+  // A site that runs the bundle already gets no order, and so keeps the events that it makes.
+  std::string obstacle(const PlannedSite& site) const {
+    std::string why = log_.obstacle(site.row.agent);
+    if (!why.empty() || site.retired.text.empty() || sender_.is_current(site)) return why;
+    // A version on trial may still go back.
+    const fleet::Report& report = log_.site(site.row.agent).record->report;
+    const std::string& version = report.upgrade.running.number.empty() ? report.version : report.upgrade.running.number;
+    if (std::is_gteq(fleet::compare({version}, {std::string(agent::plain_names_version)}))) return {};
+    return fmt::format("its agent is of {}, where {} means a superseded mapping; write {} (docs/connect/mappings.md)",
+                       version, site.retired.text, site.retired.instead);
+  }
+
   void sort_out(const std::vector<PlannedSite>& sites) {
     std::map<std::string, Waves::Done> done;
     EarlierGroups earlier;
@@ -104,7 +116,7 @@ class Rollout {
       }
       by_agent_[agent] = &site;
       Waves::Done& of_bundle = done[site.row.bundle];
-      if (std::string why = log_.obstacle(agent); !why.empty()) {
+      if (std::string why = obstacle(site); !why.empty()) {
         settled[agent] = {"skipped", std::move(why)};
         left_out_.insert(agent);
       } else if (sender_.is_current(site) && may_be_victim(agent)) {

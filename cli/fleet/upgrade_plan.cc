@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/fleet/tally.h"
 #include "cli/fleet/upgrade_rules.h"
 #include "cli/fleet/wave_health.h"
 #include "cli/fleet/waves.h"
@@ -133,14 +132,6 @@ std::vector<std::string> upgrade_costs(const UpgradePlan& plan, const SiteLog& l
   if (!unknown_bases.empty())
     lines.push_back(fmt::format("If you also give the archives of {}, they can get a difference.",
                                 joined({unknown_bases.begin(), unknown_bases.end()})));
-  std::vector<std::string> unguarded;
-  for (const UpgradeSite& site : plan.sites)
-    if (!upgrade_status(log, site.agent).falls_back) unguarded.push_back(site.agent);
-  if (!unguarded.empty())
-    lines.push_back(
-        fmt::format("The launcher of 0.6 cannot go back if a version crashes after its trial. It runs at {}: {}. "
-                    "Only an installation by hand replaces it.",
-                    plural(std::ssize(unguarded), "site"), some_names(unguarded)));
   if (!plan.turns.retries.empty())
     lines.push_back(
         fmt::format("This version has failed at {}, which must try it again first; --skip-failed goes on without.",

@@ -35,6 +35,7 @@ std::string upgrade_obstacle(const KnownSite& site, const fleet::Release& releas
   if (status.key.empty()) return "it has not consented; run `sudo edgelog-agent upgrades on --key FILE` there";
   if (status.key != release.key)
     return fmt::format("it trusts the key {}, but the archive is signed with {}", status.key, release.key);
+  if (!status.falls_back) return "it was first installed with 0.6, which cannot go back after a trial; install by hand";
   return "";
 }
 
@@ -99,8 +100,6 @@ std::optional<SiteOutcome> settled_without_order(const KnownSite& site, const fl
 
 std::optional<SiteOutcome> withdrawal_outcome(const KnownSite& site) {
   const fleet::UpgradeStatus status = site.record ? site.record->report.upgrade : fleet::UpgradeStatus{};
-  if (status.state == UpgradeState::trial && !status.confirms)
-    return SiteOutcome{"under way", fmt::format("its trial of {} has begun, and may still pass", status.version)};
   if (!site.upgrade) return std::nullopt;
   if (status.state == UpgradeState::trial)
     return SiteOutcome{"withdrawn",

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "cli/fleet/recent_refusals.h"
 #include "cli/fleet/upgrade_rules.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/table_writer.h"
@@ -40,12 +39,6 @@ bool UpgradeSender::is_under_way(const UpgradeSite& site) const {
 
 Status UpgradeSender::send(Sites sites) const {
   const std::string author = author_name();
-  const auto may_be_of_06 = [this](const UpgradeSite* site) {
-    const auto& record = log.site(site->agent).record;
-    return record && !record->report.upgrade.falls_back;
-  };
-  std::map<std::string, fleet::UsualRefusals> refusals;
-  if (std::ranges::any_of(sites, may_be_of_06)) refusals = recent_refusals(cluster, log);
   while (!sites.empty()) {
     std::vector<std::string> keys, documents;
     for (; !sites.empty() && keys.size() < upgrades_signed_at_once; sites = sites.subspan(1)) {
@@ -57,7 +50,7 @@ Status UpgradeSender::send(Sites sites) const {
       keys.push_back(fleet::key_of(fleet::Kind::upgrade, site.agent));
       const fleet::UpgradeOrder order{site.agent, serial_after(seen),           author,
                                       trial,      site.archive->signed_release, site.download};
-      documents.push_back(fleet::with_refusals(fleet::encode(order), refusals[site.agent]));
+      documents.push_back(fleet::encode(order));
     }
     TRY(write_signed(cluster, signer, keys, documents));
     show_progress(fmt::format("Signing: {} left", plural(std::ssize(sites), "order")));

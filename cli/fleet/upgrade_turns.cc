@@ -11,16 +11,7 @@
 namespace edgelog::ops::cli {
 namespace {
 
-enum class UpgradeTurn : std::uint8_t {
-  failed,
-  ordered,
-  begun,
-  unmetered,
-  metered,
-  unguarded,
-  unguarded_metered,
-  without_room
-};
+enum class UpgradeTurn : std::uint8_t { failed, ordered, begun, unmetered, metered, without_room };
 
 UpgradeTurn turn_of(const UpgradeCandidate& one) {
   const KnownSite& site = *one.site;
@@ -29,7 +20,6 @@ UpgradeTurn turn_of(const UpgradeCandidate& one) {
   if (lacks_room(status)) return UpgradeTurn::without_room;
   if (has_open_upgrade(site, *one.release)) return UpgradeTurn::ordered;
   if (status.version == one.release->version.number) return UpgradeTurn::begun;
-  if (!status.falls_back) return status.metered ? UpgradeTurn::unguarded_metered : UpgradeTurn::unguarded;
   return status.metered ? UpgradeTurn::metered : UpgradeTurn::unmetered;
 }
 

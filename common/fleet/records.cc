@@ -36,6 +36,16 @@ void append_remarks(std::string& out, std::string_view name, const std::vector<R
   out += ']';
 }
 
+void append_mappings(std::string& out, const std::map<std::string, std::string>& mappings, std::size_t bytes_max) {
+  std::string members;
+  for (const auto& [input, mapping] : mappings) {
+    const std::string one =
+        fmt::format("{}{}:{}", members.empty() ? R"(,"mappings":{)" : ",", short_name(input), short_name(mapping));
+    if (out.size() + members.size() + one.size() < bytes_max) members += one;
+  }
+  if (!members.empty()) out += members + '}';
+}
+
 std::vector<Remark> remarks_in(const json::Object& report, std::string_view name) {
   std::vector<Remark> remarks;
   for (const json::Object& one : report.objects(name)) remarks.push_back({one.text("subject"), one.text("text")});
@@ -83,7 +93,6 @@ std::string upgrade_json(const UpgradeStatus& status) {
   number("percent", status.percent);
   number("events", status.events);
   if (status.falls_back) out.boolean("falls_back", true);
-  if (status.confirms) out.boolean("confirms", true);
   return out.json();
 }
 
@@ -103,8 +112,7 @@ UpgradeStatus upgrade_in(const json::Object& fields) {
           fields.text("reason"),
           fields.integer("percent"),
           fields.integer("events"),
-          fields.is_true("falls_back"),
-          fields.is_true("confirms")};
+          fields.is_true("falls_back")};
 }
 
 }  // namespace
@@ -136,6 +144,7 @@ std::string encode(const Report& report) {
   if (!report.upgrade.processor.empty()) out += R"(,"upgrade":)" + upgrade_json(report.upgrade);
   if (!report.input_coverage.empty()) out += R"(,"hearing":)" + report.input_coverage;
   append_remarks(out, "problems", report.problems, report_bytes_max - closing_bytes);
+  append_mappings(out, report.mappings, report_bytes_max - closing_bytes);
   append_remarks(out, "notes", report.notes, report_bytes_max - closing_bytes);
   return out + '}';
 }
@@ -155,7 +164,8 @@ std::optional<Report> decode_report(std::string_view json) {
                 fields->integer("written_bytes_per_day"),
                 fields->is_true("flash"),
                 upgrade_in(fields->object("upgrade")),
-                std::string(fields->nested("hearing"))};
+                std::string(fields->nested("hearing")),
+                fields->object("mappings").texts()};
 }
 
 std::string encode_report_record(std::string_view report_json, std::int64_t received_ms, bool twin) {

@@ -74,8 +74,7 @@ struct UpgradeStatus {
   std::int64_t percent = 0;  // of the download, in coarse steps, since each change costs a report
   std::int64_t events = 0;   // that the log acknowledged during the trial
 
-  bool falls_back = false;  // Its launcher returns to the former version if one keeps crashing after its trial.
-  bool confirms = false;    // The version on trial asks whether its order stands, just before it passes.
+  bool falls_back = false;  // Its launcher is of 0.7 or later. Remote upgrades never replace the launcher.
   bool operator==(const UpgradeStatus&) const = default;
 };
 
@@ -91,7 +90,8 @@ struct Report {
   std::int64_t written_bytes_per_day = 0;  // to its disk, roughly; 0: not measured
   bool flash = false;                      // it spares that disk by fewer commits
   UpgradeStatus upgrade = {};
-  std::string input_coverage = {};  // a CoveragePage as JSON (coverage_page.h); empty: it tells none
+  std::string input_coverage = {};                   // a CoveragePage as JSON (coverage_page.h); empty: it tells none
+  std::map<std::string, std::string> mappings = {};  // their names by input; agents up to 0.9 tell none
   bool operator==(const Report&) const = default;
 };
 // As JSON of at most report_bytes_max: long texts are cut, and the last remarks left out.

@@ -1490,7 +1490,7 @@ components:
         - $ref: '#/components/schemas/Answer'
         - $ref: '#/components/schemas/Agent'
         - type: object
-          required: [host, flash, managed, link_bytes_per_s, link_round_trip_ms, written_bytes_per_day, notes, streams, losses]
+          required: [host, flash, managed, link_bytes_per_s, link_round_trip_ms, written_bytes_per_day, inputs, notes, streams, losses]
           properties:
             host: {type: string}
             flash: {type: boolean}
@@ -1498,6 +1498,14 @@ components:
             link_bytes_per_s: {type: [integer, 'null'], format: int64}
             link_round_trip_ms: {type: [integer, 'null'], format: int64}
             written_bytes_per_day: {type: [integer, 'null'], format: int64}
+            inputs:
+              type: array
+              items:
+                type: object
+                required: [name, mapping]
+                properties:
+                  name: {type: string}
+                  mapping: {type: string}
             notes: {type: array, items: {$ref: '#/components/schemas/Note'}}
             streams: {type: array, items: {$ref: '#/components/schemas/Stream'}}
             losses: {type: array, items: {$ref: '#/components/schemas/Loss'}}

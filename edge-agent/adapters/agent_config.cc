@@ -7,15 +7,16 @@
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "common/io/files.h"
 #include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
 #include "edge-agent/adapters/agent_config_commands.h"
 #include "edge-agent/adapters/agent_config_link.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/inputs_max.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
-#include "edge-agent/adapters/mapping_remarks.h"
 #include "edge-agent/mapping/mapping_file.h"
 #include "edge-agent/mapping/topic_filters.h"
 #include "edge-agent/mappings/shipped.h"
@@ -24,8 +25,6 @@ namespace edgelog::agent {
 namespace {
 
 using config::Table;
-
-constexpr std::size_t inputs_max = 32;
 
 constexpr const char* inputs_sample = R"toml([[input]]
 name = "site"                # in metrics and logs; under a new name, it goes on where it stopped
@@ -78,9 +77,15 @@ when_full = "block"          # block: senders wait, and nothing is lost here; or
 # logins = ["thermostat"]    # with server = "none": the users who may get these commands
 )toml";
 
-// A folder beside the file may well have the name of a mapping that ships.
+// A folder beside the file may well have the name of a mapping that ships. The package has the shipped mappings as
+// files too, and an upgrade replaces or removes those, so their paths count as their names.
 std::string locate_mapping(const Table& table, const std::string& name_or_path) {
-  return find_shipped_mapping(name_or_path) ? name_or_path : table.locate(name_or_path);
+  if (find_shipped_mapping(name_or_path)) return name_or_path;
+  const std::filesystem::path path = table.locate(name_or_path);
+  const auto shipped = find_shipped_mapping(path.stem().string());
+  if (!shipped || !path.parent_path().string().ends_with("/edgelog/mappings")) return path;
+  const auto text = io::read_file(path);
+  return !text || *text == *shipped ? path.stem() : path;
 }
 
 void read_mapping_options(const Table& table, InputConfig& input) {
@@ -118,7 +123,7 @@ void read_input(const Table& table, AgentConfig& config) {
   for (const auto& other : config.inputs)
     if (other.name == input.name)
       table.refuse("name", fmt::format("a name that no other input has, not '{}'", input.name));
-  const std::string mapping = table.text("mapping", std::string(input.kind->usual_mapping));
+  const std::string mapping = table.text("mapping", "json");
   input.mapping_source = locate_mapping(table, mapping);
   input.mapping_is_file = !find_shipped_mapping(input.mapping_source);
   auto found = find_mapping(input.mapping_source);
@@ -126,6 +131,9 @@ void read_input(const Table& table, AgentConfig& config) {
     input.mapping = std::move(*found);
   else
     table.refuse("mapping", fmt::format("a mapping: {}", found.error().what));
+  if (!table.has("mapping") && input.kind != &http_kind)
+    input.mapping.retired = {"an [[input]] without `mapping`",
+                             R"(mapping = "json", or "plain-json" for the former events)"};
   read_mapping_options(table, input);
   input.host = table.text("host", "127.0.0.1");
   input.port = static_cast<std::uint16_t>(table.integer("port", 1883, {1, 65535}));
@@ -272,7 +280,6 @@ Status check(AgentConfig& config) {
   io::TlsOptions& tls = config.uplink_tls;
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
-  for (const InputConfig& input : config.inputs) mention_successor(input.name, input.mapping);
   for (const std::string& sentence : doubled_inputs(config.inputs)) LOG(warning, "the inputs {}", sentence);
   TRY(check_renewal(config));
   TRY(check_manage(config));
@@ -368,11 +375,7 @@ void describe_manage(config::Settings& settings, ManageConfig& manage) {
 }  // namespace
 
 Result<Mapping> find_mapping(const std::string& name_or_path) {
-  if (const auto shipped = find_shipped_mapping(name_or_path)) {
-    auto document = config::Document::from_text(*shipped, name_or_path + ".toml");
-    if (!document) return std::move(document).error();
-    return read_mapping(*document);
-  }
+  if (const auto shipped = find_shipped_mapping(name_or_path)) return read_shipped_mapping(name_or_path, *shipped);
   std::error_code error;
   if (!std::filesystem::exists(name_or_path, error))
     return Error{Code::not_found, fmt::format("{}, or the path of a file", shipped_mapping_names())};

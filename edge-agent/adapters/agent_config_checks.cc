@@ -19,13 +19,26 @@ bool takes_lines(const Mapping& mapping) {
   return rule != nullptr && !rule->ignore;
 }
 
+// A topic that fits the filter, and has none of another filter's words where this one has wildcards.
+std::string example_topic(std::string filter) {
+  if (filter.ends_with('#')) filter.replace(filter.size() - 1, 1, "+/+");
+  std::ranges::replace(filter, '+', '?');
+  return filter;
+}
+
+// The filters of two FullTopics, such as tele/# and +/tele/+, meet only at a device that is called `tele`.
+bool share_topics(const std::string& one, const std::string& other, bool have_one_base) {
+  if (have_one_base) return filters_meet(one, other);
+  return one == other || filter_covers(one, example_topic(other)) || filter_covers(other, example_topic(one));
+}
+
 bool store_the_same(const InputConfig& one, const InputConfig& other) {
   if (!one.kind->subscribes || !other.kind->subscribes || server_name_of(one) != server_name_of(other) ||
       one.mapping.name != other.mapping.name)
     return false;
   for (const std::string& ours : filters_of(one))
     for (const std::string& theirs : filters_of(other))
-      if (filters_meet(ours, theirs)) return true;
+      if (share_topics(ours, theirs, one.mapping_options.base_topic == other.mapping_options.base_topic)) return true;
   return false;
 }
 
@@ -75,7 +88,7 @@ std::vector<Objection> objections(const InputConfig& input, const std::vector<In
   }
   if (input.kind->reads_lines) {
     if (!takes_lines(input.mapping))
-      all.push_back({"mapping", fmt::format("one with a rule for the topic '{}', as plain-json has, for a kind that "
+      all.push_back({"mapping", fmt::format("one with a rule for the topic '{}', as json has, for a kind that "
                                             "reads lines; '{}' has none",
                                             line_topic, input.mapping.name)});
     return all;

@@ -65,8 +65,7 @@ class OpenInput {
 };
 
 struct InputKind {
-  std::string_view name;  // the value of `kind` in [[input]]
-  std::string_view usual_mapping = "plain-json";
+  std::string_view name;      // the value of `kind` in [[input]]
   bool speaks_mqtt = false;   // so it can carry commands
   bool subscribes = false;    // to `filters`, at `host` and `port`; its server waits for each acknowledgement
   bool listens = false;       // at `listen`

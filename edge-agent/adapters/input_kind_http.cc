@@ -35,7 +35,6 @@ void read_http_settings(const config::Table& table, InputConfig& input) {
 
 constexpr InputKind http_kind{
     .name = "http",
-    .usual_mapping = "json",
     .listens = true,
     .read_settings = read_http_settings,
     .address = [](const InputConfig& input) { return fmt::format("http {}:{}", input.http.host, input.http.port); },

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <span>
 
-#include "common/base/log.h"
 #include "common/http/message.h"
 
 namespace edgelog::agent {
@@ -20,7 +19,7 @@ void note_mute_detectors(const Intake& intake, std::vector<std::string>& notes) 
   if (const auto& mute = intake.translator().device_classes().mute(); intake.mapping().device_classes && !mute.empty())
     notes.push_back(
         fmt::format("these detectors raise no alarm, for their class, template or number; the mapping "
-                    "homeassistant-5 or homeassistant-3 reads more: {}",
+                    "homeassistant reads more: {}",
                     fmt::join(mute, ", ")));
   if (const std::string& list = intake.mapping().models.list_topic;
       !list.empty() && intake.translator().device_models().is_cut_off())
@@ -32,17 +31,9 @@ void note_mute_detectors(const Intake& intake, std::vector<std::string>& notes) 
 
 }  // namespace
 
-void mention_successor(std::string_view input, const Mapping& mapping) {
-  if (!mapping.missed_alarms.empty())
-    LOG(warning, "input {}: {}", input, mapping.outdated());
-  else if (!mapping.successor.empty())
-    LOG(info, "input {}: {}", input, mapping.outdated());
-}
-
 std::vector<std::string> mapping_notes(const Intake& intake) {
   constexpr std::size_t named_max = 5;
   std::vector<std::string> notes;
-  if (!intake.mapping().missed_alarms.empty()) notes.push_back(intake.mapping().outdated());
   note_mute_detectors(intake, notes);
   for (const EntityAdvice& advice : intake.entity_advice()) notes.push_back(advice.text(3));
   if (std::string advice = intake.translator().sparkplug().advice(); !advice.empty())
@@ -74,8 +65,8 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
 }
 
 std::string mapping_html(const Intake& intake) {
-  const std::string input = http::escape_html(intake.options().input), outdated = intake.mapping().outdated();
-  std::string html = outdated.empty() ? "" : fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(outdated));
+  const std::string input = http::escape_html(intake.options().input);
+  std::string html;
   for (const EntityAdvice& advice : intake.entity_advice())
     html += fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(advice.text(1000)));
   if (const std::string advice = intake.translator().sparkplug().advice(); !advice.empty())

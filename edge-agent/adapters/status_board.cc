@@ -192,9 +192,6 @@ Status StatusBoard::start(const std::string& host, std::uint16_t port) {
   http_->get("/metrics",
              [this](const http::Request&) { return http::Answer{200, http::prometheus_content_type, metrics_text()}; });
   http_->get("/", [this](const http::Request&) { return http::Answer{200, "text/html; charset=utf-8", page_.load()}; });
-  http_->get("/entities", [this](const http::Request&) {
-    return http::Answer{200, "application/x-ndjson", entity_changes_.load()};
-  });
   refresh();
   return http_->start(host, port);
 }
@@ -205,9 +202,6 @@ void StatusBoard::refresh() {
   const auto streams = driver_.core().status();
   refresh_readiness(streams);
   page_.store(page(streams));
-  std::string changes;
-  for (const auto& input : inputs_) changes += input.intake->successor_changes();
-  entity_changes_.store(std::move(changes));
 }
 
 void StatusBoard::show_renewal(const std::string& trouble, const std::string& expiry) {

@@ -39,6 +39,7 @@ class StatusBoard {
   void show_data_in_memory(const std::string& folder);
   // Why the site does not run what was ordered, and why it has ignored an order.
   void show_orders(const std::string& trouble, const std::string& ignored);
+  void show_changed_keys(const std::string& problem) { ready_.report("keys", problem); }
   void show_commands(const std::string& trouble) { ready_.report("commands", trouble); }
   void show_waiting_commands(const std::string& note) {
     ready_.note("receiver", note.empty() ? std::vector<std::string>{} : std::vector{note});
@@ -77,7 +78,7 @@ class StatusBoard {
   std::mutex mutex_;  // guards the next one, and keeps an input alive while its counters are read
   std::map<std::string, MetricList> input_metrics_;
   http::Readiness ready_;
-  http::Shared<std::string> page_, entity_changes_;
+  http::Shared<std::string> page_;
   std::unique_ptr<http::Server> http_;
 };
 

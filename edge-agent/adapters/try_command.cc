@@ -232,8 +232,8 @@ int run_try_command(int argc, const char* const* argv) {
        "At the end it names the fields that no message had, and the values that it could not convert. "
        "Stores and sends nothing. The exit code is 1 if a message was refused.",
        {R"(echo 'acme/hall/state {"t":215}' | edgelog-agent try --mapping acme.toml)",
-        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2",
-        "mosquitto_sub -F '%t %x' -t 'spBv1.0/#' | edgelog-agent try --mapping sparkplug-2 --hex"}});
+        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt",
+        "mosquitto_sub -F '%t %x' -t 'spBv1.0/#' | edgelog-agent try --mapping sparkplug --hex"}});
   settings.add("mapping", config.mapping_name, "name of a mapping that ships, or the path of a file", "no default")
       .required = true;
   settings.add("site", config.site, "first part of every key", "a placeholder");

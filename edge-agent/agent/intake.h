@@ -109,8 +109,7 @@ class Intake {
   std::optional<Instant> hub_down_since() const { return hubs_.away_since(); }
   const std::string& hub_heard() const { return hubs_.last_heard(); }
   bool hub_has_spoken(std::string_view status_topic) const { return hubs_.has_spoken(status_topic); }
-  const std::vector<EntityAdvice>& entity_advice() const { return advice_; }   // tend() renews it
-  const std::string& successor_changes() const { return successor_changes_; }  // likewise; see entity_changes.h
+  const std::vector<EntityAdvice>& entity_advice() const { return advice_; }  // tend() renews it
   const Translator& translator() const { return translator_; }
   Entities& entities() { return translator_.entities(); }
   const Entities& entities() const { return translator_.entities(); }
@@ -173,7 +172,6 @@ class Intake {
   InputNotes notes_;
   HubWatch hubs_{notes_};
   std::vector<EntityAdvice> advice_;
-  std::string successor_changes_;
   Instant started_, advise_at_{};
   IntakeCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "edge-agent/agent/intake.h"
-#include "edge-agent/mapping/hubs/entity_changes.h"
 #include "edge-agent/mapping/hubs/hub_status.h"
 #include "edge-agent/mapping/hubs/renamed_detectors.h"
 
@@ -23,7 +22,7 @@ bool is_voice_of_bridge(std::string_view hub_topic, std::string_view topic) {
 }
 
 bool may_be_renamed_detector(const Mapping& mapping, const Translated& message) {
-  if (mapping.entities.literal) return message.events.front().stream == alarms_stream;
+  if (mapping.entities.used()) return message.events.front().stream == alarms_stream;
   return message.detector && !mapping.models.list_topic.empty();
 }
 
@@ -98,7 +97,6 @@ void Intake::tend() {
   const Instant now = driver_.now().now;
   if (now >= advise_at_) {
     advice_ = mapping().entities.used() ? advise_on(entities()) : std::vector<EntityAdvice>();
-    successor_changes_ = mapping().entities.used() ? changes_by_successor(entities(), options_.site) : "";
     advise_at_ = now + advice_pause;
   }
   const auto note_entities = [this](std::span<Translated> messages) { note_hubs(messages, {}); };

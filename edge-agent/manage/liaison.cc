@@ -6,6 +6,7 @@
 #include "common/io/files.h"
 #include "common/io/process.h"
 #include "edge-agent/manage/shown_settings.h"
+#include "edge-agent/mappings/shipped.h"
 
 namespace edgelog::agent {
 namespace {
@@ -28,6 +29,13 @@ Remarks remarks_of(const http::Readiness& readiness, const AgentConfig& own) {
   return all;
 }
 
+// A file may call itself by the name of a mapping that ships.
+std::string reported_mapping(const InputConfig& input) {
+  const Mapping& mapping = input.mapping;
+  if (find_shipped_mapping(input.mapping_source)) return mapping.name;
+  return mapping.name + (mapping.extends.empty() ? " (a file)" : " (extends " + mapping.extends + ')');
+}
+
 }  // namespace
 
 Liaison::Liaison(AgentConfig& own, const Program& program) : own_(own), program_(program) {
@@ -42,11 +50,19 @@ Liaison::Liaison(AgentConfig& own, const Program& program) : own_(own), program_
   LOG(warning, "{}", problem_);
 }
 
-Plan Liaison::first_plan() {
-  if (authority_) return orders_.emplace(own_, *authority_).running();
-  Plan plan = own_plan(own_);
-  for (InputConfig& input : own_.inputs) input.mapping = {};  // only orders need a second copy
+Result<Plan> Liaison::first_plan() {
+  Plan plan = authority_ ? orders_.emplace(own_, *authority_).running() : own_plan(own_);
+  TRY(changed_keys_.start(own_.data, plan.inputs, program_.launch));
+  follow_inputs(plan.inputs);
+  if (!authority_)
+    for (InputConfig& input : own_.inputs) input.mapping = {};  // only orders need a second copy
   return plan;
+}
+
+void Liaison::follow_inputs(const std::vector<InputConfig>& inputs) {
+  changed_keys_.update(inputs);
+  mappings_.clear();
+  for (const InputConfig& input : inputs) mappings_[input.name] = reported_mapping(input);
 }
 
 void Liaison::start(const Ports& ports) {
@@ -58,6 +74,8 @@ void Liaison::start(const Ports& ports) {
   upgrades_.emplace(own_, program_, std::move(of_upgrades),
                     Upgrades::Ports{ports.loop, ports.driver, ports.inputs, ports.stop});
   reporter_->show(upgrades_->status());
+  reporter_->show_mappings(mappings_);
+  ports.board.show_changed_keys(changed_keys_.problem());
   ports.driver.on_document([this](uplink::Carried document) { document_came(document); });
   if (!orders_ || !authority_) return;
   questions_.emplace(Questions::Sources{own_, *orders_, ports.inputs}, *authority_, reporter_->run());
@@ -93,6 +111,9 @@ void Liaison::document_came(uplink::Carried document) {
 void Liaison::tend(bool connected) {
   if (!std::exchange(was_connected_, connected) && connected) follow_authority();
   ports_->board.show_orders(orders_ ? orders_->problem() : problem_, orders_ ? orders_->ignored() : "");
+  if (orders_) follow_inputs(orders_->running().inputs);
+  reporter_->show_mappings(mappings_);
+  ports_->board.show_changed_keys(changed_keys_.problem());
   Remarks remarks = remarks_of(ports_->board.readiness(), own_);
   if (!program_.launch.note.empty()) remarks.notes.push_back({"program", program_.launch.note});
   if (orders_) orders_->tend(remarks.problems, connected);

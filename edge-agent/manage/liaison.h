@@ -1,9 +1,11 @@
 #pragma once
 // All that the agent has to do with its operators: its report, upgrades, and at a managed site their orders and
 // questions. Loop thread.
+#include <map>
 #include <optional>
 #include <string>
 
+#include "edge-agent/manage/changed_keys.h"
 #include "edge-agent/manage/orders.h"
 #include "edge-agent/manage/questions.h"
 #include "edge-agent/manage/reporter.h"
@@ -13,11 +15,11 @@ namespace edgelog::agent {
 
 class Liaison {
  public:
-  // Both arguments outlive this object. Nothing that it finds in the data folder keeps the agent from starting.
+  // Both arguments outlive this object.
   Liaison(AgentConfig& own, const Program& program);
 
-  // What the agent starts with. Call it once.
-  Plan first_plan();
+  // What the agent starts with. Call it once, before the log is opened. It fails only on trial: see changed_keys.h.
+  Result<Plan> first_plan();
   struct Ports {
     SiteInputs& inputs;
     Driver& driver;
@@ -32,6 +34,7 @@ class Liaison {
 
  private:
   void follow_authority();
+  void follow_inputs(const std::vector<InputConfig>& inputs);
   void document_came(uplink::Carried document);
 
   AgentConfig& own_;
@@ -39,6 +42,8 @@ class Liaison {
   std::string problem_;  // why a managed site can check no signature
   std::optional<enrol::Key> authority_;
   bool was_connected_ = false;
+  ChangedKeys changed_keys_;
+  std::map<std::string, std::string> mappings_;  // by input, for the report
   std::optional<Ports> ports_;
   std::optional<Reporter> reporter_;
   std::optional<Orders> orders_;

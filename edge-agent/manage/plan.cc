@@ -8,6 +8,7 @@
 #include "common/fleet/bundle.h"
 #include "common/fleet/records.h"
 #include "edge-agent/adapters/agent_config_checks.h"
+#include "edge-agent/adapters/enrolment/inputs_max.h"
 #include "edge-agent/adapters/site_inputs.h"
 #include "edge-agent/mapping/mapping_secrets.h"
 #include "edge-agent/mapping/topic_filters.h"
@@ -15,8 +16,6 @@
 
 namespace edgelog::agent {
 namespace {
-
-constexpr std::size_t planned_inputs_max = 32;
 
 template <class... T>
 Error refusal(fmt::format_string<T...> format, T&&... values) {
@@ -196,7 +195,7 @@ class Planner {
       TRY(check_place(wish, *own));
       return change_input(*own, wish, bundle_, false);
     }
-    if (plan_.inputs.size() >= planned_inputs_max) return refusal("a site has at most {} inputs", planned_inputs_max);
+    if (plan_.inputs.size() >= inputs_max) return refusal("a site has at most {} inputs", inputs_max);
     auto added = new_subscriber(own_, wish);
     TRY(added);
     const auto before = std::ranges::find(running_.inputs, wish.name, &InputConfig::name);

@@ -35,7 +35,7 @@ fleet::Answer answer_on_entities(const Intake& intake, const Mapping& tried, con
   const std::string unchecked = "Detectors and alarm rules were not checked";
   if (!intake.mapping().entities.used()) return {0, true};
   const auto changes = changes_of_entities(intake.entities(), tried.entities, intake.options().site);
-  if (!changes) return {0, true, "", unchecked + ": that mapping is no successor of the present one"};
+  if (!changes) return {0, true, "", unchecked + ": that mapping reads no entities of Home Assistant"};
   if (!changes->empty() && !own.manage.payloads)
     return {0, true, "", unchecked + ": manage.payloads at the site forbids showing its entities"};
   fleet::Answer answer{0, true};
@@ -47,9 +47,7 @@ fleet::Answer answer_on_entities(const Intake& intake, const Mapping& tried, con
     answer.text.append(line).append(1, '\n');
     --left;
   }
-  if (left > 0)
-    answer.verdict =
-        fmt::format("{} for {} more entities; --entities checks all (docs/connect/hubs.md)", unchecked, left);
+  if (left > 0) answer.verdict = fmt::format("{} for {} more entities", unchecked, left);
   return answer;
 }
 

@@ -43,6 +43,10 @@ void Reporter::show_coverage(const std::string& page) {
   if (std::exchange(report_.input_coverage, page) != page) update();
 }
 
+void Reporter::show_mappings(const std::map<std::string, std::string>& by_input) {
+  if (std::exchange(report_.mappings, by_input) != by_input) update();
+}
+
 void Reporter::show(const OrdersShown& orders) {
   report_.managed = true;
   report_.running = orders.running;

@@ -22,6 +22,7 @@ class Reporter {
   void observe(const Remarks& seen, bool connected);
   void show_writes(std::int64_t bytes_per_day);
   void show_coverage(const std::string& page);
+  void show_mappings(const std::map<std::string, std::string>& by_input);
   // Only a managed site calls this. The change is told at once, since a wave waits for it.
   void show(const OrdersShown& orders);
   void show(const fleet::UpgradeStatus& upgrade);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/log.h"
-#include "common/enrol/signed.h"
 #include "common/uplink/last_question.h"
 #include "edge-agent/upgrade/adapters/download_file.h"
 #include "edge-agent/upgrade/adapters/program.h"
@@ -14,7 +12,6 @@ namespace {
 
 // A busy site often has a batch waiting for a moment. That is no backlog.
 constexpr Duration backlog_after = seconds(2);
-constexpr Duration outage_after = seconds(15);  // from the end of a trial; half of the launcher's grace
 
 // The launcher times a trial from the start of this process, and opening a long log may take minutes of that.
 const Instant process_start = io::boottime_now();
@@ -33,11 +30,6 @@ std::optional<upgrade::Offer> undecided_offer(const std::string& data) {
   return is_undecided(folder.state().phase) ? folder.offer() : std::nullopt;
 }
 
-fleet::UsualRefusals refusals_of_order(const std::string& data) {
-  const auto taken = upgrade::read_order(upgrade::Folder(data).at("order"));
-  return taken ? fleet::refusals_in(enrol::unverified_document(taken->signed_text)) : fleet::UsualRefusals{};
-}
-
 }  // namespace
 
 void limit_linger(Config& core, const std::string& data, const upgrade::Launch& launch) {
@@ -52,7 +44,7 @@ Upgrades::Upgrades(const AgentConfig& own, const Program& program, std::optional
     : ports_(std::move(ports)),
       metered_(own.link == "metered"),
       launcher_(program.launch.socket),
-      delivery_(undecided_offer(own.data), program.launch.role == upgrade::Role::trial, refusals_of_order(own.data)),
+      delivery_(undecided_offer(own.data), program.launch.role == upgrade::Role::trial),
       fetcher_({own.id, own.data, program.version, upgrade::own_archive(), program.launch, authority},
                fetcher_ports(own.data)),
       acknowledged_before_(acknowledged_events(ports_.driver.core())),
@@ -64,8 +56,6 @@ Upgrades::Upgrades(const AgentConfig& own, const Program& program, std::optional
       upgrade::Fetcher::Site{own.id, own.data, program.version, "", program.launch, std::move(authority)}, *offer,
       fetcher_ports(own.data));
   confirmation_.emplace(process_start + offer->trial);
-  // A launcher of 0.6 would take an outage for a failure. It allows three starts, and a power cut may need one.
-  repeats_own_trial_ = !program.launch.falls_back && upgrade::Folder(own.data).state().starts == 1;
 }
 
 upgrade::Fetcher::Ports Upgrades::fetcher_ports(const std::string& data) {
@@ -130,11 +120,6 @@ std::string Upgrades::problem_on_trial(Instant now, std::string problem) {
   const bool is_confirmed = confirmation_->take() && !stops_;
   if (problem.empty()) problem = rehearsal_->problem();
   if (problem.empty() && !is_confirmed) problem = upgrade::Confirmation::missing;
-  if (repeats_own_trial_ && !stops_ && now >= confirmation_->trial_end() + outage_after &&
-      upgrade::Delivery::is_of_link(problem)) {
-    LOG(warning, "{}; stopping, so that the launcher repeats the trial", problem);
-    stop();
-  }
   return problem;
 }
 

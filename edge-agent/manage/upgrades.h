@@ -65,7 +65,7 @@ class Upgrades {
   upgrade::Fetcher fetcher_;
   std::optional<upgrade::Rehearsal> rehearsal_;
   std::optional<upgrade::Confirmation> confirmation_;
-  bool repeats_own_trial_ = false, stops_ = false;
+  bool stops_ = false;
   const std::int64_t acknowledged_before_;  // this run
   io::Alarm next_request_;
   Instant link_was_free_at_{};

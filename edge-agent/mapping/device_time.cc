@@ -114,6 +114,25 @@ DeviceTime rated_time(std::optional<std::int64_t> read_ms, bool local, WallMilli
   return {at, known ? ClockTrust::ok : ClockTrust::local};
 }
 
+// An abbreviation such as CST means something else in each part of the world, so only the zone can tell.
+DeviceTime rated_local_time(TimePattern::Time time, WallMillis earliest, WallMillis now, const TimeZone* zone) {
+  if (time.abbreviation == "UTC" || time.abbreviation == "GMT" || time.abbreviation == "Z")
+    return rated_time(time.ms, false, earliest, now, zone);
+  if (time.abbreviation.empty() || zone == nullptr) return rated_time(time.ms, true, earliest, now, zone);
+  const auto at = zone->to_utc(WallMillis{time.ms}, time.abbreviation);
+  return rated_time(at ? std::optional(at->value()) : std::nullopt, false, earliest, now, zone);
+}
+
+// "2027-01-05 03:28:13 PST"
+std::optional<TimePattern::Time> iso8601_with_abbreviation(std::string_view written) {
+  const std::size_t space = written.find_last_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+  if (space == std::string_view::npos || written[space] != ' ') return std::nullopt;
+  TimePattern::Time time{0, written.substr(space + 1)};
+  bool local = false;
+  const bool is_zone = time.abbreviation.size() >= 3;  // and not PM
+  return is_zone && iso8601(written.substr(0, space), time.ms, local) && local ? std::optional(time) : std::nullopt;
+}
+
 }  // namespace
 
 DeviceTime read_device_time(std::string_view text, TimeFormat format, WallMillis earliest, WallMillis now,
@@ -121,12 +140,16 @@ DeviceTime read_device_time(std::string_view text, TimeFormat format, WallMillis
   std::int64_t ms = 0;
   bool local = false;
   const bool fits = read(text, format, ms, local);
+  if (!fits && (format == TimeFormat::any || format == TimeFormat::iso8601))
+    if (const auto time = iso8601_with_abbreviation(text)) return rated_local_time(*time, earliest, now, zone);
   return rated_time(fits ? std::optional(ms) : std::nullopt, local, earliest, now, zone);
 }
 
 DeviceTime read_device_time(std::string_view text, const TimePattern& pattern, WallMillis earliest, WallMillis now,
                             const TimeZone* zone) {
-  return rated_time(pattern.read(text), pattern.is_local(), earliest, now, zone);
+  const auto time = pattern.read(text);
+  if (time && pattern.is_local()) return rated_local_time(*time, earliest, now, zone);
+  return rated_time(time ? std::optional(time->ms) : std::nullopt, false, earliest, now, zone);
 }
 
 std::string_view name_of(ClockTrust trust) {

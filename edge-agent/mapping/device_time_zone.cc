@@ -31,4 +31,14 @@ WallMillis TimeZone::to_utc(WallMillis local, WallMillis latest) const {
   return found.kind == cctz::time_zone::civil_lookup::REPEATED && later <= latest ? later : at(found.pre);
 }
 
+// A device that has not changed to summer time still says so, and its time is then right.
+std::optional<WallMillis> TimeZone::to_utc(WallMillis local, std::string_view abbreviation) const {
+  for (const std::int64_t days : {0, -1, 1, -90, 90, -180, 180, -270, 270}) {
+    const cctz::time_point<cctz::seconds> at(cctz::seconds(local.value() / 1000 + days * 86'400));
+    if (const auto found = state_->zone.lookup(at); abbreviation == found.abbr)
+      return WallMillis{local.value() - std::int64_t{found.offset} * 1000};
+  }
+  return std::nullopt;
+}
+
 }  // namespace edgelog::agent

@@ -1,7 +1,9 @@
 #pragma once
 // The time zone of a device's local times, by its IANA name, from the system's tzdata. Immutable once loaded.
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/time.h"
 
@@ -16,6 +18,8 @@ class TimeZone {
   // time, is taken for the later one unless that lies behind `latest`. An hour that is skipped, at its beginning, is
   // that of a clock that has not been changed yet.
   WallMillis to_utc(WallMillis local, WallMillis latest) const;
+  // For a time that says which of the zone's it is, such as CEST. Nothing: the zone has no such one within a year.
+  std::optional<WallMillis> to_utc(WallMillis local, std::string_view abbreviation) const;
 
  private:
   struct State;

@@ -165,25 +165,6 @@ std::vector<std::string> Mapping::filters() const {
   return without_covered(all);
 }
 
-std::string Mapping::outdated() const {
-  if (successor.empty()) return {};
-  if (entities.literal)
-    return fmt::format(
-        "the mapping {} takes an amount for each period, such as yesterday's energy, for a counter. Use mapping = "
-        "\"{}\"; it has the same keys, see docs/connect/hubs.md",
-        name, successor);
-  if (entities.used())
-    return fmt::format(
-        "the mapping {} takes all that is hot for a fire, and may join several devices into one. "
-        "docs/connect/hubs.md says how to change to \"{}\"",
-        name, successor);
-  const std::string fault =
-      missed_alarms.empty() ? "does not follow the event model" : "misses alarms: " + missed_alarms;
-  return fmt::format(
-      "the mapping {} {}. Use mapping = \"{}\"; it has other keys and fields, see docs/reference/event-model.md", name,
-      fault, successor);
-}
-
 bool Mapping::read_source(const Template::Inputs& inputs, Mapped& out) const {
   const JsonObject& payload = *inputs.payload;
   if (source.kind == SourceKind::plain) return true;

@@ -18,6 +18,7 @@
 #include "edge-agent/core/inputs.h"
 #include "edge-agent/mapping/device_time.h"
 #include "edge-agent/mapping/json.h"
+#include "edge-agent/mapping/mapping_names.h"
 #include "edge-agent/mapping/topic_pattern.h"
 
 namespace edgelog::agent {
@@ -77,6 +78,9 @@ struct Scale {
   bool operator==(const Scale&) const = default;
 };
 
+// How a device writes a number. A signed one is the two's complement of as many digits as it has.
+enum class Digits : unsigned char { decimal, hex, signed_hex };
+
 // One field of an event's value.
 struct ValueRule {
   std::string name;                                      // in the value
@@ -93,6 +97,7 @@ struct ValueRule {
   std::vector<std::string> words, unsure;
   bool keep = false;  // the field also stays among the others
   Scale scale;
+  Digits digits = Digits::decimal;
   std::vector<std::string> no_reading;  // what the device sends when it has none
   std::string unit_field;               // where the message names the unit; without it, only `from` gives a value
   bool text_is_json = false;            // `text` is a constant number or boolean
@@ -202,9 +207,7 @@ struct HubRule {
 // The base topics of Home Assistant's two languages: entities.h. Each may be empty.
 struct EntitiesRule {
   std::string discovery, statestream;
-  bool literal = false;  // Announcements count as they stand, with their devices, state classes and wildcards.
   std::vector<std::string> detectors = {}, not_detectors = {};  // patterns of keys: what the installer has decided
-  bool strict = false;  // An amount with a `last_reset` is no counter, and an impossible number is no reading.
   std::vector<std::string> counters = {}, returned = {};  // patterns of keys: counters all the same; fed-back energy
   std::string temperature_unit = {};                      // of thermostats that name none
 
@@ -256,13 +259,13 @@ class Mapping {
   ModelsRule models;
   HubRule hub;
   EntitiesRule entities;
-  bool snapshots = false;                // retained deliveries are events too
-  bool ignore_empty = false;             // an empty payload only clears a retained message
-  std::vector<std::string> secrets;      // names of fields and topic levels that are never stored: mapping_secrets.h
-  std::string charset;                   // of text that is not UTF-8; if it is empty, such text is refused
-  std::string advice;                    // added to the reason when a payload is refused
-  bool device_classes = false;           // discovery messages tell which sensors are detectors: device_classes.h
-  std::string successor, missed_alarms;  // the mapping that replaces this one, and the alarms that only it raises
+  bool snapshots = false;            // retained deliveries are events too
+  bool ignore_empty = false;         // an empty payload only clears a retained message
+  std::vector<std::string> secrets;  // names of fields and topic levels that are never stored: mapping_secrets.h
+  std::string charset;               // of text that is not UTF-8; if it is empty, such text is refused
+  std::string advice;                // added to the reason when a payload is refused
+  bool device_classes = false;       // discovery messages tell which sensors are detectors: device_classes.h
+  RetiredSetting retired;            // by which it was named or written
 
   std::vector<std::size_t> positions;  // in lists, that rules name: JsonObject::positions
 
@@ -272,7 +275,6 @@ class Mapping {
   void name_device(const TopicRule& rule, const Template::Inputs& inputs, Mapped& out) const;
   void apply(const TopicRule& rule, const Template::Inputs& inputs, WallMillis now, Mapped& out) const;
   std::vector<std::string> filters() const;  // the MQTT filters of all rules that are not ignored
-  std::string outdated() const;              // a sentence about its successor; empty: it has none
 
  private:
   bool read_source(const Template::Inputs& inputs, Mapped& out) const;

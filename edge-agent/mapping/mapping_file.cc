@@ -101,6 +101,15 @@ Scale read_scale(const Table& table, const ValueRule& rule) {
   return scale;
 }
 
+Digits read_digits(const Table& table, const ValueRule& rule) {
+  const bool is_hex = table.boolean("hex", false), is_signed = table.boolean("signed", false);
+  if (is_hex && (rule.kind != JsonKind::number || table.has("map") || table.has("words")))
+    table.refuse("hex", "kind = \"number\" beside it, and neither `map` nor `words`");
+  if (is_signed && !is_hex) table.refuse("signed", "hex = true beside it");
+  if (!is_hex) return Digits::decimal;
+  return is_signed ? Digits::signed_hex : Digits::hex;
+}
+
 // open = { field = "contact", kind = "boolean", map = { true = false, false = true } }
 ValueRule read_value(const Table& values, const std::string& name, const TopicPattern* pattern) {
   ValueRule rule;
@@ -126,9 +135,10 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   rule.from = read_template(table, "from", "", pattern);
   if (!rule.from.empty() && rule.kind != JsonKind::number) table.refuse("from", "kind = \"number\" beside it");
   if (const std::string unit = table.text("from", "");
-      !unit.empty() && unit == rule.from.sample() && find_source_unit(name, unit) == nullptr)
+      !unit.empty() && unit == rule.from.sample() && !is_source_unit(name, unit))
     table.refuse("from", fmt::format("{}, or a template", expected_units(name)));
   rule.scale = read_scale(table, rule);
+  rule.digits = read_digits(table, rule);
   rule.no_reading = read_field_texts(table, "no_reading");
   rule.unit_field = read_unit_field(table, rule);
   rule.stream = table.text("stream", "");
@@ -185,6 +195,8 @@ Others read_others(const Table& table, const EventRule& rule) {
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `with` or `models`");
     else if (std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.unit_field.empty(); }))
       table.refuse("others", R"("extra", "apart" or "none" in a rule whose values have `unit_field`)");
+    else if (std::ranges::any_of(rule.value, [](const ValueRule& v) { return v.digits != Digits::decimal; }))
+      table.refuse("others", R"("extra", "apart" or "none" in a rule whose values have `hex`)");
     else if (std::ranges::any_of(rule.value, &ValueRule::keep))
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `keep` or `words`");
     else if (std::ranges::any_of(rule.value,
@@ -408,21 +420,24 @@ std::string read_plain_topic(const Table& table, std::string_view key) {
 }
 
 // A table that only says how to read entities keeps the topics of the mapping that it extends.
-void read_entities(const Table& table, EntitiesRule& rule) {
+void read_entities(const Table& table, Mapping& mapping) {
+  EntitiesRule& rule = mapping.entities;
+  // Agents up to 0.9 give entities other keys and fields unless both are set.
+  const bool is_literal = table.boolean("literal", rule.used()), is_strict = table.boolean("strict", rule.used());
   const bool decides = std::ranges::any_of(
       table.keys(), [](const std::string& key) { return key != "discovery" && key != "statestream"; });
   if (!decides || table.has("discovery") || table.has("statestream")) {
     rule.discovery = read_plain_topic(table, "discovery");
     rule.statestream = read_plain_topic(table, "statestream");
   }
-  rule.literal = table.boolean("literal", rule.literal);
   rule.detectors = table.texts("detectors", rule.detectors);
   rule.not_detectors = table.texts("not_detectors", rule.not_detectors);
-  rule.strict = table.boolean("strict", rule.strict);
   rule.counters = table.texts("counters", rule.counters);
   rule.returned = table.texts("returned", rule.returned);
   if (table.has("temperature_unit"))
     rule.temperature_unit = table.choice("temperature_unit", "C", {"C", "F", "°C", "°F"});
+  if (rule.used() && !(is_literal && is_strict))
+    mapping.retired = {"[entities] without `literal` and `strict`", "literal = true and strict = true there"};
 }
 
 HubRule read_hub(const Table& table) {
@@ -446,13 +461,12 @@ void read_settings(const Table& root, Mapping& mapping) {
   if (root.has("republished")) mapping.republished = read_republished(root.table("republished"));
   if (root.has("models")) mapping.models = read_models(root.table("models"));
   if (root.has("hub")) mapping.hub = read_hub(root.table("hub"));
-  if (root.has("entities")) read_entities(root.table("entities"), mapping.entities);
+  if (root.has("entities")) read_entities(root.table("entities"), mapping);
   mapping.device_endings = root.texts("device_endings", mapping.device_endings);
   mapping.ignore_empty = root.boolean("ignore_empty", mapping.ignore_empty);
   mapping.advice = root.text("advice", mapping.advice);
   mapping.device_classes = root.boolean("device_classes", mapping.device_classes);
-  mapping.successor = root.text("successor", mapping.successor);
-  mapping.missed_alarms = root.text("missed_alarms", mapping.missed_alarms);
+  for (const char* key : {"successor", "missed_alarms"}) root.ignore(key);  // Copies of former mappings have them.
   for (const std::string& secret : root.texts("secrets", {})) {
     if (secret.find_first_not_of("*#:") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
     mapping.secrets.push_back(secret);
@@ -507,7 +521,7 @@ std::optional<Table> read_base(const Table& root, const FindShipped& find_shippe
   const std::string name = root.text("extends", "");
   if (const auto text = find_shipped ? find_shipped(name) : std::nullopt)
     if (const auto document = config::Document::from_text(*text, name + ".toml")) return document->root();
-  root.refuse("extends", "the name of a mapping that ships, such as \"zigbee2mqtt-2\"");
+  root.refuse("extends", "the name of a mapping that ships, such as \"zigbee2mqtt\"");
   return std::nullopt;
 }
 
@@ -522,6 +536,7 @@ Result<Mapping> read_mapping(const config::Document& document, const FindShipped
   const std::optional<Table> base = read_base(root, find_shipped);
   if (base) {
     mapping.extends = root.text("extends", "");
+    mapping.retired = retired_setting("extends", mapping.extends);
     read_settings(*base, mapping);
     read_shared_values(*base, shared);
   }
@@ -531,6 +546,14 @@ Result<Mapping> read_mapping(const config::Document& document, const FindShipped
   mapping.positions = named_positions(mapping);
   check_whole(root, mapping);
   TRY(document.finish());
+  return mapping;
+}
+
+Result<Mapping> read_shipped_mapping(const std::string& name, std::string_view text) {
+  const auto document = config::Document::from_text(text, name + ".toml");
+  TRY(document);
+  auto mapping = read_mapping(*document);
+  if (mapping) mapping->retired = retired_setting("mapping", name);
   return mapping;
 }
 

@@ -19,5 +19,7 @@ using FindShipped = std::function<std::optional<std::string_view>(std::string_vi
 
 Result<Mapping> load_mapping(const std::string& path, const FindShipped& find_shipped = {});
 Result<Mapping> read_mapping(const config::Document& document, const FindShipped& find_shipped = {});
+// `text` is that of the shipped mapping that `name` means.
+Result<Mapping> read_shipped_mapping(const std::string& name, std::string_view text);
 
 }  // namespace edgelog::agent

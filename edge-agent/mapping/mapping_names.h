@@ -4,6 +4,7 @@
 // of those names. Pure.
 #include <algorithm>
 #include <array>
+#include <string>
 #include <string_view>
 
 namespace edgelog::agent {
@@ -34,5 +35,17 @@ constexpr std::string_view numbered_mapping_name(std::string_view name) {
 
 // Whether an agent up to 0.9 makes other events under this name.
 constexpr bool is_retired_mapping_name(std::string_view name) { return numbered_mapping_name(name) != name; }
+
+// A setting under which an agent up to 0.9 makes other events than this one does.
+struct RetiredSetting {
+  std::string text = {};     // such as `mapping = "shelly"`; empty: there is none
+  std::string instead = {};  // what means the same in both
+};
+
+// `key` is `mapping` or `extends`.
+inline RetiredSetting retired_setting(const std::string& key, const std::string& name) {
+  if (!is_retired_mapping_name(name)) return {};
+  return {key + " = \"" + name + '"', key + " = \"" + std::string(numbered_mapping_name(name)) + '"'};
+}
 
 }  // namespace edgelog::agent

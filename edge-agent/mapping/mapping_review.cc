@@ -49,6 +49,7 @@ std::string why_not_converted(const ValueRule& line, std::string_view unit, Misf
     case Misfit::wrong_kind: break;
   }
   if (line.kind == JsonKind::boolean) return "that is neither true nor false; give the line a `map`";
+  if (line.digits != Digits::decimal) return "that is no hexadecimal number of at most 16 digits";
   if (line.kind != JsonKind::number) return fmt::format("that is no {}", name_of_kind(*line.kind));
   return "that is no number, or has another unit; list it in `no_reading` if it means none";
 }
@@ -76,7 +77,7 @@ std::string why_suspect(const ValueRule& line, std::string_view unit, std::strin
 
 std::string_view why_untrusted(ClockTrust trust) {
   switch (trust) {
-    case ClockTrust::unreadable: return "it does not fit the `format` of the mapping's time";
+    case ClockTrust::unreadable: return "it does not fit the `format` of the mapping's time, or its `zone`";
     case ClockTrust::local: return "it names no zone, and was taken for UTC; set `zone` under [time], or --time-zone";
     case ClockTrust::unset: return "it lies before `earliest_year`; check the `format`, or the device's clock";
     case ClockTrust::ahead: return "it lies in the future; check the `format` and the `zone`, or the device's clock";

@@ -51,8 +51,23 @@ std::optional<WrittenNumber> read_written_number(std::string_view written) {
   return WrittenNumber{std::move(*number), unit};
 }
 
+// With or without 0x, and with at most 64 bits.
+std::optional<WrittenNumber> read_hex_number(std::string_view written, Digits digits) {
+  constexpr std::size_t digits_max = 16;
+  written = text::trim(written);
+  if (written.starts_with("0x") || written.starts_with("0X")) written.remove_prefix(2);
+  std::uint64_t bits = 0;
+  const auto [end, error] = std::from_chars(written.data(), written.data() + written.size(), bits, 16);
+  if (error != std::errc{} || end != written.data() + written.size() || written.size() > digits_max)
+    return std::nullopt;
+  if (digits == Digits::hex) return WrittenNumber{fmt::format("{}", bits)};
+  const std::size_t unused_bits = 4 * (digits_max - written.size());
+  return WrittenNumber{fmt::format("{}", static_cast<std::int64_t>(bits << unused_bits) >> unused_bits)};
+}
+
 // Only a field that is surely a measurement is read leniently, since 0012 may be a card.
 std::optional<WrittenNumber> read_field_number(const ValueRule& rule, std::string_view written) {
+  if (rule.digits != Digits::decimal) return read_hex_number(written, rule.digits);
   if (auto number = as_measurement(written)) return WrittenNumber{std::move(*number)};
   if (!rule.scale.changes_numbers() && !names_a_unit(rule.name)) return std::nullopt;
   auto number = read_written_number(written);
@@ -82,20 +97,40 @@ std::optional<std::string> scaled_number(std::string_view number, const Scale& s
 }
 
 // Whether the unit behind a number contradicts the line's own.
-bool units_disagree(std::string_view field, std::string_view written, std::string_view stated) {
-  if (written.empty() || stated.empty()) return false;
-  const Unit *one = find_unit(field, written), *other = find_source_unit(field, stated);
-  return one != nullptr && other != nullptr && (one->factor != other->factor || one->offset != other->offset);
+bool units_disagree(const Unit* written, const Unit& stated) {
+  return written != nullptr && (written->factor != stated.factor || written->offset != stated.offset);
+}
+
+// Whether the line's `factor` or `offset` is the conversion from this unit, written out.
+bool scale_converts(const Scale& scale, const Unit& unit) {
+  constexpr double tolerance = 0.02;  // people write 0.55 for 5/9
+  const auto is_near = [](double one, double other) { return std::abs(one / other - 1) < tolerance; };
+  if (unit.factor != 1) return is_near(scale.factor, unit.factor);
+  return unit.offset != 0 && is_near(scale.offset, unit.offset);
+}
+
+// From the scaled number to the field's unit.
+std::optional<Unit> conversion_of(const ValueRule& rule, std::string_view stated, const Unit* written) {
+  if (!stated.empty()) return find_source_unit(rule.name, stated, stated == rule.from.sample());
+  return written == nullptr || scale_converts(rule.scale, *written) ? Unit{} : *written;
+}
+
+std::optional<std::string> converted_number(std::string number, const Unit& unit) {
+  if (unit.is_stored_unit()) return number;
+  const double converted = unit.convert(finite_double(number).value_or(0));
+  return std::isfinite(converted) ? std::optional(fmt::format("{}", converted)) : std::nullopt;
 }
 
 Converted as_model_number(const ValueRule& rule, const JsonField& field, std::string_view unit) {
   const auto written = read_field_number(rule, field.text);
-  if (!written || units_disagree(rule.name, written->unit, unit)) return {Misfit::wrong_kind};
-  if (unit.empty()) unit = written->unit;
-  if (unit.empty() && !rule.unit_field.empty()) return {Misfit::no_unit};
-  if (!unit.empty() && find_source_unit(rule.name, unit) == nullptr) return {Misfit::unknown_unit};
+  if (!written) return {Misfit::wrong_kind};
+  const Unit* const written_unit = written->unit.empty() ? nullptr : find_unit(rule.name, written->unit);
+  if (unit.empty() && written_unit == nullptr && !rule.unit_field.empty()) return {Misfit::no_unit};
+  const auto conversion = conversion_of(rule, unit, written_unit);
+  if (!conversion) return {Misfit::unknown_unit};
+  if (!unit.empty() && units_disagree(written_unit, *conversion)) return {Misfit::wrong_kind};
   auto number = scaled_number(written->json, rule.scale);
-  if (number) number = in_model_unit(*number, unit, rule.name);
+  if (number) number = converted_number(std::move(*number), *conversion);
   if (!number) return {Misfit::wrong_kind};
   if (rule.scale != Scale{}) {
     const double value = finite_double(*number).value_or(0);
@@ -126,16 +161,6 @@ std::optional<std::string> as_measurement(std::string_view text) {
   const auto value = finite_double(text);
   if (!value || ((long_text || exponent) && !surely_a_number)) return std::nullopt;
   return long_text ? fmt::format("{}", *value) : std::string(text);
-}
-
-std::optional<std::string> in_model_unit(std::string_view number, std::string_view unit, std::string_view field) {
-  if (unit.empty()) return std::string(number);
-  const Unit* const known = find_source_unit(field, unit);
-  if (known != nullptr && known->is_stored_unit()) return std::string(number);
-  const auto value = finite_double(number);
-  if (known == nullptr || !value) return std::nullopt;
-  const double converted = known->convert(*value);
-  return std::isfinite(converted) ? std::optional(fmt::format("{}", converted)) : std::nullopt;
 }
 
 Converted as_model_type(const ValueRule& rule, const JsonField& field, std::string_view unit) {

@@ -16,9 +16,6 @@ std::optional<std::string> as_json_text(const JsonField& field);
 // whole numbers of more than 15 digits.
 std::optional<std::string> as_measurement(std::string_view text);
 
-// Converts a measurement from `unit` to the unit that the event's `field` has. Nothing: the unit is unknown.
-std::optional<std::string> in_model_unit(std::string_view number, std::string_view unit, std::string_view field = {});
-
 // Why a field gives no value. With `no_reading` and `out_of_range`, the device says that it has none.
 enum class Misfit : std::uint8_t { none, no_reading, out_of_range, not_in_map, no_unit, unknown_unit, wrong_kind };
 

@@ -67,6 +67,26 @@ const Unit* unit_named(std::string_view field, std::string_view name) {
   return first_unit([&](const Unit& unit) { return unit.name == name && field.ends_with(unit.ending); });
 }
 
+std::string_view last_word(std::string_view field) { return field.substr(field.rfind('_') + 1); }
+
+// Several, since `_mwh` may be mWh or MWh.
+std::vector<const Unit*> units_in_name(std::string_view field) {
+  const std::string word = text::lower_case(last_word(field));
+  return units_where([&](const Unit& unit) { return text::lower_case(unit.name) == word; });
+}
+
+bool is_for_any_field(std::string_view spelling) { return std::ranges::count(units_for_any_field, spelling) > 0; }
+
+std::optional<Unit> conversion_into(const std::vector<const Unit*>& targets, std::string_view spelling) {
+  const Unit* const source = find_unit(targets.front()->ending, spelling);
+  if (source == nullptr) return std::nullopt;
+  if (std::ranges::count(targets, source) > 0) return Unit{source->ending, source->name};
+  const Unit& target = *targets.front();
+  if (std::ranges::count(targets, target.factor, &Unit::factor) < std::ssize(targets)) return std::nullopt;
+  return Unit{source->ending, source->name, source->factor / target.factor,
+              source->offset - target.offset * target.factor / source->factor};
+}
+
 }  // namespace
 
 double Unit::convert(double value) const {
@@ -94,12 +114,24 @@ const Unit* find_unit(std::string_view field, std::string_view spelling) {
   return !alike.empty() && std::ranges::all_of(alike, agrees) ? alike.front() : nullptr;
 }
 
-const Unit* find_source_unit(std::string_view field, std::string_view spelling) {
-  if (std::ranges::count(units_for_any_field, spelling) == 0) return find_unit(field, spelling);
-  return first_unit([&](const Unit& unit) { return unit.name == spelling; });
+std::optional<Unit> find_source_unit(std::string_view field, std::string_view spelling, bool is_constant) {
+  if (const Unit* own = find_unit(field, spelling)) return *own;
+  const std::vector<const Unit*> named = units_in_name(field);
+  if (!named.empty())
+    if (const auto conversion = conversion_into(named, spelling)) return conversion;
+  const bool has_quantity = !named.empty() || names_a_unit(field);
+  const bool may_be_label = is_constant && last_word(field).size() == 1;
+  if ((has_quantity && !may_be_label) || !is_for_any_field(spelling)) return std::nullopt;
+  return *first_unit([&](const Unit& unit) { return unit.name == spelling; });
+}
+
+bool is_source_unit(std::string_view field, std::string_view spelling) {
+  return is_for_any_field(spelling) || find_source_unit(field, spelling);
 }
 
 std::string expected_units(std::string_view field) {
+  const std::vector<const Unit*> named = units_in_name(field);
+  if (!named.empty() && !names_a_unit(field)) field = named.front()->ending;
   std::vector<std::string_view> names;
   for (const Unit* unit : units_where([&](const Unit& one) { return field.ends_with(one.ending); }))
     names.push_back(unit->name);

@@ -1,6 +1,7 @@
 #pragma once
 // The units in which devices send numbers. The ending of an event's field, such as `_c` or `_wh`, names the unit that
 // is stored, and so the quantity. Pure.
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,9 +26,13 @@ const Unit* find_hub_unit(std::string_view field, std::string_view name);
 // Also in other spellings, such as `degF` and `m3`, and in another case unless that is ambiguous, as `mw` is.
 const Unit* find_unit(std::string_view field, std::string_view spelling);
 
-// For a mapping's `from`. A few units, such as `F` and `kWh`, convert whatever the field's name ends with.
-const Unit* find_source_unit(std::string_view field, std::string_view spelling);
-// For messages: what find_source_unit() accepts.
+// The conversion into the unit with which the field's name ends, also one that the model does not store, such as
+// `_kwh`. If the name ends with none, a few units, such as `F` and `kWh`, become the model's.
+// `is_constant`: the mapping states the unit, so a last letter of the name, as in `power_a`, may mean a phase.
+std::optional<Unit> find_source_unit(std::string_view field, std::string_view spelling, bool is_constant = false);
+// Whether a mapping may have this constant `from`. One of another quantity gives no value.
+bool is_source_unit(std::string_view field, std::string_view spelling);
+// For messages: the units that give a value.
 std::string expected_units(std::string_view field);
 
 }  // namespace edgelog::agent

@@ -14,11 +14,7 @@ namespace edgelog::agent {
 // `folder` is for messages.
 inline Result<Mapping> read_bundle_mapping(const fleet::Bundle& bundle, const std::string& name,
                                            const std::string& folder) {
-  if (const auto shipped = find_shipped_mapping(name)) {
-    const auto document = config::Document::from_text(*shipped, name + ".toml");
-    TRY(document);
-    return read_mapping(*document);
-  }
+  if (const auto shipped = find_shipped_mapping(name)) return read_shipped_mapping(name, *shipped);
   if (!fleet::is_mapping_file(name))
     return Error{Code::invalid,
                  fmt::format("no mapping \"{}\" ships; expected {}, or a .toml file", name, shipped_mapping_names())};

@@ -24,7 +24,6 @@ class Confirmation {
   }
   // Whether an answer has come since the last call.
   bool take() { return std::exchange(answered_, false); }
-  Instant trial_end() const { return trial_end_; }
 
  private:
   const Instant trial_end_;

@@ -27,13 +27,6 @@ bool Delivery::is_due(const Stream& stream) const {
   return trial_ ? stream.has_backlog && is_new("stream " + stream.topic) : stream.awaits_answer;
 }
 
-// Twice the usual number is no sign of a fault. The extra minute is for the restart and the launcher's grace.
-bool Delivery::refuses_as_usual(const InputFigures& input) const {
-  const auto hourly = usual_.find(input.name);
-  if (!trial_ || !before_.empty() || hourly == usual_.end()) return false;
-  return input.refused <= 2 + 2 * hourly->second * (to_millis(trial_->trial) / 1000 + 60) / 3600;
-}
-
 // If a steady input is silent under the former version too, its devices are at fault.
 std::string Delivery::problem_of_inputs(const Seen& seen) const {
   const auto named = [](const std::vector<InputFigures>& all, const std::string& name) {
@@ -41,8 +34,7 @@ std::string Delivery::problem_of_inputs(const Seen& seen) const {
     return found == all.end() ? InputFigures{} : *found;
   };
   for (const InputFigures& input : seen.inputs)
-    if (is_new("mapping of input " + input.name) && !refuses_as_usual(input) &&
-        refuses_more(input, named(before_, input.name)))
+    if (is_new("mapping of input " + input.name) && refuses_more(input, named(before_, input.name)))
       return fmt::format("input {}: it has refused {} of {} messages", input.name, input.refused,
                          input.mapped + input.refused);
   for (const InputFigures& before : before_)

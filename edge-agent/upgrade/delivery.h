@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "common/fleet/records.h"
-#include "common/fleet/usual_refusals.h"
 #include "edge-agent/upgrade/input_history.h"
 
 namespace edgelog::upgrade {
@@ -27,12 +26,10 @@ class Delivery {
   };
 
   // `offer`: the one that is undecided, if any. Either this run is on trial for it, or it is the former version.
-  // `usual` counts only if the offer has no figures.
-  Delivery(std::optional<Offer> offer, bool on_trial, fleet::UsualRefusals usual = {})
+  Delivery(std::optional<Offer> offer, bool on_trial)
       : expects_events_(offer && offer->expects_events),
         before_(offer ? offer->inputs : std::vector<InputFigures>()),
-        trial_(on_trial ? std::move(offer) : std::nullopt),
-        usual_(std::move(usual)) {}
+        trial_(on_trial ? std::move(offer) : std::nullopt) {}
   // About once a second. Returns why it does not deliver; empty: it does.
   std::string problem(Instant now, const Seen& seen);
 
@@ -48,13 +45,11 @@ class Delivery {
  private:
   bool is_new(const std::string& subject) const;
   bool is_due(const Stream& stream) const;
-  bool refuses_as_usual(const InputFigures& input) const;
   std::string problem_of_inputs(const Seen& seen) const;
 
   const bool expects_events_;
   const std::vector<InputFigures> before_;
   const std::optional<Offer> trial_;
-  const fleet::UsualRefusals usual_;
   Rhythm taken_;
   InputHistory history_;
   std::int64_t acknowledged_ = 0;

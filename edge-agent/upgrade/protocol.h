@@ -58,7 +58,7 @@ struct Offer {
   bool expects_events = false;             // The former version took events without a pause.
   std::string former_folder = {};          // This and the next are the base of a difference, for the rehearsal.
   std::string former_digest = {};
-  std::vector<InputFigures> inputs = {};  // of the former version, lately; 0.6 gives none
+  std::vector<InputFigures> inputs = {};  // of the former version, lately
   bool operator==(const Offer&) const = default;
 };
 std::string encode(const Offer& offer);

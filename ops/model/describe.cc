@@ -156,6 +156,10 @@ void describe_fully(Document& out, const Agent& agent, const std::vector<Loss>& 
   out.put("written_bytes_per_day", health.written_bytes_per_day > 0 ? health.written_bytes_per_day : unknown);
   out.put("flash", health.flash);
   out.put("managed", health.managed);
+  out.put_rows("inputs", health.mappings, [&](const auto& input) {
+    out.put("name", input.first);
+    out.put("mapping", input.second);
+  });
   out.put_rows("notes", health.notes, [&](const fleet::Remark& note) {
     out.put("subject", note.subject);
     out.put("text", note.text);

@@ -12,7 +12,7 @@ class Announcements(harness.TestCase):
         lines = [f'homeassistant/{path}/config {json.dumps(settings)}\n' for path, settings, _ in entities]
         lines += [f'{settings["stat_t"]} {state}\n' for _, settings, state in entities]
         return subprocess.run(
-            [self.bin / 'edgelog-agent', 'try', '--mapping', 'homeassistant-3'],
+            [self.bin / 'edgelog-agent', 'try', '--mapping', 'homeassistant'],
             input=''.join(lines),
             capture_output=True,
             text=True,

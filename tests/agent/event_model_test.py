@@ -1,4 +1,4 @@
-"""The event model of docs/reference/event-model.md: the newest mappings keep to its table, and their example messages go through
+"""The event model of docs/reference/event-model.md: the shipped mappings keep to its table, and their example messages go through
 an agent and one default sink into PostgreSQL without a misfit and without erasing each other."""
 
 import http.client
@@ -10,7 +10,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from urllib.parse import quote
 
-from procs import Stack, port_answers, port_is_free
+from procs import Stack, port_answers, port_is_free, write_text
 
 from tests.connect.databases import Postgres, find_postgres
 from tests.support import harness
@@ -18,7 +18,7 @@ from tests.support import harness
 MAPPINGS = harness.ROOT / 'edge-agent/mappings'
 AS_SENT = {'json', 'plain-json'}  # they store whatever a device sends
 # Their entities describe themselves; tests/e2e/hubs_replay_test.py has examples.
-WITHOUT_RULES = {'homeassistant-3', 'homeassistant-4', 'homeassistant-5'}
+WITHOUT_RULES = {'homeassistant'}
 SECRET = '589472'
 DEAD_LETTERS = 'edgelog.dead-letters'
 KINDS = {'text': 'string', 'number': 'number', 'boolean': 'boolean', 'object': 'object', 'list': 'array'}
@@ -33,9 +33,9 @@ class Example:
     events: list = field(default_factory=list)  # [stream, key, value]
 
 
-def newest():
+def modelled():
     names = {path.stem for path in MAPPINGS.glob('*.toml')}
-    return sorted(name for name in names - AS_SENT - WITHOUT_RULES if f'{name}-2' not in names)
+    return sorted(names - AS_SENT - WITHOUT_RULES)
 
 
 def model():
@@ -79,7 +79,7 @@ def value_rules(mapping):
 class Table(harness.TestCase):
     def test_every_rule_gives_its_field_the_type_of_the_table(self):
         kinds = model()
-        for mapping in newest():
+        for mapping in modelled():
             for name, rule in value_rules(mapping):
                 made = (
                     {kind_of(one) for one in rule['map'].values()}
@@ -89,13 +89,13 @@ class Table(harness.TestCase):
                 self.assertEqual(made, {kinds.get(name)}, f'{mapping}: {name}')
 
     def test_no_rule_lets_a_device_choose_a_column(self):
-        for mapping in set(newest()) - {'edgelog-devices'}:  # whose fields are our own
+        for mapping in set(modelled()) - {'edgelog-devices'}:  # whose fields are our own
             for topic in tomllib.loads((MAPPINGS / f'{mapping}.toml').read_text())['topic']:
                 for event in topic.get('event', []):
                     self.assertTrue('others' in event or event.get('ignore'), f'{mapping}: {topic["pattern"]}')
 
     def test_the_table_has_no_field_that_nothing_makes(self):
-        made = {name for mapping in newest() for name, _ in value_rules(mapping)}
+        made = {name for mapping in modelled() for name, _ in value_rules(mapping)}
         imported = {'used_wh', 'returned_wh', 'used_m3'}
         without_rule = {'extra', 'heat_alarm', 'hub', 'via', 'age_unknown'}
         self.assertEqual(set(model()) - made, imported | without_rule)
@@ -104,14 +104,17 @@ class Table(harness.TestCase):
         rows = map(json.loads, (harness.ROOT / 'tests/golden/edge-agent/hubs.jsonl').read_text().splitlines())
         lines = ''.join(f'{topic} {payload.encode().hex()}\n' for _, topic, _, payload in rows if payload)
         lines += 'zwave/nodeID_3/49/0/Air_temperature ' + b'{"value":17.5}'.hex()  # of a sensor and of its thermostat
-        shown = self.call('edgelog-agent', 'try', '--mapping', 'homeassistant-3', '--hex', stdin=lines).stdout.splitlines()
+        own = write_text(
+            self.folder / 'own.toml', 'mapping = 1\nname = "own"\nextends = "homeassistant"\nentities.detectors = ["*"]\n'
+        )
+        shown = self.call('edgelog-agent', 'try', '--mapping', own, '--hex', stdin=lines).stdout.splitlines()
         made = {(name, kind_of(value)) for line in shown for name, value in json.loads(line).get('value', {}).items()}
         self.assertLessEqual({('heat_alarm', 'boolean'), ('setpoint_c', 'number')}, made)
         self.assertEqual(''.join(shown).count('"temperature_c":17.5'), 1)
         self.assertLessEqual(made, set(model().items()))
 
-    def test_every_newest_mapping_has_examples_and_none_stores_a_secret(self):
-        self.assertEqual(set(newest()) - {one.mapping for one in examples() if one.events}, set())
+    def test_every_mapping_has_examples_and_none_stores_a_secret(self):
+        self.assertEqual(set(modelled()) - {one.mapping for one in examples() if one.events}, set())
         for one in examples():
             self.assertNotIn(SECRET, json.dumps(one.events), one.topic)
 
@@ -123,7 +126,7 @@ class Sink(harness.TestCase):
         self.stack = Stack(self.bin, self.folder / 'cloud', base, ['a1'], [f'{topic}:1' for topic in topics])
         self.addCleanup(self.stack.stop)
         self.stack.start(300)
-        ports = {mapping: base + 401 + n for n, mapping in enumerate(newest())}
+        ports = {mapping: base + 401 + n for n, mapping in enumerate(modelled())}
         config = self.folder / 'agent.toml'
         config.write_text(
             ''.join(
@@ -177,7 +180,7 @@ class Sink(harness.TestCase):
         return self.start('connect', self.bin / 'edgelog-connect', '--config', config)
 
     def test_all_examples_fit_and_no_reading_erases_another(self):
-        sent = [one for one in examples() if one.mapping in newest()]
+        sent = [one for one in examples() if one.mapping in modelled()]
         events = [event for one in sent for event in one.events if event[0] != DEAD_LETTERS]
         topics = sorted({stream for stream, *_ in events})
         ports = self.start_site(topics)

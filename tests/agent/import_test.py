@@ -293,7 +293,7 @@ class Import(unittest.TestCase):
 
     def test_try_shows_each_event_or_why_there_is_none(self) -> None:
         lines = (
-            'zigbee2mqtt/front door {\n  "contact": false\n}\nzigbee2mqtt/front door/availability online\n'
+            'zigbee2mqtt/front door {\n  "contact": false\n}\nzigbee2mqtt/front door/set {}\n'
             'zigbee2mqtt/hall {"contact":\nother/topic (null)\n'
         )
         ended = subprocess.run(

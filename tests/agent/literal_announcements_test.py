@@ -1,4 +1,4 @@
-"""homeassistant-4 takes an announcement at its word, and homeassistant-3 keeps its keys; through `edgelog-agent try`."""
+"""The mapping homeassistant takes an announcement at its word; through `edgelog-agent try`."""
 
 import json
 import re
@@ -23,7 +23,7 @@ CELSIUS = {'dev_cla': 'temperature', 'unit_of_meas': '°C'}
 
 
 class Announcements(harness.TestCase):
-    def expect(self, lines, *patterns, mapping='homeassistant-4'):
+    def expect(self, lines, *patterns, mapping='homeassistant'):
         done = self.call('edgelog-agent', 'try', '--mapping', mapping, stdin=''.join(lines))
         for pattern in patterns:
             self.assertRegex(done.stdout + done.stderr, pattern)
@@ -83,7 +83,7 @@ class Announcements(harness.TestCase):
 
         own = write_text(
             self.folder / 'own.toml',
-            'mapping = 1\nname = "own"\nextends = "homeassistant-4"\n[entities]\ndetectors = ["Garage/heat"]\n',
+            'mapping = 1\nname = "own"\nextends = "homeassistant"\n[entities]\ndetectors = ["Garage/heat"]\n',
         )
         for how, lines in {
             'twice': [heat('n', 'Garage'), heat('n', 'Barn'), heat('n', 'Shed')],
@@ -104,32 +104,15 @@ class Announcements(harness.TestCase):
             entity('sensor/mended', '{"t":1}', val_tpl='{{ value_json.x }}'),
             entity('sensor/mended', '{"t":1}', val_tpl='{{ value_json.t }}'),
         ]
-        for mapping in 'homeassistant-3', 'homeassistant-4':
-            done = self.call('edgelog-agent', 'try', '--mapping', mapping, stdin=''.join(lines))
-            self.assertEqual(re.findall(r'not stored: (\S+)', done.stderr), ['binary_sensor/words', 'sensor/bare', 'sensor/typo'])
-
-    def test_the_advice_names_a_copy_from_statestream_that_would_end(self):
-        self.expect(
-            [
-                entity('sensor/ble/t', '21', 'home/BT', stat_t='+/BT', obj_id='attic', dev={'ids': '1', 'name': 'Attic'}),
-                'homeassistant/sensor/attic/state 21\n',
-            ],
-            'sensor.attic becomes Attic/t',
-            mapping='homeassistant-3',
-        )
+        done = self.call('edgelog-agent', 'try', '--mapping', 'homeassistant', stdin=''.join(lines))
+        self.assertEqual(re.findall(r'not stored: (\S+)', done.stderr), ['binary_sensor/words', 'sensor/bare', 'sensor/typo'])
 
     def test_a_detector_that_is_named_by_its_ids_outlasts_a_rename(self):
         own = write_text(
             self.folder / 'own.toml',
-            'mapping = 1\nname = "own"\nextends = "homeassistant-4"\n[entities]\ndetectors = ["esp/flame"]\n',
+            'mapping = 1\nname = "own"\nextends = "homeassistant"\n[entities]\ndetectors = ["esp/flame"]\n',
         )
         self.expect([FLAME, FLAME.replace('Boiler', 'Attic')], 'Attic/flame.*"heat_alarm":true', mapping=own)
-
-    def test_a_mapping_that_only_turns_literal_keeps_the_topics_of_its_base(self):
-        own = write_text(
-            self.folder / 'own.toml', 'mapping = 1\nname = "own"\nextends = "homeassistant-3"\n[entities]\nliteral = true\n'
-        )
-        self.expect([smoke('home/a', ids='1', name='Kitchen')], '/Kitchen/a.*"smoke":true', mapping=own)
 
     def test_a_removed_device_leaves_its_name_to_its_replacement(self):
         self.expect(
@@ -153,7 +136,7 @@ class Announcements(harness.TestCase):
         )
         own = write_text(
             self.folder / 'own.toml',
-            'mapping = 1\nname = "own"\nextends = "homeassistant-4"\n[entities]\n'
+            'mapping = 1\nname = "own"\nextends = "homeassistant"\n[entities]\n'
             'detectors = ["binary_sensor.floor"]\nnot_detectors = ["Boiler/*"]\n',
         )
         self.expect(lines, 'floor.*"heat_alarm":true', 'flame.*"state":"on"', 'undecided.*: roof/regen\n', mapping=own)
@@ -168,17 +151,6 @@ class Announcements(harness.TestCase):
             'forecast.*"value":6,"unit":"kWh"',
             'meter.*"energy_wh":4000',
             'spread.*"value":5,"unit":"K"',
-        )
-
-    def test_the_former_mapping_keeps_its_events_and_says_what_a_change_would_stop(self):
-        self.expect(
-            [FLAME, FORECAST],
-            'esp/flame.*"heat_alarm":true',
-            '"energy_wh":6000',
-            'stop raising alarms.*: Boiler/flame',
-            'alarm rules.*: esp/flame becomes Boiler/flame',
-            'no counters.*: sensor.forecast',
-            mapping='homeassistant-3',
         )
 
     def test_guards_wildcards_and_leading_zeros_are_read(self):

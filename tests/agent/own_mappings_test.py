@@ -80,6 +80,39 @@ class Values(Trying):
         self.assertIn('temperature_c is left out where v is 50: the unit "furlong" is not one of °C', self.told)
         self.assertIn('expected one of W, mW', self.refusal(rule(number('power_w', 'from = "mw"'))))
 
+    def test_no_reading_is_converted_twice(self):
+        for name, more, sent, stored in (
+            ('energy_today_wh', 'factor = 1000', ('3.427', '3.427 kWh'), [3427, 3427]),
+            ('energy_wh', 'factor = 40', ('2 kWh',), [80_000]),
+            ('temperature_c', 'offset = -273.15', ('294.65 K',), [21.5]),
+            ('temperature_c', 'factor = 0.1', ('707 F',), [21.5]),
+            ('energy_kwh', 'from = "kWh"', (12.5,), [12.5]),
+            ('energy_kwh', 'from = "Wh"', (12500,), [12.5]),
+            ('energy_mwh', 'from = "MWh"', (2,), [2]),
+            ('power_kw', 'from = "kW"', (3.5,), [3.5]),
+            ('current_ma', 'from = "mA"', (20,), [20]),
+            ('temperature_f', 'from = "F"', (70,), [70]),
+            ('temperature_f', 'from = "C"', (20,), [68]),
+            ('energy', 'from = "kWh"', (2,), [2000]),
+        ):
+            self.assertEqual(self.converted(number(name, more), *sent), stored, (name, more))
+
+    def test_no_reading_comes_from_another_quantity(self):
+        for name, unit in ('used_m3', 'kWh'), ('energy_wh', 'kW'), ('energy_kwh', 'kW'), ('temperature_c', 'kPa'):
+            [event] = self.events(rule(number(name, 'unit_field = "u"')), {'v': 2.591, 'u': unit})
+            self.assertEqual(event['value'], {'extra': {'v': 2.591, 'u': unit}})
+        self.assertEqual(self.converted(number('used_m3', 'from = "kWh"'), 2), [None])
+        self.assertIn('the unit "kWh" is not one of m³', self.told)
+        self.assertEqual(self.converted(number('power_a', 'from = "kW"'), 2), [2000])
+
+    def test_a_number_may_be_hexadecimal(self):
+        sent = '000190', '0x1f', 190, 'FFFF', '', '-1', '1.5', 'f' * 17
+        self.assertEqual(self.converted(number('count', 'hex = true, no_reading = "FFFF"'), *sent), [400, 31, 400] + [None] * 5)
+        line = number('temperature_c', 'hex = true, signed = true, factor = 0.1')
+        self.assertEqual(self.converted(line, 'FF9C', '00D7', '9C', 'f' * 16), [-10, 21.5, -10, -0.1])
+        self.assertIn('hex', self.refusal(rule(number('t', 'signed = true'))))
+        self.assertIn('others', self.refusal(rule(number('t', 'hex = true'), event='')))
+
     def test_a_number_without_its_unit_is_no_reading_unless_the_line_says_which_is_meant(self):
         sent = {'v': 50, 'u': 'F'}, {'v': '50 °F'}, {'v': 50}, {'v': 50, 'u': None}, {'v': 50, 'u': ''}, {'v': 50, 'u': 1}
         for more, stored in (', from = "°C"', [10, None, 50, 50, 50, None]), ('', [10, 10, None, None, None, None]):
@@ -148,6 +181,14 @@ class Times(Trying):
             ('%Y%m%dT%H%M%SZ', '20250103T231005Z', '2025-01-03T23:10:05'),
             ('%a, %d %b %Y %H:%M:%S %z', 'Fri, 03 Jan 2025 23:10:05 -0500', '2025-01-04T04:10:05'),
             ('%a %b %e %T %Y', 'Fri Jan  3 23:10:05 2025', '2025-01-03T22:10:05'),
+            ('%F %T %Z', '2025-01-03 23:10:05 CET', '2025-01-03T22:10:05'),
+            ('%F %T %Z', '2025-10-26 02:30:00 CEST', '2025-10-26T00:30:00'),
+            ('%F %T %Z', '2025-10-26 02:30:00 CET', '2025-10-26T01:30:00'),
+            ('%a %b %e %T %Z %Y', 'Fri Jan  3 23:10:05 UTC 2025', '2025-01-03T23:10:05'),
+            ('%a %b %e %T UTC %Y', 'Fri Jan  3 23:10:05 UTC 2025', '2025-01-03T23:10:05'),
+            ('%d.%m.%Y %T+00:00', '03.01.2025 23:10:05+00:00', '2025-01-03T23:10:05'),
+            ('any', '2025-07-03 23:10:05 CEST', '2025-07-03T21:10:05'),
+            ('any', '2025-07-03 23:10:05 UTC', '2025-07-03T23:10:05'),
             ('unix_local', 1735945805, '2025-01-03T22:10:05'),
             ('unix_local', '1751584205250', '2025-07-03T21:10:05.250'),
             ('/Date(%s)/', '/Date(1735945805000)/', '2025-01-03T23:10:05'),
@@ -160,8 +201,12 @@ class Times(Trying):
             self.assertEqual(self.headers('%d.%m.%Y %H:%M:%S', text), {'edgelog.clock': 'unreadable'})
             self.assertIn(f'{text}: it does not fit the `format`', self.told)
 
+    def test_an_abbreviation_of_another_zone_is_unreadable(self):
+        for pattern in '%F %T %Z', 'any':
+            self.assertEqual(self.headers(pattern, '2025-01-03 23:10:05 PST'), {'edgelog.clock': 'unreadable'})
+
     def test_a_pattern_that_would_give_wrong_times_is_refused(self):
-        for pattern in '%d.%m. %H:%M', '%F %I:%M', '%F %H:%M %p', '%F %T %Z', '%Y-%M-%d %H:%M', '%F %H:%m', 'dd.MM.yyyy':
+        for pattern in '%d.%m. %H:%M', '%F %I:%M', '%F %H:%M %p', '%F %T %Z %Z', '%Y-%M-%d %H:%M', '%F %H:%m', 'dd.MM.yyyy':
             self.assertIn('time.format', self.refusal(f'[time]\nfields = ["at"]\nformat = "{pattern}"\n' + rule(number('v'))))
 
     def test_each_topic_may_have_its_own_format(self):

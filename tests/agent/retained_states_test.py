@@ -129,7 +129,7 @@ class Retained(DeviceCase):
                 for n in range(5001)
             )
         )
-        self.await_note('homeassistant-3 reads more: homeassistant/binary_sensor/d5000/config')
+        self.await_note('homeassistant reads more: homeassistant/binary_sensor/d5000/config')
 
     def test_a_stop_in_the_middle_of_a_backlog_doubles_nothing(self):
         self.subscribe('json', 'doors')

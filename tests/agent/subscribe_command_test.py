@@ -1,6 +1,7 @@
 """`edgelog-agent subscribe` at a Mosquitto that demands a login."""
 
 import json
+import re
 import subprocess
 import tomllib
 from pathlib import Path
@@ -46,7 +47,7 @@ class Subscribing(harness.TestCase):
             timeout=60,
         )
 
-    def subscribe(self, code, password=None):
+    def subscribe(self, code, password=None, *, adds=False):
         before = self.config.read_text()
         done = self.call(
             'edgelog-agent',
@@ -61,7 +62,7 @@ class Subscribing(harness.TestCase):
             password or self.password,
         )
         self.assertEqual(done.returncode, code, done.stderr)
-        if code:
+        if code and not adds:
             self.assertEqual(self.config.read_text(), before)
         return done.stdout + done.stderr
 
@@ -70,7 +71,7 @@ class Subscribing(harness.TestCase):
         self.assertIn('upgrade_outgoing_qos true', self.subscribe(0))
         self.assertIn('Kept the input zigbee2mqtt', self.subscribe(0))
         [made] = tomllib.loads(self.config.read_text())['input']
-        self.assertEqual((made['mapping'], made['base_topic']), ('zigbee2mqtt-2', 'home/"z2m"'))
+        self.assertEqual((made['mapping'], made['base_topic']), ('zigbee2mqtt', 'home/"z2m"'))
         self.assertEqual(Path(made['password_file']).stat().st_mode & 0o777, 0o600)
         write_text(self.config, self.config.read_text() + manual('connect/commands.md', 'toml')[0])
         checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
@@ -85,7 +86,7 @@ class Subscribing(harness.TestCase):
             )
         self.retain('ring/smoke', 'OFF')
         shown = self.subscribe(0)
-        self.assertIn('with the mapping homeassistant-5', shown)
+        self.assertIn('with the mapping homeassistant', shown)
         self.assertRegex(
             shown,
             'detectors:\n  Boiler/heat: heat; undecided.*may read ring/heat\n  Kitchen/smoke: smoke\n'
@@ -108,8 +109,8 @@ class Subscribing(harness.TestCase):
         self.assertNotIn('misses', self.subscribe(0))
 
         self.retain('floor2/kitchen/online', 'false')
-        shown = self.subscribe(0)
-        self.assertIn('It misses the messages and alarms of floor2/kitchen', shown)
+        shown = self.subscribe(1)
+        self.assertIn('misses the messages and alarms of floor2/kitchen', shown)
         [line] = [one for one in shown.splitlines() if one.startswith('  filters')]
         self.assertEqual(tomllib.loads(line)['filters'], [*made['filters'], 'floor2/+/events/rpc', 'floor2/+/online'])
         self.assertEqual(self.inputs(), [made])
@@ -117,7 +118,7 @@ class Subscribing(harness.TestCase):
     def test_devices_that_a_base_topic_covers_get_no_second_input(self):
         self.retain('home/kitchen/online', 'true')
         self.retain('home/plug/tele/LWT')
-        for mapping, base in ('shelly-2', 'home'), ('tasmota-2', 'home/%topic%/%prefix%'):
+        for mapping, base in ('shelly', 'home'), ('tasmota', 'home/%topic%/%prefix%'):
             table = f'[[input]]\nname = "{mapping}"\nmapping = "{mapping}"\nbase_topic = "{base}"\nport = {self.port}\n'
             write_text(self.config, self.config.read_text() + table)
         self.assertNotIn('misses', self.subscribe(0))
@@ -129,17 +130,44 @@ class Subscribing(harness.TestCase):
         self.subscribe(0)
         self.assertEqual(
             {(one['mapping'], one['base_topic']) for one in self.inputs()},
-            {('zigbee2mqtt-2', '/home/z2m'), ('tasmota-2', '%topic%/%prefix%/'), ('tasmota-2', 'home')},
+            {('zigbee2mqtt', '/home/z2m'), ('tasmota', '%topic%/%prefix%/'), ('tasmota', 'home')},
         )
+        checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
+        self.assertEqual(checked.returncode, 0, checked.stderr)
+
+    def test_a_tasmota_at_any_depth_gets_filters_for_its_zigbee_devices_too(self):
+        for topic in 'tele/a/LWT', 'plug/tele/LWT', 'top/bed/bath/bridge/tele/LWT', 'flat/tele/b/LWT', '/tele/c/LWT':
+            self.retain(topic)
+        self.subscribe(0)
+        [filters] = [one['filters'] for one in self.inputs() if 'filters' in one]
+        self.assertEqual(set(filters), {f'{"+/" * depth}{prefix}/+' for depth in range(1, 7) for prefix in ('tele', 'stat')})
+        checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
+        self.assertEqual((checked.returncode, 'twice' in checked.stderr), (0, False), checked.stderr)
+        self.assertNotIn('Added', self.subscribe(0))
+
+        self.retain('east/top/bed/bath/bridge/tele/LWT')
+        self.assertRegex(self.subscribe(1), r'misses .* east/top/bed/bath/bridge/tele.*\n.*\n  filters = .*"(\+/){7}tele/\+"')
+
+    def test_it_adds_as_many_inputs_as_a_site_may_have_and_names_the_rest(self):
+        for flat in range(10, 43):
+            self.retain(f'flat{flat}/tele/plug/LWT')
+        for topic in 'z2m/bridge/state', 'one/sensor/a/last_changed', 'two/sensor/a/last_changed':
+            self.retain(topic)
+        shown = self.subscribe(1, adds=True)
+        self.assertEqual(
+            re.findall('misses the messages and alarms of (.*?)[.:]', shown),
+            ['the Statestream below one', *(f'tasmota below flat{flat}' for flat in (40, 41, 42))],
+        )
+        self.assertEqual([one['base_topic'] for one in self.inputs()], ['two', 'z2m', *(f'flat{n}' for n in range(10, 40))])
         checked = self.call('edgelog-agent', '--check-config', '--config', self.config)
         self.assertEqual(checked.returncode, 0, checked.stderr)
 
     def test_a_hub_that_is_read_at_another_port_or_name_gets_no_second_input(self):
         self.retain('zigbee2mqtt/bridge/state')
         self.retain('homeassistant/status')
-        before = self.config.read_text() + '[[input]]\nmapping = "zigbee2mqtt-2"\nhost = "127.0.0.2"\nport = 1883\n'
+        before = self.config.read_text() + '[[input]]\nmapping = "zigbee2mqtt"\nhost = "127.0.0.2"\nport = 1883\n'
         write_text(self.config, before)
-        self.assertIn('already reads that machine, at 127.0.0.2:1883', self.subscribe(0))
+        self.assertIn('already reads that machine, at 127.0.0.2:1883', self.subscribe(1))
         self.assertEqual(self.config.read_text(), before)
 
     def test_it_takes_only_a_certificate_that_an_input_would_take(self):

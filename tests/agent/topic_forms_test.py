@@ -56,7 +56,7 @@ class Detectors(Trying):
         for one in examples():
             if alarm_keys({'key': key, 'value': value} for _, key, value in one.events) and one.topic != 'line':
                 usual.setdefault(one.mapping, []).append((one.topic, one.payload))
-        self.assertLessEqual({'zigbee2mqtt-2', 'shelly-2', 'tasmota-2', 'nuki-2', 'axis', 'wmbusmeters'}, set(usual))
+        self.assertLessEqual({'zigbee2mqtt', 'shelly', 'tasmota', 'nuki', 'axis', 'wmbusmeters'}, set(usual))
         for mapping, messages in usual.items():
             expected = alarm_keys(self.events(mapping, messages))
             self.assertTrue(expected, mapping)
@@ -71,16 +71,14 @@ class Detectors(Trying):
             for front, samples in ('shellies/', SHELLY_1 + SHELLY_2), ('', SHELLY_2):
                 messages = [(f'{base and base + "/"}{front}{name}/{end}', one) for name in NAMES for end, one, _ in samples]
                 expected = [f'SITE/{name}/{key}' for name in NAMES for *_, key in samples]
-                self.assertEqual(alarm_keys(self.events('shelly-2', messages, base)), expected)
+                self.assertEqual(alarm_keys(self.events('shelly', messages, base)), expected)
                 self.assertEqual(UNSUBSCRIBED in self.told, not front)
-        self.assertEqual(
-            alarm_keys(self.events('shelly-2', [('/hall/events/rpc', SHELLY_2[0][1])])), ['SITE//hall/smoke:0/smoke']
-        )
+        self.assertEqual(alarm_keys(self.events('shelly', [('/hall/events/rpc', SHELLY_2[0][1])])), ['SITE//hall/smoke:0/smoke'])
 
     def test_all_of_a_shellys_topics_keep_their_meaning_under_such_a_prefix(self):
-        messages = [(one.topic, one.payload) for one in examples() if one.mapping == 'shelly-2' and one.topic.count('/') > 1]
-        usual = self.events('shelly-2', messages)
-        moved = self.events('shelly-2', [(re.sub('^(shellies/)?', r'\1floor1/', topic, count=1), one) for topic, one in messages])
+        messages = [(one.topic, one.payload) for one in examples() if one.mapping == 'shelly' and one.topic.count('/') > 1]
+        usual = self.events('shelly', messages)
+        moved = self.events('shelly', [(re.sub('^(shellies/)?', r'\1floor1/', topic, count=1), one) for topic, one in messages])
         self.assertGreater(len(usual), 30)
         self.assertEqual(
             [(one.get('key', '').replace('SITE/', 'SITE/floor1/'), one.get('value'), 'refused' in one) for one in usual],
@@ -96,17 +94,17 @@ class Detectors(Trying):
                     (front.replace('%prefix%', 'tele') + '/SENSOR', payload),
                     (front.replace('%prefix%', 'cmnd') + '/X', '1'),
                 )
-                events = self.events('tasmota-2', messages, full)
+                events = self.events('tasmota', messages, full)
                 self.assertEqual(alarm_keys(events), [f'SITE/{name}/0x5ADF/1/smoke'], full)
                 self.assertIn('ignored', events[-1])
                 self.assertNotIn(UNSUBSCRIBED, self.told)
-        self.assertNotIn('#', ''.join(self.filters('tasmota-2', '%topic%/%prefix%/')))
-        for mapping, full in ('shelly-2', '%topic%/%prefix%'), ('tasmota-2', '%topic%/x'), ('tasmota-2', '%id%/%topic%/%prefix%'):
+        self.assertNotIn('#', ''.join(self.filters('tasmota', '%topic%/%prefix%/')))
+        for mapping, full in ('shelly', '%topic%/%prefix%'), ('tasmota', '%topic%/x'), ('tasmota', '%id%/%topic%/%prefix%'):
             self.assertIn('FullTopic', self.check_config(f'mapping = "{mapping}"\nbase_topic = "{full}"').stderr)
 
     def test_home_assistant_may_publish_below_a_slash(self):
         messages = [(f'/ha/binary_sensor/hall/{name}', one) for name, one in (('state', 'on'), ('device_class', '"smoke"'))]
-        self.assertEqual(alarm_keys(self.events('homeassistant-5', messages, '/ha')), ['SITE/binary_sensor.hall'])
+        self.assertEqual(alarm_keys(self.events('homeassistant', messages, '/ha')), ['SITE/binary_sensor.hall'])
 
 
 class Subscriptions(Trying):
@@ -114,9 +112,9 @@ class Subscriptions(Trying):
         return write_text(self.folder / 'own.toml', f'mapping = 1\nname = "own"\n{text}\n[[topic.event]]\nstream = "own"\n')
 
     def test_the_default_ones_stay_and_a_shellys_may_be_widened(self):
-        self.assertEqual(self.filters('shelly-2'), {'+/online', '+/events/rpc', 'shellies/+/#'})
-        self.assertEqual(self.filters('tasmota-2'), {'tele/#', 'stat/#'})
-        self.assertEqual(self.check_config('mapping = "shelly-2"\nfilters = ["+/+/events/rpc", "+/status/+"]').returncode, 0)
+        self.assertEqual(self.filters('shelly'), {'+/online', '+/events/rpc', 'shellies/+/#'})
+        self.assertEqual(self.filters('tasmota'), {'tele/#', 'stat/#'})
+        self.assertEqual(self.check_config('mapping = "shelly"\nfilters = ["+/+/events/rpc", "+/status/+"]').returncode, 0)
 
     def test_a_file_still_extends_shellys_patterns_by_their_text(self):
         for pattern, topic, key in (
@@ -124,7 +122,7 @@ class Subscriptions(Trying):
             ('shellies/{device}/events/rpc', 'shellies/floor1/kitchen/events/rpc', 'SITE/floor1/kitchen'),
             ('shellies/{device}/{room}/events/rpc', 'shellies/floor1/kitchen/events/rpc', 'SITE/floor1'),
         ):
-            (event,) = self.events(self.own(f'extends = "shelly-2"\n[[topic]]\npattern = "{pattern}"'), [(topic, '{"a":1}')])
+            (event,) = self.events(self.own(f'extends = "shelly"\n[[topic]]\npattern = "{pattern}"'), [(topic, '{"a":1}')])
             self.assertEqual((event['stream'], event['key']), ('own', key))
 
     def test_a_pattern_may_have_empty_levels(self):
@@ -152,11 +150,11 @@ class Readings(Trying):
 
     def test_a_placeholder_is_no_reading(self):
         for mapping, topic, payload in (
-            ('shelly-2', 'shellies/trv/info', {'thermostats': [{'pos': -1, 'tmp': {'value': 20, 'units': 'C'}}]}),
-            ('shelly-2', 'gw/events/rpc', {'params': {'blutrv:200': {'pos': -1, 'current_C': 20}}}),
-            ('zigbee2mqtt-2', 'zigbee2mqtt/trv', {'temperature': 20, 'pi_heating_demand': 255, 'battery': 127.5}),
-            ('zigbee2mqtt-2', 'zigbee2mqtt/trv', {'local_temperature': -327.68, 'occupied_heating_setpoint': 20}),
-            ('tasmota-2', 'tele/zb/SENSOR', {'ZbReceived': {'a': {'Temperature': 20, 'BatteryPercentage': 128, 'Endpoint': 1}}}),
+            ('shelly', 'shellies/trv/info', {'thermostats': [{'pos': -1, 'tmp': {'value': 20, 'units': 'C'}}]}),
+            ('shelly', 'gw/events/rpc', {'params': {'blutrv:200': {'pos': -1, 'current_C': 20}}}),
+            ('zigbee2mqtt', 'zigbee2mqtt/trv', {'temperature': 20, 'pi_heating_demand': 255, 'battery': 127.5}),
+            ('zigbee2mqtt', 'zigbee2mqtt/trv', {'local_temperature': -327.68, 'occupied_heating_setpoint': 20}),
+            ('tasmota', 'tele/zb/SENSOR', {'ZbReceived': {'a': {'Temperature': 20, 'BatteryPercentage': 128, 'Endpoint': 1}}}),
         ):
             events = self.values(mapping, [(topic, json.dumps(payload))]).values()
             self.assertEqual([one for event in events for one in event.values() if isinstance(one, int | float)], [20], payload)
@@ -182,26 +180,25 @@ class Readings(Trying):
         names = 'sensor.yesterday', 'sensor.day', 'sensor.monthly', 'sensor.export'
         own = write_text(
             self.folder / 'own.toml',
-            'mapping = 1\nname = "own"\nextends = "homeassistant-5"\n[entities]\n'
+            'mapping = 1\nname = "own"\nextends = "homeassistant"\n[entities]\n'
             'returned = ["*.export"]\ncounters = ["sensor.day"]\n',
         )
         for mapping, expected, told in (
-            ('homeassistant-4', [counter] * 4, 'change to homeassistant-5: sensor.day, sensor.yesterday'),
-            ('homeassistant-5', [amount, amount, counter, counter], '`counters`: sensor.day, sensor.yesterday'),
+            ('homeassistant', [amount, amount, counter, counter], '`counters`: sensor.day, sensor.yesterday'),
             (own, [amount, counter, counter, {'energy_returned_wh': 10200}], '`counters`: sensor.yesterday'),
         ):
             values = self.values(mapping, messages)
             self.assertEqual([values[name] for name in names], expected)
-            self.assertEqual('battery_percent' in values['sensor.cell'], mapping == 'homeassistant-4')
+            self.assertNotIn('battery_percent', values['sensor.cell'])
             self.assertIn(told, self.told)
 
     def test_a_thermostat_without_a_unit_is_named_until_the_mapping_gives_one(self):
         messages = ('homeassistant/climate/hall/config', '{"curr_temp_t":"t"}'), ('t', '68')
-        self.assertNotIn('temperature_c', self.values('homeassistant-5', messages)['climate.hall/temperature'])
+        self.assertNotIn('temperature_c', self.values('homeassistant', messages)['climate.hall/temperature'])
         self.assertIn('`temperature_unit`: climate.hall/temperature', self.told)
         own = write_text(
             self.folder / 'own.toml',
-            'mapping = 1\nname = "own"\nextends = "homeassistant-5"\n[entities]\ntemperature_unit = "F"\n',
+            'mapping = 1\nname = "own"\nextends = "homeassistant"\n[entities]\ntemperature_unit = "F"\n',
         )
         self.assertEqual(self.values(own, messages), {'climate.hall/temperature': {'temperature_c': 20}})
         self.assertNotIn('temperature_unit', self.told)
@@ -209,7 +206,7 @@ class Readings(Trying):
     def test_a_sparkplug_node_is_named_until_its_birth_gives_the_names(self):
         data = 'spBv1.0/plant/NDATA/line', bytes.fromhex('1204 1001 5007 1801')  # alias 1 is 7; seq 1
         birth = 'spBv1.0/plant/NBIRTH/line', bytes.fromhex('1209 0a0174 1001 2003 5007 1800')  # alias 1 is the Int32 `t`
-        self.assertIn('plant/line/alias/1', self.values('sparkplug-2', [data]))
+        self.assertIn('plant/line/alias/1', self.values('sparkplug', [data]))
         self.assertRegex(self.told, 'metrics are unknown.*Rebirth`: plant/line\n')
-        self.assertIn('plant/line/metric/t', self.values('sparkplug-2', [data, birth, data]))
+        self.assertIn('plant/line/metric/t', self.values('sparkplug', [data, birth, data]))
         self.assertNotIn('unknown', self.told)

@@ -5,8 +5,8 @@ have. Then they get a good one, while sites are killed at each step, and so are 
 version cannot be replayed. Every event arrives once, and a killed site needs nothing but its service's restart.
 The other classes have few sites. `./run e2e upgrade Choice` shows what the command says and pays for, `Mistakes` a bad
 version that is repeated, skipped and withdrawn, and `Repair` a version that could not upgrade again, and damaged files.
-`Late` has versions that crash after their trial or map nothing, `Withdrawn` withdraws one at each step, and `From06`
-upgrades real agents of 0.6, which it builds from git or takes from `--old DIR`. `Thin` upgrades over 2 KB/s.
+`Late` has versions that crash after their trial or map nothing, `Withdrawn` withdraws one at each step, and `Outage`
+loses the gateway during a trial. `Thin` upgrades over 2 KB/s.
 `Copies` puts back a log that lacks a withdrawal.
 """
 
@@ -22,8 +22,7 @@ import time
 import pytest
 from procs import port_answers, say
 
-from tests.broker.upgrading import build_release
-from tests.cli.managed_world import TIMEOUT, Traffic, mapping
+from tests.cli.managed_world import TIMEOUT, mapping
 from tests.e2e.fleet_upgrade_world import GOOD, INSTALLED, UpgradeWorld
 from tests.e2e.logs import AHEAD
 from tests.e2e.upgrade_estate import ProxyLink
@@ -434,51 +433,17 @@ class Copies(UpgradeWorld):
         self.assertFalse(self.has_alert())
 
 
-@pytest.mark.apart
-class From06(BadVersions):
-    def released_agent(self):
-        released = self.args.old or build_release('a06554df', ('edgelog-agent',)) or self.skipTest('needs 0.6 in git, or --old')
-        return shutil.copy(released / 'edgelog-agent', self.folder / 'agent-0.6')
-
-    def test_an_outage_repeats_the_trial_under_either_launcher(self):
-        sites = self.add_site('a1'), self.add_site('a2', program=self.released_agent())
-        good = self.scripted_release(GOOD)
+class Outage(UpgradeWorld):
+    def test_an_outage_repeats_the_trial(self):
+        site, good = self.add_site('a1'), self.scripted_release(GOOD)
         with self.start_traffic() as traffic:
-            for site in sites:  # Offline sites get their orders at the same time.
-                site.process.stop()
-                self.until(lambda site=site: not self.is_online(site.name), f'{site.name} is offline')
+            site.process.stop()
+            self.until(lambda: not self.is_online('a1'), 'a1 is offline')
             self.end_upgrade(self.begin_upgrade(good, '--yes', '--allow-idle', trial='30s'), 3)
-            for site in sites:
-                site.process.start()
-            self.until(lambda: all((site.data / 'upgrade-spare/offer').exists() for site in sites), 'both have rehearsed')
+            site.process.start()
+            self.until((site.data / 'upgrade-spare/offer').exists, 'it has rehearsed')
             self.server.gateway.kill()
-            self.until(lambda: 'is tried again later' in sites[0].log() and 'repeats the trial' in sites[1].log(), 'both repeat')
+            self.until(lambda: 'is tried again later' in site.log(), 'it postpones the trial')
             self.server.gateway.start()
-            self.await_version(GOOD, sites)
+            self.await_version(GOOD, [site])
         self.assert_each_event_once(traffic)
-
-    def test_an_input_that_always_refused_fails_no_trial_and_excuses_no_other(self):
-        rubbish = self.subscriber('rubbish', self.folder / 'absent.toml', 'filters = ["events/+/rubbish"]')
-        (self.folder / 'absent.toml').write_text(mapping(event='has = ["absent"]'))
-        self.add_site('a1', settings=rubbish, program=self.released_agent())
-        device, bad = self.device(), self.refusing_release('10.1.0')
-        with self.start_traffic(), Traffic(lambda number: self.publish(device, 'events/doors/rubbish', {'n': number}), 0.5):
-            failure = bad, 1, 'input site: it has refused'
-            for archive, code, outcome in failure, failure, (self.scripted_release(GOOD), 0, '1 applied'):
-                enough = len(self.records('edgelog.dead-letters')) + 20
-                self.until(lambda enough=enough: len(self.records('edgelog.dead-letters')) > enough, 'it makes dead letters')
-                self.assertIn(outcome, self.upgrade(code, archive, '--yes'))
-
-    def test_released_launchers_take_upgrades_and_one_that_dies_stops_them(self):
-        old = self.released_agent()
-        first, second = (self.add_site(name, program=old) for name in ('a1', 'a2'))
-        with self.start_traffic():
-            self.assertIn('input site: it has refused', self.upgrade(1, self.refusing_release('10.1.0'), '--yes'))
-            self.withdraw_after_rehearsal(first, '10.2.0')
-            output = self.upgrade(0, self.scripted_release(GOOD), '--yes')
-            self.assertRegex(output, '(?s)launcher of 0.6 cannot go back.*2 sites: a1, a2.*in all: 2 applied')
-            bad = self.scripted_release('11.1.0', CRASHES_LATE)
-            self.assertIn('1 not sent', self.end_upgrade(self.begin_upgrade(bad, '--yes', '--wait', '1m', trial='30s'), 1))
-            self.assertIn('1 not sent', self.upgrade(1, bad, '--yes', '--wait', '1s'))
-            self.upgrade(3, self.scripted_release('11.2.0'), '--yes')
-            self.await_version('11.2.0', [second])

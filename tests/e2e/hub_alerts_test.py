@@ -48,9 +48,9 @@ class HubAlerts(harness.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         own = write_text(
             self.folder / 'ams.toml',
-            'mapping = 1\nname = "ams"\nextends = "homeassistant-5"\n[entities]\ndetectors = ["esp/heat"]\n',
+            'mapping = 1\nname = "ams"\nextends = "homeassistant"\n[entities]\ndetectors = ["esp/heat"]\n',
         )
-        write_text(config, config.read_text().replace('"homeassistant-5"', f'"{own}"'))
+        write_text(config, config.read_text().replace('mapping = "homeassistant"', f'mapping = "{own}"'))
         self.agent = self.start('agent', self.bin / 'edgelog-agent', '--config', write_text(config, config.read_text() + more))
         until(lambda: self.agent.must_run() or ready(self.admin), 'the agent is ready')
 

@@ -86,7 +86,8 @@ class Sample(harness.TestCase):
         self.start('site', find_mosquitto(), '-c', mosquitto.write_site(self.folder / 'site', port)['conf'])
         until(lambda: port_answers(port), 'the site has its MQTT server')
         inputs = '[[input]]\n'.join(
-            f'name = "{name}"\nmapping = "{name}"\nport = {port}\n' for name in ('json', 'homeassistant-4')
+            f'name = "{name}"\nmapping = "{mapping}"\nport = {port}\n'
+            for name, mapping in (('json', 'json'), ('homeassistant-4', 'homeassistant-5'))
         )
         config = agent_config(
             self.folder / 'agent.toml',

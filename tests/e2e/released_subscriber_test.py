@@ -52,7 +52,8 @@ class Subscriber(harness.TestCase):
         self.start('mosquitto', find_mosquitto(), '-c', mosquitto.write_site(self.folder / 'site', port)['conf'])
         stack.start(120)
         inputs = ''.join(
-            f'[[input]]\nname = "{name}"\nmapping = "{name}"\nport = {port}\n' for name in ('json', 'homeassistant-3')
+            f'[[input]]\nname = "{name}"\nmapping = "{mapping}"\nport = {port}\n'
+            for name, mapping in (('json', 'json'), ('homeassistant-3', 'homeassistant-5'))
         )
         config = write_text(self.folder / 'agent.toml', 'id = "a1"\nsite = "north"\n' + inputs)
         agent = Agent(

@@ -39,7 +39,7 @@ class NamedDetector(ManagedWorld):
 
         example = re.search(r'(?s)    mapping = 1.*?not_detectors.*?\n', (harness.ROOT / 'docs/connect/hubs.md').read_text())[0]
         own = write_text(self.folder / 'ams.toml', textwrap.dedent(example))
-        write_text(site.config, site.config.read_text().replace('homeassistant-5', str(own)))
+        write_text(site.config, site.config.read_text().replace('mapping = "homeassistant"', f'mapping = "{own}"'))
         self.restart(site)
         self.announce('g', 'Shed')
         self.announce('k', 'Pantry', 'smoke')

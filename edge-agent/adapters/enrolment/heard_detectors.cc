@@ -21,7 +21,7 @@ Restart them once the agent runs, and check with `edgelog device list --show det
 }  // namespace
 
 HeardDetectors::HeardDetectors() {
-  mapping_.entities = {"homeassistant", "homeassistant", true};
+  mapping_.entities = {"homeassistant", "homeassistant"};
   entities_.announced().use(mapping_);
 }
 

@@ -114,7 +114,7 @@ Status plan_new_input(ListenPlan& plan, const std::string& content, std::uint16_
 Status plan_known_input(ListenPlan& plan, const config::Table& input) {
   const config::Endpoint listen = endpoint_in(input, "listen");
   plan.input = input.text("name", "mqtt-proxy");
-  plan.mapping = input.text("mapping", "plain-json");
+  plan.mapping = input.text("mapping", "json");
   plan.host = listen.host;
   plan.port = listen.port;
   plan.tls = input.has("certificate_file");

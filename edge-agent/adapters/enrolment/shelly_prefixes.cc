@@ -4,11 +4,8 @@
 
 #include <algorithm>
 
-#include "edge-agent/mapping/mapping_file.h"
-#include "edge-agent/mapping/mapping_options.h"
 #include "edge-agent/mapping/mapping_secrets.h"
 #include "edge-agent/mapping/topic_filters.h"
-#include "edge-agent/mappings/shipped.h"
 
 namespace edgelog::agent {
 namespace {
@@ -22,16 +19,6 @@ std::string neighbours_of(std::string_view prefix) {
   return levels;
 }
 
-// An input may name a file that is missing or wrong; the agent says so when it starts.
-Result<Mapping> shelly_mapping_of(const config::Table& input) {
-  const std::string name = input.text("mapping", "shelly-2");
-  const auto shipped = find_shipped_mapping(name);
-  if (!shipped) return load_mapping(input.locate(name), find_shipped_mapping);
-  const auto document = config::Document::from_text(*shipped, name + ".toml");
-  TRY(document);
-  return read_mapping(*document, find_shipped_mapping);
-}
-
 }  // namespace
 
 std::string_view find_shelly_prefix(std::string_view topic, std::string_view payload) {
@@ -39,14 +26,6 @@ std::string_view find_shelly_prefix(std::string_view topic, std::string_view pay
   const bool is_of_another = fits_any({"homeassistant/*", "zigbee2mqtt/*", "zwave/*", "events/*"}, topic);
   if (is_of_another || !topic.ends_with(shelly_online) || (payload != "true" && payload != "false")) return {};
   return topic.substr(0, topic.size() - shelly_online.size());
-}
-
-std::vector<std::string> shelly_filters_of(const config::Table& input) {
-  if (std::vector<std::string> own = input.texts("filters", {}); !own.empty()) return own;
-  auto mapping = shelly_mapping_of(input);
-  MappingOptions options;
-  options.base_topic = input.text("base_topic", "");
-  return mapping && apply_options(options, *mapping) ? mapping->filters() : std::vector<std::string>();
 }
 
 bool covers_shelly(const std::vector<std::string>& filters, std::string_view prefix) {

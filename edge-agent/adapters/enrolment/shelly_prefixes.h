@@ -6,16 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "common/config/table.h"
-
 namespace edgelog::agent {
 
 // The prefix of the Shelly that this message comes from, or nothing. A detector sleeps for hours, so its retained
 // `online` has to suffice.
 std::string_view find_shelly_prefix(std::string_view topic, std::string_view payload);
-
-// What an input with Shelly's mapping subscribes to. Of an absent table, the default.
-std::vector<std::string> shelly_filters_of(const config::Table& input);
 
 bool covers_shelly(const std::vector<std::string>& filters, std::string_view prefix);
 

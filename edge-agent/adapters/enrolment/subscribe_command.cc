@@ -44,7 +44,7 @@ Flags:
   --data DIR            DATA itself
   --no-start            do not restart the service edgelog-agent
 
-Exit codes: 0 done, 1 failed, 2 refused.
+Exit codes: 0 done, 1 failed or some senders are left out, 2 refused.
 )";
 
 Result<io::MqttOptions> server_to_subscribe(const enrol::Form& given) {
@@ -121,6 +121,12 @@ bool suits_packaged_input(const io::MqttOptions& server) {
   return (server.host == "127.0.0.1" || server.host == "localhost") && server.port == 1883 && server.user.empty();
 }
 
+Status apply_new_inputs(bool restarts) {
+  if (restarts && !start_service()) return service_failure();
+  fmt::print("{}\n", restarts ? "Restarted the service edgelog-agent." : "The agent subscribes at its next start.");
+  return Ok{};
+}
+
 Status subscribe_site(const std::string& file, const enrol::Form& given) {
   const auto wait = config::parse_duration(given.text("wait").empty() ? "3s" : given.text("wait"));
   if (!wait) return Error{Code::invalid, "--wait: expected a duration such as 30s"};
@@ -157,12 +163,12 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
     fmt::print("Removed the packaged input site, which has never had a server.\n");
   fmt::print("{}\n{}{}\n", plan->report, detectors.report(), plan->advice);
 
-  if (plan->inputs.empty() && password_file.empty()) return Ok{};
   const bool restarts = (root.has("id") || enrolment_files(data).may_exist()) && file == installed_config &&
                         given.text("data").empty() && given.text("no_start").empty() && can_control_service();
-  if (restarts && !start_service()) return service_failure();
-  fmt::print("{}\n", restarts ? "Restarted the service edgelog-agent." : "The agent subscribes at its next start.");
-  return Ok{};
+  const Status applied = plan->inputs.empty() && password_file.empty() ? Status(Ok{}) : apply_new_inputs(restarts);
+  if (plan->missed.empty()) return applied;
+  fmt::print("\n{}", plan->missed);
+  return applied ? Status(Error{Code::io, "the agent does not read every sender; see above"}) : applied;
 }
 
 }  // namespace

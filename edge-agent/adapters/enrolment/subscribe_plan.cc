@@ -4,18 +4,17 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 
 #include "common/text/printable.h"
+#include "edge-agent/adapters/enrolment/input_topics.h"
+#include "edge-agent/adapters/enrolment/inputs_max.h"
 #include "edge-agent/adapters/enrolment/same_machine.h"
 #include "edge-agent/adapters/enrolment/shelly_prefixes.h"
-#include "edge-agent/mapping/hubs/announcement.h"
-#include "edge-agent/mapping/mapping_secrets.h"
+#include "edge-agent/mapping/topic_filters.h"
 
 namespace edgelog::agent {
 namespace {
-
-constexpr std::size_t seen_senders_max = 16, shelly_prefixes_max = 10'000;
-constexpr std::string_view announced_mapping = "homeassistant-5", shelly_mapping = "shelly-2";
 
 constexpr std::string_view mosquitto_advice = R"(
 So that messages wait while the agent is away, Mosquitto needs these lines and a restart.
@@ -27,23 +26,6 @@ On Debian, put them into /etc/mosquitto/conf.d/edgelog.conf:
   max_inflight_messages 1000
   upgrade_outgoing_qos true
 Remove any line with queue_qos0_messages, which can hold back alarms after a long queue.
-)";
-constexpr std::string_view zigbee_advice = R"(
-In Zigbee2MQTT's configuration.yaml, add these to the sections that it has, and restart it:
-  device_options: {qos: 1, retain: true}
-  advanced: {last_seen: ISO_8601}
-  availability: {enabled: true}
-)";
-constexpr std::string_view home_assistant_advice = R"(
-In Home Assistant's configuration.yaml, with the base_topic that you have:
-  mqtt_statestream: {base_topic: homeassistant, publish_attributes: true, publish_timestamps: true}
-In the options of its MQTT integration, give the birth and the will message QoS 1, and retain both.
-)";
-constexpr std::string_view zwave_advice = R"(
-In the settings of Z-Wave JS UI:
-  MQTT: QoS 1 and Retain
-  Gateway: the payload type JSON Time-Value
-  Home Assistant: MQTT Discovery and Retained Discovery
 )";
 
 bool is_at_server(const config::Table& input, const io::MqttOptions& server) {
@@ -60,7 +42,7 @@ std::string family_of(std::string_view mapping) {
 }
 
 std::string mapping_family_of(const config::Table& input) {
-  std::string mapping = input.text("mapping", "plain-json");
+  std::string mapping = input.text("mapping", "json");
   if (const auto file = config::Document::from_file(input.locate(mapping)))
     mapping = file->root().text("extends", file->root().text("name", ""));
   return family_of(mapping);
@@ -68,15 +50,12 @@ std::string mapping_family_of(const config::Table& input) {
 
 bool reads_sender(const config::Table& input, const SeenSender& sender) {
   const std::string family = family_of(sender.mapping), base = input.text("base_topic", family);
-  // One FullTopic can be written in many ways, and a second input would store its messages twice.
-  if (family == "tasmota" && !sender.base_topic.empty() && input.has("base_topic"))
-    return mapping_family_of(input) == family;
   return mapping_family_of(input) == family &&
          (sender.mapping == announced_mapping || base == (sender.base_topic.empty() ? family : sender.base_topic));
 }
 
 bool is_hub_sender(const SeenSender& sender) {
-  return sender.mapping == announced_mapping || sender.mapping == "zigbee2mqtt-2";
+  return sender.mapping == announced_mapping || sender.mapping == "zigbee2mqtt";
 }
 
 std::string name_of_input(const config::Table& input) { return input.text("name", input.text("kind", "mqtt")); }
@@ -105,17 +84,13 @@ std::string doubling_warning(const config::Table& input, const SeenSender& sende
       sender.mapping, name_of_input(input), input.text("host", "127.0.0.1"), input.integer("port", 1883));
 }
 
-// The line that an input needs for these prefixes. It is empty if the input gets them already.
-std::string filters_line(const config::Table& input, const std::set<std::string>& prefixes) {
-  const std::vector<std::string> present = shelly_filters_of(input);
-  std::vector<std::string> needed = with_shelly_prefixes(present, prefixes);
-  if (needed == present) return {};
-  for (std::string& filter : needed) filter = config::write_text(filter);
-  return fmt::format("filters = [{}]\n", fmt::join(needed, ", "));
+// It is empty if the input has these filters already.
+std::string filters_line(const std::vector<std::string>& present, const std::vector<std::string>& needed) {
+  return needed == present ? "" : fmt::format("filters = {}\n", config::write_texts(needed));
 }
 
 std::string subscriber_table(const std::string& name, const SeenSender& sender, const io::MqttOptions& server,
-                             const std::string& password_file, const std::set<std::string>& shelly_prefixes) {
+                             const std::string& password_file, const std::string& filters) {
   std::string table = "\n[[input]]\n";
   const auto add = [&](std::string_view key, const std::string& value) {
     if (!value.empty()) table += fmt::format("{} = {}\n", key, config::write_text(value));
@@ -124,7 +99,7 @@ std::string subscriber_table(const std::string& name, const SeenSender& sender, 
   add("kind", "mqtt");
   add("mapping", std::string(sender.mapping));
   add("base_topic", sender.base_topic);
-  if (sender.mapping == shelly_mapping) table += filters_line(config::Document::empty("").root(), shelly_prefixes);
+  table += filters;
   add("host", server.host);
   table += fmt::format("port = {}\n", server.port);
   add("user", server.user);
@@ -151,108 +126,184 @@ std::set<std::string> unread_shellies(std::set<std::string> prefixes, const std:
   for (const config::Table& input : inputs) {
     if (!is_shelly_input(input)) continue;
     if (input.text("kind", "mqtt") != "mqtt") return {};
-    const std::vector<std::string> filters = shelly_filters_of(input);
+    const std::vector<std::string> filters = topics_of_input(input).filters;
     std::erase_if(prefixes, [&](const std::string& prefix) { return covers_shelly(filters, prefix); });
   }
   return prefixes;
 }
 
-std::string kept_input_report(const config::Table& input, const std::set<std::string>& unread) {
-  std::string report = fmt::format("Kept the input {}, which has the mapping {}.\n", name_of_input(input),
-                                   input.text("mapping", "plain-json"));
-  if (unread.empty() || !is_shelly_input(input)) return report;
-  return report + fmt::format(
-                      "  It misses the messages and alarms of {}{}, which looks like a Shelly.\n"
-                      "  Give it the mapping {} or one that extends it, set this line, and restart the agent:\n  {}",
-                      text::printable(*unread.begin()),
-                      unread.size() > 1 ? fmt::format(" (and {} more)", unread.size() - 1) : "", shelly_mapping,
-                      filters_line(input, unread));
+std::string missed_senders(const std::string& first, std::size_t count) {
+  return fmt::format("The agent misses the messages and alarms of {}{}", text::printable(first),
+                     count > 1 ? fmt::format(" (and {} more)", count - 1) : "");
 }
 
-void recognise_tasmota(std::string_view topic, SeenSenders& seen) {
-  if (fits_any({"tele/*/LWT"}, topic))
-    seen.insert({"Tasmota", "tasmota-2"});
-  else if (const std::size_t tele = topic.find("/tele/");
-           tele != 0 && tele != std::string_view::npos && topic.ends_with("/LWT"))
-    seen.insert({"Tasmota", "tasmota-2",
-                 topic.ends_with("/tele/LWT") ? "%topic%/%prefix%/" : std::string(topic.substr(0, tele))});
-}
-
-}  // namespace
-
-void recognise_sender(std::string_view topic, std::string_view payload, Survey& survey) {
-  if (!is_followable(topic) || topic.find_first_of("{}") != std::string_view::npos ||
-      fits_any({"*//*", "/bridge/state", "/sensor/*", "/binary_sensor/*"}, topic))
-    return;
-  if (const std::string_view prefix = find_shelly_prefix(topic, payload);
-      !prefix.empty() && survey.shelly_prefixes.size() < shelly_prefixes_max)
-    survey.shelly_prefixes.emplace(prefix);
-  SeenSenders& seen = survey.senders;
-  if (seen.size() >= seen_senders_max) return;
-  const auto base_before = [&](std::string_view mark, std::string_view usual) {
-    const std::string_view base = topic.substr(0, topic.rfind(mark));
-    return std::string(base == usual ? "" : base);
-  };
-  if (topic.ends_with("/bridge/state") && !topic.starts_with("homeassistant/"))
-    seen.insert({"Zigbee2MQTT", "zigbee2mqtt-2", base_before("/bridge/state", "zigbee2mqtt"), zigbee_advice});
-  if (topic == "homeassistant/status") seen.insert({"Home Assistant", announced_mapping, "", home_assistant_advice});
-  for (const std::string_view domain : {"/sensor/", "/binary_sensor/"})
-    if (topic.find(domain) != std::string_view::npos &&
-        fits_any({"*/last_changed", "*/friendly_name", "homeassistant/*/state"}, topic))
-      seen.insert({"Home Assistant", announced_mapping, base_before(domain, "homeassistant"), home_assistant_advice});
-  if (fits_any({"*/_CLIENTS/ZWAVE_GATEWAY-*"}, topic))
-    seen.insert({"Z-Wave JS UI", announced_mapping, "", zwave_advice});
-  if (fits_any({"homeassistant/*/config"}, topic)) seen.insert({"devices that announce themselves", announced_mapping});
-  recognise_tasmota(topic, seen);
-  if (fits_any({"shellies/*", "shelly*/online"}, topic)) seen.insert({"Shelly", shelly_mapping});
-  if (fits_any({"events/*/*"}, topic)) seen.insert({"JSON below events/", "json"});
-}
-
-Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::MqttOptions& server,
-                                       const std::string& password_file, const Survey& survey) {
-  std::vector<config::Table> inputs = root.tables("input");
-  std::set<std::string> names;
-  for (const config::Table& input : inputs) names.insert(name_of_input(input));
-  std::erase_if(inputs, [&](const config::Table& input) { return !is_at_server(input, server); });
-  const std::set<std::string> unread = unread_shellies(survey.shelly_prefixes, inputs);
-  SeenSenders seen = survey.senders;
-  if (!unread.empty()) seen.insert({"Shelly", shelly_mapping});
-  SubscribePlan plan;
-  plan.advice = mosquitto_advice;
-  for (std::set<std::string_view> titles; const SeenSender& one : seen) {
-    if (!titles.insert(one.title).second) continue;
-    plan.report += fmt::format("Found {}.\n", one.title);
-    plan.advice += one.advice;
+class SubscribePlanner {
+ public:
+  SubscribePlanner(const config::Table& root, const io::MqttOptions& server, const std::string& password_file)
+      : root_(root), server_(server), password_file_(password_file), inputs_(root.tables("input")) {
+    for (const config::Table& input : inputs_) names_.insert(name_of_input(input));
+    std::erase_if(inputs_, [&](const config::Table& input) { return !is_at_server(input, server); });
   }
-  for (const SeenSender& sender : one_for_each_input(seen)) {
-    const auto known =
-        std::ranges::find_if(inputs, [&](const config::Table& one) { return reads_sender(one, sender); });
-    if (known != inputs.end() && is_hub_sender(sender) && known->text("kind", "") == "mqtt-proxy")
+
+  Result<SubscribePlan> make(const Survey& survey) {
+    shellies_ = unread_shellies(survey.shelly_prefixes, inputs_);
+    SeenSenders seen = survey.senders;
+    if (!shellies_.empty()) seen.insert({"Shelly", shelly_mapping});
+    name_senders(seen);
+    if (!survey.tasmotas.empty()) plan_.report += "Found Tasmota.\n";
+    senders_ = one_for_each_input(seen);
+    for (const SeenSender& sender : senders_) TRY(plan_sender(sender));
+    check_statestreams(seen);
+    plan_tasmotas(survey.tasmotas);
+    if (survey.is_cut_off)
+      plan_.missed += fmt::format("The agent may miss senders beyond the first {} of a kind.\n", seen_of_a_kind_max);
+    const auto lacks_input = [](const config::Table& command) { return !command.has("input"); };
+    if (!plan_.inputs.empty() && names_.size() > 1 && std::ranges::any_of(root_.tables("command"), lacks_input))
+      return Error{Code::invalid, "with several inputs, each [[command]] table needs the key `input`; add that first"};
+    for (const config::Table& input : inputs_)
+      if (!server_.user.empty() && input.text("kind", "mqtt") == "mqtt" && !input.has("user"))
+        plan_.report +=
+            fmt::format("The input {} has no login at this server: give it one, or remove it.\n", name_of_input(input));
+    return std::move(plan_);
+  }
+
+ private:
+  void name_senders(const SeenSenders& seen) {
+    plan_.advice = mosquitto_advice;
+    for (std::set<std::string_view> titles; const SeenSender& one : seen) {
+      if (!titles.insert(one.title).second) continue;
+      plan_.report += fmt::format("Found {}.\n", one.title);
+      plan_.advice += one.advice;
+    }
+  }
+
+  Status plan_sender(const SeenSender& sender) {
+    const auto known = std::ranges::find_if(inputs_, [&](const auto& one) { return reads_sender(one, sender); });
+    const bool lacks_shellies = sender.mapping == shelly_mapping && !shellies_.empty();
+    if (known == inputs_.end()) {
+      const auto usual = lacks_shellies ? topics_of_new_input(std::string(shelly_mapping), "") : InputTopics{};
+      add_input(sender,
+                lacks_shellies ? filters_line(usual.filters, with_shelly_prefixes(usual.filters, shellies_)) : "");
+      return Ok{};
+    }
+    if (is_hub_sender(sender) && known->text("kind", "") == "mqtt-proxy")
       return Error{Code::invalid, fmt::format("the proxy {} has a mapping like {}, so messages would be stored twice; "
                                               "docs/connect/hubs.md says how to move a hub from behind the proxy",
                                               name_of_input(*known), sender.mapping)};
-    if (known != inputs.end()) {
-      plan.report += kept_input_report(*known, unread);
-      continue;
+    keep_input(*known);
+    if (!lacks_shellies) return Ok{};
+    const std::vector<std::string> present = topics_of_input(*known).filters;
+    ask_for_filters(missed_senders(*shellies_.begin(), shellies_.size()) + ", which looks like a Shelly", *known,
+                    filters_line(present, with_shelly_prefixes(present, shellies_)));
+    return Ok{};
+  }
+
+  // An input reads one Statestream, and a second one would store all that announces itself twice.
+  void check_statestreams(const SeenSenders& seen) {
+    const auto planned = std::ranges::find(senders_, announced_mapping, &SeenSender::mapping);
+    if (planned == senders_.end()) return;
+    std::set<std::string> unread;
+    for (const SeenSender& one : seen)
+      if (one.mapping == announced_mapping && !one.base_topic.empty()) unread.insert(one.base_topic);
+    bool is_new = true;
+    for (const config::Table& input : inputs_)
+      if (reads_sender(input, *planned)) {
+        is_new = false;
+        unread.erase(topics_of_input(input).mapping.entities.statestream);
+      }
+    if (is_new) unread.erase(planned->base_topic);
+    for (const std::string& base : unread)
+      plan_.missed += missed_senders("the Statestream below " + base, 1) +
+                      ". Give it and the input with the mapping homeassistant one base_topic.\n";
+  }
+
+  // One FullTopic can be written in many ways, so this asks each input's mapping.
+  void plan_tasmotas(std::set<TasmotaDevice> unread) {
+    std::vector<std::string> taken;
+    for (const config::Table& input : inputs_) {
+      if (mapping_family_of(input) != tasmota_mapping) continue;
+      const InputTopics topics = topics_of_input(input);
+      check_tasmota_input(input, topics, unread);
+      taken.insert(taken.end(), topics.filters.begin(), topics.filters.end());
     }
-    if (const auto other = reader_elsewhere(root, server, sender, one_for_each_input(seen))) {
-      plan.report += doubling_warning(*other, sender);
-      continue;
+    std::map<std::string, std::vector<TasmotaDevice>> by_base_topic;
+    for (const TasmotaDevice& device : unread) by_base_topic[device.base_topic()].push_back(device);
+    for (const auto& [base_topic, devices] : by_base_topic) add_tasmota_input(base_topic, devices, taken);
+  }
+
+  // Takes the devices for which its mapping has rules out of `unread`. A proxy gets all that passes through it.
+  void check_tasmota_input(const config::Table& input, const InputTopics& topics, std::set<TasmotaDevice>& unread) {
+    std::vector<std::string> needed = topics.filters, missed;
+    const auto is_its_own = [&](const TasmotaDevice& device) {
+      if (!topics.has_rule_for(device.readings_topic())) return false;
+      if (input.text("kind", "mqtt") != "mqtt" || device.completed(topics.filters) == topics.filters) return true;
+      needed = device.completed(std::move(needed));
+      missed.push_back(device.name());
+      return true;
+    };
+    if (std::erase_if(unread, is_its_own) > 0) keep_input(input);
+    if (!missed.empty())
+      ask_for_filters(missed_senders(missed.front(), missed.size()) + ", or of Zigbee devices behind it", input,
+                      filters_line(topics.filters, needed));
+  }
+
+  void add_tasmota_input(const std::string& base_topic, const std::vector<TasmotaDevice>& devices,
+                         const std::vector<std::string>& taken) {
+    const InputTopics usual = topics_of_new_input(std::string(tasmota_mapping), base_topic);
+    std::vector<std::string> needed = usual.filters;
+    for (const TasmotaDevice& device : devices) needed = device.completed(std::move(needed));
+    const auto is_doubled = [&](const std::string& theirs) {
+      return std::ranges::any_of(needed, [&](const std::string& ours) { return filter_covers(ours, theirs); });
+    };
+    if (usual.has_rule_for(devices.front().readings_topic()) && std::ranges::none_of(taken, is_doubled))
+      return add_input({{}, tasmota_mapping, base_topic}, filters_line(usual.filters, needed));
+    plan_.missed += missed_senders(devices.front().name(), devices.size()) +
+                    ". Add an input with its FullTopic as base_topic by hand: docs/connect/mappings.md.\n";
+  }
+
+  void add_input(const SeenSender& sender, const std::string& filters) {
+    if (const auto other = reader_elsewhere(root_, server_, sender, senders_)) {
+      plan_.missed += doubling_warning(*other, sender);
+      return;
+    }
+    if (names_.size() >= inputs_max) {
+      plan_.missed +=
+          fmt::format("{}: a site has at most {} inputs.\n",
+                      missed_senders(fmt::format("{} below {}", sender.mapping, sender.base_topic), 1), inputs_max);
+      return;
     }
     std::string name = family_of(sender.mapping);
-    for (int number = 2; !names.insert(name).second; ++number)
+    for (int number = 2; !names_.insert(name).second; ++number)
       name = fmt::format("{}-{}", family_of(sender.mapping), number);
-    plan.inputs += subscriber_table(name, sender, server, password_file, unread);
-    plan.report += fmt::format("Added the input {} with the mapping {}.\n", name, sender.mapping);
+    plan_.inputs += subscriber_table(name, sender, server_, password_file_, filters);
+    plan_.report += fmt::format("Added the input {} with the mapping {}.\n", name, sender.mapping);
   }
-  const auto lacks_input = [](const config::Table& command) { return !command.has("input"); };
-  if (!plan.inputs.empty() && names.size() > 1 && std::ranges::any_of(root.tables("command"), lacks_input))
-    return Error{Code::invalid, "with several inputs, each [[command]] table needs the key `input`; add that first"};
-  for (const config::Table& input : inputs)
-    if (!server.user.empty() && input.text("kind", "mqtt") == "mqtt" && !input.has("user"))
-      plan.report +=
-          fmt::format("The input {} has no login at this server: give it one, or remove it.\n", name_of_input(input));
-  return plan;
+
+  void keep_input(const config::Table& input) {
+    plan_.report += fmt::format("Kept the input {}, which has the mapping {}.\n", name_of_input(input),
+                                input.text("mapping", "json"));
+  }
+
+  void ask_for_filters(const std::string& missed, const config::Table& input, const std::string& line) {
+    plan_.missed += fmt::format("{}.\n  Set this line in the input {}, and restart the agent:\n  {}", missed,
+                                name_of_input(input), line);
+  }
+
+  const config::Table& root_;
+  const io::MqttOptions& server_;
+  const std::string& password_file_;
+  std::vector<config::Table> inputs_;  // at this server
+  std::set<std::string> names_;        // of all inputs
+  std::set<std::string> shellies_;     // the prefixes that no input gets yet
+  SeenSenders senders_;                // one for each input, without Tasmota
+  SubscribePlan plan_;
+};
+
+}  // namespace
+
+Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::MqttOptions& server,
+                                       const std::string& password_file, const Survey& survey) {
+  return SubscribePlanner(root, server, password_file).make(survey);
 }
 
 }  // namespace edgelog::agent

@@ -1,34 +1,17 @@
 #pragma once
-// What `edgelog-agent subscribe` concludes from the topics at a site's MQTT server.
-#include <set>
+// What `edgelog-agent subscribe` does about the senders that it has seen.
 #include <string>
-#include <string_view>
 
 #include "common/config/table.h"
 #include "common/mqtt/io/mqtt_options.h"
+#include "edge-agent/adapters/enrolment/survey.h"
 
 namespace edgelog::agent {
-
-struct SeenSender {
-  std::string_view title, mapping;
-  std::string base_topic = {};  // empty: the mapping's
-  std::string_view advice = {};
-  auto operator<=>(const SeenSender&) const = default;
-};
-using SeenSenders = std::set<SeenSender>;
-
-struct Survey {
-  SeenSenders senders;
-  std::set<std::string> shelly_prefixes;
-
-  bool empty() const { return senders.empty() && shelly_prefixes.empty(); }
-};
-
-void recognise_sender(std::string_view topic, std::string_view payload, Survey& survey);
 
 struct SubscribePlan {
   std::string inputs;  // to append to the agent's file
   std::string report;  // what was found
+  std::string missed;  // the senders that the agent will still not read, with the remedies
   std::string advice;  // the settings that the server and its hubs need
 };
 

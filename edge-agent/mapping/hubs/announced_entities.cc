@@ -47,8 +47,8 @@ void set_or_erase(InputNotes::Values& values, std::string_view key, std::string_
 }  // namespace
 
 void AnnouncedEntities::use(const Mapping& mapping) {
-  const bool was_literal = std::exchange(rule_, mapping.entities).literal;
-  if (mapping.secrets == secrets_ && was_literal == rule_.literal) return;
+  rule_ = mapping.entities;
+  if (mapping.secrets == secrets_) return;
   secrets_ = mapping.secrets;
   for (auto& [path, source] : sources_)
     for (Known& entity : source.entities) check(entity);
@@ -78,8 +78,6 @@ void AnnouncedEntities::check(Known& entity) const {
     entity.fault = "its value_template has none of the usual forms";
   else if (!is_followable(entity.topic()) && !is_followable_filter(entity.topic()))
     entity.fault = "its state topic has a wildcard at its end, is one for commands, or is not valid";
-  else if (!rule_.literal && (form->has_joined_guards || !is_followable(entity.topic())))
-    entity.fault = needs_literal;
   else
     entity.fault = all.get("device").size() + all.get("sensor").size() > device_name_max ? "its name is too long" : "";
 }
@@ -173,7 +171,7 @@ bool AnnouncedEntities::follows(std::string_view topic) const {
 }
 
 AnnouncedEntities::Topics AnnouncedEntities::topics() const {
-  Topics all = rule_.literal ? filters_ : Topics();
+  Topics all = filters_;
   for (const auto& one : by_topic_)
     if (is_followable(one.first)) all.insert(all.end(), one.first);
   return all;

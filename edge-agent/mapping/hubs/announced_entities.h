@@ -22,7 +22,7 @@ namespace edgelog::agent {
 struct ListedEntity {
   std::string_view domain;
   const Attributes& attributes;
-  EntityEvent named, named_literally;  // by the input's mapping, and by a literal one
+  EntityEvent named;
 };
 using EntityVisitor = std::function<void(const ListedEntity&)>;
 
@@ -53,15 +53,12 @@ class AnnouncedEntities {
   bool has_device(std::string_view device) const;
   // Whether an entity of this id or name needs no copy from Statestream. With `heard`, its state must have come once.
   bool covers(std::string_view id_or_name, bool heard) const;
-  // The key of the entity that only a literal mapping reads, and that would then replace such a copy.
-  std::optional<EntityEvent> replacement_of(std::string_view id_or_name) const;
   // Entities that are not stored, each with the reason.
   std::vector<std::string> unread() const;
   void visit(const EntityVisitor& visitor) const;
 
  private:
   static constexpr char former_key_note = 'F';
-  static constexpr std::string_view needs_literal = "its wildcard or value_template needs the mapping homeassistant-5";
   // What a payload says of an entity. `unknown` is stored, but is no reading.
   enum class Said : std::uint8_t { nothing, unknown, state };
 
@@ -97,7 +94,6 @@ class AnnouncedEntities {
   void note_former_key(const Known& entity, EntityStep& step) const;
   EntityEvent named_by_path(const Known& entity) const;
   EntityEvent named(const Known& entity) const;
-  EntityEvent named_literally(const Known& entity) const;
   std::vector<std::string_view> filters_for(std::string_view topic) const;  // announced with `+`
 
   void read_at(std::string_view topic, std::string_view payload, bool old, EntityStep& step);

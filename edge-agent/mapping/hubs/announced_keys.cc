@@ -34,7 +34,6 @@ AnnouncedDevices::Identifiers AnnouncedEntities::identify(const Attributes& enti
   return all;
 }
 
-// Every mapping notes the devices, so that a change of mapping needs no new announcements.
 void AnnouncedEntities::note_device(const Source& before, AnnouncedDevices::Announced device, EntityStep& step) const {
   if (!before.entities.empty())
     for (const std::string& identifier : before.entities.front().identifiers)
@@ -76,10 +75,6 @@ void AnnouncedEntities::note_former_key(const Known& entity, EntityStep& step) c
     step.notes += InputNotes::entry(former_key_note + lasting_id(identifier, entity.attributes), key);
 }
 
-EntityEvent AnnouncedEntities::named(const Known& entity) const {
-  return rule_.literal ? named_literally(entity) : named_by_path(entity);
-}
-
 EntityEvent AnnouncedEntities::named_by_path(const Known& entity) const {
   EntityEvent event{std::string(entity.attributes.get("device")), std::string(entity.attributes.get("sensor"))};
   if (former_keys_.empty()) return event;
@@ -90,7 +85,7 @@ EntityEvent AnnouncedEntities::named_by_path(const Known& entity) const {
 }
 
 // An object id is unique only below its node id, so any further node of a device stays in the key.
-EntityEvent AnnouncedEntities::named_literally(const Known& entity) const {
+EntityEvent AnnouncedEntities::named(const Known& entity) const {
   EntityEvent event = named_by_path(entity);
   const AnnouncedDevices::Device* const device = devices_.find(entity.identifiers);
   if (device == nullptr) return event;
@@ -102,15 +97,8 @@ EntityEvent AnnouncedEntities::named_literally(const Known& entity) const {
   return event;
 }
 
-std::optional<EntityEvent> AnnouncedEntities::replacement_of(std::string_view id_or_name) const {
-  const auto found = by_name_.find(id_or_name);
-  if (found == by_name_.end()) return std::nullopt;
-  const auto entity = std::ranges::find(found->second, needs_literal, &Known::fault);
-  return entity == found->second.end() ? std::nullopt : std::optional(named_literally(**entity));
-}
-
 bool AnnouncedEntities::has_device(std::string_view device) const {
-  if (rule_.literal && devices_.has_key(device)) return true;
+  if (devices_.has_key(device)) return true;
   const auto found = by_name_.find(fmt::format("/{}", device));
   return found != by_name_.end() &&
          std::ranges::any_of(found->second, [&](const Known* one) { return named(*one).device == device; });
@@ -119,14 +107,13 @@ bool AnnouncedEntities::has_device(std::string_view device) const {
 void AnnouncedEntities::visit(const EntityVisitor& visitor) const {
   for (const auto& [path, source] : sources_)
     for (const Known& entity : source.entities)
-      if (is_ours(entity))
-        visitor({entity.attributes.get("domain"), entity.attributes, named(entity), named_literally(entity)});
+      if (is_ours(entity)) visitor({entity.attributes.get("domain"), entity.attributes, named(entity)});
 }
 
 std::vector<std::string_view> AnnouncedEntities::filters_for(std::string_view topic) const {
   std::vector<std::string_view> fitting;
   for (const std::string& filter : filters_)
-    if (rule_.literal && filter_covers(filter, topic)) fitting.emplace_back(filter);
+    if (filter_covers(filter, topic)) fitting.emplace_back(filter);
   if (!fitting.empty() && (!is_followable(topic) || names_a_secret(secrets_, topic))) fitting.clear();
   return fitting;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// What an installer has to decide about an input's entities, or to know before changing its mapping. Pure.
+// What an installer has to decide about an input's entities. Pure.
 #include <string>
 #include <string_view>
 #include <vector>

@@ -14,7 +14,7 @@ fleet::EntityShape shape_of_entity(const ListedEntity& entity, const EntitiesRul
   Attributes example = entity.attributes;
   example.set("state", example_state(entity.domain));
   if (entity.domain == "event") example.set("event_type", "press");
-  EntityEvent event = rule.literal ? entity.named_literally : entity.named;
+  EntityEvent event = entity.named;
   describe_entity(rule, entity.domain, example, event);
   fleet::EntityShape shape{site + '/' + event.key(), event.stream, {}};
   if (const auto value = json::Object::parse(event.value))
@@ -29,22 +29,12 @@ std::optional<std::vector<fleet::EntityChange>> changes_of_entities(const Entiti
   const EntitiesRule& present = entities.announced().rule();
   std::vector<fleet::EntityChange> changes;
   if (!present.used()) return changes;
-  if (!tried.used() || (present.literal && !tried.literal)) return std::nullopt;
+  if (!tried.used()) return std::nullopt;
   entities.visit([&](const ListedEntity& entity) {
     fleet::EntityChange change{shape_of_entity(entity, present, site), shape_of_entity(entity, tried, site), site};
     if (change.before != change.after) changes.push_back(std::move(change));
   });
   return changes;
-}
-
-std::string changes_by_successor(const Entities& entities, const std::string& site) {
-  EntitiesRule successor = entities.announced().rule();
-  if (successor.literal && successor.strict) return {};
-  successor.literal = successor.strict = true;
-  std::string lines;
-  if (const auto changes = changes_of_entities(entities, successor, site))
-    for (const fleet::EntityChange& change : *changes) lines.append(fleet::encode(change)).append(1, '\n');
-  return lines;
 }
 
 }  // namespace edgelog::agent

@@ -7,10 +7,8 @@
 
 namespace edgelog::agent {
 
-// Only the entities whose key, topic or fields would change. Nothing if `tried` is of an older or another family.
+// Only the entities whose key, topic or fields would change. Nothing if `tried` reads no entities.
 std::optional<std::vector<fleet::EntityChange>> changes_of_entities(const Entities& entities, const EntitiesRule& tried,
                                                                     const std::string& site);
-// Those that homeassistant-5 would bring, encoded one in a line.
-std::string changes_by_successor(const Entities& entities, const std::string& site);
 
 }  // namespace edgelog::agent

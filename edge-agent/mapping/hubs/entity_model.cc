@@ -46,7 +46,7 @@ const EntityClass* find_class(std::span<const EntityClass> classes, std::string_
   return found == classes.end() ? nullptr : &*found;
 }
 
-// The ids of its announcement are its key under homeassistant-3.
+// By its key, by the ids of its announcement, or by its key before a rename.
 bool is_named_in(const std::vector<std::string>& keys, const Attributes& entity, const EntityEvent& named) {
   if (keys.empty()) return false;
   const EntityEvent by_ids{std::string(entity.get("device")), std::string(entity.get("sensor"))};
@@ -98,9 +98,9 @@ class EntityWriter {
     const std::string_view stream = is_of_device ? entities_stream : known->stream;
     std::string_view field = is_of_device && known->name == "temperature" ? "device_temperature_c" : known->field;
     if (field == "energy_wh" && is_named_in(rule_.returned, entity_, named)) field = "energy_returned_wh";
-    if (rule_.strict && is_amount_of_period(rule_, entity_, named)) return other(stream);
+    if (is_amount_of_period(rule_, entity_, named)) return other(stream);
     // Heating systems give differences in kelvin.
-    if (rule_.literal && (unit == "K" || is_amount_without_total(entity_))) return other(stream);
+    if (unit == "K" || is_amount_without_total(entity_)) return other(stream);
     return measurement(field, "state", unit) ? stream : other(stream);
   }
 
@@ -144,7 +144,7 @@ class EntityWriter {
     const auto number = text::to_number<double>(state_as_number(entity_.get(attribute)).value_or(""));
     if (known == nullptr || !number) return false;
     const double converted = known->convert(*number);
-    if (rule_.strict && !is_possible_reading(field, converted)) return false;
+    if (!is_possible_reading(field, converted)) return false;
     if (std::isfinite(converted)) value_.raw(field, fmt::format("{}", converted));
     return std::isfinite(converted);
   }
@@ -203,16 +203,15 @@ Detects detects(const EntitiesRule& rule, const Attributes& binary_sensor, const
   const EntityClass* const known = find_class(binary_classes, binary_sensor.get("device_class"));
   if (known == nullptr || known->stream != "alarms" || fits_any(rule.not_detectors, named.key())) return Detects::no;
   if (is_named_in(rule.detectors, binary_sensor, named)) return Detects::yes;
-  if (known->name == "heat" && rule.literal)
+  if (known->name == "heat")
     return binary_sensor.get("topic").ends_with("/Heat_Alarm/Heat_sensor_status") ? Detects::yes : Detects::undecided;
   if (known->name != "moisture") return Detects::yes;
   const std::string name = named.sensor.empty() ? named.device : '.' + named.sensor;
-  const bool is_rain = fits_any({"*.rain", "*_rain", "*.raining", "*_raining", "*.rain_state*", "*_rain_state*",
-                                 "*.rain_sensor", "*_rain_sensor"},
-                                name);
-  if (!rule.literal) return is_rain ? Detects::no : Detects::yes;
-  return is_rain || fits_any({"*.rain_detected", "*_rain_detected", "*.regen", "*_regen"}, name) ? Detects::undecided
-                                                                                                 : Detects::yes;
+  const bool is_rain =
+      fits_any({"*.rain", "*_rain", "*.raining", "*_raining", "*.rain_state*", "*_rain_state*", "*.rain_sensor",
+                "*_rain_sensor", "*.rain_detected", "*_rain_detected", "*.regen", "*_regen"},
+               name);
+  return is_rain ? Detects::undecided : Detects::yes;
 }
 
 void describe_entity(const EntitiesRule& rule, std::string_view domain, const Attributes& entity, EntityEvent& event) {

@@ -188,12 +188,7 @@ bool Statestream::is_copy(const Entity& entity) const {
 void Statestream::visit(const EntityVisitor& visitor) const {
   for (const auto& [id, lasting] : lasting_) {
     const Entity entity{id, Attributes::decode(lasting)};
-    if (is_copy(entity)) continue;
-    auto replacement = announced_.replacement_of(id);
-    if (!replacement && entity.lasting.has("friendly_name"))
-      replacement = announced_.replacement_of(name_of_entity(id, entity.lasting));
-    const EntityEvent named{id, {}};
-    visitor({domain_of(id), entity.lasting, named, replacement.value_or(named)});
+    if (!is_copy(entity)) visitor({domain_of(id), entity.lasting, {id, {}}});
   }
 }
 

@@ -25,7 +25,6 @@ struct ValueTemplate {
   std::vector<Step> steps;
   std::map<std::string, std::string> words;  // replace the result, if it is among them
   std::optional<std::string> other_word;     // replaces any other result
-  bool has_joined_guards = false;            // which homeassistant-3 does not read
 };
 
 }  // namespace edgelog::agent

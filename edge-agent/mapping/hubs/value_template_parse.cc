@@ -122,9 +122,7 @@ class TemplateForms {
       std::vector<std::string> guarded;
       if (!take("value_json") || !path(guarded) || !take("is") || !take("defined")) return false;
       if (std::ranges::mismatch(guarded, made.path).in1 != guarded.end()) return false;
-      const bool goes_on = take("and");
-      made.has_joined_guards = made.has_joined_guards || goes_on || guarded != made.path;
-      if (!goes_on) break;
+      if (!take("and")) break;
     }
     std::string ignored;
     return !take("else") || take("None") || take("none") || literal(ignored);

@@ -301,7 +301,6 @@ fleet::UpgradeStatus Fetcher::status() const {
     status.state = UpgradeState::refused;
     status.reason = refusal;
   }
-  status.confirms = status.state == UpgradeState::trial;
   return status;
 }
 

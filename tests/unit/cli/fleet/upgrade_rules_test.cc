@@ -14,7 +14,10 @@ using fleet::UpgradeState;
 
 class UpgradeRules : public ::testing::Test {
  protected:
-  UpgradeRules() { site.record.emplace().report.upgrade = {"amd64", "key", "", false, {"0.9.0", 5}, "old files"}; }
+  UpgradeRules() {
+    site.record.emplace().report.upgrade = {"amd64", "key", "", false, {"0.9.0", 5}, "old files"};
+    status().falls_back = true;
+  }
   fleet::UpgradeStatus& status() { return site.record->report.upgrade; }
   std::string settled() const {
     const auto outcome = settled_without_order(site, &wanted);
@@ -73,11 +76,9 @@ TEST_F(UpgradeRules, AWithdrawalSaysWhereItMayComeTooLate) {
   site.record->report.upgrade.percent = 100;
   EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
   report(UpgradeState::trial);
-  status().confirms = true;
   EXPECT_EQ(withdrawal_outcome(site)->state, "withdrawn");
-  status().confirms = false;
   site.upgrade.reset();
-  EXPECT_EQ(withdrawal_outcome(site)->state, "under way");
+  EXPECT_FALSE(withdrawal_outcome(site));
   EXPECT_EQ(upgrade_outcome(site, wanted)->state, "called off");
 }
 

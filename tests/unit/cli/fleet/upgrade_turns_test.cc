@@ -18,6 +18,7 @@ class UpgradeTurnsOfThree : public ::testing::Test {
   }
   void add(const std::string& name) {
     sites[name].record.emplace().report.upgrade = {"amd64", "key", "", false, {"0.9.0", 5}, "old files"};
+    status(name).falls_back = true;
   }
   fleet::UpgradeStatus& status(const std::string& name) { return sites.at(name).record->report.upgrade; }
   void order(const std::string& name, UpgradeState state, const char* files = "new files") {
@@ -50,11 +51,12 @@ TEST_F(UpgradeTurnsOfThree, AFailedSiteComesFirstThenAnInterruptedWaveAndMetered
   EXPECT_EQ(turns(true).settled.at("c").state, "skipped");
 }
 
-TEST_F(UpgradeTurnsOfThree, ASiteThatCanGoBackComesFirstAndOneWithoutRoomLast) {
+TEST_F(UpgradeTurnsOfThree, ASiteThatCannotGoBackIsSkippedAndOneWithoutRoomComesLast) {
   order("a", UpgradeState::waiting);
   status("a").reason = "it needs 60 MiB";
-  status("c").falls_back = true;
-  EXPECT_THAT(turns().agents, ElementsAre("c", "b", "a"));
+  status("b").falls_back = false;
+  EXPECT_THAT(turns().agents, ElementsAre("c", "a"));
+  EXPECT_THAT(turns().settled.at("b").reason, HasSubstr("install by hand"));
 }
 
 TEST_F(UpgradeTurnsOfThree, NeitherAWithdrawnDownloadNorAnotherBuildCountsAsAFailure) {

@@ -9,6 +9,22 @@
 namespace edgelog::agent {
 namespace {
 
+// A user's own, for devices that report below Home Assistant's topic.
+constexpr const char* states_mapping = R"(device_classes = true
+[[topic]]
+pattern = "homeassistant/{path...}/config"
+ignore = true
+[[topic]]
+pattern = "homeassistant/{domain}/{entity...}/{attribute}"
+device = "{topic.domain}.{topic.entity}"
+bare = "{topic.attribute}"
+event = [{ stream = "homeassistant", others = "apart" }]
+[[topic]]
+pattern = "homeassistant/{domain}/{entity...}/state"
+device = "{topic.domain}.{topic.entity}"
+same_as = "homeassistant/{domain}/{entity...}/{attribute}"
+)";
+
 // The value of the last event that the message makes.
 std::string value_of_last(Bench& b, const std::string& topic, const std::string& payload) {
   b.deliver(topic, payload);
@@ -38,14 +54,14 @@ TEST(DeviceClass, ASensorThatHomeAssistantTurnsOffByItselfIsMomentary) {
 }
 
 TEST(DeviceClass, AMeterOfTheSameClassIsNoDetector) {
-  Bench b("homeassistant-2");
+  Bench b(states_mapping);
   b.deliver("homeassistant/sensor/m/config", R"({"device_class":"gas","state_topic":"homeassistant/sensor/m/state"})");
   b.deliver("homeassistant/sensor/m/device_class", R"("gas")");
   EXPECT_EQ(value_of_last(b, "homeassistant/sensor/m/state", "on"), R"({"state":"on"})");
 }
 
 TEST(DeviceClass, ADeviceMayAnnounceSeveralWithTheirOwnWords) {
-  Bench b("homeassistant-2");
+  Bench b(states_mapping);
   b.deliver("homeassistant/device/d/config", R"({"stat_t":"homeassistant/sensor/d/state","cmps":{
     "a":{"p":"binary_sensor","dev_cla":"smoke","val_tpl":"{{ value_json.s }}","pl_on":1,"pl_off":0},
     "b":{"p":"binary_sensor","dev_cla":"smoke","val_tpl":"{{ value_json['t'] }}","pl_on":false,"pl_off":true},
@@ -58,7 +74,7 @@ TEST(DeviceClass, ADeviceMayAnnounceSeveralWithTheirOwnWords) {
 }
 
 TEST(DeviceClass, AnAlarmThatCameBeforeItsClassIsRaisedOnce) {
-  Bench b("homeassistant-2");
+  Bench b(states_mapping);
   const std::string entity = "homeassistant/binary_sensor/hall/";
   EXPECT_EQ(value_of_last(b, entity + "state", "on"), R"({"state":"on"})");
   EXPECT_EQ(value_of_last(b, entity + "device_class", R"("smoke")"), R"({"state":"on","smoke":true})");
@@ -66,12 +82,12 @@ TEST(DeviceClass, AnAlarmThatCameBeforeItsClassIsRaisedOnce) {
 }
 
 TEST(DeviceClass, ItOutlivesARestart) {
-  Bench b("homeassistant-2");
+  Bench b(states_mapping);
   b.deliver("homeassistant/binary_sensor/hall/device_class", R"("carbon_monoxide")", true);
   b.settle();
   Config config;
   config.agent = "edge-1";
-  b.open("homeassistant-2", config);
+  b.open(states_mapping, config);
   EXPECT_EQ(value_of_last(b, "homeassistant/binary_sensor/hall/state", "on"),
             R"({"state":"on","carbon_monoxide":true})");
 }
@@ -97,6 +113,30 @@ TEST(DeviceModels, TheBridgesListSaysWhatAnUnnamedAlarmDetects) {
     EXPECT_EQ(value_of_last(b, topic, state), leak);
   b.deliver(list, "[]");
   EXPECT_EQ(value_of_last(b, "zigbee2mqtt/bath", state), plain);
+}
+
+TEST(MappingNames, EachNameOfAMakerMeansItsOneMapping) {
+  for (const std::string_view numbered : numbered_mapping_names) {
+    const std::string plain(plain_mapping_name(numbered));
+    EXPECT_EQ(find_mapping(std::string(numbered))->name, plain);
+    EXPECT_EQ(find_mapping(std::string(numbered))->retired.text, "");
+    EXPECT_EQ(find_mapping(plain)->retired.instead, fmt::format("mapping = \"{}\"", numbered));
+  }
+  EXPECT_EQ(find_mapping("homeassistant-3")->retired.instead, "mapping = \"homeassistant-5\"");
+  EXPECT_EQ(find_mapping("hikvision")->retired.text, "");
+  EXPECT_FALSE(find_mapping("shelly-3"));
+}
+
+TEST(MappingNames, AFileIsRetiredByItsBaseOrByHowItReadsEntities) {
+  const auto retired = [](const std::string& text) {
+    const auto mapping = read_mapping(*config::Document::from_text(text, "x.toml"), find_shipped_mapping);
+    return mapping ? mapping->retired.text : mapping.error().what;
+  };
+  const std::string head = "mapping = 1\nname = 'x'\n", copy(*find_shipped_mapping("homeassistant"));
+  EXPECT_EQ(retired(head + "extends = 'shelly'"), "extends = \"shelly\"");
+  EXPECT_EQ(retired(head + "extends = 'homeassistant-5'\nentities.detectors = ['a']"), "");
+  EXPECT_EQ(retired("successor = 'y'\nmissed_alarms = 'smoke'\n" + copy), "");
+  EXPECT_TRUE(retired(std::string(copy).insert(copy.find("strict = "), "# ")).starts_with("[entities] without"));
 }
 
 TEST(MappingRemarks, AMistypedTopicIsShownForADayAlthoughOthersFit) {

@@ -82,6 +82,14 @@ TEST(EventModel, AnIdentifierIsNoMeasurement) {
 }
 
 TEST(EventModel, UnitsAreConverted) {
+  const auto in_model_unit = [](std::string_view number, std::string_view unit) {
+    ValueRule rule;
+    rule.kind = JsonKind::number;
+    JsonField field{};
+    field.text = number;
+    const Converted result = as_model_type(rule, field, unit);
+    return result.fits() ? std::optional(result.json) : std::nullopt;
+  };
   EXPECT_EQ(in_model_unit("1.005", "kWh"), "1005");
   EXPECT_EQ(in_model_unit("-40", "F"), "-40");
   EXPECT_EQ(in_model_unit("760", "mmHg"), "1013.25");
@@ -91,10 +99,10 @@ TEST(EventModel, UnitsAreConverted) {
 }
 
 TEST(EventModel, AMessageMayHoldHundredsOfReadings) {
-  Bench b("homeassistant-2");
+  Bench b("[[topic]]\npattern = 'state/{device}'\nevent = [{ stream = 'plant', others = 'apart' }]");
   std::string state = "{";
   for (int i = 0; i < 200; ++i) state += fmt::format("{}\"r{}\":{}", i == 0 ? "" : ",", i, i);
-  b.deliver("homeassistant/sensor/plant/state", state + "}");
+  b.deliver("state/sensor.plant", state + "}");
   const auto events = b.stored();
   ASSERT_EQ(events.size(), 200u);
   for (std::size_t i = 0; i < events.size(); ++i)

@@ -12,7 +12,7 @@ class Hubs : public ::testing::Test {
  protected:
   using Events = std::vector<std::string>;
 
-  void restart(const std::string& mapping = "homeassistant-3") {
+  void restart(const std::string& mapping = "homeassistant") {
     b.driver->hurry();
     b.settle();
     config.agent = "edge-1";
@@ -40,7 +40,7 @@ class Hubs : public ::testing::Test {
   }
 
   Config config;
-  Bench b{"homeassistant-3"};
+  Bench b{"homeassistant"};
 };
 
 TEST(ValueTemplates, TheUsualFormsAreReadAndNoOtherIsGuessed) {
@@ -73,10 +73,10 @@ TEST(ValueTemplates, TheUsualFormsAreReadAndNoOtherIsGuessed) {
 
 TEST_F(Hubs, ADeviceThatIsRenamedDuringAnAlarmEndsItUnderBothNamesAlsoAfterARestart) {
   announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"s","dev":{"ids":"1","name":"Hall"})");
-  restart("homeassistant-4");
+  restart();
   b.deliver("s", "ON");
   announce("binary_sensor/n/s", R"("dev_cla":"smoke","stat_t":"s","dev":{"ids":"1","name":"Attic"})");
-  restart("homeassistant-4");
+  restart();
   b.deliver("s", "OFF");
   EXPECT_EQ(after(), (Events{R"(Hall/s {"smoke":true})", R"(Attic/s {"smoke":false})", R"(Hall/s {"smoke":false})"}));
 }
@@ -98,10 +98,9 @@ TEST_F(Hubs, InterleavedChangesKeepTheirOwnUnitsAlsoAcrossARestart) {
 }
 
 TEST_F(Hubs, ADetectorsFirstStateWaitsForItsClassAndUnavailableEndsNoAlarm) {
-  stream("binary_sensor/garage", {"state off", R"(device_class "heat")", "state on", "state unavailable"});
-  EXPECT_EQ(after(),
-            (Events{R"(binary_sensor.garage {"heat_alarm":false})", R"(binary_sensor.garage {"heat_alarm":true})",
-                    R"(binary_sensor.garage {"state":"unavailable","online":false})"}));
+  stream("binary_sensor/garage", {"state off", R"(device_class "smoke")", "state on", "state unavailable"});
+  EXPECT_EQ(after(), (Events{R"(binary_sensor.garage {"smoke":false})", R"(binary_sensor.garage {"smoke":true})",
+                             R"(binary_sensor.garage {"state":"unavailable","online":false})"}));
   stream("binary_sensor/rain_state_piezo", {"state on", R"(device_class "moisture")"});
   stream("binary_sensor/drain", {"state on"});
   stream("sensor/cell", {"state 3", R"(unit_of_measurement "%")", R"(device_class "battery")"});
@@ -120,7 +119,7 @@ TEST_F(Hubs, AnAnnouncedEntityIsStoredOnceUntilItIsRemovedAndItsNamesakeIsKept) 
   const Events copy{"state on", R"(device_class "smoke")", R"(friendly_name "Hall Smoke")"};
   stream("binary_sensor/hall_smoke", copy);
   stream("binary_sensor/other", copy);
-  EXPECT_EQ(after(), (Events{R"(n/s {"smoke":true})", R"(binary_sensor.other {"smoke":true})"}));
+  EXPECT_EQ(after(), (Events{R"(Hall/s {"smoke":true})", R"(binary_sensor.other {"smoke":true})"}));
   b.deliver("homeassistant/device/n/config", "");
   EXPECT_FALSE(b.intake->entities().announced().follows("n/s"));
 }
@@ -339,7 +338,7 @@ TEST_F(Hubs, AStateThatLooksLikeASecretIsHiddenUnlessItsSensorSaysWhatItMeasures
 
 TEST_F(Hubs, NeitherAQuietHubNorTheTopicsOfAnotherInputShowAWrongMapping) {
   for (const auto& [mapping, topic] :
-       {std::pair{"zigbee2mqtt-2", "zigbee2mqtt/bridge/state"}, {"homeassistant-3", "homeassistant/sensor/a/state"}}) {
+       {std::pair{"zigbee2mqtt-2", "zigbee2mqtt/bridge/state"}, {"homeassistant", "homeassistant/sensor/a/state"}}) {
     restart(mapping);
     b.intake->overlook([](std::string_view name) { return name.starts_with("tele/"); });
     b.intake->seen("tele/plug/LWT");

@@ -13,8 +13,8 @@ namespace {
 constexpr WallMillis now{1'700'000'000'000};  // 2023-11-14
 
 struct Fixture {
-  explicit Fixture(const std::string& name) {
-    auto loaded = load_mapping("edge-agent/mappings/" + name + ".toml");
+  explicit Fixture(const std::string& name, const std::string& program = "edge-agent") {
+    auto loaded = load_mapping(program + "/mappings/" + name + ".toml");
     EXPECT_TRUE(loaded) << (loaded ? "" : loaded.error().what);
     if (loaded) mapping = std::move(*loaded);
   }
@@ -68,7 +68,7 @@ TEST(Mapping, ARefusedNameIsNobodysName) {
 }
 
 TEST(Mapping, NordwijkGoesToThreeTopicsByAttribute) {
-  Fixture f("nordwijk");
+  Fixture f("nordwijk", "firmware-sim");
   const auto row = [](const char* attribute, const char* value) {
     return std::string(
                R"J({"boot":7,"n":12,"loc":"hall","level":"ground","name":"Door (main)","epoch":"2022-10-09T20:13:08Z","capability":"c","attribute":")J") +
@@ -118,11 +118,6 @@ TEST(Mapping, ZigbeeContactTrueIsClosed) {
   f.deliver("zigbee2mqtt/t", R"({"local_temperature":20.5,"battery":null,"last_seen":"2023-11-14T23:13:20+01:00"})");
   EXPECT_EQ(f.out.events[0].value, R"({"temperature_c":20.5})");
   EXPECT_EQ(f.out.time.at, now);
-  f.deliver("zigbee2mqtt/front", R"({"contact":"open"})");
-  EXPECT_EQ(f.out.verdict, Mapped::Verdict::refused);
-  EXPECT_EQ(f.out.reason, "wrong type");
-  f.deliver("zigbee2mqtt/a/b/availability", R"({"state":"online"})");
-  EXPECT_EQ(f.out.verdict, Mapped::Verdict::ignored);
   f.deliver("zigbee2mqtt/bridge/state", R"({"state":"online"})");
   EXPECT_EQ(f.out.verdict, Mapped::Verdict::ignored);
 }
@@ -131,8 +126,9 @@ TEST(Mapping, FiltersCoverThePatterns) {
   EXPECT_EQ(Fixture("zigbee2mqtt").mapping.filters(), std::vector<std::string>{"zigbee2mqtt/#"});
   EXPECT_EQ(Fixture("nordwijk").mapping.filters(), std::vector<std::string>{"nordwijk/+"});
   // A server sends a message once for each filter that fits it.
-  EXPECT_EQ(Fixture("tasmota").mapping.filters(), (std::vector<std::string>{"tele/+/+", "stat/+/+"}));
-  EXPECT_EQ(Fixture("shelly").mapping.filters(), (std::vector<std::string>{"shellies/+/#", "+/events/rpc"}));
+  EXPECT_EQ(Fixture("tasmota").mapping.filters(), (std::vector<std::string>{"tele/#", "stat/#"}));
+  EXPECT_EQ(Fixture("shelly").mapping.filters(),
+            (std::vector<std::string>{"shellies/+/#", "+/events/rpc", "+/online"}));
   EXPECT_EQ(without_covered({"a/+", "a/b", "a/#", "a", "b/+/c", "b/#", "c/", "c", "$SYS/x", "a/#"}),
             (std::vector<std::string>{"a/#", "b/#", "c/", "c", "$SYS/x"}));
   EXPECT_EQ(without_covered({"a/+", "#", "$SYS/x"}), (std::vector<std::string>{"#", "$SYS/x"}));

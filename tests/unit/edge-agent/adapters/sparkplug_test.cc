@@ -1,6 +1,7 @@
 // Sparkplug B payloads as the specification's chapter 6 gives them, encoded here field by field.
 #include "edge-agent/mapping/sparkplug.h"
 
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -200,12 +201,12 @@ TEST(Sparkplug, BirthsSurviveARestartUntilTheNodeIsBornAgain) {
     b.stored();
     b.open("sparkplug", {.agent = "edge-1"}, true, seed);
     b.deliver("spBv1.0/g/DDATA/n/d", holding(metric("", 3, 0).number(10, 0xfffffffb)).bytes);
-    return b.stored().at(0);
+    return fmt::format("{}", fmt::join(b.stored(), "\n"));
   };
   b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
   b.deliver("spBv1.0/g/DBIRTH/n/d", holding(metric("Temp", 3, int32)).bytes);
-  EXPECT_THAT(after_restart(1),
-              HasSubstr(R"("birthRestored":true,"metrics":[{"name":"Temp","alias":3,"dataType":"Int32","value":-5})"));
+  EXPECT_THAT(after_restart(1), testing::AllOf(HasSubstr(R"("birthRestored":true)"),
+                                               HasSubstr(R"(metric/Temp {"state":"-5","value":-5)")));
   b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
   EXPECT_THAT(after_restart(2), HasSubstr("rawValue"));
 }
@@ -218,18 +219,23 @@ void play_node(Bench& b, std::initializer_list<std::uint64_t> seqs) {
     b.deliver("spBv1.0/g/NDATA/n", holding(metric("", 8, 0).number(10, ++value)).number(3, seq).bytes);
 }
 
+// Each metric is an event too.
+std::ptrdiff_t stored_messages(Bench& b) {
+  return std::ranges::count_if(b.stored(), [](const std::string& event) { return event.starts_with("site-a/g/n {"); });
+}
+
 TEST(Sparkplug, EveryBirthBeginsANewCountWhateverItsTimestamp) {
   Bench b("sparkplug");
   play_node(b, {1, 2, 3});
   play_node(b, {1, 2, 3});
-  EXPECT_EQ(b.stored().size(), 8u);
+  EXPECT_EQ(stored_messages(b), 8);
   EXPECT_EQ(b.driver->core().counts().gaps, 0u);
 }
 
 TEST(Sparkplug, SwappedMessagesAreStoredAndTheirHoleIsTakenBack) {
   Bench b("sparkplug");
   play_node(b, {1, 3, 2, 4});
-  EXPECT_EQ(b.stored().size(), 5u);
+  EXPECT_EQ(stored_messages(b), 5);
   const auto gaps = b.log->store->read_all()->gaps;
   ASSERT_EQ(gaps.size(), 2u);
   EXPECT_EQ(gaps[0].gap.count, 1);
@@ -241,7 +247,7 @@ TEST(Sparkplug, SwappedMessagesAreStoredAndTheirHoleIsTakenBack) {
 TEST(Sparkplug, ANodeThatNeverCountsLosesNothing) {
   Bench b("sparkplug");
   play_node(b, {0, 0, 0});
-  EXPECT_EQ(b.stored().size(), 4u);
+  EXPECT_EQ(stored_messages(b), 4);
 }
 
 TEST(Sparkplug, WhatIsNoPayloadIsRefused) {

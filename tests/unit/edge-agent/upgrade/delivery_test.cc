@@ -82,20 +82,17 @@ TEST(Delivery, EachInputIsComparedWithWhatItDidBefore) {
   EXPECT_EQ(problem({{"hub", 60, 0}, {"door", 0, 1}}), "input door: it has refused 1 of 1 messages");
   EXPECT_EQ(problem({{"hub", 45, 15}}), "input hub: it has refused 15 of 60 messages");
   EXPECT_THAT(problem({{"hub", 0, 0}, {"door", 5, 0}}), testing::HasSubstr("input hub: it has made no event"));
-  offer.inputs.clear();  // as from 0.6
+  offer.inputs.clear();
   EXPECT_EQ(problem({{"hub", 45, 15}}), "");
   EXPECT_NE(problem({{"hub", 0, 60}}), "");
 }
 
-TEST(Delivery, AnInputMayRefuseAsMuchAsItDidUnderAVersionWithoutFigures) {
+TEST(Delivery, AnInputWhoseMappingDidNotFitBeforeMayRefuseEverything) {
   const Offer offer{.version = {"0.7", 1}, .trial = seconds(300), .problems = {"mapping of input unfit"}};
-  const auto usual = fleet::refusals_in(fleet::with_refusals(R"({"v":1})", {{"rubbish", 3600}, {"hub", 36}}));
   const auto problem = [&](const char* input) {
-    return Delivery(offer, true, usual).problem({}, {.answered = true, .inputs = {{input, 0, 300}}});
+    return Delivery(offer, true).problem({}, {.answered = true, .inputs = {{input, 0, 300}}});
   };
-  EXPECT_EQ(problem("rubbish"), "");
   EXPECT_EQ(problem("unfit"), "");
-  EXPECT_NE(problem("hub"), "");
   EXPECT_NE(problem("door"), "");
 }
 
