@@ -7,6 +7,7 @@
 #include "cli/fleet/given_sheet.h"
 #include "common/csv/writer.h"
 #include "common/text/utf8.h"
+#include "ops/adapters/terminal.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -43,7 +44,12 @@ Result<NameColumns> find_name_columns(const csv::TableFile& table) {
   for (const char* name : {"site", "device", "given_name", "given_room"})
     if (std::ranges::count(table.columns(), name) > 1)
       return Error{Code::invalid, fmt::format("{}: there are two columns {}", file, name)};
-  const NameColumns columns{find("site"), find("device"), find("given_name"), find("given_room")};
+  // In an export, `room` is a field that devices send.
+  const bool is_export = find("last_event").has_value();
+  const SheetColumn room = find("given_room"), plain_room = find("room");
+  if (!room && plain_room && is_export)
+    tell(file + ": the column room has what the devices send, and is ignored; to use it, rename it to given_room");
+  const NameColumns columns{find("site"), find("device"), find("given_name"), room || is_export ? room : plain_room};
   if (columns.name || columns.room) return columns;
   return Error{Code::invalid, file + ": expected a column given_name or given_room; add one to the header"};
 }

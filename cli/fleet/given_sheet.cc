@@ -28,7 +28,7 @@ Status read_sheet(const std::string& path, std::vector<std::string> wanted, std:
   text::Encoding* const encoding = western && !is_unicode(*bytes) ? &*western : nullptr;
   if (encoding != nullptr)
     tell(fmt::format("{} is not UTF-8; reading it as windows-1252. If {} look wrong, save it as UTF-8.", path, texts));
-  const csv::Form form{',', true, {}, std::move(wanted)};
+  const csv::Form form{',', true, {}, std::move(wanted), true};
   auto table = csv::TableFile::open({path, std::make_shared<const std::string>(std::move(*bytes))}, form, encoding);
   const Status status = table ? read(*table) : table.error();
   if (status) return status;

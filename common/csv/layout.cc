@@ -77,9 +77,10 @@ Layout refuse_header(const Row& row, const Form& form) {
                                           fmt::join(row.cells, "\", \"")));
 }
 
-bool regular_behind(const std::vector<Row>& rows, const Row& header) {
+bool regular_behind(const std::vector<Row>& rows, const Row& header, const Form& form) {
   return std::all_of(rows.begin(), rows.end(), [&](const Row& other) {
-    return other.line < header.line || other.cells.size() == header.cells.size();
+    return other.line < header.line || other.cells.size() == header.cells.size() ||
+           (form.short_rows && other.cells.size() < header.cells.size());
   });
 }
 
@@ -98,7 +99,7 @@ Layout header_with_wanted(std::span<const std::string> lines, const Form& form, 
       if (found > most || closest.cells.empty()) closest = row;
       most = std::max(most, found);
     }
-    if (best != nullptr && regular_behind(rows, *best)) return header_at(*best, dialect);
+    if (best != nullptr && regular_behind(rows, *best, {})) return header_at(*best, dialect);
     if (best != nullptr && !irregular) irregular = header_at(*best, dialect);
   }
   return irregular ? *irregular : refuse_header(closest, form);
@@ -115,11 +116,13 @@ bool is_title(const Row& row) {
 }
 
 // Without a name to look for, the header is the first of the widest rows that have their like behind them.
-const Row& widest(const std::vector<Row>& rows) {
+const Row& widest(const std::vector<Row>& rows, const Form& form) {
   const Row* best = &rows.front();
   bool repeated = false;
   for (std::size_t i = 0; i + 1 < rows.size(); ++i) {
-    if (rows[i].cells.size() != rows[i + 1].cells.size() || (i > 0 && has_numbers(rows[i]))) continue;
+    const std::size_t width = rows[i].cells.size(), next = rows[i + 1].cells.size();
+    const bool has_its_like = width == next || (form.short_rows && next < width && !has_numbers(rows[i]));
+    if (!has_its_like || (i > 0 && has_numbers(rows[i]))) continue;
     // Spreadsheets pad a title to the width of the table. ",value" is a header with an unnamed index.
     if (is_title(rows[i]) && rows[i].cells.size() > (rows[i].cells[0].empty() ? 2U : 1U)) continue;
     if (!repeated || rows[i].cells.size() > best->cells.size()) best = &rows[i];
@@ -139,16 +142,21 @@ Layout check_names(const Row& row, Dialect dialect) {
 }
 
 // A dialect that gives several columns, and as many in every row, is the file's.
-Layout any_header(std::span<const std::string> lines, const std::vector<Dialect>& all) {
+Layout any_header(std::span<const std::string> lines, const Form& form, const std::vector<Dialect>& all) {
   std::vector<Dialect> order(all);
   std::stable_partition(order.begin(), order.end(), [](Dialect d) { return d.delimiter != ','; });
+  std::optional<Layout> with_short_rows;
   for (const Dialect dialect : order) {
     const auto rows = rows_of(lines, dialect);
     if (rows.empty()) return refuse(0, "no header: all cells are empty");
-    const Row& row = widest(rows);
-    if (regular_behind(rows, row) && row.cells.size() > 1) return check_names(row, dialect);
+    const Row& row = widest(rows, form);
+    if (row.cells.size() < 2) continue;
+    if (regular_behind(rows, row, {})) return check_names(row, dialect);
+    // One cell with a semicolon in a file of commas is no header.
+    const bool is_first = &row == rows.data();
+    if (!with_short_rows && is_first && regular_behind(rows, row, form)) with_short_rows = check_names(row, dialect);
   }
-  return check_names(widest(rows_of(lines, all.front())), all.front());
+  return with_short_rows.value_or(check_names(widest(rows_of(lines, all.front()), form), all.front()));
 }
 
 // The columns are known: rows begin where their number is right, behind titles, and behind a header if there is one.
@@ -196,9 +204,10 @@ Layout find_layout(std::span<const std::string> lines, const Form& form, bool sp
   const bool blank = std::all_of(lines.begin(), lines.end(), [](const auto& line) { return text::trim(line).empty(); });
   if (form.header && blank) return refuse(0, "no header: the file is empty");
   auto layout = !form.header          ? without_header(lines, form, all)
-                : form.wanted.empty() ? any_header(lines, all)
+                : form.wanted.empty() ? any_header(lines, form, all)
                                       : header_with_wanted(lines, form, all);
   layout.first_row += skipped;
+  layout.short_rows = form.short_rows;
   if (layout.problem_line > 0) layout.problem_line += skipped;
   return layout;
 }

@@ -20,6 +20,7 @@ struct Form {                        // what the profile says
   bool header = true;                // the file names its columns
   std::vector<std::string> columns;  // their names, where it does not
   std::vector<std::string> wanted;   // columns that must be there
+  bool short_rows = false;           // a row may omit its last cells, which are then empty
 };
 
 struct Layout {
@@ -28,6 +29,7 @@ struct Layout {
   std::size_t first_row = 0;  // index of the line at which the rows begin
   std::string problem;        // why there is no layout: with the line it is about, from 1; 0: the whole file
   std::size_t problem_line = 0;
+  bool short_rows = false;  // as in Form
 };
 
 // `lines`: the first ones, at most sample_lines; fewer where they have more than sample_bytes. `spreadsheet`: the file

@@ -107,6 +107,7 @@ struct LineReader::State {
   std::string chunk;
   text::Lines lines;
   bool ended = false;
+  std::uint64_t unended_line = 0;
 };
 
 LineReader::LineReader(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -159,8 +160,11 @@ Result<bool> LineReader::next(text::Line& line) {
     else
       s.lines.feed(bytes);
   }
+  if (s.ended) s.unended_line = line.number;  // Any other line is given before the end is known.
   return true;
 }
+
+std::uint64_t LineReader::unended_line() const { return state_->unended_line; }
 
 bool LineReader::is_utf16() const { return state_->lines.is_utf16(); }
 

@@ -25,6 +25,8 @@ class LineReader {
   // or its compressed stream breaks off.
   Result<bool> next(text::Line& line);
   bool is_utf16() const;
+  // The number of the last line, once it is read, if it has no line end. Otherwise 0.
+  std::uint64_t unended_line() const;
 
  private:
   struct State;

@@ -54,6 +54,7 @@ Status TableFile::find_table(const Finder& finder) {
   first_line_ = layout.first_row + 1;
   sample_.erase(sample_.begin(), sample_.begin() + above);
   dialect_ = layout.dialect;
+  short_rows_ = layout.short_rows;
   columns_ = std::move(layout.columns);
   return Ok{};
 }
@@ -110,9 +111,24 @@ Result<bool> TableFile::next() {
                         std::equal(cells.at.begin(), cells.at.end(), columns_.begin(), columns_.end());
     if (cells.blank() || header) continue;
     cells.at.resize(cells.at.size() - blank_tail(cells.at, columns_.size()));
+    TRY(fill_short_row());
     if (const auto status = check_row(row); !status) return status.error();
     return true;
   }
+}
+
+// A download or a copy that broke off leaves a short row too, whose last cell may have lost digits.
+Status TableFile::fill_short_row() {
+  auto& cells = row_->cells.at;
+  was_short_ = short_rows_ && cells.size() < columns_.size();
+  if (!was_short_) return Ok{};
+  if (line_ == reader_.unended_line())
+    return refuse(row_line_,
+                  fmt::format("the file ends within this row, after {} of {} cells, so it may be cut off; if "
+                              "the row is whole, add a line end",
+                              cells.size(), columns_.size()));
+  cells.resize(columns_.size());
+  return Ok{};
 }
 
 Status TableFile::check_row(std::string_view row) const {

@@ -35,6 +35,7 @@ class TableFile {
   const std::vector<std::string>& columns() const { return columns_; }
   std::size_t first_line() const { return first_line_; }  // of the table
   std::string place() const;                              // "FILE:LINE" of the row
+  bool was_short() const { return was_short_; }           // The row has omitted its last cells.
   const Source& source() const { return source_; }
 
  private:
@@ -52,6 +53,7 @@ class TableFile {
   Status find_table(const Finder& finder);
   Result<bool> next_line(std::string_view& line);
   Result<bool> next_row(std::string_view& row);
+  Status fill_short_row();
   Status check_row(std::string_view row) const;
   Error refuse(std::size_t line, const std::string& why) const;
 
@@ -61,6 +63,7 @@ class TableFile {
   Dialect dialect_;
   std::vector<std::string> columns_;
   std::size_t first_line_ = 1, line_ = 0, row_line_ = 0;
+  bool short_rows_ = false, was_short_ = false;
   std::unique_ptr<Row> row_ = std::make_unique<Row>();
 };
 

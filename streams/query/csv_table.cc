@@ -118,6 +118,7 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
   }
   csv::Form form;
   form.delimiter = ',';
+  form.short_rows = true;
   for (const Field& field : spec.fields) form.wanted.push_back(field.name);
   const auto open = [&] { return csv::TableFile::open({spec.file, nullptr}, form, encoding ? &*encoding : nullptr); };
   auto first = open(), second = open();

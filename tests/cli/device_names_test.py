@@ -57,6 +57,11 @@ class Names(unittest.TestCase):
         room = 'Küche, "alt"'
         self.assertEqual(names(), before | {'ams/door': ('Front door', room), 'ams/TQ-1': ('', room), 'rtm/TQ-1': ('', room)})
 
+    def test_a_row_may_omit_its_room_and_the_column_may_have_the_name_of_the_flag(self):
+        load('site,device,given_name,room\nams,TQ-1,Fridge\nams,TQ-2,Freezer,Cellar\n')
+        self.assertEqual(names(), {'ams/TQ-1': ('Fridge', ''), 'ams/TQ-2': ('Freezer', 'Cellar')})
+        self.assertIn('cut off', load('site,device,given_name,room\nams,TQ-1,Fri', code=2).stderr)
+
     def test_replacing_a_name_needs_consent(self):
         load('Site;Device;Given room\nams;TQ-1;Hall\n')
         other = 'site,device,given_room\nams,TQ-1,Lab\nams,TQ-2,Attic\n'
@@ -69,7 +74,7 @@ class Names(unittest.TestCase):
     def test_a_mistake_changes_nothing_and_an_unknown_device_is_named(self):
         head = 'site,device,given_name\nams,TQ-1,Hall\n'
         for text, reason in [
-            ('site,device,room\nams,TQ-1,Hall\n', 'expected a column given_name or given_room'),
+            ('site,device,place\nams,TQ-1,Hall\n', 'expected a column given_name or given_room'),
             (head + 'ams,TQ-1,Lab\n', r'names.csv:3: ams/TQ-1 has another name or room at \S+:2'),
             (head + f'ams,TQ-2,{"ü" * 65}\n', 'names.csv:3: given_name: expected one line of at most 64'),
             (head + 'ams,TQ-2,"two\nlines"\n', 'expected one line'),
