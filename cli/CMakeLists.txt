@@ -1,7 +1,7 @@
 edgelog_library(cli/backup DEPENDS ops_kafka cloud-broker_restore_drivers common_enrol lake_rescue)
 edgelog_library(cli/fleet DEPENDS ops_adapters common_csv common_enrol common_fleet common_release edge-agent_mapping edge-agent_mappings)
 edgelog_library(cli/lake DEPENDS ops_adapters common_csv lake_rescue lake_settings)
-edgelog_library(cli/import/file HOT DEPENDS ops_adapters common_config common_csv)
+edgelog_library(cli/import/file HOT DEPENDS ops_adapters common_config common_csv common_meter)
 edgelog_library(cli/import DEPENDS cli_import_file cli_lake common_meter)
 edgelog_library(cli/migrate DEPENDS cli_import)
 edgelog_library(cli/commands DEPENDS cli_migrate cli_import cli_lake cli_fleet ops_adapters cli_backup)

@@ -1,7 +1,8 @@
-// Which meters a building has, and the marks that caretakers give them.
+// Which meters a building has, and which of them make its totals.
 #include "console/meters.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cmath>
 
@@ -17,13 +18,10 @@ bool sees_imports_of(const Visit& visit, const std::string& site) {
   return !visit.is_viewer() || visit.view()->has(site, sender_of(uplink::import_producer_id(site, 0)));
 }
 
-// Marks name the meters of all of a site's agents.
-bool sees_marks_of(const Visit& visit, const std::string& site) {
-  return sees_imports_of(visit, site) || visit.view()->whole_sites.contains(site);
-}
-
-bool sees_meter_topic(const Visit& visit, const std::string& topic) {
-  return uplink::valid_event_topic(topic) && find_named(visit.snapshot.topics, topic);
+// Viewers share figures only if they see exactly the same events.
+std::string sight_digest(const Visit& visit) {
+  if (!visit.is_viewer()) return "all";
+  return std::to_string(uplink::sha256_prefix(fmt::format("{}", visit.view()->senders)));
 }
 
 Status add_unlisted_meters(Visit& visit, Cluster& cluster, SiteMeters& found) {
@@ -40,8 +38,9 @@ Status add_unlisted_meters(Visit& visit, Cluster& cluster, SiteMeters& found) {
 }
 
 bool is_in_total(const ImportSummary& import, const SiteMeters& found) {
-  return import.meters &&
-         std::ranges::any_of(*import.meters, [&](const Meter& one) { return found.meters.at(one).makes_total; });
+  return import.meters && std::ranges::any_of(*import.meters, [&](const Meter& one) {
+           return found.meters.at(one).membership.has_value();
+         });
 }
 
 // An offset has many spellings, and people and browsers read this one.
@@ -51,49 +50,62 @@ std::string usual_name_of(const std::string& zone) {
   return fmt::format("UTC{}{:02}:{:02}", *minutes < 0 ? '-' : '+', std::abs(*minutes) / 60, std::abs(*minutes) % 60);
 }
 
-Status check_room_for(const Visit& visit, const MeterMark& mark) {
-  MeterMarks::OfSite marks = visit.console.devices.meter_marks(mark.site);
-  const std::size_t replacements = marks[mark.meter].replaced.size() + (mark.replaced_ms && mark.is_set ? 1 : 0);
-  if (marks.size() <= MeterMarks::site_meters_max && replacements <= MeterMarks::replacements_max) return Ok{};
-  return Error{Code::invalid, fmt::format("A site can have marks on {} meters, and a meter {} replacements.",
-                                          MeterMarks::site_meters_max, MeterMarks::replacements_max)};
+void describe_meter(Document& out, const Meter& one, const SiteMeters::Known& known, const std::string& zone) {
+  const auto day = [&zone](std::int64_t ms) {
+    return ms == unknown ? "" : use::date_text(use::date_in_zone(ms, zone));
+  };
+  const Membership member = known.membership.value_or(Membership{});
+  put_meter(out, one);
+  out.put("makes_total", known.membership.has_value());
+  out.put("imported_until", day(known.imported_until_ms));
+  out.put("archived_until", day(known.archived_until_ms));
+  out.put("medium", member.total_of(one).medium);
+  out.put("first_day", member.first_day);
+  out.put("last_day", member.last_day);
+  out.put("decided", member.decided_ms != unknown);
+  out.put_rows("replaces", member.replaces, [&out](const Meter& other) { put_meter(out, other); });
 }
 
 }  // namespace
 
-std::vector<use::MeterUse> SiteMeters::total(std::string_view field) const {
-  std::vector<use::MeterUse> parts;
-  for (const auto& [one, known] : meters)
-    if (known.makes_total && one.field == field) parts.push_back({site, one, known.replaced});
-  return parts;
+bool sees_marks_of(const Visit& visit, const std::string& site) {
+  return sees_imports_of(visit, site) || visit.view()->whole_sites.contains(site);
 }
 
-MeterDirectory::MeterDirectory(const Visit& visit) : visit_(visit), all_(visit.console.watcher.snapshot()) {
+bool sees_meter_topic(const Visit& visit, const std::string& topic) {
+  return uplink::valid_event_topic(topic) && find_named(visit.snapshot.topics, topic);
+}
+
+std::map<TotalId, std::vector<use::MeterUse>> SiteMeters::totals() const {
+  std::map<TotalId, std::vector<use::MeterUse>> all;
+  for (const auto& [one, known] : meters)
+    if (known.membership)
+      all[known.membership->total_of(one)].push_back({site, one, known.replaced, *known.membership});
+  return all;
+}
+
+MeterDirectory::MeterDirectory(const Visit& visit, std::string_view zone)
+    : visit_(visit), zone_(zone), sight_(sight_digest(visit)), all_(visit.console.watcher.snapshot()) {
   if (!all_->site_register) return;
   for (const auto& [id, import] : all_->site_register->imports()) imports_.insert({import->site, {id, import.get()}});
 }
 
-void MeterDirectory::add_imports(SiteMeters& found) const {
+std::vector<const ImportSummary*> MeterDirectory::add_imports(SiteMeters& found) const {
+  std::vector<const ImportSummary*> added;
+  std::string version;
   for (auto [at, end] = imports_.equal_range(found.site); at != end; ++at) {
     const auto [id, import] = at->second;
     if (!find_named(all_->topics, import->topic)) continue;
-    found.version += fmt::format("{} {} ", id, import->events);
+    added.push_back(import);
+    version += fmt::format("{} {} ", id, import->events);
     if (!import->meters && sees_meter_topic(visit_, import->topic)) found.unlisted.push_back(import);
     for (const Meter& one : import->meters.value_or(std::vector<Meter>())) {
       SiteMeters::Known& known = found.meters[one];
-      known.makes_total |= import->makes_total;
       known.imported_until_ms = std::max(known.imported_until_ms, import->last_ms);
     }
   }
-}
-
-void MeterDirectory::add_marks(SiteMeters& found) const {
-  for (const auto& [one, marks] : visit_.console.devices.meter_marks(found.site)) {
-    if (!found.meters.contains(one) && marks.makes_total != true && marks.replaced.empty()) continue;
-    SiteMeters::Known& known = found.meters[one];
-    known.makes_total = marks.makes_total.value_or(known.makes_total);
-    known.replaced = marks.replaced;
-  }
+  found.version += fmt::format(" {}", uplink::sha256_prefix(version));
+  return added;
 }
 
 // A bill is dated at midnight, so another zone can move it into the month before. A later import must not do that.
@@ -111,25 +123,33 @@ std::string MeterDirectory::zone_of_imports(const SiteMeters& found) const {
 std::string MeterDirectory::zone_of_site(const Building& site, const SiteMeters& found) const {
   if (site.labels && moments_in_zone(zone_of(*site.labels))) return zone_of(*site.labels);
   if (std::string zone = sees_imports_of(visit_, site.name) ? zone_of_imports(found) : ""; !zone.empty()) return zone;
-  const std::string asked(visit_.request.parameter("zone"));
-  return moments_in_zone(asked) ? asked : "UTC";
+  return moments_in_zone(zone_) ? zone_ : "UTC";
 }
 
 // A part of a total must not pass for the whole.
 void MeterDirectory::hide_other_topics(SiteMeters& found) const {
-  std::set<std::string> incomplete;
+  std::set<TotalId> incomplete;
   std::erase_if(found.meters, [&](const auto& entry) {
-    if (sees_meter_topic(visit_, entry.first.topic)) return false;
-    if (entry.second.makes_total && find_named(all_->topics, entry.first.topic)) incomplete.insert(entry.first.field);
+    const auto& [one, known] = entry;
+    if (sees_meter_topic(visit_, one.topic)) return false;
+    if (known.membership && find_named(all_->topics, one.topic)) incomplete.insert(known.membership->total_of(one));
     return true;
   });
-  for (auto& [one, known] : found.meters) known.makes_total &= !incomplete.contains(one.field);
+  for (auto& [one, known] : found.meters) {
+    if (known.membership && incomplete.contains(known.membership->total_of(one))) known.membership.reset();
+    if (known.membership)
+      std::erase_if(known.membership->replaces, [&found](const Meter& other) { return !found.meters.contains(other); });
+  }
 }
 
 SiteMeters MeterDirectory::of_site(const Building& site) const {
-  SiteMeters found{site.name, ""};
-  if (sees_imports_of(visit_, site.name)) add_imports(found);
-  if (sees_marks_of(visit_, site.name)) add_marks(found);
+  SiteMeters found{.site = site.name, .zone = "", .version = sight_};
+  const auto imports = sees_imports_of(visit_, site.name) ? add_imports(found) : std::vector<const ImportSummary*>();
+  const auto marks =
+      sees_marks_of(visit_, site.name) ? visit_.console.devices.meter_marks(site.name) : MeterMarks::OfSite();
+  for (const auto& [one, marked] : marks)
+    if (!marked.replaced.empty()) found.meters[one].replaced = marked.replaced;
+  for (auto& [one, membership] : members_of(imports, marks)) found.meters[one].membership = std::move(membership);
   found.zone = zone_of_site(site, found);
   hide_other_topics(found);
   return found;
@@ -176,49 +196,39 @@ void put_total(Document& out, std::string_view name, const use::Total& total) {
     out.put("in_doubt", total.in_doubt);
     out.put("lacks_meter", total.lacks_meter);
     out.put("skips_replaced", total.skips_replaced);
+    out.put("undecided", total.is_undecided);
   });
+}
+
+void write_total_cells(csv::Writer& sheet, const use::Total& total) {
+  if (total.used)
+    sheet.number(fmt::format("{:.12g}", *total.used));
+  else
+    sheet.text("");
+  if (total.skips_replaced)
+    sheet.text(total.lacks_meter ? "in doubt, and without the step of a replaced meter"
+                                 : "without the step of a replaced meter");
+  else
+    sheet.text(total.in_doubt ? "in doubt" : "");
 }
 
 Status write_meters(Document& out, Visit& visit) {
   const auto site = metered_site(visit, visit.name);
   TRY(site);
-  const MeterDirectory directory(visit);
+  const MeterDirectory directory(visit, visit.request.parameter("zone"));
   SiteMeters found = directory.of_site(**site);
   if (!found.unlisted.empty())
     TRY(visit.with_cluster("", [&](Cluster& cluster) { return add_unlisted_meters(visit, cluster, found); }));
-  out.put_rows("meters", found.meters, [&](const auto& entry) {
-    out.put("key", entry.first.key);
-    out.put("topic", entry.first.topic);
-    out.put("field", entry.first.field);
-    out.put("makes_total", entry.second.makes_total);
-    const std::int64_t until_ms = entry.second.imported_until_ms;
-    out.put("imported_until", until_ms == unknown ? "" : use::date_text(use::date_in_zone(until_ms, found.zone)));
-  });
+  if (!visit.request.parameter("archived").empty())
+    TRY(visit.with_cluster("", [&](Cluster& cluster) { return add_archived_meters(visit, cluster, found); }));
+  out.put_rows("meters", found.meters,
+               [&](const auto& entry) { describe_meter(out, entry.first, entry.second, found.zone); });
   out.put_rows("thermometers", directory.imported_thermometers(found.site), [&](const auto& entry) {
     out.put("key", entry.first.first);
     out.put("topic", entry.first.second);
     out.put("imported_until", use::date_text(use::date_in_zone(entry.second, found.zone)));
   });
   return Ok{};
-}
-
-// The trail holds no device's name, since it may be a person's.
-Result<Act> plan_meter_mark(Visit& visit, const Object& form) {
-  MeterMark mark{
-      form.text("site"), {form.text("key", 1024), form.text("topic"), form.text("field")}, {}, form.is_true("set")};
-  TRY(metered_site(visit, mark.site));
-  if (!sees_marks_of(visit, mark.site))
-    return Error{Code::not_found, fmt::format("\"{}\" is not among the sites that you look after.", mark.site)};
-  TRY(check_meter(visit, mark.site, mark.meter));
-  if (form.value("set").kind != json::Kind::boolean) return Error{Code::invalid, "set: expected true or false."};
-  if (form.has("replaced_ms")) mark.replaced_ms = form.count("replaced_ms");
-  if (mark.replaced_ms == unknown) return Error{Code::invalid, "replaced_ms: expected the time of a reading."};
-  TRY(check_room_for(visit, mark));
-  visit.entry.topic = mark.meter.topic;
-  return Act{devices_topic, mark.record_key(), mark.record_value(visit.visitor.name),
-             fmt::format("{} a meter as {}", mark.is_set ? "marked" : "unmarked",
-                         mark.replaced_ms ? "replaced" : "a part of the total"),
-             "Saved."};
 }
 
 }  // namespace edgelog::ops::console

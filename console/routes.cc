@@ -257,6 +257,7 @@ constexpr ApiRoute api_routes[] = {
     {"/api/v1/meters/*",          Need::events, own_sites, "view",     answer_json<write_named<write_meters>>},
     {"/api/v1/use",               Need::events, own_sites, "chart",    answer_json<write_use_of_sites>},
     {"/api/v1/use/*",             Need::events, own_sites, "chart",    answer_json<write_named<write_use>>},
+    {"/api/v1/use-csv",           Need::events, own_sites, "download", answer_json<write_use_of_sites_csv>},
     {"/api/v1/use-csv/*",         Need::events, own_sites, "download", answer_json<write_named<write_use_csv>>},
     {"/api/v1/commands",          Need::events, own_sites, "view",     answer_json<write_commands>},
     {"/api/v1/topics",            Need::state,  own_sites, "view",     answer_json<write_list<&Snapshot::topics>>},

@@ -6,7 +6,6 @@
 #include "console/meters.h"
 #include "console/missing.h"
 #include "ops/use/calendar.h"
-#include "ops/use/successors.h"
 
 namespace edgelog::ops::console {
 namespace {
@@ -14,6 +13,7 @@ namespace {
 struct UseChart {
   std::string zone;
   const meter::Quantity* quantity = nullptr;
+  std::string medium = {};
   use::Calendar calendar = {};
   std::vector<use::MeterUse> meters = {}, year_before = {};
   use::Unread missing = {};
@@ -33,15 +33,28 @@ Result<use::Calendar> asked_calendar(const http::Request& request, const std::st
   return use::calendar_of(unit->second, *first, *last, moments_in_zone_or_offset(zone));
 }
 
-Result<std::vector<use::MeterUse>> asked_meters(const Visit& visit, SiteMeters& known, std::string_view field) {
+// Without a medium, it is the first total of the field.
+Status choose_meters(const Visit& visit, SiteMeters& known, UseChart& chart) {
   const Meter one{std::string(visit.request.parameter("meter")), std::string(visit.request.parameter("topic")),
-                  std::string(field)};
-  if (one.key.empty()) return known.total(field);
-  TRY(check_meter(visit, known.site, one));
-  return std::vector<use::MeterUse>{{known.site, one, known.meters[one].replaced}};
+                  std::string(chart.quantity->counter)};
+  if (!one.key.empty()) {
+    TRY(check_meter(visit, known.site, one));
+    chart.meters = {{known.site, one, known.meters[one].replaced}};
+    return Ok{};
+  }
+  const std::string_view medium = visit.request.parameter("medium");
+  for (auto& [id, members] : known.totals()) {
+    if (id.field != one.field || (!medium.empty() && id.medium != medium)) continue;
+    chart.medium = id.medium;
+    chart.meters = std::move(members);
+    break;
+  }
+  return Ok{};
 }
 
-Status read_bars(Visit& visit, UseChart& chart) {
+Status read_bars(Visit& visit, Cluster& cluster, const SiteMeters& known, UseChart& chart) {
+  const PlannedTotal total[] = {{&known, chart.meters}};
+  TRY(plan_totals(visit, cluster, total, chart.missing));
   chart.year_before = chart.meters;
   for (use::MeterUse& one : chart.year_before) one.spans = chart.calendar.year_before;
   for (use::MeterUse& one : chart.meters) {
@@ -51,18 +64,17 @@ Status read_bars(Visit& visit, UseChart& chart) {
   visit.entry.fields = chart.quantity->counter;
   visit.entry.from_ms = chart.calendar.year_before.front().from_ms;
   visit.entry.to_ms = chart.calendar.spans.back().to_ms;
-  return visit.with_cluster("", [&chart](Cluster& cluster) -> Status {
-    TRY(read_use(cluster, chart.meters, chart.missing));
-    TRY(find_successors(cluster, chart.meters, chart.missing));
-    TRY(read_use(cluster, chart.year_before, chart.missing));
-    return find_successors(cluster, chart.year_before, chart.missing);
-  });
+  for (auto* const members : {&chart.meters, &chart.year_before}) {
+    TRY(read_use(cluster, *members, chart.missing));
+    check_total(*members);
+  }
+  return Ok{};
 }
 
 Result<UseChart> read_use_chart(Visit& visit) {
   const auto site = metered_site(visit, visit.name);
   TRY(site);
-  const MeterDirectory directory(visit);
+  const MeterDirectory directory(visit, visit.request.parameter("zone"));
   SiteMeters known = directory.of_site(**site);
   const std::string_view field = visit.request.parameter("quantity");
   UseChart chart{known.zone, meter::quantity_of(field.empty() ? "energy_wh" : field)};
@@ -70,10 +82,8 @@ Result<UseChart> read_use_chart(Visit& visit) {
   auto calendar = asked_calendar(visit.request, chart.zone);
   TRY(calendar);
   chart.calendar = std::move(*calendar);
-  auto meters = asked_meters(visit, known, chart.quantity->counter);
-  TRY(meters);
-  chart.meters = std::move(*meters);
-  TRY(read_bars(visit, chart));
+  TRY(choose_meters(visit, known, chart));
+  TRY(visit.with_cluster("", [&](Cluster& cluster) { return read_bars(visit, cluster, known, chart); }));
   return chart;
 }
 
@@ -82,8 +92,12 @@ void put_steps(Document& out, const UseChart& chart) {
   constexpr std::size_t steps_max = 50;
   std::vector<std::pair<const Meter*, meter::Remark>> steps;
   const auto add = [&steps](const use::MeterUse& one) {
-    for (const meter::Bar& bar : one.bars)
+    bool was_missing = false;  // One step stands for a run of bars.
+    for (const meter::Bar& bar : one.bars) {
+      const bool is_missing = !bar.used && !bar.remarks.empty();
+      if (std::exchange(was_missing, is_missing) && is_missing) continue;
       for (const meter::Remark& remark : bar.remarks) steps.emplace_back(&one.meter, remark);
+    }
   };
   std::ranges::for_each(chart.meters, add);
   std::ranges::for_each(chart.year_before, add);
@@ -93,12 +107,17 @@ void put_steps(Document& out, const UseChart& chart) {
     if (largest.value > 0) steps.emplace_back(&one.meter, meter::Remark{"largest", largest.time_ms, largest.value});
   }
   const auto rank = [](const auto& step) {
-    return std::tuple(-std::abs(step.second.size), step.second.at_ms, std::string_view(step.first->key));
+    const meter::Remark& remark = step.second;
+    const bool needs_decision = remark.kind == "missing" || remark.kind == "undecided";
+    return std::tuple(!needs_decision, -std::abs(remark.size), remark.at_ms, std::string_view(step.first->key),
+                      remark.kind == "largest" ? "~" : remark.kind);
+  };
+  const auto is_repeat = [](const auto& a, const auto& b) {
+    return a.first->key == b.first->key && a.second.at_ms == b.second.at_ms &&
+           (a.second.kind == b.second.kind || b.second.kind == "largest");
   };
   std::ranges::stable_sort(steps, {}, rank);
-  steps.erase(
-      std::unique(steps.begin(), steps.end(), [&rank](const auto& a, const auto& b) { return rank(a) == rank(b); }),
-      steps.end());
+  steps.erase(std::unique(steps.begin(), steps.end(), is_repeat), steps.end());
   steps.resize(std::min(steps.size(), steps_max));
   out.put_rows("steps", steps, [&](const auto& step) {
     out.put("key", step.first->key);
@@ -109,16 +128,16 @@ void put_steps(Document& out, const UseChart& chart) {
   });
 }
 
-void write_total_cells(csv::Writer& sheet, const use::Total& total) {
-  if (total.used)
-    sheet.number(fmt::format("{:.12g}", *total.used));
-  else
-    sheet.text("");
-  if (total.skips_replaced)
-    sheet.text(total.lacks_meter ? "in doubt, and without the step of a replaced meter"
-                                 : "without the step of a replaced meter");
-  else
-    sheet.text(total.in_doubt ? "in doubt" : "");
+// Its days are those on which it counts, whoever has set them.
+void describe_member(Document& out, const use::MeterUse& one, const std::string& zone) {
+  const auto day = [&zone](std::int64_t ms) { return use::date_text(use::date_in_zone(ms, zone)); };
+  const meter::Span counted = one.service.counted;
+  const std::int64_t from_ms = std::max(counted.from_ms, one.lifetime.value_or(meter::all_time).from_ms);
+  const std::int64_t to_ms = counted.to_ms < meter::all_time.to_ms ? counted.to_ms : one.service.expected.to_ms;
+  put_meter(out, one.meter);
+  out.put("first_day", from_ms > meter::all_time.from_ms ? day(from_ms) : "");
+  out.put("last_day", to_ms < meter::all_time.to_ms ? day(to_ms - 1) : "");
+  out.put_rows("replacements", one.replaced, [&out](const meter::Replacement& told) { put_replacement(out, told); });
 }
 
 }  // namespace
@@ -134,6 +153,8 @@ Status write_use(Document& out, Visit& visit) {
   keys.reserve(chart->meters.size());
   for (const use::MeterUse& one : chart->meters) keys.push_back(one.meter.key);
   out.put_texts("keys", keys);
+  out.put("medium", chart->medium);
+  out.put_rows("meters", chart->meters, [&](const use::MeterUse& one) { describe_member(out, one, chart->zone); });
   std::size_t index = 0;
   out.put_rows("bars", chart->calendar.spans, [&](const meter::Span& span) {
     out.put("label", chart->calendar.labels[index]);

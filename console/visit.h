@@ -13,7 +13,7 @@
 #include "ops/adapters/turns.h"
 #include "ops/adapters/watcher.h"
 #include "ops/model/describe.h"
-#include "ops/use/month_cache.h"
+#include "ops/use/caches.h"
 
 namespace edgelog::ops::console {
 
@@ -36,7 +36,7 @@ struct ConsoleState {
   KeptClusters follower_clusters{};
   Arrivals arrivals{watcher.options().cluster};
   PausedLogbooks logbooks{};
-  use::MonthCache months{};
+  use::Caches meters{};
 };
 
 // One record that a caretaker has asked for.

@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "ops/devices/rows.h"
 #include "ops/kafka/follower.h"
+#include "ops/kafka/replacements.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
@@ -32,6 +33,7 @@ class Tracking {
       const Instant began = io::boottime_now();
       TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
       TRY(read_tombstones());
+      publish_replacements();
       read_events();
       TRY(write_changes());
       board_.devices.set(std::ssize(registry_));
@@ -55,6 +57,7 @@ class Tracking {
     TRY(own_rows_.read_on([this](const EventView& record) {
       read_device_row(registry_, json_, record);
       tracker_->learn_duties(record);
+      has_new_replacements_ |= marks_.read(json_, record);
       return !board_.stopping;
     }));
     swept_from_ = feed_.places();
@@ -67,6 +70,7 @@ class Tracking {
     std::set<std::string, std::less<>> forgotten;
     TRY(own_rows_.read_on([&](const EventView& record) {
       tracker_->learn_duties(record);
+      has_new_replacements_ |= marks_.read(json_, record);
       if (registry_.names().read(json_, record)) return true;
       if (read_interval_row(registry_, json_, record) || record.key().starts_with('/')) return true;
       if (!record.record.value) {
@@ -78,6 +82,19 @@ class Tracking {
       return true;
     }));
     return devices_.flush();
+  }
+
+  // A failure must not stop the watching of devices.
+  void publish_replacements() {
+    if (!has_new_replacements_ || io::boottime_now() < publishing_due_) return;
+    const Status published = ReplacementList::publish(cluster_, marks_);
+    has_new_replacements_ = !published;
+    if (published) return;
+    publishing_due_ = io::boottime_now() + saving_period;
+    LOG(warning,
+        "cannot tell `edgelog query` of replaced meters: {}; if a right is missing, repeat `edgelog user add` with "
+        "--role watch; retrying",
+        published.error().what);
   }
 
   Reader::Visit visitor(const EventFeed::Lane& lane) {
@@ -164,6 +181,9 @@ class Tracking {
   Follower own_rows_{cluster_, devices_topic};
   TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
   json::Reader json_;
+  MeterMarks marks_;
+  bool has_new_replacements_ = false;
+  Instant publishing_due_{};
   Instant current_at_ = never;  // when it last had read everything
   bool knows_all_ = false;      // the tracker has had all events once, and was told which sites are present
   Instant written_at_{}, evaluation_due_{}, sweep_due_{}, saving_due_{};

@@ -37,11 +37,12 @@ Status for_each_file(const Call& call, ImportFiles& files, const std::function<S
 // Nothing is written unless every file passes.
 Status preview_import(Call& call, ImportFiles& files) {
   const auto say = [&call](const std::string& line) { show_import_preview(call, line); };
+  const bool makes_total = call.has("total") || call.has("beside") || call.has("takes-over");
   for (const std::string& path : call.words)
-    files.emplace_back(
-        importing::ImportOptions{import_file_options(call, path), call.text("site"), call.text("topic"),
-                                 call.text("overlap"), call.has("again"), call.has("total"), call.has("anyway")},
-        say);
+    files.emplace_back(importing::ImportOptions{import_file_options(call, path), call.text("site"), call.text("topic"),
+                                                call.text("overlap"), call.has("again"), makes_total,
+                                                call.has("anyway"), call.has("beside"), call.texts("takes-over")},
+                       say);
   TRY(for_each_file(call, files, &importing::Import::look_at_file));
   call.bulk = true;
   TRY(call.connect());
@@ -143,7 +144,8 @@ importing::FileOptions import_file_options(const Call& call, const std::string& 
           .text = call.texts("text"),
           .field_from = call.text("field-from"),
           .decimal = call.text("decimal"),
-          .fahrenheit = call.texts("fahrenheit")};
+          .fahrenheit = call.texts("fahrenheit"),
+          .mean_power = call.text("mean-power")};
 }
 
 void show_import_preview(const Call& call, const std::string& line) {
@@ -158,7 +160,7 @@ std::vector<Command> import_commands() {
       {"topic", "TOPIC", "where the events go; it is created if it is missing"},
       {"time", "COLUMN", "the column of times; give it twice for a date and a time of day"},
       {"zone", "NAME", "the zone of times without a UTC offset, such as Europe/Amsterdam or +02:00"},
-      {"shift", "DURATION", "move every row's time, such as -1s for readings at midnight, or -15m"},
+      {"shift", "DURATION", "move every row's time, such as -15m for amounts that state their end"},
       {"dates", "day-first|month-first|year-first", "how to read 03/04/2026 or 21.04.08"},
       {"device", "COLUMN", "the column of devices; several are joined with /"},
       {"name", "NAME", "the one device of the file, or what each device's name begins with"},
@@ -166,6 +168,9 @@ std::vector<Command> import_commands() {
       {"field", "COLUMN=FIELD", "also kWh=energy_wh*1000 or Status=direction:0=in:1=out; may be repeated"},
       {"fahrenheit", "COLUMN", "convert this column to degrees Celsius; may be repeated"},
       {"total", "", "the file's meters make the building's total in the console"},
+      {"beside", "", "the same, and the total's other meters go on counting"},
+      {"takes-over", "METER", "the same, for what that meter measures: the newer one counts; may be repeated"},
+      {"mean-power", "start|end", "used_wh or returned_wh gets mean power; the row's time marks this end of its interval"},
       {"field-from", "COLUMN", "the column that says what the column `value` measures"},
       {"set", "FIELD=VALUE", "give every event this field; may be repeated"},
       {"text", "COLUMN", "keep this column's digits as text; may be repeated"},
@@ -180,7 +185,7 @@ std::vector<Command> import_commands() {
       {"decimal", "point|comma", "how to read 1,234, if no row shows it"},
       {"overlap", "skip|add", "what to do in a period in which a device has events already"},
       {"again", "", "disregard earlier imports that retention has deleted from the log"},
-      {"anyway", "", "go on although rows repeat another device, are mostly unusable, or were erased"},
+      {"anyway", "", "go on although rows repeat, run backwards, are mostly unusable, or were erased"},
       {"list", "", "list the imports, with their ids"},
       {"undo", "", "take back the imports with these ids, or of these files with these flags"},
       {"dry-run", "", "show what would be imported or undone, and change nothing"},

@@ -9,6 +9,7 @@
 #include "cli/import/identity.h"
 #include "cli/import/preview.h"
 #include "cli/import/sender.h"
+#include "cli/import/total.h"
 #include "common/meter/intervals.h"
 #include "common/text/base64.h"
 #include "common/uplink/names.h"
@@ -20,6 +21,20 @@
 #include "ops/model/site_register.h"
 
 namespace edgelog::ops::importing {
+namespace {
+
+// Without --zone, the offsets of a meter's rows say where its days begin. If they vary, amounts must not slip into the
+// day before, nor readings into the day after.
+std::string zone_of_file(const EventFile& file) {
+  const Findings& found = file.findings();
+  if (!file.options().zone.empty() || (found.offset_minutes_min >= 0 && found.offset_minutes_max <= 0))
+    return file.options().zone;
+  const bool has_amounts = std::ranges::any_of(file.columns().all(), &Column::has_amounts);
+  const std::int64_t minutes = has_amounts ? found.offset_minutes_max : found.offset_minutes_min;
+  return fmt::format("{}{:02}:{:02}", minutes < 0 ? '-' : '+', std::abs(minutes) / 60, std::abs(minutes) % 60);
+}
+
+}  // namespace
 
 struct Import::Run {
   Run(ImportOptions given, Say teller) : options(std::move(given)), say(std::move(teller)) {}
@@ -31,6 +46,7 @@ struct Import::Run {
   Status read_earlier_imports(Cluster& cluster, const Imports& all);
   Status take_over(const ImportRecord& same, bool has_expired);
   Status check_repeats(const Imports& all, const std::vector<const Run*>& before) const;
+  Status plan_total(Cluster& cluster, const Imports& all, const std::vector<const Run*>& before);
   Status check_erasures();
   Status check_name(const Imports& all) const;
   Status count_overlap();
@@ -152,8 +168,8 @@ Status Import::Run::take_over(const ImportRecord& same, bool has_expired) {
   const ImportRecord own = std::exchange(record, same);
   record.meters = own.meters;
   record.thermometers = own.thermometers;
-  has_news = options.makes_total || own.thermometers != same.thermometers;
-  record.makes_total |= options.makes_total;
+  if (record.zone.empty()) record.zone = own.zone;
+  has_news = options.makes_total || own.thermometers != same.thermometers || record.zone != same.zone;
   return Ok{};
 }
 
@@ -224,8 +240,7 @@ Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*
   const Findings& found = file.findings();
   counts = {found.rows, found.unusable, found.events};
   record = with_unused_id(record_for(options.site, options.topic, found), *all);
-  record.zone = options.file.zone;
-  record.makes_total = options.makes_total;
+  record.zone = zone_of_file(file);
   earlier.emplace(record, found);
   read_to.clear();
   if (target.exists) {
@@ -246,7 +261,18 @@ Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*
   TRY(check_name(*all));
   TRY(check_repeats(*all, before));
   TRY(count_overlap());
+  TRY(plan_total(cluster, *all, before));
   return check_erasures();
+}
+
+Status Import::Run::plan_total(Cluster& cluster, const Imports& all, const std::vector<const Run*>& before) {
+  if (!options.makes_total) return Ok{};
+  std::vector<const ImportRecord*> records;
+  records.reserve(before.size());
+  for (const Run* other : before) records.push_back(&other->record);
+  const auto members = read_total_members(cluster, options.site, all, records);
+  TRY(members);
+  return join_total(options, *members, record);
 }
 
 // Such events would show for a few seconds, until the lake has read them.
@@ -378,8 +404,13 @@ Status Import::look_at_file() {
                                        found.faults.empty() ? "" : found.faults[0])};
   if (options.makes_total && meters().empty())
     return Error{Code::invalid, "--total needs a meter; name its column, as in --field 'kWh=used_wh*1000'"};
-  if (!options.anyway) TRY(run_->file.check_usable_rows());
-  return run_->file.check_counters();
+  if (options.beside && !options.takes_over.empty())
+    return Error{Code::invalid, "--takes-over already counts the file's meters beside all others; leave out --beside"};
+  if (options.anyway) return run_->file.check_counters();
+  TRY(run_->file.check_usable_rows());
+  TRY(run_->file.check_repeated_times());
+  TRY(run_->file.check_counters());
+  return run_->file.check_small_falls();
 }
 
 Status Import::look_at_log(Cluster& cluster, const std::deque<Import>& all) {

@@ -15,8 +15,10 @@ struct ImportOptions {
   std::string site, topic;
   std::string overlap;  // skip, add or empty
   bool again = false;
-  bool makes_total = false;  // Its meters count towards the building's total.
-  bool anyway = false;       // It does not stop for repeated, unusable or erased rows.
+  bool makes_total = false;                  // Its meters count towards the building's total.
+  bool anyway = false;                       // It does not stop for repeated, unusable or erased rows.
+  bool beside = false;                       // They count beside the meters that the total has.
+  std::vector<std::string> takes_over = {};  // Or they measure the same as these.
 };
 
 // Of the file's `events`, `present` were dealt with by an earlier run, and `skipped` overlap.

@@ -40,31 +40,30 @@ std::string device_role_text(const EventFile& file) {
   return fmt::format("\"{}\"", fmt::join(roles.device, "\" and \""));
 }
 
-// Each doubt is told once, however many meters raise it.
-void add_doubts_of_meters(std::vector<std::string>& lines, const EventFile& file) {
-  std::string rising, backwards, at_midnight;
+// It is told once, however many meters raise it.
+std::string doubt_of_meters(const EventFile& file) {
   for (const auto& [name, device] : file.findings().devices)
-    for (const auto& [quantity, meter] : device.meters) {
-      if (rising.empty() && meter.interval.keeps_rising())
-        rising = fmt::format(
+    for (const auto& [quantity, meter] : device.meters)
+      if (meter.interval.keeps_rising())
+        return fmt::format(
             R"(Warning: {} is the use of each interval, but for "{}" it keeps rising and never falls. If the file has )"
             "the meter's readings, give --field the name {} instead.",
             quantity->interval, name, quantity->counter);
-      if (backwards.empty() && meter.counter.runs_backwards())
-        backwards = fmt::format(
-            R"(Warning: {} is a counter, but for "{}" it falls a little in {} of {} rows, as under solar panels. Falls )"
-            "are not subtracted, so its use will be too high, and in doubt. If the file has separate readings for "
-            "energy taken and returned, import those. If it has the use of each interval, give --field the name {}.",
-            quantity->counter, name, meter.counter.falls(), meter.counter.readings(), quantity->interval);
-      if (at_midnight.empty() && meter.is_read_at_midnight && meter.counter.readings() > 1)
-        at_midnight = fmt::format(
-            R"(All readings of "{}" are at midnight, so the use of each day or month will appear in the next one. To )"
-            "keep it in its own, add --shift -1s, and first undo the import if it is already written.",
-            name);
-    }
-  if (!rising.empty()) lines.push_back(rising);
-  if (!backwards.empty()) lines.push_back(backwards);
-  if (!at_midnight.empty() && file.options().shift.empty()) lines.push_back(at_midnight);
+  return {};
+}
+
+void add_omissions(std::vector<std::string>& lines, const EventFile& file) {
+  std::vector<std::string> times;
+  for (const Column* column : file.columns().all())
+    if (!column->field && column->time_part == SIZE_MAX &&
+        std::ranges::count(file.roles().other_times, column->name) > 0)
+      times.push_back(column->name);
+  if (file.roles().wide && !times.empty())
+    lines.push_back(
+        fmt::format("Columns of further times are left out: {}. With --name, they become fields of one device.",
+                    first_of(std::move(times), 20)));
+  if (const std::int64_t rows = file.findings().short_rows; rows > 0)
+    lines.push_back(fmt::format("The last cells are absent in {}, and are read as empty.", plural(rows, "row")));
 }
 
 void add_doubts(std::vector<std::string>& lines, const EventFile& file) {
@@ -121,7 +120,8 @@ std::vector<std::string> describe_file(const EventFile& file, const std::string&
   if (found.events > 0) lines.emplace_back("It begins with:");
   for (const auto& [device, time_ms, value] : found.examples)
     lines.push_back(fmt::format("  {}  {}/{}  {:.400}", moment_text(time_ms, zone), site, device, value));
-  add_doubts_of_meters(lines, file);
+  if (std::string doubt = doubt_of_meters(file); !doubt.empty()) lines.push_back(std::move(doubt));
+  add_omissions(lines, file);
   add_doubts(lines, file);
   return lines;
 }

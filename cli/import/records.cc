@@ -8,6 +8,7 @@
 #include "ops/kafka/follower.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/undone.h"
+#include "ops/model/document.h"
 #include "ops/model/object.h"
 #include "ops/model/site_register.h"
 #include "ops/model/watched.h"
@@ -31,7 +32,10 @@ ImportRecord record_in(const std::string& id, const Object& told) {
                       .zone = told.text("zone"),
                       .meters = std::string(told.value("meters").raw),
                       .thermometers = std::string(told.value("thermometers").raw),
-                      .makes_total = told.is_true("total")};
+                      .makes_total = told.is_true("total"),
+                      .total_ms = told.count("total_ms"),
+                      .is_decided = told.is_true("decided"),
+                      .replaces = replaced_meters_in(told)};
   auto numbers = told.array("periods", 3 * recorded_devices_max);
   const auto number = [&](std::size_t at) { return text::number_in<std::int64_t>(numbers[at].raw); };
   for (std::size_t i = 0; i + 2 < numbers.size(); i += 3)
@@ -145,7 +149,7 @@ Result<Imports> read_imports(Cluster& cluster) {
   return all;
 }
 
-Status write_record(Cluster& cluster, const ImportRecord& record) {
+std::string record_value(const ImportRecord& record) {
   std::vector<std::string> periods;
   for (const auto& [device, period] : record.periods)
     periods.push_back(fmt::format("{},{},{}", device, period.first_ms, period.last_ms));
@@ -161,9 +165,19 @@ Status write_record(Cluster& cluster, const ImportRecord& record) {
   if (!record.meters.empty()) value.raw("meters", record.meters);
   if (!record.thermometers.empty()) value.raw("thermometers", record.thermometers);
   if (!last_intervals.empty()) value.array("last_intervals", last_intervals);
+  if (record.total_ms >= 0) {
+    std::vector<std::string> replaces;
+    for (const Meter& one : record.replaces)
+      replaces.push_back(document([&one](Document& out) { put_meter(out, one); }));
+    value.integer("total_ms", record.total_ms).boolean("decided", record.is_decided).array("replaces", replaces);
+  }
+  return value.json();
+}
+
+Status write_record(Cluster& cluster, const ImportRecord& record) {
   TRY(ensure_table(cluster, watch_topic));
   TableWriter writer(cluster, watch_topic);
-  writer.put(std::string(uplink::import_key_prefix) + record.id, value.json());
+  writer.put(std::string(uplink::import_key_prefix) + record.id, record_value(record));
   return writer.flush();
 }
 

@@ -4,6 +4,7 @@
 
 #include "cli/import/file/event_file.h"
 #include "ops/kafka/cluster.h"
+#include "ops/model/meters.h"
 
 namespace edgelog::ops::importing {
 
@@ -32,6 +33,10 @@ struct ImportRecord {
   std::string thermometers = {};  // likewise; empty if it has none
   bool makes_total = false, undone = false;
   std::map<std::uint32_t, LastInterval> last_intervals = {};  // by device_hash(), of devices with the use of intervals
+  // As in ImportSummary.
+  std::int64_t total_ms = unknown;
+  bool is_decided = false;
+  std::vector<Meter> replaces = {};
 
   ProducerId producer() const;
   Period period() const;
@@ -53,6 +58,7 @@ std::uint32_t device_hash(std::string_view device);
 ImportRecord record_for(const std::string& site, const std::string& topic, const Findings& findings);
 
 Result<Imports> read_imports(Cluster& cluster);
+std::string record_value(const ImportRecord& record);
 Status write_record(Cluster& cluster, const ImportRecord& record);
 
 }  // namespace edgelog::ops::importing

@@ -1,8 +1,7 @@
 #pragma once
 // A meter's use by hour, day or month, from its counter and from the use of intervals. Pure.
-#include <set>
-
 #include "common/meter/intervals.h"
+#include "common/meter/replacement.h"
 
 namespace edgelog::meter {
 
@@ -19,6 +18,24 @@ struct Bar {
   std::optional<double> used;   // nothing without a reading
   std::vector<Remark> remarks;  // the largest ones
   Reading largest_step;
+
+  void add_remark(Remark remark);
+};
+
+inline constexpr Span all_time{INT64_MIN / 4, INT64_MAX / 4};
+
+// When a meter is a part of a total.
+struct Service {
+  Span counted = all_time;   // A step or an interval across its ends counts for its share of the time.
+  Span expected = all_time;  // Only here are readings missed. A meter may begin at any hour of its first day.
+};
+
+// What the bars of one meter need beside its readings.
+struct Charting {
+  std::string_view field;
+  std::span<const Replacement> replacements = {};
+  Service service = {};
+  std::int64_t now_ms = 0;
 };
 
 // Collects the readings for one period in any order. Of those outside it, it keeps only the nearest.
@@ -34,10 +51,9 @@ class Readings {
   // Whether intervals among those readings could.
   bool wants_intervals() const;
 
-  // `spans` ascend within the period. A step belongs to the bar of its second reading, and those at the times in
-  // `replaced` count nothing. The share of an interval that counts belongs to the bar of its row's time.
-  std::vector<Bar> bars(std::span<const Span> spans, std::string_view field, const std::set<std::int64_t>& replaced,
-                        std::int64_t now_ms) &&;
+  // `spans` ascend within the period. A step belongs to the bar of booked_at() its second reading, and an interval to
+  // the bar of its row's time.
+  std::vector<Bar> bars(std::span<const Span> spans, const Charting& charting) &&;
 
  private:
   bool may_cover_earlier_part() const;
@@ -45,7 +61,8 @@ class Readings {
 
   Span period_;
   std::vector<Reading> earlier_, own_, later_, intervals_;
-  std::optional<Reading> interval_before_, interval_after_;  // They tell how long the first and the last one are.
+  // They tell how long the first and the last interval are. The nearest comes first.
+  std::vector<Reading> intervals_before_, intervals_after_;
   std::int64_t first_reading_ms_ = INT64_MAX, last_reading_ms_ = INT64_MIN;
 };
 

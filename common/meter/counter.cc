@@ -29,13 +29,21 @@ std::optional<double> large_rise_of(std::string_view field) {
 
 }  // namespace
 
-RunningCounter::RunningCounter(std::string_view field, std::size_t first_own, StepOf step_of)
-    : first_own_(first_own), one_kwh_(one_kwh_of(field)), large_(large_rise_of(field)), step_of_(std::move(step_of)) {}
+RunningCounter::RunningCounter(std::string_view field, std::size_t first_own, StepOf step_of,
+                               std::span<const Replacement> replacements)
+    : first_own_(first_own),
+      one_kwh_(one_kwh_of(field)),
+      large_(large_rise_of(field)),
+      step_of_(std::move(step_of)),
+      replacements_(replacements) {}
 
 void RunningCounter::add(Reading reading) {
   now_ = {reading, added_++};
+  const std::span<const Replacement> due = take_due_replacements();
   if (now_.index == 0)
     start_at(now_, {.doubt = Doubt::first_reading});
+  else if (!due.empty())
+    change_meter(due);
   else
     take();
   zeros_ = reading.value == 0 ? zeros_ + 1 : 0;
@@ -55,6 +63,32 @@ std::vector<std::size_t> RunningCounter::open_steps() const {
   for (std::size_t age = 0; age < trail_.size(); ++age) open.push_back(trail_[age].index);
   std::erase_if(open, [&](std::size_t index) { return index < first_own_; });
   return open;
+}
+
+std::span<const Replacement> RunningCounter::take_due_replacements() {
+  std::size_t count = 0;
+  while (count < replacements_.size() && replacements_[count].at_ms <= now_.time_ms) ++count;
+  return std::exchange(replacements_, replacements_.subspan(count)).first(count);
+}
+
+// The step is the rest of the old meter and the beginning of the new one. A part is left out, in doubt, if its reading
+// is unknown or does not fit.
+void RunningCounter::change_meter(std::span<const Replacement> due) {
+  for (std::size_t age = trail_.size(); age-- > 0;)
+    if (trail_[age].is_pending()) count(trail_[age]);  // No later reading can take it back.
+  pending_ = 0;
+  Step step{0.0};
+  const auto add_part = [&step](std::optional<double> from, std::optional<double> to) {
+    if (from && to && *to >= *from)
+      *step.used += *to - *from;
+    else
+      step.doubt = Doubt::fall;
+  };
+  std::optional<double> level = top();
+  for (const Replacement& one : due) add_part(std::exchange(level, one.new_first), one.old_last);
+  add_part(level, now_.value);
+  if (trail_.pace_until(now_.time_ms).steps > 0 && is_huge(*step.used, now_.time_ms)) step.doubt = Doubt::huge_rise;
+  start_at(now_, step);
 }
 
 void RunningCounter::take() {
@@ -159,7 +193,9 @@ void RunningCounter::settle_fall(Numbered fallen) {
   const bool is_low = fallen.value >= 0 && fallen.value < top() / 2;
   if (!is_low || fallen.value > std::max(restart_factor * pace.usual, top() / 1'000))
     return start_at(fallen, {.doubt = Doubt::fall});  // another meter
-  start_at(fallen, {fallen.value, trail_.pace_until(fallen.time_ms).was_silent ? Doubt::fall : Doubt::none});
+  const bool may_lack_use =
+      trail_.pace_until(fallen.time_ms).was_silent || fallen.time_ms - trail_[0].time_ms >= seldom_read_ms;
+  start_at(fallen, {fallen.value, may_lack_use ? Doubt::fall : Doubt::none});
 }
 
 bool RunningCounter::is_large(double rise, double level) const { return rise > large_.value_or(std::abs(level) / 10); }

@@ -70,7 +70,23 @@ IntervalShare share_of(std::span<const Reading> intervals, std::int64_t at_ms, S
   const std::int64_t length_ms = length_at(edge, covered), whole_ms = std::max<std::int64_t>(length_ms, 1);
   const std::int64_t from_ms = edge.is_end ? edge.at_ms - whole_ms : edge.at_ms;
   const std::int64_t covered_ms = std::min(from_ms + whole_ms, covered.to_ms) - std::max(from_ms, covered.from_ms);
-  return {length_ms, 1 - static_cast<double>(std::max<std::int64_t>(covered_ms, 0)) / static_cast<double>(whole_ms)};
+  return {length_ms,
+          1 - static_cast<double>(std::max<std::int64_t>(covered_ms, 0)) / static_cast<double>(whole_ms),
+          {from_ms, from_ms + whole_ms}};
+}
+
+StepLengths lengths_at_step(std::span<const std::int64_t> times, std::size_t i) {
+  const auto shortest = [times](std::size_t from, std::size_t to) {
+    std::int64_t least_ms = 0;
+    for (std::size_t at = from; at < std::min(to, times.size() - 1); ++at)
+      if (const std::int64_t step_ms = times[at + 1] - times[at]; least_ms == 0 || step_ms < least_ms)
+        least_ms = step_ms;
+    return least_ms;
+  };
+  const std::int64_t own_ms = times[i + 1] - times[i], before_ms = shortest(i - std::min(i, neighbour_steps), i),
+                     after_ms = shortest(i + 1, i + 1 + neighbour_steps), longer_ms = std::max(before_ms, after_ms);
+  if (longer_ms == 0 || 2 * own_ms <= 3 * longer_ms) return {own_ms, own_ms};
+  return {before_ms > 0 ? before_ms : after_ms, after_ms > 0 ? after_ms : before_ms};
 }
 
 }  // namespace edgelog::meter

@@ -2,9 +2,13 @@
 // What steps_of() does, for readings that come one by one. It keeps only a few of them. Pure.
 #include <functional>
 
+#include "common/meter/replacement.h"
 #include "common/meter/trail.h"
 
 namespace edgelog::meter {
+
+// Between readings that are so far apart, a reset can hide a hundredth of a month's use.
+inline constexpr std::int64_t seldom_read_ms = 7 * 3'600'000;
 
 // Readings are numbered from 0, in the order in which they are added.
 class RunningCounter {
@@ -12,7 +16,9 @@ class RunningCounter {
   // Gives the step of a reading from `first_own` on. The caller keeps the steps, and each begins empty.
   using StepOf = std::function<Step&(std::size_t index)>;
 
-  RunningCounter(std::string_view field, std::size_t first_own, StepOf step_of);
+  // `replacements` outlive it.
+  RunningCounter(std::string_view field, std::size_t first_own, StepOf step_of,
+                 std::span<const Replacement> replacements = {});
 
   void add(Reading reading);
   // Call it once, after the last reading.
@@ -31,6 +37,8 @@ class RunningCounter {
   static constexpr std::size_t zeros_min = 1 + confirmations;
 
   void take();
+  std::span<const Replacement> take_due_replacements();
+  void change_meter(std::span<const Replacement> due);
   void drop_pending_above(double value);
   void end_dip();
   bool may_have_restarted(Reading reading) const;
@@ -52,6 +60,7 @@ class RunningCounter {
   std::size_t first_own_;
   std::optional<double> one_kwh_, large_;
   StepOf step_of_;
+  std::span<const Replacement> replacements_;  // after now_
   Numbered now_;
   std::size_t added_ = 0, started_at_ = 0;
   std::size_t zeros_ = 0;                        // in a row, just before now_

@@ -310,6 +310,7 @@ paths:
       summary: 'A site''s imported and marked meters.'
       parameters:
         - $ref: '#/components/parameters/site_name'
+        - $ref: '#/components/parameters/archived'
         - $ref: '#/components/parameters/zone'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Meters'}}}}
@@ -335,6 +336,23 @@ paths:
         '429': {$ref: '#/components/responses/Busy'}
         4XX: {$ref: '#/components/responses/Refused'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/use-csv:
+    get:
+      operationId: getUseOfSitesSheet
+      summary: 'Last month''s totals of all those sites as CSV. It is empty while `remaining` is above 0.'
+      parameters:
+        - $ref: '#/components/parameters/show'
+        - $ref: '#/components/parameters/text'
+        - $ref: '#/components/parameters/sort'
+        - $ref: '#/components/parameters/label'
+        - $ref: '#/components/parameters/by_display_name'
+        - $ref: '#/components/parameters/separator'
+        - $ref: '#/components/parameters/partial'
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/UseOfSitesSheet'}}}}
+        '429': {$ref: '#/components/responses/Busy'}
+        4XX: {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/use/{site}:
     get:
       operationId: getUse
@@ -344,6 +362,7 @@ paths:
         - $ref: '#/components/parameters/meter'
         - $ref: '#/components/parameters/meter_topic'
         - $ref: '#/components/parameters/quantity'
+        - $ref: '#/components/parameters/medium'
         - $ref: '#/components/parameters/bars_by'
         - $ref: '#/components/parameters/first_day'
         - $ref: '#/components/parameters/last_day'
@@ -362,6 +381,7 @@ paths:
         - $ref: '#/components/parameters/meter'
         - $ref: '#/components/parameters/meter_topic'
         - $ref: '#/components/parameters/quantity'
+        - $ref: '#/components/parameters/medium'
         - $ref: '#/components/parameters/bars_by'
         - $ref: '#/components/parameters/first_day'
         - $ref: '#/components/parameters/last_day'
@@ -578,7 +598,7 @@ paths:
   /api/v1/acts/meter:
     post:
       operationId: markMeter
-      summary: 'Mark a meter as a part of the total, or its step at `replaced_ms` as a replacement.'
+      summary: 'Give a meter its place in a total, or with `replaced_ms` record its replacement. `set: false` takes either back.'
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/MeterMark'}}}}
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Done'}}}}
@@ -749,6 +769,16 @@ components:
       in: query
       description: 'The counter''s field; by default `energy_wh`.'
       schema: {type: string, enum: [energy_wh, energy_returned_wh, volume_m3]}
+    medium:
+      name: medium
+      in: query
+      description: 'Which total of `volume_m3`, such as `water`; by default the first.'
+      schema: {type: string}
+    archived:
+      name: archived
+      in: query
+      description: 'With `1`, also each meter of which a lake has readings.'
+      schema: {type: string}
     bars_by:
       name: by
       in: query
@@ -1314,6 +1344,35 @@ components:
         field: {type: string}
         makes_total: {type: boolean}
         imported_until: {type: string, description: 'The day of its last imported reading, or empty.'}
+        archived_until: {type: string, description: 'With `archived`, the day of its last reading in a lake, or empty.'}
+        medium: {type: string, description: 'For a volume, the total that it belongs to or would join.'}
+        first_day: {type: string, description: 'As in its mark, or empty.'}
+        last_day: {type: string}
+        decided: {type: boolean}
+        replaces: {type: array, items: {$ref: '#/components/schemas/MeterId'}}
+    MeterId:
+      type: object
+      required: [key, topic, field]
+      properties:
+        key: {type: string}
+        topic: {type: string}
+        field: {type: string}
+    ChartedMeter:
+      allOf:
+        - $ref: '#/components/schemas/MeterId'
+        - type: object
+          required: [first_day, last_day, replacements]
+          properties:
+            first_day: {type: string, description: 'From when it counts, or empty.'}
+            last_day: {type: string}
+            replacements: {type: array, items: {$ref: '#/components/schemas/MeterReplacement'}}
+    MeterReplacement:
+      type: object
+      required: [replaced_ms]
+      properties:
+        replaced_ms: {type: integer, format: int64}
+        old_last: {type: number}
+        new_first: {type: number}
     Meters:
       allOf:
         - $ref: '#/components/schemas/Answer'
@@ -1338,7 +1397,17 @@ components:
         topic: {type: string}
         field: {type: string, enum: [energy_wh, energy_returned_wh, volume_m3]}
         set: {type: boolean}
-        replaced_ms: {type: integer, format: int64}
+        first_day: {type: string, description: 'Such as 2026-01-31. Without it, the meter counts from its first reading.'}
+        last_day: {type: string}
+        medium: {type: string, description: 'The total of a volume; by default the name of its topic.'}
+        decided: {type: boolean, description: 'It counts beside the other meters, except those in `replaces`.'}
+        replaces:
+          description: 'Meters that measure the same. Of each pair, the newer takes over.'
+          type: array
+          items: {$ref: '#/components/schemas/MeterId'}
+        replaced_ms: {type: integer, format: int64, description: 'Readings from this time on are the new meter''s.'}
+        old_last: {type: number, description: 'The old meter''s last reading, in the unit of `field`.'}
+        new_first: {type: number, description: 'The new meter''s first reading.'}
     Amount:
       type: object
       required: [used, in_doubt, lacks_meter, skips_replaced]
@@ -1347,6 +1416,7 @@ components:
         in_doubt: {type: boolean}
         lacks_meter: {type: boolean}
         skips_replaced: {type: boolean}
+        undecided: {type: boolean, description: 'Two meters count that may measure the same.'}
     UseBar:
       type: object
       required: [label, from_ms, to_ms, use, year_before]
@@ -1376,6 +1446,8 @@ components:
             unit: {type: string}
             missing: {type: string}
             keys: {type: array, items: {type: string}}
+            medium: {type: string}
+            meters: {type: array, items: {$ref: '#/components/schemas/ChartedMeter'}}
             bars: {type: array, items: {$ref: '#/components/schemas/UseBar'}}
             steps: {type: array, items: {$ref: '#/components/schemas/UseStep'}}
     MonthlyTotal:
@@ -1384,6 +1456,7 @@ components:
       properties:
         field: {type: string}
         unit: {type: string}
+        medium: {type: string}
         last_month: {$ref: '#/components/schemas/Amount'}
         this_month: {$ref: '#/components/schemas/Amount'}
     SiteUse:
@@ -1393,6 +1466,7 @@ components:
           required: [has_total, read_ms, missing, totals]
           properties:
             has_total: {type: boolean}
+            month: {type: string, description: 'Its last month, such as 2026-01; empty without a total.'}
             read_ms: {type: [integer, 'null'], format: int64}
             missing: {type: string}
             totals: {type: array, items: {$ref: '#/components/schemas/MonthlyTotal'}}
@@ -1403,7 +1477,15 @@ components:
           required: [remaining, sites]
           properties:
             remaining: {type: integer, format: int64}
+            most: {type: number, description: 'When sorted by use, the most kWh of last month on any page.'}
             sites: {type: array, items: {$ref: '#/components/schemas/SiteUse'}}
+    UseOfSitesSheet:
+      allOf:
+        - $ref: '#/components/schemas/Sheet'
+        - type: object
+          required: [remaining]
+          properties:
+            remaining: {type: integer, format: int64}
     SiteDetails:
       allOf:
         - $ref: '#/components/schemas/Answer'

@@ -6,7 +6,7 @@ import * as entries from './entries.js';
 import { doorRules, limitLines, limitList } from './limits.js';
 import { listBody } from './list.js';
 import * as logbook from './logbook.js';
-import { idOf, liveMeters } from './meters.js';
+import { addQuietMeters, idOf, liveMeters } from './meters.js';
 import { beside } from './rooms.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
@@ -168,6 +168,7 @@ export async function load(route, api) {
   if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
   useZone(data.zone);
   const numbers = ordered(device, device.values).filter((v) => chartable(v.value));
+  await addQuietMeters(device, api);
   const lastEvent = device.values.findLast((v) => v.field === 'event');
   const usual = isDoor(device)
     ? 'logbook'

@@ -1,8 +1,9 @@
-// A building's meters, its totals of this month and the last, and the marks that make them.
-import * as acts from './acts.js';
-import { expire, follow } from './background.js';
-import { amount } from './bars.js';
-import { h, link, section, status, zoneName } from './ui.js';
+// A building's meters, and its totals of this month and the last.
+import { follow } from './background.js';
+import { amount, titleOf } from './bars.js';
+import { download } from './download.js';
+import { idOf, nameOf } from './meter_forms.js';
+import { h, label, link, section, status } from './ui.js';
 import { deviceTitle } from './values.js';
 
 export const quantities = { energy_wh: 'Energy', volume_m3: 'Volume', energy_returned_wh: 'Returned energy' };
@@ -13,11 +14,12 @@ const counterOf = new Map([
   ['returned_wh', 'energy_returned_wh'],
 ]);
 const shownMax = 8;
-// For sites without a zone. It is taken before any page has chosen its own, so all pages count the same days.
-export const browserZone = zoneName();
 
-export const idOf = ({ key, topic, field }) => `${field} ${topic} ${key}`;
-export const nameOf = (m, site) => m.name ?? m.key.slice(site.length + 1);
+export { idOf, nameOf };
+// A volume's total is named after its medium, or else after its topic.
+export const totalName = ({ field, medium }) =>
+  !medium ? (quantities[field] ?? 'Use') : medium === 'energy' ? 'Volume in energy' : label(medium);
+const totalLink = (site, text, { field, medium }) => link('use', site, text, { quantity: field, ...(medium && { medium }) });
 
 // Later entries add to earlier ones of the same meter.
 function distinct(meters) {
@@ -29,50 +31,40 @@ function distinct(meters) {
   );
 }
 
+const partName = (d, { key, field }) => deviceTitle(d) + key.slice(d.key.length).replace(`/${field}`, '');
+const isOf = (d, m) => `${m.key}/`.startsWith(`${d.key}/`);
+const ofDevice = (d, m) => ({ ...m, device: d.key, name: partName(d, m) });
+
 export const liveMeters = (d) =>
-  distinct(
-    d.values
+  distinct([
+    ...(d.quiet_meters ?? []),
+    ...d.values
       .filter((v) => counterOf.has(v.field))
-      .map((v) => ({
-        key: v.key,
-        topic: v.topic,
-        field: counterOf.get(v.field),
-        device: d.key,
-        name: deviceTitle(d) + v.key.slice(d.key.length).replace(`/${v.field}`, ''),
-      })),
-  );
+      .map((v) => ({ ...ofDevice(d, { key: v.key, topic: v.topic, field: v.field }), field: counterOf.get(v.field) })),
+  ]);
 
-// The imported and the marked ones.
-export const knownMeters = (site, redraw) =>
-  follow('meters', `meters/${encodeURIComponent(site)}`, { zone: browserZone }, redraw);
-
-// The console reads a mark back within about a second.
-export function markButton(text, form, context) {
-  const again = () => {
-    expire();
-    context.reload({ quietly: true });
-  };
-  const reload = () => {
-    for (const ms of [0, 1500]) setTimeout(again, ms);
-  };
-  return acts.button(text, form, { ...context, reload });
+// Once the log has dropped a device's last values, only the lake shows that it is a meter.
+export async function addQuietMeters(d, api) {
+  if (d.values.length) return;
+  const { meters = [] } = await api(`meters/${encodeURIComponent(d.site)}`, { archived: 1 }).catch(() => ({}));
+  d.quiet_meters = meters.filter((m) => isOf(d, m)).map((m) => ofDevice(d, m));
 }
 
-export const totalButton = (site, { key, topic, field, makes_total }, context) =>
-  markButton(
-    makes_total ? 'Remove from total' : 'Add to total',
-    () => ({
-      title: makes_total ? 'Remove this meter from the total' : 'Add this meter to the total',
-      confirm: 'Save',
-      text: `The building’s total is the sum of the marked meters. Do not mark a meter that sits behind a marked one${field === 'volume_m3' ? ', or both gas and water' : ''}.`,
-      act: () => ['meter', { site, key, topic, field, set: !makes_total }],
-    }),
-    context,
-  );
+// The imported and the marked ones.
+export const knownMeters = (site, redraw) => follow('meters', `meters/${encodeURIComponent(site)}`, {}, redraw);
+// These come later, since they take a search of the lake.
+export const archivedMeters = (site, redraw) =>
+  follow('archived', `meters/${encodeURIComponent(site)}`, { archived: 1 }, redraw, 600_000);
 
-export const remarkOf = (total) =>
-  total.in_doubt &&
-  status('warning', total.lacks_meter ? 'A meter is missing' : total.skips_replaced ? 'Meter replaced' : 'In doubt');
+const doubtName = (total) =>
+  total.undecided
+    ? 'May count twice'
+    : total.lacks_meter
+      ? 'A meter is missing'
+      : total.skips_replaced
+        ? 'Meter replaced'
+        : 'In doubt';
+export const remarkOf = (total) => total.in_doubt && status('warning', doubtName(total));
 
 // For a row of the route `use`.
 export function lastMonth(row) {
@@ -80,21 +72,40 @@ export function lastMonth(row) {
   const note = !row.has_total ? 'No meter marked' : row.read_ms === null && 'Reading…';
   if (note) return h('span', { class: 'muted' }, note);
   const used = row.totals.filter((total) => total.field !== 'energy_returned_wh');
-  return used.map(({ field, unit, last_month }) =>
+  return used.map(({ field, medium, unit, last_month }) =>
     h(
       'div',
       {},
       row.missing ? status('warning', 'Incomplete') : remarkOf(last_month),
       ' ',
-      link('use', row.name, last_month.used === null ? 'No readings' : amount(last_month.used, unit), { quantity: field }),
+      medium && h('span', { class: 'muted' }, `${totalName({ field, medium })} `),
+      totalLink(row.name, last_month.used === null ? 'No readings' : amount(last_month.used, unit), { field, medium }),
     ),
   );
 }
 
-// The list of sites as a ranking: each has a bar beside its figure.
-export function shareColumn(rows) {
-  const energy = (row) => row.totals.find((total) => total.field === 'energy_wh')?.last_month.used ?? 0,
-    most = Math.max(...rows.map(energy));
+// Around the turn of a month, sites in different zones are in different ones.
+export function monthTitle(rows = []) {
+  const months = [...new Set(rows.map((row) => row.month).filter(Boolean))];
+  return months.length === 1 ? titleOf(months[0]) : 'Last month';
+}
+
+export const rankingDownload = ({ cursor: _, ...query }, month, redraw) =>
+  download(
+    `use-${month}`,
+    async (api, tell) => {
+      for (;;) {
+        const { csv, remaining } = await api('use-csv', query);
+        if (!remaining) return [csv];
+        tell(`Sites left to read: ${remaining}`);
+      }
+    },
+    redraw,
+  );
+
+// The list of sites as a ranking: each has a bar beside its figure. `most` is that of all its pages.
+export function shareColumn(most) {
+  const energy = (row) => row.totals.find((total) => total.field === 'energy_wh')?.last_month.used ?? 0;
   return {
     name: 'Compared',
     narrow: 'share',
@@ -111,13 +122,11 @@ export function shareColumn(rows) {
 function totals(site, { answer, failure }) {
   const row = answer?.sites[0],
     problem = failure || row?.missing;
-  const tile = ({ field, unit }, when, total) =>
+  const tile = (one, when, total) =>
     h(
       'li',
       {},
-      link('use', site, [h('span', { class: 'muted' }, `${quantities[field]} ${when}`), amount(total.used, unit)], {
-        quantity: field,
-      }),
+      totalLink(site, [h('span', { class: 'muted' }, `${totalName(one)} ${when}`), amount(total.used, one.unit)], one),
       remarkOf(total),
     );
   return [
@@ -141,8 +150,18 @@ function totals(site, { answer, failure }) {
 // The part of a building's page.
 export function render(site, devices, { redraw }) {
   const known = knownMeters(site, redraw),
-    all = distinct([...devices.flatMap(liveMeters), ...(known.answer?.meters ?? [])]);
-  if (!all.length) return known.failure && known.status !== 403 && section('Use', status('warning', known.failure));
+    archived = archivedMeters(site, redraw),
+    named = (m) => {
+      const d = devices.find((one) => isOf(one, m));
+      return d ? { ...m, name: partName(d, m) } : m;
+    };
+  const inLake = (archived.answer?.meters ?? [])
+    .filter((m) => m.archived_until)
+    .map(({ key, topic, field }) => named({ key, topic, field }));
+  const all = distinct([...inLake, ...devices.flatMap(liveMeters), ...(known.answer?.meters ?? [])]),
+    failed = [known, archived].find((one) => one.failure && one.status !== 403),
+    problem = failed && h('p', {}, status('warning', `Some meters may not be listed: ${failed.failure}`));
+  if (!all.length) return problem && section('Use', problem);
   const item = (m) =>
     h(
       'li',
@@ -150,13 +169,18 @@ export function render(site, devices, { redraw }) {
       m.device
         ? link('devices', m.device, nameOf(m, site), { tab: 'use', meter: idOf(m) })
         : link('use', site, nameOf(m, site), { meter: idOf(m) }),
-      h('span', { class: 'muted' }, ` ${quantities[m.field]}${m.makes_total ? ', in the total' : ''}`),
+      h(
+        'span',
+        { class: 'muted' },
+        ` ${m.makes_total ? totalName(m) : quantities[m.field]}${m.makes_total ? ', in the total' : ''}`,
+      ),
     );
   const items = (some) => h('ul', { class: 'meters' }, some.map(item));
   return section(
     'Use',
-    h('div', { class: 'totals' }, totals(site, follow('totals', 'use', { site, zone: browserZone }, redraw))),
+    h('div', { class: 'totals' }, totals(site, follow('totals', 'use', { site }, redraw))),
     items(all.slice(0, shownMax)),
     all.length > shownMax && h('details', {}, h('summary', {}, `${all.length - shownMax} more`), items(all.slice(shownMax))),
+    problem,
   );
 }

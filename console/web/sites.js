@@ -46,7 +46,7 @@ const isByUse = (sort) => ['use', '-use'].includes(sort);
 // A token that may not read events leaves the rest of the page standing.
 export async function load(route, api) {
   if (!route.name && isByUse(route.query.sort)) {
-    const ranked = await api('use', { ...route.query, ...byName, zone: meters.browserZone });
+    const ranked = await api('use', { ...route.query, ...byName });
     return { ...ranked, sort: route.query.sort, again_ms: ranked.remaining ? 0 : undefined };
   }
   if (!route.name) return loader('-urgency')({ ...route, query: { ...route.query, ...byName } }, api);
@@ -320,14 +320,20 @@ function siteList(data, context) {
     answer,
     failure,
     status: code,
-  } = byUse ? { answer: data } : follow('use', 'use', { ...query, ...byName, sort: data.sort, zone: meters.browserZone }, redraw);
+  } = byUse ? { answer: data } : follow('use', 'use', { ...query, ...byName, sort: data.sort }, redraw);
   const rows = new Map(answer?.sites.map((row) => [row.name, row])),
     hasUse = byUse || answer?.next || answer?.sites.some((row) => row.has_total);
-  const use = { id: 'use', name: 'Last month', num: true, sort: true, cell: (s) => meters.lastMonth(rows.get(s.name)) };
+  const use = {
+    id: 'use',
+    name: meters.monthTitle(answer?.sites),
+    num: true,
+    sort: true,
+    cell: (s) => meters.lastMonth(rows.get(s.name)),
+  };
   const ranking = () => [
     columns[0],
     { ...use, narrow: 'side' },
-    meters.shareColumn(data.sites),
+    meters.shareColumn(data.most),
     { ...columns[1], narrow: 'hide' },
     { ...columns[2], narrow: 'wide' },
     { ...columns[4], narrow: 'hide' },
@@ -350,6 +356,7 @@ function siteList(data, context) {
     title: 'Sites',
     search: 'Name or address',
     filters: { all: 'All', attention: 'Problems', alarms: 'Alarms' },
+    sheet: byUse ? meters.rankingDownload({ ...query, ...byName }, use.name, redraw) : undefined,
     columns: byUse ? ranking() : hasUse ? columns.toSpliced(4, 0, use) : columns,
     more: [hasUse && rank, note && status('warning', note)],
     none: 'No agent has connected to a gateway yet.',

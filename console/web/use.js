@@ -1,12 +1,13 @@
 // What one meter or a whole building has used: a page of its own, and the tab Use of a device.
-import * as acts from './acts.js';
 import { follow } from './background.js';
 import { amount, barChart, titleOf } from './bars.js';
 import { download } from './download.js';
-import { browserZone, idOf, knownMeters, liveMeters, markButton, nameOf, quantities, remarkOf, totalButton } from './meters.js';
+import { totalButtons } from './meter_forms.js';
+import { archivedMeters, idOf, knownMeters, liveMeters, nameOf, quantities, remarkOf, totalName } from './meters.js';
 import { picker } from './period.js';
 import { loadSite, siteTitle } from './sites.js';
-import { choices, h, link, menu, status, table, time, useZone } from './ui.js';
+import { choices, h, link, menu, status, table, useZone } from './ui.js';
+import { notes } from './use_notes.js';
 import { percent, summary } from './use_summary.js';
 
 const dayMs = 864e5;
@@ -27,64 +28,9 @@ function shifted({ since, until }, sign) {
   return { since: isoDay(from + sign * (to - from)), until: isoDay(to - dayMs + sign * (to - from)) };
 }
 
-const explanations = {
-  first_reading: () => 'The first reading. What was used before it is not counted.',
-  huge_rise: (size) => `The meter rose by ${size} at once. That is counted, but it may be another meter.`,
-  unconfirmed: (size) => `The meter changed by ${size}. That is not counted until later readings confirm it.`,
-  fall: () => 'The meter fell or started again, so this bar may lack some use, or count it twice.',
-  pause: (size) => `This reading brings the ${size} since the one before it, so this bar has use of earlier ones.`,
-  gap: () => 'The days before this have no figures, so this bar lacks their use.',
-  overlap: (size) =>
-    `The meter’s readings cover a part of this interval of ${size}. Its share for the rest of the time is an estimate.`,
-  long_interval: (size) =>
-    `These ${size} were used in an interval that is longer than the bar, so this bar has use of later ones.`,
-  silence: () => 'The readings stop here for days, so this bar lacks the rest of its time.',
-  successor: () => 'Another meter takes over. For a time both count or neither does, so this bar may be too high or too low.',
-  replaced: (size) =>
-    `Marked as a replaced meter, so the step of ${size} is left out. Queries and their results ignore this mark.`,
-};
-
-function steps({ steps: all, keys, field, unit }, site, mayAct, context) {
-  const mark = ({ key, topic, at_ms }, set) => ['meter', { site, key, topic, field, replaced_ms: at_ms, set }];
-  const when = (step) => `${time.date(step.at_ms)}${keys.length > 1 ? `, ${nameOf(step, site)}` : ''}`;
-  const rises = all.filter((step) => step.size > 0 && !['replaced', 'overlap', 'long_interval'].includes(step.kind));
-  const unmark = (step) =>
-    markButton('Count it', () => ({ title: 'Count this step again', confirm: 'Save', act: () => mark(step, false) }), context);
-  const replaced = () => ({
-    title: 'Mark a replaced meter',
-    confirm: 'Leave it out',
-    text: 'The console then leaves this step out. Queries still count it. If the step is not listed, show only its day first.',
-    fields: [
-      acts.select(
-        'Step',
-        'step',
-        rises.map((step, i) => [i, `${when(step)}: ${amount(step.size, unit)}`]),
-      ),
-    ],
-    act: ({ step }) => mark(rises[step], true),
-  });
-  return [
-    h(
-      'ul',
-      { class: 'mutes' },
-      all
-        .filter((step) => explanations[step.kind])
-        .map((step) =>
-          h(
-            'li',
-            {},
-            h('span', {}, h('b', {}, when(step)), ' ', explanations[step.kind](amount(step.size, unit))),
-            mayAct && step.kind === 'replaced' && unmark(step),
-          ),
-        ),
-    ),
-    h('p', { class: 'buttons' }, mayAct && rises.length > 0 && markButton('Mark a replaced meter', replaced, context)),
-  ];
-}
-
 function figures({ bars, unit, now_ms }, by, set) {
   const finer = { month: 'day', day: 'hour' }[by],
-    cell = (total) => [remarkOf(total), ' ', amount(total.used, unit)];
+    cell = (total) => [remarkOf(total), ' ', h('span', { class: 'figure' }, amount(total.used, unit))];
   const open = ({ label }) =>
     finer
       ? h(
@@ -93,11 +39,15 @@ function figures({ bars, unit, now_ms }, by, set) {
           titleOf(label),
         )
       : titleOf(label);
-  // A part of a month cannot be compared with a whole one.
+  // A part of a month cannot be compared with a whole one, nor can a figure that is in doubt.
   const change = ({ use, year_before, to_ms }) =>
     to_ms > now_ms
       ? h('span', { class: 'muted' }, 'So far')
-      : use.used !== null && year_before.used > 0 && percent(use.used, year_before.used);
+      : use.used !== null &&
+        year_before.used > 0 &&
+        !use.in_doubt &&
+        !year_before.in_doubt &&
+        percent(use.used, year_before.used);
   return h(
     'div',
     { class: 'dense' },
@@ -139,35 +89,21 @@ function tools(asked, answer, { set }) {
   ];
 }
 
-function result(answer, days, site, by, mayAct, context) {
+function result(answer, days, place, by, context) {
   const { bars, keys } = answer,
     used = bars.filter((bar) => bar.use.used !== null);
   if (!keys.length) return h('p', { class: 'pages' }, 'No meter is marked for this total.');
   if (!used.length && bars.every((bar) => bar.year_before.used === null))
-    return h('p', { class: 'pages' }, 'There are no readings in this period.');
+    return [h('p', { class: 'pages' }, 'There are no readings in this period.'), notes(answer, place)];
   return [
     summary(answer, by, days),
     barChart(answer, context.redraw),
-    h(
-      'div',
-      { class: 'below' },
-      figures(answer, by, context.set),
-      h(
-        'div',
-        {},
-        h(
-          'p',
-          { class: 'pages' },
-          `Measured by ${keys.map((key) => nameOf({ key }, site)).join(' + ')}. Days are those of ${answer.bars_zone}.`,
-        ),
-        steps(answer, site, mayAct, context),
-      ),
-    ),
+    h('div', { class: 'below' }, figures(answer, by, context.set), notes(answer, place)),
   ];
 }
 
 // `meter` has only a field for a building's total. `lastDay` is when its readings end, if they do.
-function chartOf(data, site, { key, topic, field }, lastDay, context) {
+function chartOf(data, site, { key, topic, field, medium }, lastDay, context) {
   const {
       route: { query },
       redraw,
@@ -177,18 +113,20 @@ function chartOf(data, site, { key, topic, field }, lastDay, context) {
     meter: key,
     topic,
     quantity: field,
+    medium: key ? undefined : medium,
     by: query.by ?? 'month',
     since: query.since,
     until: query.until ?? (query.since ? undefined : lastDay),
   };
-  const { answer, failure } = follow('bars', `use/${path}`, { ...asked, zone: browserZone }, redraw),
+  const { answer, failure } = follow('bars', `use/${path}`, asked, redraw),
     problem = failure || answer?.missing;
   if (answer) useZone(answer.bars_zone.replace(/^UTC(?=[+-])/, ''));
   const running =
     asked.by === 'month' &&
     answer?.bars.find((bar) => bar.to_ms > answer.now_ms && bar.use.used !== null && bar.year_before.used !== null);
-  const days =
-    running && follow('days', `use/${path}`, { ...asked, by: 'day', ...daysOf(running.label), zone: browserZone }, redraw).answer;
+  const days = running && follow('days', `use/${path}`, { ...asked, by: 'day', ...daysOf(running.label) }, redraw).answer;
+  const known = knownMeters(site, redraw).answer?.meters,
+    place = { site, isTotal: !key, known: known ?? [], context: data.acts && known ? context : undefined };
   return h(
     'div',
     { class: 'tall usage' },
@@ -199,7 +137,7 @@ function chartOf(data, site, { key, topic, field }, lastDay, context) {
       download(`use-${key ?? site}`, async (api) => [(await api(`use-csv/${path}`, asked)).csv], redraw),
     ),
     h('p', { role: 'status' }, problem ? status('warning', problem) : !answer && 'Reading…'),
-    h('div', {}, answer && result(answer, days, site, asked.by, data.acts, context)),
+    h('div', {}, answer && result(answer, days, place, asked.by, context)),
   );
 }
 
@@ -221,9 +159,9 @@ export function renderTab(data, context) {
           idOf(meter),
           (id) => context.set({ meter: id }),
         ),
-      known && totalButton(site, known.find((m) => idOf(m) === idOf(meter)) ?? meter, context),
+      known && totalButtons(site, meter, known, context),
     ),
-    chartOf(data, site, meter, undefined, context),
+    chartOf(data, site, meter, meter.archived_until || undefined, context),
   ];
 }
 
@@ -238,22 +176,26 @@ export function render(data, context) {
     site = data.name,
     { answer, failure } = knownMeters(site, context.redraw);
   const [, field = query.quantity ?? 'energy_wh', topic, key] = /^(\S+) (\S+) (.+)$/s.exec(query.meter ?? '') ?? [],
-    meter = { key, topic, field };
-  const parts = answer?.meters.filter((m) => (key ? idOf(m) === query.meter : m.makes_total && m.field === field)) ?? [];
-  // A history that was only imported opens where it ends.
-  const hasEnded = (m) => m.imported_until && !data.live_keys.some((live) => `${m.key}/`.startsWith(`${live}/`));
-  const lastDay = parts.every(hasEnded)
-    ? parts
-        .map((m) => m.imported_until)
-        .sort()
-        .at(-1)
-    : undefined;
+    members = answer?.meters.filter((m) => m.makes_total && m.field === field) ?? [],
+    meter = { key, topic, field, medium: key ? '' : (query.medium ?? members.map((m) => m.medium).sort()[0]) };
+  // A meter that is not known otherwise may be one that only the lake has.
+  const isAsked = (m) => idOf(m) === query.meter,
+    own =
+      key &&
+      answer &&
+      (answer.meters.find((m) => isAsked(m) && m.imported_until) ??
+        archivedMeters(site, context.redraw).answer?.meters.find(isAsked));
+  const parts = key ? [own || {}] : members.filter((m) => m.medium === meter.medium);
+  // A history that has ended opens where it ends.
+  const endOf = (m) => m.archived_until || m.imported_until,
+    hasEnded = (m) => endOf(m) && !data.live_keys.some((live) => `${m.key}/`.startsWith(`${live}/`));
+  const lastDay = parts.every(hasEnded) ? parts.map(endOf).sort().at(-1) : undefined;
   return h(
     'div',
     {},
     h('p', { class: 'up' }, h('a', { href: '#/sites' }, 'Sites'), ' / ', link('sites', site, siteTitle(data))),
-    h('h1', {}, `${quantities[field] ?? 'Use'} of ${key ? nameOf(meter, site) : siteTitle(data)}`),
-    h('p', { class: 'buttons' }, data.acts && key && answer && totalButton(site, parts[0] ?? meter, context)),
+    h('h1', {}, `${totalName(meter)} of ${key ? nameOf(meter, site) : siteTitle(data)}`),
+    h('p', { class: 'buttons' }, data.acts && key && answer && totalButtons(site, meter, answer.meters, context)),
     answer || failure ? chartOf(data, site, meter, lastDay, context) : h('p', { class: 'pages' }, 'Reading…'),
   );
 }

@@ -6,7 +6,7 @@
 
 #include "ops/devices/device_list.h"
 #include "ops/kafka/cluster.h"
-#include "ops/model/meters.h"
+#include "ops/model/meter_marks.h"
 
 namespace edgelog::ops {
 

@@ -13,6 +13,7 @@
 #include "common/text/utf8.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/undone.h"
 #include "ops/model/announcements.h"
 #include "ops/model/watched.h"
 
@@ -201,7 +202,8 @@ void Granting::console() {
 
 void Granting::watch() {
   observer();
-  for (const char* own : {alerts_topic, devices_topic, watch_topic}) allow({write, create}, Resource::topic, {own});
+  for (const char* own : {alerts_topic, devices_topic, watch_topic, undone_topic})
+    allow({write, create}, Resource::topic, {own});
   allow({read}, Resource::group, {watch_group});
 }
 

@@ -16,7 +16,7 @@ Result<std::set<ProducerId>> read_undone(const Cluster& like) {
   Status read = cluster.refresh();
   if (read)
     read = Follower(cluster, undone_topic).read_on([&undone](const EventView& record) {
-      undone.emplace(text::number_in<std::int64_t>(record.key()));
+      if (const auto producer = text::to_number<std::int64_t>(record.key())) undone.emplace(*producer);
       return true;
     });
   if (!read) return Error{read.error().code, "cannot tell which imports were undone: " + read.error().what};

@@ -1,10 +1,10 @@
 #pragma once
-// What the server knows of meters beside their readings: which ones were imported, and what caretakers have marked.
-// docs/internals/formats.md, "Imports" and "Meters", has the records.
+// Which meters were imported. docs/internals/formats.md, "Imports", has the record.
 #include <map>
 #include <set>
 
 #include "ops/model/event.h"
+#include "ops/model/log.h"
 #include "ops/model/object.h"
 
 namespace edgelog::ops {
@@ -16,6 +16,13 @@ struct Meter {
   auto operator<=>(const Meter&) const = default;
 };
 
+class Document;
+// As the members `key`, `topic` and `field`.
+Meter meter_in(const json::Object& told);
+void put_meter(Document& out, const Meter& meter);
+// Those in the member `replaces`.
+std::vector<Meter> replaced_meters_in(const json::Object& told);
+
 // An import that is not undone.
 struct ImportSummary {
   std::string site, topic, zone;
@@ -23,35 +30,10 @@ struct ImportSummary {
   bool makes_total = false;
   std::optional<std::vector<Meter>> meters = {};  // Version 0.7 did not record them.
   std::vector<std::string> thermometers = {};     // their keys; since 0.9
+  std::int64_t total_ms = unknown;                // when `makes_total` was asked for; since 0.10
+  bool is_decided = false;  // Its meters count beside the total's others, except those that they replace.
+  std::vector<Meter> replaces = {};
 };
 ImportSummary import_summary_of(const Object& record);
-
-// One record of edgelog.devices.
-struct MeterMark {
-  std::string site;
-  Meter meter;
-  std::optional<std::int64_t> replaced_ms;  // Without it, the mark says that the meter is a part of the total.
-  bool is_set = true;
-
-  std::string record_key() const;
-  std::string record_value(std::string_view by) const;
-};
-
-class MeterMarks {
- public:
-  static constexpr std::size_t sites_max = 100'000, site_meters_max = 200, replacements_max = 50;
-  struct OfMeter {
-    std::optional<bool> makes_total;
-    std::set<std::int64_t> replaced;
-  };
-  using OfSite = std::map<Meter, OfMeter>;
-
-  // Takes any record of edgelog.devices.
-  void read(json::Reader& reader, const EventView& record);
-  OfSite of_site(const std::string& site) const;
-
- private:
-  std::map<std::string, OfSite> by_site_;
-};
 
 }  // namespace edgelog::ops

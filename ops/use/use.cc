@@ -38,9 +38,8 @@ class Collector {
     TRY(pass({0, near_.from_ms}, &meter::Readings::wants_earlier));
     for (Slot& slot : slots_) {
       MeterUse& use = *slot.part.use;
-      std::ranges::move(
-          std::move(slot.readings).bars(slot.part.spans, use.meter.field, use.replaced, io::wall_now().value()),
-          std::back_inserter(use.bars));
+      const meter::Charting charting{use.meter.field, use.replaced, use.service, io::wall_now().value()};
+      std::ranges::move(std::move(slot.readings).bars(slot.part.spans, charting), std::back_inserter(use.bars));
     }
     return true;
   }
@@ -119,21 +118,6 @@ Status read_use(Cluster& cluster, std::span<MeterUse> meters, Unread& missing) {
   }
   for (const auto& [topic, parts] : by_topic) TRY(read_parts(cluster, parts, missing));
   return Ok{};
-}
-
-Total total_of(std::span<const MeterUse> meters, std::size_t bar) {
-  Total total;
-  for (const MeterUse& use : meters) {
-    const meter::Bar& own = use.bars.at(bar);
-    if (own.used) total.used = total.used.value_or(0) + *own.used / meter::quantity_of(use.meter.field)->per_unit;
-    const meter::Span span = use.spans[bar];
-    total.lacks_meter |= !own.used && span.to_ms > use.in_service.from_ms && span.from_ms < use.in_service.to_ms;
-    total.in_doubt |= !own.remarks.empty();
-    total.skips_replaced |= std::ranges::count(own.remarks, "replaced", &meter::Remark::kind) > 0;
-  }
-  if (!total.used) return {};
-  total.in_doubt |= total.lacks_meter;
-  return total;
 }
 
 Result<std::vector<Meter>> find_meters(Cluster& cluster, const ImportSummary& import) {

@@ -1,4 +1,5 @@
 #include "streams/ask/command.h"
+#include "ops/kafka/replacements.h"
 
 #include <fmt/format.h>
 
@@ -296,6 +297,11 @@ Status ask(Question question) {
   const auto outline = checked_outline(question, *topics, directory);
   if (!outline) return outline.error();
   TRY(with_flags(read_joined_topics(question, *outline, cluster), "--memory or fewer fields"));
+  if (outline->silence > 0) {
+    auto replacements = ops::ReplacementList::read(cluster);
+    TRY(replacements);
+    question.replacements = std::make_shared<const ops::ReplacementList>(std::move(*replacements));
+  }
   return read_and_answer(question, *outline, cluster, directory);
 }
 

@@ -18,17 +18,25 @@ void keep_history(std::vector<meter::Reading>& readings) {
   readings.erase(readings.begin(), readings.begin() + static_cast<std::ptrdiff_t>(kept));
 }
 
+Millis event_time_of(const Source& source, const StoredRow& row) {
+  const Millis time = row.time();
+  return meter::read_at(time) != time && has_counter_reading(source, row) ? meter::read_at(time) : time;
+}
+
 // The use of intervals stands in for a counter before its first reading, and from its last one on.
 class IntervalSteps {
  public:
-  IntervalSteps(const MeterRows& rows, std::size_t field) : ahead_(rows), field_(field) {}
+  IntervalSteps(const Source& source, const MeterRows& rows, std::size_t field)
+      : source_(source), ahead_(rows), field_(field) {}
 
   Status find_covered_span(const MeterRows& rows, std::size_t counter) {
     for (MeterRows::Reader reader(rows);;) {
       const auto row = reader.next();
       if (!row) return row.error();
       if (*row == nullptr) return Ok{};
-      if (counter_reading(**row, counter)) covered_ = {covered_ ? covered_->from_ms : (*row)->time(), (*row)->time()};
+      if (!counter_reading(**row, counter)) continue;
+      const Millis time = meter::read_at((*row)->time());
+      covered_ = {covered_ ? covered_->from_ms : time, time};
     }
   }
 
@@ -36,8 +44,9 @@ class IntervalSteps {
   Result<meter::Step> step_of(const StoredRow& row) {
     const auto used = counter_reading(row, field_);
     if (!used) return meter::Step{};
-    if (covered_) TRY(look_beyond(row.time()));
-    const meter::IntervalShare share = meter::share_of(near_, row.time(), covered_.value_or(meter::Span{}));
+    const Millis time = event_time_of(source_, row);
+    if (covered_) TRY(look_beyond(time));
+    const meter::IntervalShare share = meter::share_of(near_, time, covered_.value_or(meter::Span{}));
     return meter::Step{share.uncovered > 0 ? std::optional(*used * share.uncovered) : std::nullopt,
                        share.in_doubt() ? meter::Doubt::overlap : meter::Doubt::none};
   }
@@ -48,13 +57,15 @@ class IntervalSteps {
       const auto row = ahead_.next();
       if (!row) return row.error();
       if (*row == nullptr) break;
-      if (!counter_reading(**row, field_) || (!near_.empty() && near_.back().time_ms == (*row)->time())) continue;
+      const Millis next = event_time_of(source_, **row);
+      if (!counter_reading(**row, field_) || (!near_.empty() && near_.back().time_ms == next)) continue;
       if (near_.size() == 3) near_.erase(near_.begin());
-      near_.push_back({(*row)->time()});
+      near_.push_back({next});
     }
     return Ok{};
   }
 
+  const Source& source_;
   MeterRows::Reader ahead_;
   std::size_t field_;
   std::optional<meter::Span> covered_;
@@ -64,13 +75,18 @@ class IntervalSteps {
 // A later reading may change the step of an earlier one, so rows wait here until theirs are final.
 class MeterCount {
  public:
-  MeterCount(const Query& query, const Source& source, const TakeSteps& take)
-      : query_(query), source_(source), take_(take), counters_(source.counters.size()), given_(counters_.size()) {}
+  MeterCount(const Query& query, const Source& source, const ReplacementsOf& replacements_of, const TakeSteps& take)
+      : query_(query),
+        source_(source),
+        replacements_of_(replacements_of),
+        take_(take),
+        counters_(source.counters.size()),
+        given_(counters_.size()) {}
 
   Status run(const MeterRows& rows) {
     for (std::size_t i = 0; i < counters_.size(); ++i)
       if (const auto field = interval_field_of(source_, source_.counters[i]))
-        TRY(counters_[i].intervals.emplace(rows, *field).find_covered_span(rows, source_.counters[i]));
+        TRY(counters_[i].intervals.emplace(source_, rows, *field).find_covered_span(rows, source_.counters[i]));
     Millis window_end = no_time;
     for (MeterRows::Reader reader(rows);;) {
       const auto row = reader.next();
@@ -123,9 +139,11 @@ class MeterCount {
     Counter& counter = counters_[i];
     keep_history(counter.history);
     counter.readings = counter.history.size();
+    const std::string& field = source_.declared[source_.counters[i]].name;
     counter.running.emplace(
-        source_.declared[source_.counters[i]].name, counter.readings,
-        [this, i](std::size_t reading) -> meter::Step& { return slot(row_of(i, reading), i).counted; });
+        field, counter.readings,
+        [this, i](std::size_t reading) -> meter::Step& { return slot(row_of(i, reading), i).counted; },
+        replacements_of_(field));
     for (const meter::Reading& reading : counter.history) counter.running->add(reading);
   }
 
@@ -144,7 +162,7 @@ class MeterCount {
       }
       if (!value) continue;
       if (counter.history.size() >= batch_rows) keep_history(counter.history);
-      counter.running->add(counter.history.emplace_back(meter::Reading{row.time(), *value}));
+      counter.running->add(counter.history.emplace_back(meter::Reading{meter::read_at(row.time()), *value}));
     }
     return Ok{};
   }
@@ -197,6 +215,7 @@ class MeterCount {
 
   const Query& query_;
   const Source& source_;
+  const ReplacementsOf& replacements_of_;
   const TakeSteps& take_;
   std::vector<Counter> counters_;
   std::vector<meter::Step> given_;
@@ -208,11 +227,16 @@ class MeterCount {
 
 }  // namespace
 
+bool has_counter_reading(const Source& source, const StoredRow& row) {
+  return std::ranges::any_of(source.counters,
+                             [&row](std::size_t field) { return counter_reading(row, field).has_value(); });
+}
+
 Status count_meter(const Query& query, std::size_t source, const Bucket& rows, const std::string& directory,
-                   const TakeSteps& take) {
+                   const ReplacementsOf& replacements_of, const TakeSteps& take) {
   MeterRows sorted(query, directory);
   TRY(sorted.sort(rows));
-  return MeterCount(query, query.sources[source], take).run(sorted);
+  return MeterCount(query, query.sources[source], replacements_of, take).run(sorted);
 }
 
 }  // namespace edgelog::streams

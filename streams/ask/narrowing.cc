@@ -69,6 +69,7 @@ std::vector<Scope> scopes_of(const Question& question, const Query& outline, Nar
     if (narrowing == Narrowing::sites_devices_and_period)
       narrow_devices_and_period(question, source.topic, directory, scope);
     scope.read = {std::max(no_time, scope.times.from - outline.silence), scope.times.to};
+    if (outline.silence > 0 && scope.read.to < end_of_time) ++scope.read.to;  // A reading at its end closes the period.
   }
   return scopes;
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "common/meter/intervals.h"
 #include "common/sites/key_tags.h"
 #include "ops/kafka/mirrors.h"
 #include "ops/kafka/scan.h"
@@ -324,9 +325,11 @@ std::vector<std::string> Period::notes() const {
 }
 
 Range Period::range() const {
+  const Millis oldest =
+      outline_.silence > 0 && !counts_.has_results ? meter::booked_at(counts_.oldest) : counts_.oldest;
   const Millis to =
       question_.to.value_or(std::max({question_.asked_at, counts_.newest + 1, question_.from.value_or(0) + 1}));
-  return {question_.from.value_or(std::min(counts_.oldest, to - 1)), to};
+  return {question_.from.value_or(std::min(oldest, to - 1)), to};
 }
 
 }  // namespace edgelog::streams

@@ -29,6 +29,7 @@ class Period {
 
   // False if the SELECT reads only lookup tables.
   bool has_input() const { return outline_.sources.front().topic != no_input_topic; }
+  const Question& question() const { return question_; }
   const Scope& scope(std::size_t source) const { return inputs_[source].scope; }
   const Survey& survey(std::size_t source) const { return inputs_[source].survey; }
   // The names of the typed values in a row of the lake.

@@ -10,6 +10,10 @@
 #include "common/config/kafka.h"
 #include "streams/query/query.h"
 
+namespace edgelog::ops {
+class ReplacementList;
+}
+
 namespace edgelog::streams {
 
 enum class AnswerFormat : unsigned char { table, csv, csv_with_semicolons, json, none };
@@ -35,7 +39,8 @@ struct Question {
   std::string window, zone, memory, scratch;                // as in a query file; empty: not given
   std::vector<std::pair<std::string, std::string>> tables;  // name and file
   std::vector<JoinedTopic> joined_topics;
-  bool by_arrival = false;  // otherwise the period and the windows go by event_time
+  std::shared_ptr<const ops::ReplacementList> replacements;  // null unless the SELECT calls consumption()
+  bool by_arrival = false;                                   // otherwise the period and the windows go by event_time
   Millis asked_at = 0;
   AnswerFormat format = AnswerFormat::table;
   std::string save;  // the path of the query file to write

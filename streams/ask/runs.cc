@@ -1,5 +1,7 @@
 #include "streams/ask/runs.h"
 
+#include "common/meter/intervals.h"
+#include "ops/kafka/replacements.h"
 #include "streams/ask/in_order.h"
 #include "streams/ask/meter_steps.h"
 #include "streams/ask/partial_cells.h"
@@ -37,6 +39,18 @@ class MeterNumbers {
   std::vector<std::size_t> fields_;  // Each counter has two after the declared ones.
   std::vector<double> values_;
 };
+
+// A reading at midnight closes the day before it. SQL groups by the row's time, so that has to lie in that day.
+const StoredRow* decode_at_booked_time(RowDecoder& decoder, const Source& source, const Event& event) {
+  if (source.counters.empty() || event.time == 0 || meter::booked_at(event.time) == event.time)
+    return decoder.decode(event);
+  Event booked = event;
+  booked.time = meter::booked_at(event.time);
+  if (event.event_time == event.time) booked.event_time = booked.time;
+  if (event.arrival_time == event.time) booked.arrival_time = booked.time;
+  const StoredRow* const row = decoder.decode(booked);
+  return row == nullptr || has_counter_reading(source, *row) ? row : decoder.decode(event);
+}
 
 }  // namespace
 
@@ -129,7 +143,7 @@ Result<RunMaker::Made> RunMaker::decode(EventStore::Slice slice) const {
       decoder.put_typed(event, made.runs.begin_row(event.source, event.key, event.time));
       return Ok{};
     }
-    const StoredRow* const row = decoder.decode(event);
+    const StoredRow* const row = decode_at_booked_time(decoder, query_.sources[event.source], event);
     if (row == nullptr) return Ok{};
     if (!has_counters)
       made.runs.add(event.source, row->row);
@@ -166,20 +180,27 @@ Status RunMaker::count(std::size_t source, const KeyedRows::Group& meter, Made& 
   MeterNumbers numbers(shortcut, query_.sources[source]);
   std::string all_cells;
   std::optional<std::size_t> place;
-  return count_meter(
-      query_, source, meter.cells, directory_, [&](std::string_view cells, std::span<const meter::Step> steps) {
-        ++made.events;
-        made.steps_in_doubt += static_cast<std::uint64_t>(std::ranges::count_if(steps, &meter::Step::in_doubt));
-        if (const StoredRow row{source, {0, 0, meter.key, cells}}; made.partials) {
-          if (!place || made.events == 1) place = made.partials->place_of(meter.key);  // A drain ends it.
-          made.partials->add(*place, row.time(), numbers.in(row, steps));
-        } else {
-          all_cells = cells;
-          for (const meter::Step& step : steps) add_step_cells(all_cells, step);
-          made.runs.add(source, {0, 0, meter.key, all_cells});
-        }
-        return after_row();
-      });
+  const ReplacementsOf replacements_of = [&](const std::string& field) {
+    const auto& all = period_.question().replacements;
+    return all ? all->of({std::string(meter.key), query_.sources[source].topic, field})
+               : std::span<const meter::Replacement>();
+  };
+  return count_meter(query_, source, meter.cells, directory_, replacements_of,
+                     [&](std::string_view cells, std::span<const meter::Step> steps) {
+                       ++made.events;
+                       made.steps_in_doubt +=
+                           static_cast<std::uint64_t>(std::ranges::count_if(steps, &meter::Step::in_doubt));
+                       if (const StoredRow row{source, {0, 0, meter.key, cells}}; made.partials) {
+                         if (!place || made.events == 1)
+                           place = made.partials->place_of(meter.key);  // A drain ends it.
+                         made.partials->add(*place, row.time(), numbers.in(row, steps));
+                       } else {
+                         all_cells = cells;
+                         for (const meter::Step& step : steps) add_step_cells(all_cells, step);
+                         made.runs.add(source, {0, 0, meter.key, all_cells});
+                       }
+                       return after_row();
+                     });
 }
 
 // Small meters go to other threads. The rows of a large one cannot wait there, so this thread counts it.

@@ -82,7 +82,7 @@ def test_a_door_list_keeps_its_cards_and_names_its_broken_rows():
     file += f'x,12\nx,0012,{EIGHT},0,1\nx,7,never,0,1\nx,7,2999-01-01T00:00Z,0,1\ny,77,{EIGHT},1,1\n'
     flags = '--name', 'front', '--field', 'card no=card', '--field', 'Status=direction:0=in:1=out', '--set', 'event=badge'
     shown = run(file, *flags, '--dry-run').stdout
-    for words in (':2: 2 cells, expected 5\n', ':4: "never" is no time', 'in the future', '5 rows, 2 events', 'a secret'):
+    for words in (':2: it has no time', ':4: "never" is no time', 'in the future', '5 rows, 2 events', 'a secret'):
         assert words in shown
     assert [value for *_, value in events(file, *flags, '--drop', 'Name')] == [
         {'card': '0012', 'direction': 'in', 'event': 'badge'},

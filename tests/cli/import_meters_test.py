@@ -86,18 +86,16 @@ def test_readings_as_the_use_of_intervals_get_a_warning():
     assert 'Warning' not in run(table([*range(500, 512), 400]), *USE, '--dry-run').stdout
 
 
-def test_a_shift_keeps_the_use_of_january_in_january():
-    file = dated('main', MONTHS[:3], [10_000, 10_900, 11_600])
-    assert '--shift -1s' in take('unshifted', file, *COUNTER, *AMSTERDAM)
-    assert '--shift' not in take('shifted', file, *COUNTER, *AMSTERDAM, '--shift', '-1s')
-    take('shifted', file, *COUNTER, *AMSTERDAM, '--shift=-1s')
+@pytest.mark.parametrize('shift', [(), ('--shift=-1s',)])
+def test_a_reading_at_midnight_closes_the_month_before_it(shift):
+    topic = next(TOPICS)
+    take(topic, dated('main', MONTHS[:3], [10_000, 10_900, 11_600]), *COUNTER, *AMSTERDAM, *shift)
     rows = world.rows(
         'query',
-        "SELECT strftime('%m', event_time) AS month, sum(consumption(energy_wh)) / 1000 AS kwh FROM shifted GROUP BY 1",
+        f'SELECT strftime(\'%m\', event_time) AS month, sum(consumption(energy_wh)) / 1000 AS kwh FROM "{topic}" GROUP BY 1',
         *AMSTERDAM,
     )
     assert {row['month']: row['kwh'] for row in rows if row['kwh']} == {'01': 900, '02': 700}
-    assert '--shift' not in run(table(range(9), 12), *COUNTER, '--dry-run').stdout
     assert '--shift: expected' in run(table(range(9)), '--shift', '15', code=2).stderr
 
 

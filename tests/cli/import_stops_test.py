@@ -74,9 +74,10 @@ def test_too_many_columns_are_refused_at_the_header():
     assert 'has 30001 columns, but at most 10000' in run(file, '--yes', code=1).stderr
 
 
-def test_a_meter_under_solar_panels_imports_with_a_warning_but_a_smooth_load_does_not():
+def test_a_meter_under_solar_panels_is_told_from_a_smooth_load():
     net = [round(1200 + hour / 12 - 4 * math.sin(math.pi * hour / 12), 3) for hour in range(240)]
-    assert 'it falls a little' in run(table(net, 1), *COUNTER, '--yes').stderr
+    assert 'it falls a little' in run(table(net, 1), *COUNTER, '--yes', code=2).stderr
+    assert len(events(table(net, 1), *COUNTER, '--anyway')) == 240
     noise = random.Random(1)
     load = [round(50 - 15 * math.cos(math.pi * n / 48) + noise.random() / 2, 2) for n in range(960)]
     quarters = 'time,kwh\n' + ''.join(f'{1_704_067_200 + 900 * n},{value}\n' for n, value in enumerate(load))

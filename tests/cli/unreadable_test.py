@@ -166,7 +166,7 @@ ROUTES_OF_STATE = ['overview', 'sites', 'sites/ams', 'agents', 'alarms', 'alerts
 OTHER_ROUTES = {
     'read no record': ['routes', 'topics', 'topics/*', 'topics/*/settings', 'connectors', 'queries', 'queries/*', 'lake'],
     'show the lag in time once it is known': ['flow', 'groups', 'groups/*'],
-    'are in use_test.py': ['meters/*', 'use', 'use/*', 'use-csv/*'],
+    'are in use_test.py': ['meters/*', 'use', 'use/*', 'use-csv', 'use-csv/*'],
     'write, as the commands do': ['acts/*'],
     'have tests of their own below': ['/metrics', 'audit'],
 }

@@ -5,7 +5,7 @@ import math
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from tests.support.estate import BASE, estate, until, write_text
+from tests.support.estate import BASE, basic, estate, until, write_text
 from tests.support.world import now_ms
 
 ZONE = ZoneInfo('Europe/Amsterdam')
@@ -35,6 +35,18 @@ def import_rows(site, rows, *flags, name='main', field='energy_wh', topic='energ
         '--yes',
         *flags,
     )
+
+
+def mark(site, device='main', user='keeper', **form):
+    form = {'site': site, 'key': f'{site}/{device}', 'topic': 'energy', 'field': 'energy_wh', 'set': True, **form}
+    return estate.post('acts/meter', basic(user), **form)[0]
+
+
+def start_watch():
+    estate.add_user('watch', 'watch', '--topics', '*')
+    login = '--brokers', estate.log.brokers, '--kafka-config', estate.log.config('watch')
+    watch = estate.start('watch', estate.bin / 'edgelog', 'watch', *login, '--admin', f'127.0.0.1:{BASE + 830}')
+    until(lambda: 'edgelog.devices' in estate.edgelog('topic', 'list', '--show', 'all', '--names'), watch.tail)
 
 
 def office(kw, days, every_ms):

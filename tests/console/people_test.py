@@ -45,6 +45,7 @@ RULES = {
     '/api/v1/meters/*': (OWN, ['north', 'south'], 'meters'),
     '/api/v1/use': (OWN, [], 'north'),
     '/api/v1/use/*': (OWN, ['north', 'south'], 'bars'),
+    '/api/v1/use-csv': (OWN, [], 'north'),
     '/api/v1/use-csv/*': (OWN, ['north', 'south'], 'kWh'),
     '/api/v1/commands': (OWN, [], 'commands'),
     '/api/v1/topics': (OWN, [], 'climate'),

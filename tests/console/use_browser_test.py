@@ -23,12 +23,20 @@ def page():
         estate.add_user('manager', 'viewer', '--sites', 'north,town-hall,library', '--topics', '*')
         for site, kw in (('north', 9), ('library', 4), ('town-hall', 21)):
             campus.import_rows(site, campus.office(kw, 800, HOUR), '--total')
+        for reading in (5000, 8000):
+            estate.edgelog('produce', 'energy', '--key', 'north/retired', lines=f'{{"energy_wh":{reading}}}\n')
+        until(lambda: estate.api('devices', 'admin', key='north/retired')['devices'], 'the meter is listed')
         campus.leave_to_lake(campus.start_lake())
         campus.heat_rooms('manager')
         campus.await_import('town-hall', 'manager')
         browser = Page(estate.folder / 'profile')
         estate.started.callback(browser.driver.quit)
         yield browser
+
+
+def fill(page, **values):
+    for name, value in values.items():
+        page.run('document.querySelector(`dialog [name=${arguments[0]}]`).value = arguments[1]', name, value)
 
 
 @pytest.mark.parametrize('width', [390, 1400])
@@ -45,6 +53,10 @@ def test_three_questions(page, width):
     page.tap('Sites', 'Most energy last month')
     page.shows(f'town-hall[^]*{used[labels[-2]]}[^]*north[^]*library')
     page.examine('sites')
+    page.tap('Download CSV')
+    until(
+        lambda: any('town-hall' in file.read_text() for file in estate.folder.glob('profile/use-*-2*.csv')), 'the file is saved'
+    )
 
     page.start(width)
     page.tap('Sites', 'town-hall', 'Energy this month')
@@ -63,14 +75,49 @@ def test_a_live_meter_opens_on_its_use_and_can_be_marked(page):
     page.tap('Sites', 'north', 'kitchen', 'Days')
     page.shows(r'1,460 kWh[^]*960\skWh\s+in \d+ days[^]*The meter rose by 903\skWh')
     page.examine('meter')
-    page.tap('Mark a replaced', 'Leave it out')
-    page.shows(r'57\skWh\s+in \d+ days[^]*Queries and their results ignore this mark')
-    page.tap('Add to total', 'Save')
+    page.tap('It was replaced')
+    fill(page, old_last=528, new_first=1428)
+    page.examine('replacement')
+    page.tap('Save')
+    page.shows(r'60\skWh\s+in \d+ days[^]*The old meter ended at 528\skWh, and the new one began at 1,428\skWh')
+    page.tap('Add to total')
+    fill(page, relation=0)
+    page.tap('Save')
     page.shows('Remove from total')
     page.tap('Download CSV')
     until((estate.folder / 'profile/use-north-kitchen.csv').exists, 'the file is saved')
     page.tap('Earlier')
     page.shows('no readings in this period')
+
+
+@pytest.mark.parametrize('width', [390, 1400])
+def test_a_caretaker_decides_which_of_two_meters_counts(page, width):
+    site, live = f'annex-{width}', 'Main meter in the basement of the east wing, behind the lift'
+    campus.import_rows(site, list(campus.office(3, 500, HOUR))[: 24 * 400], '--total', name='utility')
+    campus.import_rows(site, [(time, kwh - 400_000) for time, kwh in campus.office(3, 190, HOUR)], name=live)
+    campus.await_import(site)
+    assert campus.mark(site, live, 'admin') == 200
+    until(lambda: len(estate.api(f'use/{site}', 'admin')['keys']) == 2, 'both are in the total')
+    page.start(width, 'admin')
+    page.tap('Sites', site, 'Energy this month')
+    page.shows(r'May count twice\s+[\d,]+\skWh\s+\S+(\skWh)?\s+[A-Z][^]*began while another ran')
+    page.examine('undecided')
+    page.run('document.querySelector(".notes").scrollIntoView()')
+    page.examine('notes')
+    page.tap('Decide')
+    fill(page, relation=1)
+    page.examine('decision')
+    page.tap('Save')
+    page.shows(r'^(?![^]*May count twice)[^]*utility from .* until ')
+    page.examine('decided')
+
+
+def test_a_quiet_meter_stays_listed_and_keeps_its_tab(page):
+    page.start(1400, 'admin')
+    page.tap('Sites', 'north', 'retired')
+    page.shows(r'3\skWh\s+in 1 month')
+    page.run('location.hash = "#/devices/north%2Fretired"')
+    page.shows(r'3\skWh\s+in 1 month')
 
 
 def test_a_setpoint_stands_as_steps_beside_its_temperature(page):

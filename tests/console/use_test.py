@@ -12,6 +12,7 @@ from tests.console.campus import (
     await_lake,
     import_rows,
     leave_to_lake,
+    mark,
     ms,
     office,
     ranking,
@@ -42,11 +43,6 @@ def bars(site, which='use', **query):
 def asked(site, *flags, topic='energy'):
     sql = f"SELECT total(consumption(energy_wh)) / 1000 AS kwh FROM {topic} WHERE site = '{site}'"
     return sum(json.loads(row)['kwh'] for row in estate.edgelog('query', sql, '--zone', ZONE.key, '--json', *flags).splitlines())
-
-
-def mark(site, device='main', user='keeper', **form):
-    form = {'site': site, 'key': f'{site}/{device}', 'topic': 'energy', 'field': 'energy_wh', 'set': True, **form}
-    return estate.post('acts/meter', basic(user), **form)[0]
 
 
 def test_hours_days_and_months_agree_with_a_question_across_a_change_of_the_clocks():
@@ -88,7 +84,7 @@ def test_quarterly_readings_give_a_whole_year_and_intervals_count_only_beyond_th
         field='used_wh',
     )
     await_import('own-b', 'keeper')
-    assert sum(bars('own-b', until='2024-12-31').values()) == 3600
+    assert bars('own-b', until='2024-12-31') == {'2024-02': 900, '2024-05': 900, '2024-08': 900, '2024-11': 900}
     assert bars('own-b', by='day', until='2024-04-30') == {}
     assert sum(bars('own-b', since='2023-01-01', until='2025-12-31').values()) == 3614
     for until_day in ('2023-10-31', '2024-04-30', '2024-12-31', '2025-12-31'):
@@ -117,9 +113,9 @@ def test_a_bar_with_days_of_another_month_or_a_part_twice_is_in_doubt():
 @pytest.mark.parametrize(
     'site, bills, first, days, months',
     [
-        ('own-begins', 3, '2025-03-05', 40, [(310, False), (280, False), (40 + 260, True), (130, True)]),
-        ('own-ends', 4, '2025-01-01', 61, [(300, True), (280, False), (20 + 300, True), (300, False)]),
-        ('own-meets', 2, '2025-03-01', 62, [(310, False), (280, False), (300, True), (300, False)]),
+        ('own-begins', 3, '2025-03-05', 40, [(310, False), (280, False), (40 + 270, True), (120, True)]),
+        ('own-ends', 4, '2025-01-01', 61, [(310, False), (280, False), (10 + 300, True), (300, False)]),
+        ('own-meets', 2, '2025-03-01', 62, [(310, False), (280, False), (310, False), (300, False)]),
     ],
 )
 def test_a_bill_counts_for_the_time_that_the_counter_does_not_cover(site, bills, first, days, months):
@@ -129,7 +125,6 @@ def test_a_bill_counts_for_the_time_that_the_counter_does_not_cover(site, bills,
     )
     import_rows(site, [(ms(first) + n * DAY, 5000 + 10 * n) for n in range(days)], '--overlap', 'add')
     await_import(site, 'keeper')
-    until(lambda: 'first_reading' in json.dumps(chart(site, until='2025-04-30')), 'the console has the counter')
     shown = [bar['use'] for bar in chart(site, since='2025-01-01', until='2025-04-30')['bars']]
     assert [(round(use['used']), use['in_doubt']) for use in shown] == months
     for by, since, last, end in (
@@ -154,9 +149,8 @@ def test_a_bill_at_the_end_of_its_month_shares_that_month_with_the_counter():
     import_rows('own-shifted', bills, '--total', '--shift', '-1s', field='used_wh')
     import_rows('own-shifted', [(ms('2025-01-01') + n * DAY, 5000 + 10 * n) for n in range(41)], '--overlap', 'add')
     await_import('own-shifted', 'keeper')
-    until(lambda: 'first_reading' in json.dumps(chart('own-shifted', until='2025-04-30')), 'the console has the counter')
     months = bars('own-shifted', since='2025-01-01', until='2025-04-30')
-    assert months == pytest.approx({'2025-01': 300, '2025-02': 100 + 190, '2025-03': 310})
+    assert months == pytest.approx({'2025-01': 310, '2025-02': 90 + 190, '2025-03': 310})
     assert bars('own-shifted', by='day', since='2025-02-28', until='2025-02-28') == pytest.approx({'2025-02-28': 190})
     assert asked('own-shifted', '--from', '2025-02-28', '--to', '2025-03-01') == pytest.approx(190)
 
@@ -226,7 +220,7 @@ def test_the_list_ranks_only_a_viewers_own_whole_totals_and_forgets_an_undone_im
     rows = {site: list(office(kw, 70, DAY)) for site, kw in (('other', 9), ('own-split', 8), ('own-large', 5), ('own-small', 1))}
     import_rows('own-split', rows['other'], '--total', name='hidden', topic='climate')
     for site, readings in rows.items():
-        import_rows(site, readings, '--total')
+        import_rows(site, readings, '--beside')
     await_import('own-small', 'keeper')
     assert [row['name'] for row in ranking('admin')[:4]] == ['own-split', 'other', 'own-large', 'own-small']
     seen = ranking('keeper')
@@ -234,6 +228,12 @@ def test_the_list_ranks_only_a_viewers_own_whole_totals_and_forgets_an_undone_im
     assert 'other' not in json.dumps(seen)
     assert [meter['key'] for meter in chart('own-split', 'meters')['meters']] == ['own-split/main']
     assert seen[0]['totals'][0]['last_month'] == chart('own-large')['bars'][-2]['use']
+    assert estate.api('use', 'keeper', sort='-use', cursor=1)['most'] == seen[0]['totals'][0]['last_month']['used']
+    sheet = estate.api('use-csv', 'keeper', sort='-use')['csv'].splitlines()
+    assert sheet[0].endswith('site,name,month,energy in kWh,remark') and len(sheet) == len(seen) + 1
+    assert (
+        sheet[1] == f'own-large,own-large,{chart("own-large")["bars"][-2]["label"]},{seen[0]["totals"][0]["last_month"]["used"]},'
+    )
     for route in ('use', 'use-csv', 'meters'):
         estate.api(f'{route}/other', 'keeper', 404)
     assert mark('other') == 404
@@ -286,6 +286,7 @@ def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     export = 'time,temperature,kwh\n' + ''.join(f'{time},23.50,{kwh}.0\n' for time, kwh in rows)
     assert 'Imported' in take('gas-1', export)
     estate.edgelog('produce', 'energy', '--key', 'own-lake/live', lines='{"n":1}\n')
+    estate.edgelog('produce', 'energy', '--key', 'own-lake/quiet', lines='{"energy_wh":1}\n')
     around_now = f'time,n\n{now_ms() - HOUR},1\n{now_ms()},2\n'
     lake = start_lake()
     leave_to_lake(lake)
@@ -294,6 +295,8 @@ def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     assert '--overlap' in take('live', around_now)
     assert asked('own-b', '--from', '2024-04-01T00:00Z', '--to', '2024-05-01T00:00Z') == 0
     assert asked('own-b') == 3614
+    quiet = {meter['key']: meter['archived_until'] for meter in chart('own-lake', 'meters', archived=1)['meters']}
+    assert list(quiet) == ['own-lake/main', 'own-lake/quiet'] and all(quiet.values())
     import_rows('own-lake', rows[10:])
     await_import('own-lake', 'keeper')
     assert bars('own-lake', until='2024-01-31') == {'2024-01': 20}, chart('own-lake', until='2024-01-31')['missing']

@@ -102,6 +102,7 @@ void Columns::give_field(Column& column, bool is_named_value) {
   if (is_named_value && std::ranges::any_of(columns_, has_same_field)) rule.field += "_value";
   rule.from_fahrenheit = is_among(options_.fahrenheit, column.name);
   if (type == FieldType::number) column.quantity = meter::quantity_of(rule.field);
+  rule.is_mean_power = !options_.mean_power.empty() && column.quantity && rule.field == column.quantity->interval;
   column.is_temperature = type == FieldType::number && rule.field == "temperature_c";
   column.field.emplace(std::move(rule), type, is_reading, decimal_);
 }

@@ -18,6 +18,8 @@ struct Column {
   const meter::Quantity* quantity = nullptr;  // if its field is a meter's
   bool is_temperature = false;
   std::string undecided = {};  // the first cell of this pass whose decimal sign was unknown, with its place
+
+  bool has_amounts() const { return quantity && field && field->name() == quantity->interval; }
 };
 
 class Columns {

@@ -18,6 +18,7 @@ void CounterCourse::add(std::int64_t time_ms, double value) {
   double earlier = std::exchange(last_, value), later = value;
   const std::int64_t step_ms = time_ms - std::exchange(last_ms_, time_ms);
   if (readings_++ == 0 || step_ms == 0) return;
+  ++(step_ms > 0 ? later_rows_ : earlier_rows_);
   if (step_ms < 0) std::swap(earlier, later);
   if (later > earlier) {
     ++rises_;

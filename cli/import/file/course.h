@@ -1,5 +1,6 @@
 #pragma once
 // How the values of a meter change from row to row.
+#include <algorithm>
 #include <cstdint>
 
 namespace edgelog::ops::importing {
@@ -15,6 +16,8 @@ class CounterCourse {
   // Small falls cancel a good part of the rises, as under solar panels.
   bool runs_backwards() const { return small_falls_ >= 3 && 20 * fallen_ > risen_; }
   bool keeps_rising() const { return readings_ >= 12 && rises_ >= 6 && falls_ == 0 && !runs_backwards(); }
+  // Whether the times only rise or only fall, so that none repeats.
+  bool is_ordered() const { return std::max(later_rows_, earlier_rows_) + 1 >= readings_; }
   std::int64_t falls() const { return falls_ + small_falls_; }
   std::int64_t readings() const { return readings_; }
 
@@ -28,8 +31,9 @@ class CounterCourse {
   double day_min_ = 0, day_max_ = 0;  // of the last reading's day so far, and of the reading before that day
   double risen_ = 0, fallen_ = 0;     // the second by small falls only
   std::int64_t readings_ = 0, rises_ = 0, falls_ = 0, small_falls_ = 0, falls_to_zero_ = 0;
-  std::int64_t resets_ = 0;            // falls to zero after several rises
-  std::int64_t rises_since_fall_ = 0;  // in the order of the file
+  std::int64_t later_rows_ = 0, earlier_rows_ = 0;  // than the row before them
+  std::int64_t resets_ = 0;                         // falls to zero after several rises
+  std::int64_t rises_since_fall_ = 0;               // in the order of the file
   bool fell_to_zero_ = false;
 };
 

@@ -68,6 +68,10 @@ Status EventFile::read_shift() {
 Status EventFile::read_flags() {
   TRY(read_time_flags());
   TRY(read_shift());
+  if (!options_.mean_power.empty() && options_.mean_power != "start" && options_.mean_power != "end")
+    return Error{Code::invalid,
+                 fmt::format(R"(--mean-power: expected start or end, whichever a row's time marks, got "{}")",
+                             options_.mean_power)};
   if (!options_.encoding.empty()) {
     auto named = text::Encoding::named(options_.encoding);
     if (!named) return Error{Code::invalid, "--encoding: " + named.error().what};
@@ -93,6 +97,7 @@ Status EventFile::pass(const Take& take, const Progress& progress, std::int64_t 
     const auto got = rows_->next();
     if (got && !*got) break;
     if (const Status taken = got ? take_row(take) : got.error(); !taken) TRY(note_fault(taken.error()));
+    if (got && rows_->was_short()) ++found_.short_rows;
     if (progress && found_.rows % 1024 == 0) progress(found_.rows);
   }
   rows_.reset();  // One command may have more files than it can keep open.
@@ -126,8 +131,22 @@ Result<bool> EventFile::settle(bool is_whole) {
   return is_settled;
 }
 
-Status EventFile::survey(const Progress& progress) {
+Status EventFile::pass_until_settled(const Progress& progress) {
   constexpr std::int64_t first_rows = 2'000;  // They teach most files' ways, which saves a whole pass.
+  // It ends, because each column learns each thing only once.
+  for (bool is_whole = false;; is_whole = true) {
+    TRY(pass({}, progress, is_whole ? INT64_MAX : first_rows));
+    const auto is_settled = settle(is_whole);
+    TRY(is_settled);
+    if (is_whole && *is_settled) break;
+  }
+  if (options_.mean_power.empty()) return Ok{};
+  TRY(columns_.check());
+  TRY(measure_intervals());
+  return pass({}, progress, INT64_MAX);
+}
+
+Status EventFile::survey(const Progress& progress) {
   TRY(read_flags());
   std::error_code error;
   modified_ = std::filesystem::last_write_time(options_.path, error);
@@ -140,13 +159,7 @@ Status EventFile::survey(const Progress& progress) {
   if (!roles) return with_own_advice(roles.error());
   shape_ = (*rows)->shape();
   roles_ = std::move(*roles);
-  // It ends, because each column learns each thing only once.
-  for (bool is_whole = false;; is_whole = true) {
-    TRY(pass({}, progress, is_whole ? INT64_MAX : first_rows));
-    const auto is_settled = settle(is_whole);
-    TRY(is_settled);
-    if (is_whole && *is_settled) break;
-  }
+  TRY(pass_until_settled(progress));
   surveyed_ = std::exchange(found_, {});
   for (auto& [name, device] : surveyed_.devices) {
     device.intervals.finish(zone_, now_ms_);
@@ -154,6 +167,23 @@ Status EventFile::survey(const Progress& progress) {
     surveyed_.has_changes |= !device.changes.all().empty();
   }
   return columns_.check();
+}
+
+Status EventFile::check_small_falls() const {
+  for (const auto& [name, device] : surveyed_.devices)
+    for (const auto& [quantity, meter] : device.meters)
+      if (meter.counter.runs_backwards())
+        return Error{
+            Code::invalid,
+            fmt::format(
+                R"({}: {} is a counter, but for "{}" it falls a little in {} of {} rows, as under solar panels. Falls )"
+                "are not subtracted, so its use would be too high. Import separate readings for energy taken and "
+                "returned, or give --field a name of your own, such as net_wh, which no total counts. If the file has "
+                "the use "
+                "of each interval, give it the name {}. To import it as it is, add --anyway",
+                options_.path, quantity->counter, name, meter.counter.falls(), meter.counter.readings(),
+                quantity->interval)};
+  return Ok{};
 }
 
 Status EventFile::check_counters() const {

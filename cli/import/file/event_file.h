@@ -1,5 +1,6 @@
 #pragma once
-// A file as events. It keeps a few numbers for each device and column, and nothing for a row. One thread.
+// A file as events. It keeps a few numbers for each device and column, and for a row only in the
+// passes of meter_times.cc. One thread.
 #include <filesystem>
 #include <functional>
 
@@ -33,7 +34,6 @@ struct Findings {
   static constexpr std::size_t devices_max = 100'000, faults_shown_max = 40;
   struct Meter {
     CounterCourse counter, interval;  // by the field that has the values
-    bool is_read_at_midnight = true;  // the counter, each time
   };
   struct Device {
     Period period;
@@ -55,7 +55,9 @@ struct Findings {
   std::int64_t empty = 0;          // rows with a time and no value
   std::int64_t set_aside = 0;      // cells that are in `state` or `extra`
   std::int64_t clock_changes = 0;  // events in an hour that their zone repeats or skips
+  std::int64_t short_rows = 0;     // that omit their last cells
   bool has_local_times = false;
+  std::int64_t offset_minutes_min = INT64_MAX, offset_minutes_max = INT64_MIN;  // from UTC, as meters' rows state it
   Period period;
   std::map<std::string, Device, std::less<>> devices;
   std::vector<std::string> faults;
@@ -77,6 +79,10 @@ class EventFile {
 
   // Reads the whole file, and again if a late row has changed how the earlier ones are read. An error names its flag.
   Status survey(const Progress& progress);
+  // After survey(). Fails if a meter has two rows for one time, other than at a change of the clocks.
+  Status check_repeated_times();
+  // After survey(). Fails if a counter runs backwards, so that its use would be too high.
+  Status check_small_falls() const;
   // After survey(). Fails if a field for counters got a column that is none.
   Status check_counters() const;
   // After survey(). Fails if almost no row is usable, which usually means that the header is another table's.
@@ -97,8 +103,16 @@ class EventFile {
   Status read_shift();
   Status read_bound(const std::string& given, std::string_view flag, std::int64_t& bound) const;
   Status pass(const Take& take, const Progress& progress, std::int64_t rows_max);
+  Status pass_until_settled(const Progress& progress);
   Result<bool> settle(bool is_whole);
   Status note_fault(const Error& error);
+
+  // These are in meter_times.cc.
+  bool is_near_clock_change() const;
+  Status refuse_repeated_time(const std::string& device, const std::string& field, std::int64_t time_ms);
+  Status measure_intervals();
+  // Of the present event. Zero unless it has mean power.
+  std::int64_t power_length_ms() const;
 
   // These are in event_rows.cc. Code::invalid makes only the row unusable.
   Status take_row(const Take& take);
@@ -123,6 +137,7 @@ class EventFile {
   TimeReader times_{Dates::unknown};
   CountedHours hours_;
   Findings surveyed_;
+  std::vector<std::int64_t> lengths_ms_;  // of each event, with --mean-power
 
   // Of the present pass.
   std::unique_ptr<Rows> rows_;

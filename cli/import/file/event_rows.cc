@@ -98,6 +98,8 @@ Status EventFile::read_time() {
 }
 
 Status EventFile::append_cell(Column& column, const Cell& cell) {
+  if (!lengths_ms_.empty() && column.has_amounts())
+    column.field->set_hours(static_cast<double>(power_length_ms()) / 3.6e6);
   const csv::Reading reading = column.field->append(cell, members_);
   if (reading == csv::Reading::good && column.quantity) metered_.push_back(&column);
   if (reading == csv::Reading::good && column.is_temperature) has_temperature_ = true;
@@ -119,9 +121,8 @@ void EventFile::note_meters(Findings::Device& device, std::int64_t time_ms, std:
     (is_counter ? meter.counter : meter.interval)
         .add(time_ms, text::to_number<double>(column->field->last_number()).value_or(0));
     has_interval = has_interval || !is_counter;
-    if (is_counter && meter.is_read_at_midnight)
-      meter.is_read_at_midnight =
-          zone_ ? is_midnight(time_ms, zone_) : (time_ms + offset_minutes_ * 60'000) % day_ms == 0;
+    found_.offset_minutes_min = std::min(found_.offset_minutes_min, offset_minutes_);
+    found_.offset_minutes_max = std::max(found_.offset_minutes_max, offset_minutes_);
   }
   if (has_interval) device.intervals.add(time_ms, value);
 }
@@ -151,7 +152,8 @@ Status EventFile::give_event(const Take& take) {
     device = found_.devices.try_emplace(device_).first;
   }
   last_device_ = device;
-  const std::int64_t time_ms = device->second.hour.choose(local_ms_, moments_);
+  const std::int64_t time_ms =
+      device->second.hour.choose(local_ms_, moments_) - (options_.mean_power == "end" ? power_length_ms() : 0);
   device->second.period.add(time_ms);
   found_.period.add(time_ms);
   if (!take) note_meters(device->second, time_ms, value);

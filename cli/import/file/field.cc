@@ -84,19 +84,41 @@ csv::Reading Field::append(const Cell& given, EventMembers& members) {
   return csv::Reading::good;
 }
 
+// A cell such as "3.4 kWh" says itself what --field would say with *1000.
+std::optional<double> Field::factor_for(std::string_view unit) const {
+  if (unit.empty() || type_ != FieldType::number) return std::nullopt;
+  const bool is_energy = rule_.field.ends_with("_wh");
+  if ((!is_energy && !rule_.field.ends_with("_w")) || (rule_.factor != 1 && rule_.factor != 1e3 && rule_.factor != 1e6))
+    return std::nullopt;
+  const std::string_view base = is_energy && !rule_.is_mean_power ? "Wh" : "W";
+  if (unit == base) return 1;
+  if (unit.substr(1) != base) return std::nullopt;
+  return unit[0] == 'k' ? 1e3 : 1e6;
+}
+
 // 72 °F is no temperature_c, and "12 A" may be a room.
 bool Field::takes_unit(std::string_view unit) const {
-  if (unit.empty() || rule_.factor != 1) return false;
+  if (unit.empty() || rule_.factor != 1 || rule_.is_mean_power) return false;
   if (rule_.from_fahrenheit) return unit == "°F";
   if (type_ == FieldType::any) return unit.size() > 1 || unit == "%";
   return rule_.field == "value" || rule_.field.ends_with(fmt::format("_{}", plain_name(unit)));
+}
+
+// False if the result is out of range.
+bool Field::convert(double factor) {
+  if (factor == 1 && !rule_.from_fahrenheit) return true;
+  double product = text::to_number<double>(number_).value_or(HUGE_VAL) * factor;
+  if (rule_.from_fahrenheit) product = std::round((product - 32) / 1.8 * 1'000) / 1'000;
+  number_ = fmt::format("{:.15g}", product);
+  return std::isfinite(product);
 }
 
 csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
   if (cell.type == Cell::Type::number) number_ = cell.text;
   csv::Reading reading = cell.type == Cell::Type::number ? csv::Reading::good : numbers_.read(cell.text, number_);
   const auto [digits, unit] = split_unit(reading == csv::Reading::other ? cell.text : std::string_view());
-  if (takes_unit(unit)) reading = numbers_.read(digits, number_);
+  const std::optional<double> own_factor = factor_for(unit);
+  if (own_factor || takes_unit(unit)) reading = numbers_.read(digits, number_);
   if (reading == csv::Reading::undecided || reading == csv::Reading::opposed) return reading;
   if (reading != csv::Reading::good) {
     if (type_ == FieldType::number) return set_aside(cell.text, members);
@@ -105,12 +127,7 @@ csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
     members.fields.append(opening_).append(word);
     return csv::Reading::good;
   }
-  if (rule_.factor != 1 || rule_.from_fahrenheit) {
-    double product = text::to_number<double>(number_).value_or(HUGE_VAL) * rule_.factor;
-    if (rule_.from_fahrenheit) product = std::round((product - 32) / 1.8 * 1'000) / 1'000;
-    if (!std::isfinite(product)) return set_aside(cell.text, members);
-    number_ = fmt::format("{:.15g}", product);
-  }
+  if (!convert(own_factor.value_or(rule_.factor) * (hours_ > 0 ? hours_ : 1))) return set_aside(cell.text, members);
   if (!std::exchange(has_numbers_, true) && has_written_word_) has_changed_ = true;
   members.fields.append(opening_).append(number_);
   if (!unit.empty() && (type_ == FieldType::any || rule_.field == "value"))

@@ -2,6 +2,7 @@
 // Turns the cells of one column into one field of the events. It learns from them which decimal sign the column has,
 // and whether its digits are identifiers.
 #include <map>
+#include <optional>
 
 #include "cli/import/file/names.h"
 #include "cli/import/file/rows.h"
@@ -14,7 +15,7 @@ struct FieldRule {
   std::string column, field;
   double factor = 1;
   std::map<std::string, std::string, std::less<>> words = {};
-  bool from_fahrenheit = false;
+  bool from_fahrenheit = false, is_mean_power = false;
 };
 Result<FieldRule> parse_field_rule(std::string_view given);
 
@@ -32,6 +33,9 @@ class Field {
   // Returns `good`, `undecided` or `opposed`, or `other` if the cell was kept but does not fit the field.
   csv::Reading append(const Cell& given, EventMembers& members);
 
+  // The next numbers are mean power over so many hours, and become energy. Zero ends that.
+  void set_hours(double hours) { hours_ = hours; }
+
   const std::string& name() const { return rule_.field; }
   // What the last append() has written, if that was a number.
   const std::string& last_number() const { return number_; }
@@ -45,11 +49,14 @@ class Field {
 
  private:
   csv::Reading append_number(const Cell& cell, EventMembers& members);
+  std::optional<double> factor_for(std::string_view unit) const;
+  bool convert(double factor);
   bool takes_unit(std::string_view unit) const;
   csv::Reading append_word(std::string_view word, EventMembers& members);
   csv::Reading set_aside(std::string_view word, EventMembers& members) const;
 
   FieldRule rule_;
+  double hours_ = 0;
   FieldType type_;
   bool is_reading_;
   csv::NumberColumn numbers_;

@@ -32,10 +32,6 @@ std::int64_t days_in_months(std::int64_t day, std::int64_t months) {
 
 }  // namespace
 
-bool is_midnight(std::int64_t time_ms, const MomentsOfLocal& zone) {
-  return day_beginning_at(time_ms, zone).has_value();
-}
-
 std::uint32_t Intervals::hash_of(std::string_view value) {
   return static_cast<std::uint32_t>(Changes::hash_of(value) >> 32) | 1;
 }

@@ -11,9 +11,6 @@ namespace edgelog::ops::importing {
 
 inline constexpr std::int64_t day_ms = 86'400'000;
 
-// Whether a day of the zone begins at that moment. False for an empty zone.
-bool is_midnight(std::int64_t time_ms, const MomentsOfLocal& zone);
-
 class Intervals {
  public:
   // A hash of an event's JSON, which is never 0.

@@ -19,6 +19,7 @@ struct FileOptions {
   std::vector<std::string> fields = {}, set = {}, drop = {}, where = {}, text = {};
   std::string field_from = {}, decimal = {};
   std::vector<std::string> fahrenheit = {};
+  std::string mean_power = {};  // start or end: amounts are mean power, and that is what their time marks
   FileRules rules = FileRules::present;
 };
 

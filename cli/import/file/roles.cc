@@ -73,6 +73,8 @@ void guess_devices(const Profiles& all, bool has_header, Roles& roles) {
       continue;
     if (one.filled == 0 && (one.name.starts_with("column_") || type_of_field(one.name) == FieldType::text)) continue;
     if (std::ranges::count(roles.other_times, one.name) > 0) continue;
+    // Campbell's loggers number their rows so.
+    if (one.name == "RECORD") return;
     if (2 * one.numbers < one.filled || is_quantity_name(one.name) || type_of_field(one.name) == FieldType::text)
       return;
     ++meters;

@@ -26,6 +26,8 @@ class Rows {
   // False at the end. Code::invalid: this row cannot be read, but the next one may be. Other errors end the file.
   virtual Result<bool> next() = 0;
   virtual std::string place() const = 0;  // "FILE:LINE"
+  // Whether the row has omitted its last cells.
+  virtual bool was_short() const { return false; }
   // Valid until next().
   std::span<const Cell> cells() const { return cells_; }
 

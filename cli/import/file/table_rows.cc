@@ -136,12 +136,6 @@ bool has_row_labels(const TableSample& sample, const TimedRow& header) {
                          !is_time_name(header.cells[sample.time_at - 1]));
 }
 
-// Some programs leave out an empty remark at the end of a row. In other short rows, any cell may be the missing one.
-bool omits_last_cells(const TableSample& sample, const TimedRow& header) {
-  return sample.votes > 1 && sample.width < header.cells.size() && is_time_name(header.cells[sample.time_at]) &&
-         std::ranges::all_of(std::span(header.cells).subspan(sample.width), is_remark_name);
-}
-
 // Exports for spreadsheets guard their digits as ="0012" or '0012.
 std::string_view unguarded(std::string_view cell) {
   if (cell.size() > 2 && cell.starts_with("=\"") && cell.find('"', 2) == cell.size() - 1)
@@ -185,13 +179,14 @@ class TableRows final : public Rows {
     if (has_data_ && time_at_ < row.size() && row[time_at_] == header()[time_at_] && row[0] == header()[0] &&
         !std::ranges::equal(row, header()))
       return Error{Code::corrupt, place() + ": a table with other columns begins here; split the file"};
-    if (has_other_width && row.size() != short_width_) return got;
+    if (has_other_width) return got;
     has_data_ = has_data_ || (time_at_ < row.size() && time_kind_of(row[time_at_]) != TimeKind::none);
-    for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i].text = i < row.size() ? unguarded(row[i]) : "";
+    for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i].text = unguarded(row[i]);
     return true;
   }
   const std::vector<std::string>& header() const { return file_->columns(); }
   bool has_dated_header() const { return has_dated_header_; }
+  bool was_short() const override { return file_->was_short(); }
   std::string place() const override { return file_->place(); }
 
  private:
@@ -213,12 +208,12 @@ class TableRows final : public Rows {
       has_dated_header_ = header == find_header_of_times(sample);
       // Door terminals align their header with further tabs.
       if (sample.dialect.delimiter == '\t' && header->filled == sample.width) std::erase(layout.columns, "");
-      if (omits_last_cells(sample, *header)) short_width_ = sample.width;
       layout.columns.resize(layout.columns.size() - csv::blank_tail(layout.columns, sample.width));
       if (has_row_labels(sample, *header)) layout.columns.emplace(layout.columns.begin(), row_label_column);
       layout.first_row = header->behind;
       if (sample.time_at < layout.columns.size() && !layout.columns[sample.time_at].empty()) time_at_ = sample.time_at;
     }
+    layout.short_rows = true;
     const char found = layout.dialect.delimiter;
     shape_ = {"", header != nullptr || sample.votes == 0, found == ','};
     shape_.format =
@@ -229,7 +224,7 @@ class TableRows final : public Rows {
 
   std::optional<csv::TableFile> file_;
   std::vector<std::string> names_;
-  std::size_t short_width_ = 0, time_at_ = SIZE_MAX;
+  std::size_t time_at_ = SIZE_MAX;
   bool has_data_ = false, has_dated_header_ = false;
 };
 

@@ -1,0 +1,68 @@
+// What a caretaker can say about a meter: its place in a total, and its replacements.
+#include <fmt/core.h>
+
+#include "common/uplink/names.h"
+#include "console/meters.h"
+#include "ops/use/calendar.h"
+
+namespace edgelog::ops::console {
+namespace {
+
+Status check_room_for(const Visit& visit, const MeterMark& mark) {
+  MeterMarks::OfSite marks = visit.console.devices.meter_marks(mark.site);
+  const std::size_t replacements = marks[mark.meter].replaced.size() + (mark.replacement && mark.is_set ? 1 : 0);
+  if (marks.size() <= MeterMarks::site_meters_max && replacements <= MeterMarks::replacements_max) return Ok{};
+  return Error{Code::invalid, fmt::format("A site can have marks on {} meters, and a meter {} replacements.",
+                                          MeterMarks::site_meters_max, MeterMarks::replacements_max)};
+}
+
+Status read_replacement(const Object& form, MeterMark& mark) {
+  const std::int64_t at_ms = form.count("replaced_ms");
+  if (at_ms == unknown || (mark.is_set && at_ms > io::wall_now().value() + meter::long_pause_ms))
+    return Error{Code::invalid, "replaced_ms: expected the time of the replacement, which is not in the future."};
+  const meter::Replacement& told = mark.replacement.emplace(replacement_in(form));
+  for (const auto& [name, reading] : {std::pair("old_last", told.old_last), std::pair("new_first", told.new_first)})
+    if (form.has(name) && reading.value_or(-1) < 0)
+      return Error{Code::invalid, fmt::format("{}: expected a reading of 0 or more, in the unit of the field.", name)};
+  return Ok{};
+}
+
+Status read_membership(const Visit& visit, const Object& form, MeterMark& mark) {
+  Membership& member = mark.membership;
+  member = {form.text("first_day"), form.text("last_day"), form.text("medium"), replaced_meters_in(form)};
+  for (const std::string& day : {member.first_day, member.last_day})
+    if (!day.empty() && !use::parse_date(day))
+      return Error{Code::invalid, "first_day and last_day: expected a day such as 2026-01-31."};
+  if (!member.last_day.empty() && member.last_day < member.first_day)
+    return Error{Code::invalid, "The last day is before the first."};
+  if (!member.medium.empty() && (mark.meter.field != "volume_m3" || !uplink::valid_event_topic(member.medium)))
+    return Error{Code::invalid, "medium: expected a word such as gas or water, and only for a volume."};
+  for (const Meter& other : member.replaces) {
+    TRY(check_meter(visit, mark.site, other));
+    if (other == mark.meter || other.field != mark.meter.field)
+      return Error{Code::invalid, "replaces: expected other meters with the same field."};
+  }
+  mark.is_decided = form.is_true("decided") || !member.replaces.empty();
+  return Ok{};
+}
+
+}  // namespace
+
+// The trail holds no device's name, since it may be a person's.
+Result<Act> plan_meter_mark(Visit& visit, const Object& form) {
+  MeterMark mark{form.text("site"), meter_in(form), form.is_true("set")};
+  TRY(metered_site(visit, mark.site));
+  if (!sees_marks_of(visit, mark.site))
+    return Error{Code::not_found, fmt::format("\"{}\" is not among the sites that you look after.", mark.site)};
+  TRY(check_meter(visit, mark.site, mark.meter));
+  if (form.value("set").kind != json::Kind::boolean) return Error{Code::invalid, "set: expected true or false."};
+  TRY(form.has("replaced_ms") ? read_replacement(form, mark) : read_membership(visit, form, mark));
+  TRY(check_room_for(visit, mark));
+  visit.entry.topic = mark.meter.topic;
+  return Act{devices_topic, mark.record_key(), mark.record_value(visit.visitor.name),
+             fmt::format("{} a meter as {}", mark.is_set ? "marked" : "unmarked",
+                         mark.replacement ? "replaced" : "a part of the total"),
+             "Saved."};
+}
+
+}  // namespace edgelog::ops::console
