@@ -197,7 +197,8 @@ Result<Act> plan_mute(Visit& visit, const Object& form) {
     return Error{Code::invalid, "This site has too many mutes. End some, or mute the whole site."};
   visit.entry.site = mute.site;
   const std::string what = fmt::format("{} for {}", muted_thing(mute), duration_text(for_ms));
-  return Act{alerts_topic, mute_key(mute), encode(mute), what, fmt::format("Muted {}.", what)};
+  return Act{alerts_topic, mute_key(mute), encode(mute), what,
+             fmt::format("Muted {} for {}.", mute.of_site() ? muted_thing(mute) : mute.alarm, duration_text(for_ms))};
 }
 
 Result<Act> plan_unmute(Visit& visit, const Object& form) {

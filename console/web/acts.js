@@ -1,8 +1,8 @@
 // What a caretaker can change. Each act is a button that opens a small form; the console checks the right again.
 import { post } from './api.js';
 import { siteName } from './names.js';
-import { announce, h, time, written } from './ui.js';
-import { isDoor, isRaw, plainCondition, plainTitle } from './values.js';
+import { announce, duration, h, label, time, written } from './ui.js';
+import { devicePlace, isDoor, isRaw, plainCondition, plainTitle } from './values.js';
 
 const minute = 60_000;
 const muteTimes = [
@@ -31,6 +31,14 @@ export const select = (title, name, options, chosen) =>
     ),
   );
 
+// The API begins a refusal with the name of its member, and a person knows only the label.
+function plainRefusal(form, message) {
+  const [, name, rest] = /^(?:--)?([\w-]+): (.*)/s.exec(message) ?? [];
+  if (!name) return message;
+  const title = form.elements[name]?.labels?.[0]?.firstChild.textContent;
+  return title ? `${title}: ${rest}` : label(rest);
+}
+
 // The form stands outside the view, so that no refresh disturbs it. `act` returns the path and the body for its values.
 function ask({ title, text, fields = [], confirm, act }, { reload }) {
   const problem = h('p', { class: 'status critical', role: 'alert' }),
@@ -41,12 +49,12 @@ function ask({ title, text, fields = [], confirm, act }, { reload }) {
     submit.disabled = true;
     submit.textContent = 'Sending…';
     try {
-      announce((await post(`acts/${path}`, body)).message);
+      announce(plainCondition((await post(`acts/${path}`, body)).message));
       dialog.close();
       reload();
       setTimeout(() => reload({ quietly: true }), 1200); // By then the console has read the change back.
     } catch (error) {
-      problem.textContent = error.message;
+      problem.textContent = plainRefusal(event.target, error.message);
       submit.disabled = false;
       submit.textContent = confirm;
     }
@@ -83,11 +91,14 @@ export const button = (text, form, context, kind = '') =>
 
 const noteInput = () => input('Note (optional)', { name: 'note', maxlength: 200 });
 
-export const take = (alarm, context) =>
+// `place` names the alarm's device or site.
+const alarmAt = (alarm, place) => `“${plainCondition(alarm.title)}”${place && ` at ${place}`}`;
+
+export const take = (alarm, place, context) =>
   button(
     alarm.taken_by ? 'I am on it too' : 'I am on it',
     () => ({
-      title: `Take “${plainCondition(alarm.title)}”`,
+      title: `Take ${alarmAt(alarm, place)}`,
       fields: [noteInput()],
       confirm: 'I am on it',
       text: `${alarm.ends_itself ? 'The alarm stays open until it is over.' : 'This alarm has no all-clear, so this ends it.'} The others see your name and your note.`,
@@ -98,11 +109,11 @@ export const take = (alarm, context) =>
   );
 
 // Some controllers never say that a door has closed again.
-export const acknowledge = (alarm, context) =>
+export const acknowledge = (alarm, place, context) =>
   button(
     'It is over',
     () => ({
-      title: `End “${plainCondition(alarm.title)}”`,
+      title: `End ${alarmAt(alarm, place)}`,
       text: 'Do this only if you have checked it, and its device does not report the end.',
       fields: [noteInput()],
       confirm: 'End the alarm',
@@ -127,8 +138,8 @@ const muteForm =
     act: ({ for_ms, ...rest }) => ['mute', { ...subject, ...rest, for_ms: Number(for_ms) }],
   });
 
-export const muteAlarm = (alarm, context) =>
-  button('Mute', muteForm(`Mute “${plainCondition(alarm.title)}”`, deviceMuteText, { id: alarm.id }), context);
+export const muteAlarm = (alarm, place, context) =>
+  button('Mute', muteForm(`Mute ${alarmAt(alarm, place)}`, deviceMuteText, { id: alarm.id }), context);
 
 export const muteSite = (site, context) =>
   button(
@@ -150,7 +161,7 @@ export function muteDevice(device, context) {
     button(
       'Mute an alarm',
       muteForm(
-        'Mute an alarm',
+        `Mute an alarm of ${devicePlace(device)}`,
         deviceMuteText,
         { key: device.key },
         select(
@@ -197,42 +208,48 @@ export const name = (device, rooms, context) =>
     context,
   );
 
-export function limit(device, context) {
+// A rule that was set elsewhere may have a time that the menu lacks.
+export const withTime = (times, ms) =>
+  ms === undefined || times.some(([one]) => one === ms) ? times : [...times, [ms, duration(ms)]];
+
+// With `old`, the form changes that limit.
+export function limit(device, context, old) {
   const numbers = device.values.filter((v) => typeof v.value === 'number' && !(isDoor(device) && isRaw(v)));
-  return (
-    numbers.length > 0 &&
-    button(
-      'Set a limit',
-      () => ({
-        title: 'Set a limit',
-        text: 'A value beyond it raises an alarm.',
-        confirm: 'Save',
-        fields: [
-          select(
-            'Value',
-            'field',
-            numbers.map((v) => [v.name, `${plainTitle(v)} (now ${written(v.text)})`]),
-          ),
-          select('Alarm if it is', 'test', [
-            ['above', 'Above'],
-            ['below', 'Below'],
-          ]),
-          input('Limit', { name: 'limit', type: 'number', step: 'any', required: true }),
-          select('Raise it', 'for_ms', waitTimes),
-        ],
-        act: ({ for_ms, ...rest }) => ['limit', { key: device.key, ...rest, for_ms: Number(for_ms) }],
-      }),
-      context,
-    )
-  );
+  const tests = [
+    ['above', 'Above'],
+    ['below', 'Below'],
+  ];
+  const form = () => ({
+    title: `${old ? 'Change' : 'Set'} a limit of ${devicePlace(device)}`,
+    text: old
+      ? `This replaces “${plainCondition(old.condition)}”, set by ${old.by}, and ends its alarm.`
+      : 'A value beyond it raises an alarm. Other limits of this device stay.',
+    confirm: 'Save',
+    fields: [
+      select(
+        'Value',
+        'field',
+        numbers.map((v) => [v.name, `${plainTitle(v)} (now ${written(v.text)})`]),
+        old?.field,
+      ),
+      select('Alarm if it is', 'test', tests, old?.test),
+      input('Limit', { name: 'limit', type: 'number', step: 'any', required: true, value: old?.limit }),
+      select('Raise it', 'for_ms', withTime(waitTimes, old?.for_ms), old?.for_ms),
+    ],
+    act: ({ for_ms, limit: edge, ...rest }) => [
+      'limit',
+      { key: device.key, ...rest, limit: Number(edge), for_ms: Number(for_ms), replaces: old?.id },
+    ],
+  });
+  return numbers.length > 0 && button(old ? 'Change' : 'Set a limit', form, context);
 }
 
 export const removeLimit = (device, rule, context) =>
   button(
     'Remove',
     () => ({
-      title: 'Remove this limit',
-      text: plainCondition(rule.condition),
+      title: `Remove a limit of ${devicePlace(device)}`,
+      text: `“${plainCondition(rule.condition)}”, set by ${rule.by}. Its alarm ends too.`,
       confirm: 'Remove',
       act: () => ['unlimit', { key: device.key, id: rule.id }],
     }),

@@ -3,7 +3,9 @@ import { alarmList, labelText, loadAlarms } from './alerts.js';
 import { deviceTable, loadList } from './devices.js';
 import { list, loader } from './list.js';
 import * as losses from './losses.js';
+import { mutedMark } from './mutes.js';
 import { siteName } from './names.js';
+import { none, stateMark } from './sources.js';
 import {
   ago,
   commands,
@@ -35,7 +37,7 @@ export async function load(route, api) {
 }
 
 const levels = { online: 'ok', blocked: 'critical', log_full: 'critical' };
-const connection = (a) => status(levels[a.state] ?? 'warning', label(a.state));
+const connection = (a) => stateMark(levels[a.state] ?? 'warning', label(a.state));
 const state = (a) =>
   a.health === 'twin'
     ? status('critical', 'Cloned')
@@ -78,7 +80,7 @@ const alarms = (a) => [
       a,
       a.dangers.length ? status('critical', `Danger: ${a.dangers.join(', ')}`) : status('warning', plural(a.alarms, 'alarm')),
     ),
-  a.muted_until_ms && h('span', { class: 'muted' }, ' Muted'),
+  a.muted_until_ms && [' ', mutedMark()],
 ];
 function devices(a) {
   const problems = [
@@ -90,7 +92,7 @@ function devices(a) {
     .join(', ');
   return problems
     ? link('agents', a.name, status('warning', problems), { show: 'attention' })
-    : a.devices !== null && h('span', { class: 'muted' }, count(a.devices));
+    : a.devices !== null && stateMark('ok', count(a.devices), 'watcher');
 }
 // A site that keeps up has a few events on their way, which is no backlog worth a figure.
 const waiting = (a) =>
@@ -202,7 +204,7 @@ const details = (a, context, { now } = context) =>
         rows: a.losses,
         key: losses.key,
         columns: losses.columns,
-        empty: 'No lost events, no dead letters.',
+        empty: none('No lost events, no dead letters.'),
       }),
     ),
     commands(
@@ -221,6 +223,7 @@ export const render = (data, context) =>
         filters,
         columns: columns(context.now, data.agents),
         none: 'No agent has connected to a gateway yet.',
+        sources: context.route.query.show === 'alarms' || data.down.watcher ? ['watcher'] : [],
         more: field('label', 'Label', context.route.query.label, 'region=north', (text) =>
           context.set({ label: text, cursor: '' }),
         ),

@@ -1,9 +1,13 @@
 // Alarms and faults: the open alarms on the overview and on a site's page, and the history of all.
 import * as acts from './acts.js';
+import { classes, classMark, faultList, serviceFaults } from './faults.js';
 import { listBody } from './list.js';
+import { muteSentence } from './mutes.js';
 import { keyText, siteName } from './names.js';
+import { listDownload } from './sheet.js';
+import { siteTime } from './site_time.js';
 import { commands, count, duration, h, label, link, plural, status, time, word } from './ui.js';
-import { deviceTitle, fieldOf, fieldsOf, plainCondition, shown } from './values.js';
+import { devicePlace, fieldOf, fieldsOf, plainCondition, shown } from './values.js';
 
 const valuesMax = 5;
 
@@ -22,13 +26,12 @@ export const labelText = (labels) =>
     .map(([name, value]) => (['address', 'name'].includes(name) ? value : `${label(name)} ${value}`))
     .join(' · ');
 
-const classes = {
-  danger: ['critical', 'Danger'],
-  today: ['warning', 'Act today'],
-  later: ['ok', 'Fix later'],
-  record: ['ok', 'On record'],
-};
-export const classMark = (n) => status(...classes[n.class]);
+// The overview with the faults of the moment. Viewers may not see the flow.
+export async function loadOverview(api) {
+  const data = await api('overview'),
+    flow = ['viewer', 'caretaker'].includes(data.role) ? undefined : await api('flow');
+  return { ...data, faults: [...data.alerts, ...serviceFaults(flow)] };
+}
 
 const siteLink = (site) => link('sites', site, siteName(site));
 const keyOf = (n) => n.event?.key || n.device_key;
@@ -60,13 +63,19 @@ const repeats = (n) => n.count > 1 && `Raised ${count(n.count)} times`;
 const taken = (n) => n.taken_by && `Taken by ${n.taken_by}${n.taken_note && `: ${n.taken_note}`}`;
 const sentences = (...parts) => parts.filter(Boolean).join(' · ');
 
+function ending(n) {
+  if (!n.still_on) return 'It is off now. It has kept returning, so it ends once it has stayed off for some minutes.';
+  if (!n.from_query && / (above|below) /.test(n.title))
+    return 'It ends when the value is well within the limit, or has been just within it for an hour.';
+  return `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`;
+}
+
 // On a building's page, `devices` are its devices. They name an alarm's device even where its event may not be read.
 function alarm(n, data, context, devices) {
   const device = devices?.find((d) => d.alarms.some(({ id }) => id === n.id)),
     acting = data.acts && n.site;
-  const where = device
-    ? link('devices', device.key, [deviceTitle(device), device.room].filter(Boolean).join(', '))
-    : (keyOf(n) || !devices) && place(n);
+  const where = device ? link('devices', device.key, devicePlace(device)) : (keyOf(n) || !devices) && place(n);
+  const named = where?.textContent ?? '';
   return h(
     'li',
     { 'data-key': n.id, class: n.urgent ? 'urgent' : 'ordinary' },
@@ -83,19 +92,25 @@ function alarm(n, data, context, devices) {
         sentences(devices ? `Since ${time.date(n.since_ms)}` : placeLabels(n), !device && values(n), repeats(n)),
       ),
       n.doubts.length > 0 && h('span', { class: 'remedy' }, n.doubts.join(' ')),
+      n.mutes.map((mute) => h('span', { class: 'remedy' }, status('warning', muteSentence(mute)))),
       (n.taken_by || n.urgent) && h('strong', { class: 'taker' }, taken(n) || 'Nobody has taken it yet.'),
       n.urgent && h('span', { class: 'remedy' }, n.action),
-      acting
-        ? n.ends_itself &&
-            h('span', { class: 'remedy' }, `It ends when the ${n.from_query ? 'query' : 'device'} says that it is over.`)
-        : !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`)),
+      n.ends_itself
+        ? (acting || !n.still_on) && h('span', { class: 'remedy' }, ending(n))
+        : !acting &&
+            h(
+              'span',
+              { class: 'remedy' },
+              'It stays until ',
+              data.role === 'viewer' ? 'somebody takes it.' : h('code', {}, `edgelog alert ack ${n.id}`),
+            ),
       acting &&
         h(
           'span',
           { class: 'buttons' },
-          acts.take(n, context),
-          n.taken_by && !n.still_on && acts.acknowledge(n, context),
-          !n.urgent && acts.muteAlarm(n, context),
+          acts.take(n, named, context),
+          n.taken_by && !n.still_on && acts.acknowledge(n, named, context),
+          !n.urgent && acts.muteAlarm(n, named, context),
         ),
     ),
     h('span', { class: 'since', title: time.full(n.since_ms) }, `for ${duration(data.now_ms - n.since_ms)}`),
@@ -140,7 +155,7 @@ const detail = (n) =>
           sentences(values(n), repeats(n), taken(n), ...n.doubts, n.acknowledged_by && `By ${n.acknowledged_by}`, n.note),
         ),
       ]
-    : sentences(n.subject !== n.site && n.subject, n.note);
+    : sentences(n.subject !== n.site && n.subject, n.kind === 'muted' ? plainCondition(n.note) : n.note);
 
 const filters = { all: 'All', open: 'Open', alarms: 'Alarms', faults: 'Faults' };
 const columns = (now) => [
@@ -153,7 +168,7 @@ const columns = (now) => [
       n.site && [siteLink(n.site), ' ', h('span', { class: 'muted' }, n.labels.address !== siteName(n.site) && n.labels.address)],
   },
   { name: 'Detail', narrow: 'wide', cell: detail },
-  { name: 'Began', num: true, cell: (n) => h('span', { title: time.full(n.since_ms) }, time.moment(n.since_ms)) },
+  { name: 'Began', num: true, cell: (n) => siteTime(n.site, n.since_ms, time.moment) },
   { name: 'Lasted', num: true, cell: (n) => duration((n.open ? now : n.ended_ms) - n.since_ms) },
 ];
 
@@ -161,8 +176,13 @@ const columns = (now) => [
 export async function load({ query }, api) {
   const data = await withValues(api, 'alerts', { ...query, limit: 100 });
   const withCards = data.counts.open > 0 && query.show !== 'faults' && !query.cursor && !query.text;
+  // A fault enters the history only once it has lasted.
+  const present = query.site
+    ? api(`sites/${encodeURIComponent(query.site)}`).catch((error) => (error.status === 404 ? {} : Promise.reject(error)))
+    : loadOverview(api);
   return {
     ...data,
+    faults: (await present).faults ?? [],
     open: withCards
       ? await loadAlarms(api, { ...(query.site && { site: query.site }), limit: query.show === 'open' ? 100 : 10 })
       : { matching: 0 },
@@ -170,8 +190,13 @@ export async function load({ query }, api) {
 }
 
 export function render(data, context) {
-  const { site } = context.route.query,
+  const { query } = context.route,
+    { site } = query,
     key = (n) => n.id ?? JSON.stringify([n.kind, n.subject, n.note, n.since_ms]);
+  const readPage = async (api, page) => {
+    const { alerts, next } = await withValues(api, 'alerts', { ...query, ...page });
+    return { rows: alerts, next };
+  };
   return h(
     'div',
     {},
@@ -183,6 +208,7 @@ export function render(data, context) {
       data.values_error && status('warning', `Some devices are missing: ${data.values_error}`),
     ),
     h('div', {}, alarmList(data.open, context, site)),
+    h('div', {}, query.show !== 'alarms' && !query.cursor && !query.text && faultList(data.faults, data)),
     listBody(data, context, {
       title: 'Alerts',
       rows: data.alerts,
@@ -190,7 +216,11 @@ export function render(data, context) {
       columns: columns(data.now_ms),
       key,
       search: 'Title, device, site or label',
-      none: 'No alarm or fault in the last 90 days.',
+      none: data.faults.length
+        ? 'The history is empty. A fault enters it once it has lasted some minutes.'
+        : 'No alarm or fault in the last 90 days.',
+      sources: ['watcher'],
+      sheet: data.alerts.length > 0 && listDownload(site ? `alerts-${site}` : 'alerts', readPage, context.redraw),
     }),
     commands(
       `edgelog alert list --show all${site ? ` --site ${word(site)}` : ''}`,

@@ -7,6 +7,8 @@ export const token = stored(sessionStorage, 'edgelog.token');
 export const session = stored(localStorage, 'edgelog.session');
 // A sentence for the user that must survive a reload.
 export const notice = stored(sessionStorage, 'edgelog.notice');
+// Who has last seen which address in this tab.
+export const lastSeen = stored(sessionStorage, 'edgelog.seen');
 export const proof = () => token.get() || session.get();
 
 // Errors have the HTTP `status` and the members of the `answer`, if there was one.
@@ -14,7 +16,11 @@ async function call(path, { signal, headers, ...options }) {
   const limited = AbortSignal.any([signal, AbortSignal.timeout(30_000)].filter(Boolean));
   const all = { ...headers, ...(proof() && { Authorization: `Bearer ${proof()}` }) };
   const response = await fetch(`api/v1/${path}`, { ...options, signal: limited, headers: all }).catch(() => {
-    throw new Error('Cannot reach the console. Check that “edgelog console” is running, or reload the page to sign in again.');
+    throw new Error(
+      limited.reason?.name === 'TimeoutError'
+        ? 'No answer came within 30 seconds. Your connection is slow, or the server waits for its log or its lake.'
+        : 'Cannot reach the console. Check your connection, or reload the page to sign in again.',
+    );
   });
   const answer = await response.json().catch(() => null);
   signal?.throwIfAborted();

@@ -1,10 +1,11 @@
 // Routing, refresh and theme. The address holds the complete state of a view, so links and bookmarks keep all filters.
-import { get, notice, proof } from './api.js';
+import { get, lastSeen, notice, proof } from './api.js';
 import { refreshDangers, setTitle, watchDangers } from './dangers.js';
 import { siteName } from './names.js';
 import { showNav } from './nav.js';
 import { resume, signIn, signOut } from './signin.js';
-import { announce, duration, h, morph, showLoading, time, useZone, zoneName } from './ui.js';
+import { banner, useSources } from './sources.js';
+import { announce, h, morph, showLoading, time, useLinkedZone, useZone, zoneName } from './ui.js';
 import * as agents from './agents.js';
 import * as alerts from './alerts.js';
 import * as audit from './audit.js';
@@ -20,7 +21,7 @@ import * as topics from './topics.js';
 import * as use from './use.js';
 import { connectors, queries } from './jobs.js';
 
-// Each view has load(route, api) and render(data, context). If the data has `again_ms`, the next load comes that soon.
+// Each view has load(route, api) and render(data, context), and may have title(data). If the data has `again_ms`, the next load comes that soon.
 const views = {
   '': ['Overview', overview],
   alerts: ['Alerts', alerts],
@@ -38,8 +39,7 @@ const views = {
   lake: ['Lake', lake],
   audit: ['Audit', audit],
 };
-const refreshMs = 3000,
-  staleMs = 75_000;
+const refreshMs = 3000;
 const element = (id) => document.getElementById(id);
 const main = element('main');
 let current = null; // the route and data on screen
@@ -58,6 +58,9 @@ function route() {
 function set(changes, { push = false } = {}) {
   const { path, query } = route();
   const next = new URLSearchParams(Object.entries({ ...query, ...changes }).filter(([, value]) => value !== ''));
+  // Days and hours must mean the same to whoever gets the link.
+  if (!current?.data.zone && ['period', 'since', 'until', 'from', 'dusk', 'dawn'].some((name) => next.has(name)))
+    next.set('tz', zoneName());
   history[push ? 'pushState' : 'replaceState'](null, '', `#/${path}${next.size ? `?${next}` : ''}`);
   request?.abort();
   clearTimeout(timer);
@@ -77,14 +80,15 @@ function draw() {
     [name, view] = views[route.view];
   if (!data.refusal) showUser(data);
   useZone(data.zone);
+  useSources(data, current.failure ?? '');
   const page = view.render(data, { route, now: data.updated_ms, set, redraw: draw, reload });
   page.dataset.key = route.path;
   if (main.childNodes.length === 1) morph(main.firstChild, page);
   else main.replaceChildren(page);
-  element('zone').textContent = data.zone ? `Times are in ${zoneName()}.` : '';
+  element('zone').textContent = `Times are in ${zoneName()}.`;
   element('cluster').textContent = data.console;
-  const open = route.view === '' && data.alerts.length + data.alarm_count;
-  const subject = ['sites', 'logbook', 'use'].includes(route.view) ? siteName(route.name) : route.name;
+  const open = route.view === '' && data.faults.length + data.alarm_count;
+  const subject = ['sites', 'logbook', 'use'].includes(route.view) ? siteName(route.name) : (view.title?.(data) ?? route.name);
   setTitle(`${open ? `(${open}) ` : ''}${subject || name} · edgelog`);
 }
 
@@ -99,32 +103,34 @@ function showUser({ user = '', role = '' }) {
   drawNav();
 }
 
-function problemOf(data) {
-  if (data.log_error) return `The log does not answer (${data.log_error}).`;
-  if (data.now_ms - data.updated_ms > staleMs) return 'The log answers slowly.';
-  return data.unreadable.length ? `Some figures are missing or old (${data.unreadable[0]}).` : '';
-}
-
 // Screen readers announce a problem when it changes, but not its growing age.
-function report(failure = '') {
+function report() {
   const data = current?.data,
-    problem = data ? failure || problemOf(data) : '';
+    { problem, age } = data ? banner(Date.now() - loadedAt) : { problem: '', age: '' };
   if (element('problem').textContent !== problem) element('problem').textContent = problem;
-  element('age').textContent =
-    problem && `These figures are ${duration(data.now_ms - data.updated_ms + Date.now() - loadedAt)} old.`;
+  element('age').textContent = age;
   element('updated').textContent = data ? `${paused ? 'Paused at' : 'Updated'} ${time.second(data.updated_ms)}` : '';
   element('sign-out').hidden = !proof();
+}
+
+// Nothing that the last user has seen may stay in sight.
+function showSignIn(answer) {
+  showUser({});
+  document.querySelector('dialog')?.close();
+  setTitle('edgelog');
+  signIn(main, answer, reload);
 }
 
 function showError(error, moved) {
   const title = error.answer?.waiting ? 'Still waiting' : (error.title ?? 'Cannot load this page');
   if (moved || error.status < 500) current = null;
-  if (!current) element('zone').textContent = '';
-  if (error.status === 401) showUser({});
+  if (current) current.failure = error.message;
+  else element('zone').textContent = '';
   if (error.answer?.only_audits) location.replace('#/audit');
-  else if (error.status === 401) signIn(main, error.answer, reload);
-  else if (!current) main.replaceChildren(h('div', {}, h('h1', {}, title), h('p', { class: 'lead' }, error.message)));
-  report(error.message);
+  else if (error.status === 401) showSignIn(error.answer);
+  else if (current) draw();
+  else main.replaceChildren(h('div', {}, h('h1', {}, title), h('p', { class: 'lead' }, error.message)));
+  report();
 }
 
 async function show() {
@@ -136,6 +142,7 @@ async function show() {
     [, view] = views[next.view],
     moved = current?.route.path !== next.path;
   drawNav();
+  useLinkedZone(next.query.tz);
   let pauseMs = refreshMs;
   try {
     const data = await view.load(next, (path, query, headers) => get(path, query, signal, headers));
@@ -144,6 +151,7 @@ async function show() {
     const focused = document.activeElement !== document.body;
     current = { route: next, data };
     loadedAt = Date.now();
+    lastSeen.set(`${data.user} ${location.hash}`);
     pauseMs = data.again_ms ?? refreshMs;
     showLoading(false);
     draw();
@@ -195,6 +203,8 @@ systemDark.onchange = nameTheme;
 nameTheme();
 
 addEventListener('hashchange', () => reload());
+// The banner's requests go on in a paused tab, so they notice that its session has ended.
+addEventListener('refused', () => current && show());
 document.addEventListener('visibilitychange', () => {
   if (document.hidden) return;
   refreshDangers();

@@ -1,5 +1,6 @@
 // The audit trail, newest first. The console reads it with the auditor's own login.
-import { commands, count, field, h, menu, status, table, time } from './ui.js';
+import { listDownload } from './sheet.js';
+import { commands, count, field, h, menu, status, suggesting, table, time } from './ui.js';
 
 const page = 100,
   dayMs = 864e5;
@@ -9,9 +10,15 @@ const periods = [
   ['30', 'Last 30 days'],
   ['all', 'All'],
 ];
+// Those of docs/reference/audit-rules.md.
+const actions = `acknowledge ask-site backup change-cluster change-device change-quota change-rights change-site change-topic
+  change-user chart create-topic delete-records delete-topic download dry-run erase failed-login forget import invite login logout
+  migrate mute order read replace-ca restore revoke search seek send-command unmute upgrade view`.split(/\s+/);
 let search = null; // what the steps have found for the present address
 let password = ''; // of a user whom the proxy has signed in
 addEventListener('hashchange', () => (search = null));
+
+const proof = () => password && { 'X-Edgelog-Password': encodeURIComponent(password) };
 
 export async function load({ query }, api) {
   const id = JSON.stringify(query),
@@ -30,7 +37,7 @@ export async function load({ query }, api) {
   try {
     // A finished search only asks whether its reader is still signed in.
     const wanted = s.running ? { ...s.filter, cursor: s.next, limit: page - s.rows.length } : { cursor: 0 };
-    const step = await api('audit', wanted, password && { 'X-Edgelog-Password': encodeURIComponent(password) });
+    const step = await api('audit', { ...wanted, site: query.site }, proof());
     if (s.running) Object.assign(s, { rows: [...s.rows, ...step.entries], next: step.next });
     s.running &&= s.next !== null && s.rows.length < page;
     return { ...step, search: s, again_ms: s.running ? 0 : 15_000 };
@@ -108,19 +115,33 @@ export function render(data, context) {
     s = data.search;
   const filter = (id, title, hint) => field(id, title, query[id], hint, (value) => set({ [id]: value, cursor: '' }));
   const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
-  const rows = s.rows.toSorted((a, b) => b.time_ms - a.time_ms); // Entries may reach the log out of order.
+  // Reads of all sites match any name, so for a site that does not exist they would only hide the mistake.
+  const isMeant = (e) => !data.site_unknown || e.site.split(', ').includes(query.site);
+  const rows = s.rows.filter(isMeant).sort((a, b) => b.time_ms - a.time_ms); // Entries may reach the log out of order.
+  const readPage = async (api, place) => {
+    const { entries, next } = await api('audit', { ...s.filter, ...place }, proof());
+    return { rows: entries.filter(isMeant), next };
+  };
   return h(
     'div',
     {},
     h('h1', {}, 'Audit trail'),
-    h('ul', { class: 'troubles' }, data.erasures.map(erasure)),
+    h(
+      'ul',
+      { class: 'troubles' },
+      data.erasures.map(erasure),
+      data.site_unknown && h('li', {}, `There is no site “${query.site}” now. Only the entries that name it are shown.`),
+    ),
     h(
       'div',
       { class: 'tools' },
       filter('user', 'User', 'All'),
       filter('site', 'Site', 'All'),
       filter('topic', 'Topic', 'All'),
-      filter('action', 'Action', 'download'),
+      suggesting(
+        filter('action', 'Action', 'All'),
+        actions.map((action) => [action]),
+      ),
       menu('period', 'Period', periods, query.period ?? '30', (value) => set({ period: value, cursor: '' })),
     ),
     h(
@@ -135,6 +156,7 @@ export function render(data, context) {
             }),
             s.next !== null && button('Older', () => set({ cursor: s.next }, { push: true })),
           ],
+      listDownload('audit', readPage, context.redraw),
     ),
     table({
       caption: 'Audit trail',

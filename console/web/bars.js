@@ -1,10 +1,9 @@
 // Use as bars, each beside that of the year before. The pointer or the arrow keys show the figures of one.
 import { ticks } from './chart.js';
+import { frame, height, width } from './frame.js';
 import { h } from './ui.js';
 
-const width = 1000,
-  height = 150,
-  labelsMax = 12;
+const labelsMax = 12;
 let selection = null; // the label of the selected bar: it outlives a refresh
 
 const digits = (used) => (Math.abs(used) < 10 ? 3 : Math.abs(used) < 100 ? 1 : 0);
@@ -65,22 +64,9 @@ export function barChart({ bars, unit, now_ms }, redraw) {
     selection = label;
     redraw();
   };
-  const point = ({ currentTarget, clientX }) => {
-    const area = currentTarget.getBoundingClientRect();
-    select(Math.floor(((clientX - area.left) / area.width) * bars.length));
-  };
-  const onkeydown = (event) => {
-    const step = { ArrowLeft: -1, ArrowRight: 1, Home: -bars.length, End: bars.length }[event.key];
-    if (!step) return;
-    event.preventDefault();
-    select(bars.indexOf(shown) + step);
-  };
-  return h(
-    'figure',
-    { class: 'chart' },
-    h(
-      'p',
-      { class: 'values', 'aria-live': selected ? 'polite' : 'off' },
+  return frame({
+    label: 'Use as bars. The table below has the same figures.',
+    caption: [
       legend('use', `${titleOf(shown.label)}${shown.to_ms > now_ms ? ' so far' : ''} `, h('b', {}, amount(shown.use.used, unit))),
       kinds.length > 1 &&
         legend(
@@ -91,38 +77,17 @@ export function barChart({ bars, unit, now_ms }, redraw) {
           h('b', {}, amount(shown.year_before.used, unit)),
         ),
       bars.some((bar) => kinds.some((kind) => bar[kind].in_doubt)) && legend('doubtful', 'In doubt'),
-    ),
-    h(
-      'div',
-      { class: 'frame' },
-      h(
-        'div',
-        { class: 'scale', 'aria-hidden': 'true' },
-        scale.map((value) =>
-          h('span', {}, value ? value.toLocaleString(undefined, { maximumSignificantDigits: 6 }) : `0 ${unit}`),
-        ),
-      ),
-      h(
-        'div',
-        {
-          class: 'plot',
-          tabindex: '0',
-          role: 'img',
-          'aria-label': 'Use as bars. The table below has the same figures.',
-          onpointermove: point,
-          onclick: point,
-          onkeydown,
-          onpointerleave: () => select(null),
-        },
-        h(
-          'svg',
-          { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-          h('path', { class: 'band', d: selected ? `M${bars.indexOf(selected) * slot} 0h${slot}V${height}h-${slot}Z` : '' }),
-          h('path', { class: 'grid', d: scale.map((value) => `M0 ${y(value)}H${width}`).join('') }),
-          kinds.map(boxes),
-        ),
-      ),
-    ),
-    axis(bars),
-  );
+    ],
+    chosen: Boolean(selected),
+    scale: scale.map((value) => (value ? value.toLocaleString(undefined, { maximumSignificantDigits: 6 }) : `0 ${unit}`)),
+    paths: [
+      h('path', { class: 'band', d: selected ? `M${bars.indexOf(selected) * slot} 0h${slot}V${height}h-${slot}Z` : '' }),
+      h('path', { class: 'grid', d: scale.map((value) => `M0 ${y(value)}H${width}`).join('') }),
+      kinds.map(boxes),
+    ],
+    axis: axis(bars),
+    pick: (share) => select(Math.floor(share * bars.length)),
+    move: (steps) => select(bars.indexOf(shown) + steps),
+    leave: () => select(null),
+  });
 }

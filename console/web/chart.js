@@ -1,10 +1,10 @@
-// Lines over time. The pointer or the arrow keys show the value of a point.
+// Lines over time. The pointer, a tap or the arrow keys show the value at a moment.
+import { frame, height, width } from './frame.js';
 import { fromLocal, h, number, short, time, zoneOffset as offset } from './ui.js';
 
-const width = 1000,
-  height = 150,
-  timeLabelsMax = 6;
-const selections = new Map(); // by label, the time of the selected point: it outlives a refresh
+const timeLabelsMax = 6;
+const selections = new Map(); // by label, the selected moment: it outlives a refresh
+addEventListener('hashchange', () => selections.clear());
 
 // Round numbers around the values, from the top.
 export function ticks(min, max) {
@@ -43,7 +43,7 @@ function timeTicks(begin, span) {
 export function timeAxis(begin, span) {
   const mark = ([ms, text]) => {
     const share = (ms - begin) / span,
-      anchor = share < 0.04 ? 'start' : share > 0.96 ? 'end' : 'middle';
+      anchor = share < 0.06 ? 'start' : share > 0.9 ? 'end' : 'middle';
     return h('text', { x: `${(100 * share).toFixed(2)}%`, y: 14, 'text-anchor': anchor }, text);
   };
   return h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(mark));
@@ -72,7 +72,14 @@ function corners(run, x, y, which) {
   });
 }
 const through = (run, x, y, which) => corners(run, x, y, which).join('L');
-const standing = (points, ms) => points.findLast((point) => point.at_ms <= ms && point.until_ms >= ms);
+
+// The point of this moment, or the value that stands then. Nothing in a gap.
+function valueAt(points, ms) {
+  const point = points.findLast((one) => one.at_ms <= ms);
+  if (point?.at_ms === ms) return point;
+  return point?.until_ms >= ms ? { at_ms: ms, mean: point.last, min: point.last, max: point.last, last: point.last } : undefined;
+}
+
 const path = (kind, parts) => h('path', { class: kind, d: parts.join('') });
 const nearest = (points, ms) => points.reduce((a, b) => (Math.abs(b.at_ms - ms) < Math.abs(a.at_ms - ms) ? b : a));
 
@@ -91,13 +98,14 @@ function line(points, shown, x, y, kind = '', which = 'mean') {
   ];
 }
 
-// The axes and the cursor for these points. `draw` returns the paths, and `caption` the values of the shown point.
-// The scale includes the values in `reach`. `words` name 0 and 1 instead.
-function figure({ label, points, unit, redraw, draw, caption, reach = [], words }) {
+// The axes and the cursor for these points. `draw` returns the paths, and `caption` the values at the shown moment.
+// The scale includes the values in `reach`. `words` name 0 and 1 instead. `missing` periods are shaded.
+function figure({ label, points, period = {}, missing = [], unit, redraw, draw, caption, reach = [], words }) {
   if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
-  const begin = points[0].at_ms,
-    span = (points.at(-1).until_ms ?? points.at(-1).at_ms) - begin,
-    last = points.length - 1;
+  const newest = points.at(-1),
+    begin = period.from_ms || points[0].at_ms,
+    chosenEnd = period.from_ms ? Math.min(period.to_ms || Infinity, Date.now()) : 0,
+    span = Math.max(chosenEnd, newest.until_ms ?? newest.at_ms) - begin;
   const scale = words
     ? [1, 0]
     : ticks(Math.min(...reach, ...points.map((p) => p.min)), Math.max(...reach, ...points.map((p) => p.max)));
@@ -105,91 +113,57 @@ function figure({ label, points, unit, redraw, draw, caption, reach = [], words 
   const x = (point) => (span ? Math.max(0, Math.min(1, (point.at_ms - begin) / span)) * width : width).toFixed(1);
   const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
   const at = Date.now() - begin > 864e5 ? time.date : span > 18e5 ? time.minute : time.second;
-  const selected = selections.get(label) && nearest(points, selections.get(label)),
-    shown = selected ?? points[last];
 
+  const selected = selections.get(label) ?? newest.at_ms,
+    near = nearest(points, selected),
+    shownMs = !isHeld(points) || Math.abs(near.at_ms - selected) < span / 60 ? near.at_ms : selected;
   const select = (ms) => {
-    selections.set(label, ms);
+    if (ms === undefined) selections.delete(label);
+    else selections.set(label, ms);
     redraw();
   };
-  const onpointermove = ({ currentTarget, clientX }) => {
-    const box = currentTarget.getBoundingClientRect();
-    select(begin + ((clientX - box.left) / box.width) * span);
-  };
-  const onkeydown = (event) => {
-    const step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -30, PageDown: 30, Home: -last, End: last }[event.key];
-    if (!step) return;
-    event.preventDefault();
-    select(points[Math.max(0, Math.min(last, points.indexOf(shown) + step))].at_ms);
-  };
-  return h(
-    'figure',
-    { class: 'chart' },
-    h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, caption(shown), ` at ${at(shown.at_ms)}`),
-    h(
-      'div',
-      { class: 'frame' },
-      h(
-        'div',
-        { class: 'scale', 'aria-hidden': 'true' },
-        scale.map((value) => h('span', {}, tick(value), unit.startsWith('/') ? '' : ' ', unit)),
-      ),
-      h(
-        'div',
-        {
-          class: 'plot',
-          tabindex: '0',
-          role: 'img',
-          'aria-label': `${label}. Use the arrow keys to read values.`,
-          onpointermove,
-          onkeydown,
-          onpointerleave: () => select(undefined),
-          onblur: () => selections.delete(label),
-        },
-        h(
-          'svg',
-          { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-          draw(
-            x,
-            y,
-            shown,
-            path(
-              'grid',
-              scale.map((value) => `M0 ${y(value)}H${width}`),
-            ),
-          ),
-          path('cursor', selected ? [`M${x(selected)} 0V${height}`] : []),
-        ),
-      ),
-    ),
-    timeAxis(begin, span),
+  const grid = path(
+    'grid',
+    scale.map((value) => `M0 ${y(value)}H${width}`),
   );
+  const box = ({ from_ms, to_ms }) => `M${x({ at_ms: from_ms ?? 0 })} 0V${height}H${x({ at_ms: to_ms })}V0Z`;
+  return frame({
+    label: `${label}. Use the arrow keys to read values.`,
+    caption: [caption(shownMs), ` at ${at(Math.max(begin, shownMs))}`],
+    chosen: selections.has(label),
+    scale: scale.map((value) => [tick(value), unit.startsWith('/') ? '' : ' ', unit]),
+    paths: [
+      path('gap', missing.map(box)),
+      ...draw(x, y, shownMs, grid),
+      path('cursor', selections.has(label) ? [`M${x({ at_ms: shownMs })} 0V${height}`] : []),
+    ],
+    axis: timeAxis(begin, span),
+    pick: (share) => select(begin + share * span),
+    move: (steps) => select(points[Math.max(0, Math.min(points.length - 1, points.indexOf(near) + steps))].at_ms),
+    leave: () => select(undefined),
+  });
 }
+
+const valueText = (point, describe) => h('b', {}, point ? describe(point) : 'No value');
 
 // points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
 // limits: [{test, value}], each drawn as a dashed line.
 // setpoints: held points, drawn as steps beside the line. With `which` as 'last', the line itself is drawn so.
-export const chart = ({ label, points, unit = '', describe, redraw, limits = [], setpoints = [], which }) =>
+export const chart = ({ points, unit = '', describe, limits = [], setpoints = [], which, ...more }) =>
   figure({
-    label,
+    ...more,
     points,
     unit,
-    redraw,
     reach: [...limits.map(({ value }) => value), ...setpoints.map(({ last }) => last)],
-    caption: (shown) => [
+    caption: (ms) => [
       setpoints.length > 0 &&
-        h(
-          'span',
-          { class: 'legend' },
-          h('i', { class: 'colour-1' }),
-          `Setpoint ${number(standing(setpoints, shown.at_ms)?.last)} ${unit}`,
-        ),
-      limits.map(({ test, value }) =>
+        h('span', { class: 'legend' }, h('i', { class: 'colour-1' }), `Setpoint ${number(valueAt(setpoints, ms)?.last)} ${unit}`),
+      ...limits.map(({ test, value }) =>
         h('span', { class: 'legend' }, h('i', { class: 'limit dashed' }), `Alarm ${test} ${number(value)} ${unit}`),
       ),
-      h('b', {}, describe(shown)),
+      valueText(valueAt(points, ms), describe),
     ],
-    draw: (x, y, shown, grid) => [
+    draw: (x, y, ms, grid) => [
       path(
         'band',
         runs(points).map((run) => `M${through(run, x, y, 'max')}L${corners(run, x, y, 'min').toReversed().join('L')}Z`),
@@ -197,17 +171,18 @@ export const chart = ({ label, points, unit = '', describe, redraw, limits = [],
       grid,
       limits.map(({ value }) => path('line limit dashed', [`M0 ${y(value)}H${width}`])),
       setpoints.length > 0 && line(setpoints, null, x, y, 'setpoint colour-1', 'last'),
-      line(points, shown, x, y, '', which),
+      line(points, valueAt(points, ms), x, y, '', which),
     ],
   });
 
 // A state holds until the next one comes, so it is drawn as steps. A point that had both states gets a full stroke.
-export function stateChart({ label, points, words, redraw }) {
+export function stateChart({ points, words, ...more }) {
   const last = (point) => Number((point.last ?? point.mean) > 0);
-  const caption = (shown) => h('b', {}, shown.min !== shown.max && `${words[1 - last(shown)]}, then `, words[last(shown)]);
-  const draw = (x, y, shown, grid) => {
+  const describe = (point) => [point.min !== point.max && `${words[1 - last(point)]}, then `, words[last(point)]];
+  const draw = (x, y, ms, grid) => {
     const step = (point) => `H${x(point)}V${y(Number(point.min > 0))}V${y(Number(point.max > 0))}V${y(last(point))}`;
     const steps = (run) => `M${x(run[0])} ${y(last(run[0]))}${run.map(step).join('')}H${x({ at_ms: run.at(-1).until_ms })}`;
+    const shown = valueAt(points, ms);
     return [
       path(
         'band',
@@ -215,36 +190,30 @@ export function stateChart({ label, points, words, redraw }) {
       ),
       grid,
       path('line', runs(points).map(steps)),
-      path('line dots', [`M${x(shown)} ${y(last(shown))}h0`]),
+      path('line dots', shown ? [`M${x(shown)} ${y(last(shown))}h0`] : []),
     ];
   };
-  return figure({ label, points, unit: '', redraw, words, caption, draw });
+  return figure({ ...more, points, unit: '', words, caption: (ms) => valueText(valueAt(points, ms), describe), draw });
 }
 
-// lines: up to twelve of {name, points}. Six colours come solid and dashed. A line that has no point at or near the shown time has no value.
-export function linesChart({ label, lines, unit, redraw }) {
+// lines: up to twelve of {name, points}, which are held. Six colours come solid and dashed.
+export function linesChart({ lines, unit, ...more }) {
   const moments = new Map();
-  for (const { at_ms, mean } of lines.flatMap(({ points }) => points)) {
+  for (const { at_ms, mean, last } of lines.flatMap(({ points }) => points)) {
     const old = moments.get(at_ms) ?? { min: mean, max: mean };
-    moments.set(at_ms, { at_ms, min: Math.min(old.min, mean), max: Math.max(old.max, mean) });
+    moments.set(at_ms, { at_ms, until_ms: at_ms, min: Math.min(old.min, mean, last), max: Math.max(old.max, mean, last) });
   }
-  const all = [...moments.values()].sort((a, b) => a.at_ms - b.at_ms),
-    reach = (all.at(-1)?.at_ms - all[0]?.at_ms) / 20;
-  const near = ({ points }, { at_ms }) =>
-    standing(points, at_ms) ??
-    [points.length && nearest(points, at_ms)].find((point) => point && Math.abs(point.at_ms - at_ms) <= reach);
   const kind = (i) => `colour-${i % 6}${i < 6 ? '' : ' dashed'}`;
   const value = (point) => (point ? `${number(Number(point.mean.toFixed(Math.abs(point.mean) < 10 ? 2 : 1)))} ${unit}` : '–');
   return figure({
-    label,
-    points: all,
+    ...more,
+    points: [...moments.values()].sort((a, b) => a.at_ms - b.at_ms),
     unit,
-    redraw,
-    caption: (shown) =>
+    caption: (ms) =>
       lines.map((one, i) =>
-        h('span', { class: 'legend' }, h('i', { class: kind(i) }), `${one.name} `, h('b', {}, value(near(one, shown)))),
+        h('span', { class: 'legend' }, h('i', { class: kind(i) }), `${one.name} `, h('b', {}, value(valueAt(one.points, ms)))),
       ),
-    draw: (x, y, shown, grid) => [grid, lines.map((one, i) => line(one.points, near(one, shown), x, y, kind(i)))],
+    draw: (x, y, ms, grid) => [grid, ...lines.map((one, i) => line(one.points, valueAt(one.points, ms), x, y, kind(i)))],
   });
 }
 

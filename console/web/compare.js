@@ -1,11 +1,11 @@
 // One chart of a value across a building's rooms and devices. The address holds the choice, so a link keeps it.
 import { get } from './api.js';
 import { linesChart } from './chart.js';
-import { start } from './events.js';
-import { held, heldUntil, outagesOf } from './holding.js';
-import { chartTools, chosenDays } from './period.js';
-import { merged } from './series.js';
-import { shared, silencesOf } from './silences.js';
+import { missingNotes } from './missing.js';
+import { chartTools } from './period.js';
+import { chartPeriod } from './series.js';
+import { none } from './sources.js';
+import { heldPoints, limitsOf, meanOf, newTrack, readStep } from './tracks.js';
 import { h, menu } from './ui.js';
 import { deviceTitle, fieldOf, isMinor, plainTitle, presentValues } from './values.js';
 
@@ -16,21 +16,20 @@ const linesMax = 12,
   keysLengthMax = 3000;
 const periods = [
   ['6h', '6 hours'],
+  ['night', 'Last night'],
   ['1d', '24 hours'],
   ['7d', '7 days'],
   ['30d', '30 days'],
   ['365d', '365 days'],
 ];
-let comparison = null; // what has been read for the present period: by source, its points
+let comparison = null; // what has been read for the present period: by source, its track
 addEventListener('hashchange', () => (comparison = null));
 
 // The rooms and devices that have this field. A room's line is the mean of its devices.
 function candidates(devices, field) {
   const sources = (list) =>
     list.flatMap((d) =>
-      d.values
-        .filter((v) => v.field === field && typeof v.value === 'number')
-        .map((v) => ({ ...v, device: d, held_ms: heldUntil(d, Date.now()) })),
+      d.values.filter((v) => v.field === field && typeof v.value === 'number').map((v) => ({ ...v, device: d })),
     );
   const having = devices.filter((d) => sources([d]).length),
     rooms = [...new Set(having.map((d) => d.room).filter(Boolean))].sort();
@@ -43,47 +42,28 @@ function candidates(devices, field) {
 
 const sourceId = (v) => JSON.stringify([v.topic, v.key, v.field]);
 
-// The sources that one pass over a topic can serve together with the first: those that have been read equally far.
-function together(c, sources) {
-  const pass = (v) => JSON.stringify([v.topic, v.field, c.series.get(sourceId(v))?.cursor, v.key.includes('\n') && v.key]);
-  const alike = [...new Map(sources.filter((v) => pass(v) === pass(sources[0])).map((v) => [v.key, v])).values()];
+// The tracks that one pass over a topic can serve together with the first: those that have been read equally far.
+function together(tracks) {
+  const pass = (track) => JSON.stringify([track.topic, track.field, track.cursor, track.key.includes('\n') && track.key]);
   let length = 0;
-  return alike.filter((v, i) => {
-    length += encodeURIComponent(`${v.key}\n`).length;
-    return length < keysLengthMax || i === 0;
-  });
+  return tracks
+    .filter((track) => pass(track) === pass(tracks[0]))
+    .filter((track, i) => {
+      length += encodeURIComponent(`${track.key}\n`).length;
+      return length < keysLengthMax || i === 0;
+    });
 }
 
 // One request at a time, because the console serves only three readers.
 async function read(c, redraw) {
   c.reading = true;
-  const due = (v) => Date.now() - (c.series.get(sourceId(v))?.read_ms ?? 0) > refreshMs;
   while (comparison === c) {
-    const group = together(c, c.wanted.filter(due));
+    const group = together(c.wanted.filter((track) => Date.now() - (track.read_ms ?? 0) > refreshMs));
     if (!group.length) break;
-    const [{ topic, key, field }] = group,
-      before = group.map((v) => c.series.get(sourceId(v)) ?? { points: [], step_ms: c.step_ms });
-    const devices = group.length > 1 ? { keys: group.map((v) => v.key).join('\n') } : { key };
     try {
-      const step = await get(`topics/${encodeURIComponent(topic)}/series`, {
-        ...devices,
-        field,
-        from_ms: c.from_ms,
-        to_ms: c.to_ms,
-        step_ms: Math.max(...before.map((s) => s.step_ms)),
-        cursor: before[0].cursor,
-      });
-      const read_ms = step.remaining ? 0 : Date.now();
-      for (const [i, { points, step_ms }] of (step.series ?? [step]).entries())
-        c.series.set(sourceId(group[i]), {
-          points: merged([...before[i].points, ...points], step_ms),
-          step_ms,
-          cursor: step.next || step.end,
-          read_ms,
-          whole: before[i].whole || !step.remaining,
-        });
-      c.missing ??= step.missing?.text;
-      c.failure = c.missing ?? '';
+      const more = await readStep(group, (query) => get(`topics/${encodeURIComponent(group[0].topic)}/series`, query), c.period);
+      for (const track of group) Object.assign(track, { read_ms: more ? 0 : Date.now(), whole: track.whole || !more });
+      c.failure = '';
     } catch (error) {
       c.failure = error.message;
       break;
@@ -93,40 +73,18 @@ async function read(c, redraw) {
   c.reading = false;
 }
 
-function follow(from, query, wanted, redraw) {
-  const period = `${from} ${query.since} ${query.until}`;
-  if (comparison?.period !== period) {
-    const { from_ms, to_ms } = from === 'dates' ? chosenDays(query) : start(from),
-      span = Math.max(pointsMax, (to_ms || Date.now()) - from_ms);
-    comparison = { period, from_ms, to_ms, step_ms: 2 ** Math.ceil(Math.log2(span / pointsMax)), series: new Map() };
+function follow(id, period, sources, redraw) {
+  if (comparison?.id !== id) comparison = { id, tracks: new Map() };
+  const c = Object.assign(comparison, { period }),
+    span = Math.max(pointsMax, (period.to_ms || Date.now()) - period.from_ms);
+  for (const v of sources) {
+    if (!c.tracks.has(sourceId(v)))
+      c.tracks.set(sourceId(v), newTrack(v.topic, v.key, v.field, 2 ** Math.ceil(Math.log2(span / pointsMax))));
+    c.tracks.get(sourceId(v)).latest = v;
   }
-  comparison.wanted = wanted;
-  if (!comparison.reading) read(comparison, redraw);
-  return comparison;
-}
-
-// Each device counts once, however often it sends, and not in its `silences`.
-function meanOf(all, silences) {
-  const step_ms = Math.max(...all.map((s) => s.step_ms));
-  const each = all.map((s) => merged(s.points, step_ms));
-  return merged(each.flat(), step_ms).map(({ at_ms, last_ms }) => {
-    const standing = each
-      .map((points, i) =>
-        points.findLast(
-          (point) =>
-            point.at_ms === at_ms ||
-            (point.at_ms < at_ms && !silences[i].some(({ from_ms, to_ms }) => at_ms > from_ms && point.at_ms < to_ms - step_ms)),
-        ),
-      )
-      .filter(Boolean);
-    const mean = (of) => standing.reduce((sum, point) => sum + of(point), 0) / standing.length;
-    return {
-      at_ms,
-      last_ms,
-      mean: mean((point) => (point.at_ms === at_ms ? point.mean : point.last)),
-      last: mean((point) => point.last),
-    };
-  });
+  c.wanted = [...new Set(sources.map((v) => c.tracks.get(sourceId(v))))];
+  if (!c.reading) read(c, redraw);
+  return c;
 }
 
 export function render(devices, { route: { query }, set, redraw }) {
@@ -135,7 +93,7 @@ export function render(devices, { route: { query }, set, redraw }) {
   const fields = [...new Map(numbers.map((v) => [v.field, v])).values()].sort(
     (a, b) => isMinor(a) - isMinor(b) || often(b.field) - often(a.field),
   );
-  if (!fields.length) return h('p', { class: 'muted' }, 'No device here has sent a number that you may see.');
+  if (!fields.length) return h('p', { class: 'muted' }, none('No device here has sent a number that you may see.', 'watcher'));
   const { field } = fields.find((v) => v.field === query.value) ?? fields[0],
     period = query.from === 'dates' || periods.some(([id]) => id === query.from) ? query.from : '1d';
   const all = candidates(devices, field),
@@ -145,19 +103,12 @@ export function render(devices, { route: { query }, set, redraw }) {
       .filter(Boolean)
       .slice(0, linesMax),
     wanted = chosen.flatMap((one) => one.sources);
-  const c = follow(period, query, wanted.length > devicesMax ? [] : wanted, redraw),
-    seriesOf = (v) => c.series.get(sourceId(v));
-  const lineOf = ({ sources }) => {
-    const silences = sources.map((v) => [
-      ...silencesOf(v.device, v, seriesOf(v).points, redraw),
-      { from_ms: v.held_ms, to_ms: Infinity },
-    ]);
-    return held(
-      meanOf(sources.map(seriesOf), silences),
-      [...outagesOf(devices[0].site, sources[0].topic, c, redraw), ...silences.reduce(shared)],
-      Math.min(c.to_ms || Infinity, ...sources.map((v) => v.held_ms)),
-    );
-  };
+  const id = `${period} ${query.since} ${query.until}`,
+    c = follow(id, chartPeriod(period, query), wanted.length > devicesMax ? [] : wanted, redraw),
+    seriesOf = (v) => c.tracks.get(sourceId(v)),
+    missing = c.wanted.flatMap((track) => track.missing);
+  const heldOf = (v) => heldPoints(seriesOf(v), c.period, limitsOf(seriesOf(v), v.device, c.period, Date.now(), redraw));
+  const lineOf = ({ sources }) => meanOf(sources.map(heldOf));
   const lines = chosen.map((one) => ({
     name: one.name,
     points: one.sources.every((v) => seriesOf(v)?.whole) ? lineOf(one) : [],
@@ -206,12 +157,13 @@ export function render(devices, { route: { query }, set, redraw }) {
         ),
     ),
     h('p', { class: 'pages', role: 'status' }, note),
+    missingNotes(missing),
     h(
       'div',
       {},
       chosen.length > 0 &&
         (!note || lines.some((line) => line.points.length)) &&
-        linesChart({ label: fieldOf(field).title, lines, unit: fieldOf(field).unit, redraw }),
+        linesChart({ label: fieldOf(field).title, lines, unit: fieldOf(field).unit, period: c.period, missing, redraw }),
     ),
   );
 }

@@ -1,13 +1,12 @@
 // Whether a site's events are all there: one bar over the period, and the times that are not complete.
-import { get } from './api.js';
-import { count, duration, h, menu, status, table, time } from './ui.js';
+import { follow } from './background.js';
+import { ago, count, duration, h, menu, status, table, time } from './ui.js';
 
 const width = 1000,
   narrowest = 4,
   rowsMax = 10,
   dayMs = 86_400_000;
-const refreshMs = 300_000,
-  retryMs = 10_000; // Each answer reads the fleet's topics.
+const refreshMs = 60_000; // Each answer reads the fleet's topics.
 const periods = [
   ['1', '24 hours'],
   ['7', '7 days'],
@@ -22,22 +21,6 @@ const names = {
   lost: 'Lost',
 };
 const levels = { unheard: 'warning', lost: 'critical' };
-let asked = null;
-addEventListener('hashchange', () => (asked = null));
-
-function follow(site, days, redraw) {
-  if (asked?.site !== site || asked.days !== days) asked = { site, days, due_ms: 0 };
-  const mine = asked;
-  if (Date.now() < mine.due_ms) return mine;
-  mine.due_ms = Infinity;
-  get(`losses/${encodeURIComponent(site)}`, { from_ms: Date.now() - days * dayMs })
-    .then(
-      (answer) => Object.assign(mine, { answer, failure: '', due_ms: Date.now() + refreshMs }),
-      (error) => Object.assign(mine, { failure: error.message, due_ms: Date.now() + retryMs }),
-    )
-    .then(() => asked === mine && redraw());
-  return mine;
-}
 
 // The worse is drawn over the better, and wide enough to be seen. Faults are also taller, for those who see no colour.
 function bar({ from_ms, to_ms, bar: parts }, states) {
@@ -92,7 +75,10 @@ function details(answer) {
 
 export function render(site, { route: { query }, set, redraw }) {
   const days = periods.some(([id]) => id === query.days) ? query.days : '30',
-    { answer, failure } = follow(site, days, redraw);
+    from_ms = site.now_ms - (site.now_ms % 3_600_000) - days * dayMs;
+  // It asks again at once when the site's state changes, or the site reports a loss.
+  const path = `losses/${encodeURIComponent(site.name)}`,
+    { answer, failure } = follow(`coverage ${site.state} ${site.gaps}`, path, { from_ms }, redraw, refreshMs);
   const until = answer?.complete_until_ms
     ? `The site has delivered until ${time.date(answer.complete_until_ms)}.`
     : 'No delivery is confirmed yet.';
@@ -103,7 +89,7 @@ export function render(site, { route: { query }, set, redraw }) {
       'div',
       { class: 'tools' },
       menu('days', 'Last', periods, days, (chosen) => set({ days: chosen })),
-      h('span', {}, failure || (answer ? until : 'Reading…')),
+      h('span', {}, failure || (answer ? until : 'Reading…'), answer && [' Checked ', ago(answer.to_ms, site.now_ms), '.']),
     ),
     h('div', {}, answer && details(answer)),
   );

@@ -43,6 +43,7 @@ export async function refreshDangers() {
     answer = await get('alarms', { untaken_dangers: 1, limit: 1 }, signal);
   } catch (error) {
     if (signal.aborted) return;
+    if (error.status === 401) dispatchEvent(new Event('refused'));
     if ([401, 403].includes(error.status)) return stop();
   }
   draw();

@@ -1,11 +1,13 @@
 // The columns of the list of devices when it shows their detectors.
-import { ago, h, link, status } from './ui.js';
-import { alarmLevel } from './values.js';
+import { isDown } from './sources.js';
+import { ago, h, status } from './ui.js';
+import { alarmLevel, plainCondition } from './values.js';
 
 const states = {
   quiet: ['ok', 'Quiet'],
   waiting: ['warning', 'Waiting'],
   unusable: ['warning', 'Raises no alarm'],
+  missing: ['warning', 'Value missing'],
 };
 
 const stateMark = (one) => (one.state === 'on' ? status(alarmLevel(one.kind), 'Alarm') : status(...states[one.state]));
@@ -13,12 +15,12 @@ const stateMark = (one) => (one.state === 'on' ? status(alarmLevel(one.kind), 'A
 function detector(d, one, now) {
   const part = one.key.slice(d.key.length + 1),
     detail = one.rule || (one.state === 'unusable' && `field ${one.field}`);
-  const unheard = one.state === 'quiet' && !['ok', 'learning'].includes(d.state);
+  const unheard = one.state === 'quiet' && (isDown('watcher') || !['ok', 'learning'].includes(d.state));
   return h(
     'li',
     {},
     unheard ? status('warning', 'Not heard') : stateMark(one),
-    ` ${one.rule.startsWith(one.kind) ? one.rule : one.kind}`,
+    ` ${plainCondition(one.rule.startsWith(one.kind) ? one.rule : one.kind)}`,
     part && ` (${part})`,
     h(
       'span',
@@ -29,8 +31,8 @@ function detector(d, one, now) {
   );
 }
 
-export const columns = (now, ofOneSite, state) => [
-  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => link('devices', d.key, ofOneSite ? d.name : d.key) },
+export const columns = (now, ofOneSite, { state, nameCell }) => [
+  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => nameCell(d, ofOneSite) },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
   {
     name: 'Detectors',

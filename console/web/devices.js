@@ -1,22 +1,38 @@
 // Devices: the list of all, the table on a site's page, and one device with its chart and its events.
 import * as acts from './acts.js';
+import { alarmList, loadAlarms } from './alerts.js';
 import * as detectors from './detectors.js';
-import { download } from './download.js';
+import { downloadWithTimes } from './download.js';
 import * as entries from './entries.js';
 import { doorRules, limitLines, limitList } from './limits.js';
 import { listBody } from './list.js';
 import * as logbook from './logbook.js';
 import { addQuietMeters, idOf, liveMeters } from './meters.js';
+import { mutedMark, muteList } from './mutes.js';
 import { beside } from './rooms.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
+import { siteTime } from './site_time.js';
+import { isDown, stateMark } from './sources.js';
 import { chartLink } from './thermometers.js';
 import { keyText, siteName } from './names.js';
 import { ago, commands, duration, facts, h, link, number, status, time, timeNote, useZone, word } from './ui.js';
 import * as use from './use.js';
-import { alarmLevel, chartable, deviceTitle, fieldOf, isDoor, isMinor, plainCondition, presentValues, shown } from './values.js';
+import {
+  alarmLevel,
+  chartable,
+  devicePlace,
+  deviceTitle,
+  fieldOf,
+  isDoor,
+  isMinor,
+  plainCondition,
+  presentValues,
+  shown,
+} from './values.js';
 
 const valuesMax = 6,
+  dayMs = 864e5,
   alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
 const states = {
   ok: ['ok', 'OK'],
@@ -34,10 +50,12 @@ const meanings = {
   silent: 'It has been quiet for longer than its rhythm allows, while its site was delivering.',
 };
 const levelOfAlarms = (d) => alarmLevel(...d.alarms.map((a) => a.title));
-const state = (d) =>
-  d.alarms.length
-    ? status(levelOfAlarms(d), [...new Set(d.alarms.map((a) => plainCondition(a.title)))].join(', '))
-    : status(...states[d.state]);
+function ownState(d) {
+  if (d.alarms.length) return status(levelOfAlarms(d), [...new Set(d.alarms.map((a) => plainCondition(a.title)))].join(', '));
+  if (states[d.state][0] === 'ok' && d.values.some((v) => v.missing)) return status('warning', 'Value missing');
+  return stateMark(...states[d.state], 'watcher');
+}
+const state = (d) => [ownState(d), d.mutes.length > 0 && [' ', mutedMark()]];
 export { state as deviceState };
 const limit = (d) => (d.exempt ? 'Exempt' : d.silent_after_ms && duration(d.silent_after_ms));
 function battery(d) {
@@ -57,17 +75,23 @@ export const alarmMark = (d, v, text) =>
 const ordered = (d, values = presentValues(d)) =>
   values.toSorted((a, b) => alarming(d, b) - alarming(d, a) || isMinor(a) - isMinor(b));
 
-function reading(d, v) {
-  const title =
+// A value has its age beside it, unless it is the device's present word.
+export function valueAge(d, v, now) {
+  const isOld = v.missing || isDown('watcher') || d.last_ms - v.time_ms > dayMs;
+  return isOld && [', ', ago(v.event_ms, now)];
+}
+
+function reading(d, v, now) {
+  const name =
     v.field === 'event'
-      ? `Last event, ${v.time_uncertain ? 'time uncertain' : time.date(v.event_ms)}`
-      : v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title;
+      ? ['Last event, ', v.time_uncertain ? 'time uncertain' : siteTime(d.site, v.event_ms)]
+      : [v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title, valueAge(d, v, now)];
   const text = shown(v.field, v.value, v.text).slice(0, 60);
-  const parts = [h('span', { class: 'muted' }, title), ' ', alarming(d, v) ? alarmMark(d, v, text) : text];
+  const parts = [h('span', { class: 'muted' }, name), ' ', alarming(d, v) ? alarmMark(d, v, text) : text];
   return h('li', {}, chartable(v.value) ? link('devices', d.key, parts, { tab: 'chart', field: v.name }) : parts);
 }
 
-function readings(d) {
+function readings(d, now) {
   const main = ordered(d).filter((v) => alarming(d, v) || !isMinor(v));
   const first = (main.length ? main : ordered(d)).slice(0, valuesMax);
   return (
@@ -75,7 +99,7 @@ function readings(d) {
     h(
       'ul',
       { class: 'readings' },
-      first.map((v) => reading(d, v)),
+      first.map((v) => reading(d, v, now)),
     )
   );
 }
@@ -100,7 +124,7 @@ const filters = {
 const columns = (now, ofOneSite) => [
   { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => nameCell(d, ofOneSite) },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
-  { name: 'Latest values', narrow: 'wide', cell: readings },
+  { name: 'Latest values', narrow: 'wide', cell: (d) => readings(d, now) },
   { id: 'battery', name: 'Battery', num: true, sort: true, ascending: true, cell: battery },
   { id: 'seen', name: 'Last event', num: true, sort: true, cell: (d) => ago(d.last_ms, now) },
   { name: 'Silent after', num: true, cell: limit },
@@ -111,6 +135,12 @@ const selection = ({ show, text, sort = '-urgency' }, site) => ({ show, text, so
 export async function loadList(query, site, api) {
   const wanted = selection(query, site);
   return { ...(await api('devices', { ...wanted, cursor: query.cursor, values: 1 })), sort: wanted.sort };
+}
+
+// The banner tells of a stopped watcher.
+function troubleLine({ trouble, values_error, down }) {
+  const text = (!down.watcher && trouble) || (values_error && `Some values are missing: ${values_error}`);
+  return h('p', { class: 'lead', role: 'status' }, text && status('warning', text));
 }
 
 // Filters that would show nothing are left out, unless they are the usual ones.
@@ -124,19 +154,19 @@ export function deviceTable(data, context, site) {
     ? 'No device has sent an event yet.'
     : ['Devices are listed by ', h('code', {}, 'edgelog watch'), ', which has not run yet.'];
   const fetchSheet = async (api) => [(await api('devices/csv', selection(query, site))).csv];
-  const trouble = data.trouble || (data.values_error && `Some values are missing: ${data.values_error}`);
   return h(
     'div',
     {},
-    h('p', { class: 'lead', role: 'status' }, trouble && status('warning', trouble)),
+    troubleLine(data),
     listBody(data, context, {
       title: 'Devices',
       rows: data.devices,
       filters: Object.fromEntries(useful),
       key: (d) => d.key,
       none,
-      columns: (query.show === 'detectors' ? detectors.columns : columns)(data.now_ms, site, state),
-      more: download(site ? `devices-${site}` : 'devices', fetchSheet, redraw),
+      columns: (query.show === 'detectors' ? detectors.columns : columns)(data.now_ms, site, { state, nameCell }),
+      sources: data.watched ? ['watcher'] : [],
+      sheet: downloadWithTimes(site ? `devices-${site}` : 'devices', fetchSheet, redraw),
     }),
     detectors.idleRules(data),
   );
@@ -160,6 +190,23 @@ async function goToImported(key, api) {
   else if (thermometer) location.replace(chartLink(thermometer, '').href);
 }
 
+// The route gives at most 500 alarms, the dangers first.
+async function alarmsOf(device, api) {
+  if (!device.alarms.length) return { matching: 0 };
+  const open = await loadAlarms(api, { site: device.site, text: device.key, limit: 500 }),
+    alarms = open.alarms.filter((alarm) => device.alarms.some(({ id }) => id === alarm.id));
+  return { ...open, alarms, matching: alarms.length };
+}
+
+// A device's older events may be in topics that have none of its latest values.
+async function topicsOf(device, api) {
+  const { topics } = await api('topics', { limit: 500 }),
+    own = device.values.map((v) => v.topic).sort();
+  return [...new Set([...own, ...topics.map(({ name }) => name)])];
+}
+
+export const title = ({ device }) => device && devicePlace(device);
+
 export async function load(route, api) {
   if (!route.name) return loadList(route.query, route.query.site, api);
   const data = await api('devices', { key: route.name, values: 1 }),
@@ -167,6 +214,7 @@ export async function load(route, api) {
   if (!device) await goToImported(route.name, api);
   if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
   useZone(data.zone);
+  data.open = await alarmsOf(device, api);
   const numbers = ordered(device, device.values).filter((v) => chartable(v.value));
   await addQuietMeters(device, api);
   const lastEvent = device.values.findLast((v) => v.field === 'event');
@@ -185,9 +233,8 @@ export async function load(route, api) {
   }
   const value = numbers.find((v) => v.name === route.query.field) ?? numbers[0];
   // A device may send under several keys and to several topics. A chart shows one key, and a table one topic.
-  const topics = [...new Set(device.values.map((v) => v.topic))].sort();
-  const topic =
-    (tab === 'chart' ? value?.topic : (topics.find((one) => one === route.query.topic) ?? lastEvent?.topic)) ?? device.topic;
+  const topics = tab === 'table' ? await topicsOf(device, api) : [];
+  const topic = (tab === 'chart' ? value?.topic : (route.query.topic ?? lastEvent?.topic)) ?? device.topic;
   const key = tab === 'chart' ? (value?.key ?? device.last_key) : device.key;
   const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
@@ -222,13 +269,13 @@ function rawFields(d) {
     d.values.toSorted((a, b) => b.event_ms - a.event_ms),
     (v) => `${v.event_ms} ${v.key}`,
   );
-  const title = (v) => [time.moment(v.event_ms), v.key, timeNote(v)].filter(Boolean).join(' · ');
+  const caption = (v) => [time.moment(v.event_ms), v.key, timeNote(v)].filter(Boolean).join(' · ');
   return h(
     'details',
     { class: 'raw' },
     h('summary', {}, 'Raw fields of the latest events'),
     [...events.values()].map((values) =>
-      h('div', {}, h('h2', {}, title(values[0])), facts(values.map((v) => [v.field, v.text]))),
+      h('div', {}, h('h2', {}, caption(values[0])), facts(values.map((v) => [v.field, v.text]))),
     ),
   );
 }
@@ -250,6 +297,7 @@ function details(data, context) {
   const d = data.device,
     tab = ([id, [name]]) =>
       Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
+  const isJustAlarmed = d.alarms.length > 0 && d.state === 'ok'; // Its cards say that.
   const offered = { commands: data.has_commands, use: liveMeters(d).length > 0, logbook: isDoor(d) || data.tab === 'logbook' };
   return h(
     'div',
@@ -266,15 +314,20 @@ function details(data, context) {
     h(
       'p',
       { class: 'lead' },
-      (d.state !== 'learning' || d.alarms.length > 0) && state(d),
+      (d.state !== 'learning' || d.values.some((v) => v.missing) || isDown('watcher')) &&
+        !isJustAlarmed &&
+        ownState({ ...d, alarms: [] }),
       d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`,
       d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`,
     ),
+    troubleLine(data),
+    h('div', {}, alarmList(data.open, context, d.site, [d])),
+    muteList(d.mutes, data.acts, context, (mute) => !mute.alarm && siteName(d.site)),
     h('p', { class: 'lead' }, position(d)),
     h(
       'ul',
       { class: 'readings large', 'aria-label': 'Latest values' },
-      tiles(d).map((v) => reading(d, v)),
+      tiles(d).map((v) => reading(d, v, data.now_ms)),
       battery(d) && h('li', {}, h('span', { class: 'muted' }, 'Battery'), ' ', battery(d)),
     ),
     h(
@@ -282,7 +335,7 @@ function details(data, context) {
       { class: 'buttons compact' },
       data.acts && [
         acts.name(d, data.rooms, context),
-        isDoor(d) && doorRules(d, context),
+        isDoor(d) && doorRules(data, context),
         acts.limit(d, context),
         acts.muteDevice(d, context),
       ],

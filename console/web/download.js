@@ -9,7 +9,7 @@ addEventListener('hashchange', () => {
 });
 
 // Spreadsheets expect semicolons wherever the decimal mark is a comma.
-const separator = (1.5).toLocaleString().includes(',') ? ';' : ',';
+export const separator = (1.5).toLocaleString().includes(',') ? ';' : ',';
 
 function save(name, parts) {
   const href = URL.createObjectURL(new Blob(parts, { type: 'text/csv;charset=utf-8' }));
@@ -29,16 +29,16 @@ export function download(name, fetchParts, redraw) {
       mine.text = text;
       redraw();
     };
-    const api = (path, query) =>
-      get(path, { ...query, ...format }, mine.stop.signal)
+    const api = (path, query, headers) =>
+      get(path, { ...query, ...format }, mine.stop.signal, headers)
         .catch(async (error) => {
           if (error.answer?.waiting) tell(error.message);
           else if (error.status !== 429) throw error;
           await new Promise((resume) => setTimeout(resume, 300));
-          return api(path, query);
+          return api(path, query, headers);
         })
         .then((answer) => {
-          mine.missing ||= answer.missing?.text ?? answer.missing;
+          mine.missing ||= answer.missing?.text ?? answer.missing ?? answer.down?.log;
           return answer;
         });
     redraw();
@@ -59,3 +59,6 @@ export function download(name, fetchParts, redraw) {
     h('button', { type: 'button', class: 'quiet', name: 'download', onclick }, job?.running ? 'Cancel' : 'Download CSV'),
   );
 }
+
+// A file's times have no zone, since spreadsheets would take them for text. So its name has.
+export const downloadWithTimes = (name, fetchParts, redraw) => download(`${name}-${zoneName()}`, fetchParts, redraw);

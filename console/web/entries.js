@@ -1,6 +1,9 @@
 // Events as a table with a column for each field, such as who came through which door, for a period, with a download.
-import { download } from './download.js';
+import { downloadWithTimes } from './download.js';
+import { missingNotes, withMissing } from './missing.js';
+import { deviceName } from './names.js';
 import { periodOf, periodTools } from './period.js';
+import { none } from './sources.js';
 import { count, field, h, link, menu, plural, progress, status, table, time, timeNote } from './ui.js';
 import { fieldOf, fieldsOf, shown } from './values.js';
 
@@ -12,27 +15,38 @@ const alarming = new Set(['denied', 'forced', 'held_open']);
 let search = null; // what the steps have found for the present address
 addEventListener('hashchange', () => (search = null));
 
+// The log has events in the order of their arrival, so a page needs a search of its whole period. Once the page is full,
+// the search asks only for what is newer than its last row, and that soon ends it.
+async function searchOn(s, api) {
+  const wanted = s.skip + page + 1, // One more row shows that there is an older page.
+    from_ms = s.found.length < wanted ? s.filter.from_ms : s.found.at(-1).event_ms + 1,
+    to_ms = s.before ? s.before + 1 : s.filter.to_ms;
+  const step = await api('messages', { ...s.filter, from_ms, to_ms, order: 'newest', names: 1, cursor: s.next, limit: 200 });
+  const read = step.messages.map((m) => ({ ...m, fields: fieldsOf(m.value) }));
+  s.found = [...s.found, ...read].sort((a, b) => b.event_ms - a.event_ms).slice(0, wanted);
+  Object.assign(s, { scanned: s.scanned + step.scanned, remaining: step.remaining, next: step.next });
+  s.messages = s.found.slice(s.skip, s.skip + page);
+  s.missing = withMissing(s.missing, step);
+  s.running &&= step.next !== '' && !(s.found.length === wanted && s.found.at(-1).event_ms + 1 >= (to_ms || Infinity));
+  s.whole = !s.running && !s.stopped;
+}
+
+// The next page begins at the moment of this one's last row, behind the rows of that moment which have been shown.
+function olderPage({ found, messages, skip }) {
+  const before = messages.at(-1).event_ms;
+  return { before, skip: found.slice(0, skip + page).filter((m) => m.event_ms === before).length };
+}
+
 // With `device`, only the events of that one's keys.
 export async function load({ name, query }, api, device) {
   const id = JSON.stringify([name, query]);
   if (search?.id !== id) {
     const filter = { key: device ?? query.key, with_parts: device && 1, text: query.text, by: 'event_time', ...periodOf(query) };
-    search = { id, device, filter, next: query.cursor, messages: [], scanned: 0, running: true };
+    const place = { before: Number(query.before) || 0, skip: Number(query.skip) || 0 };
+    search = { id, device, filter, ...place, found: [], messages: [], scanned: 0, running: true };
   }
   const s = search;
-  if (s.running) {
-    const step = await api('messages', { ...s.filter, order: 'newest', cursor: s.next, limit: page - s.messages.length });
-    const read = step.messages.map((m) => ({ ...m, fields: fieldsOf(m.value) }));
-    Object.assign(s, {
-      messages: [...s.messages, ...read],
-      scanned: s.scanned + step.scanned,
-      remaining: step.remaining,
-      next: step.next,
-    });
-    s.messages.sort((a, b) => b.event_ms - a.event_ms);
-    s.missing ??= step.missing?.text;
-    s.running &&= step.next !== '' && s.messages.length < page;
-  }
+  if (s.running) await searchOn(s, api);
   return { entries: s, again_ms: s.running ? 0 : undefined };
 }
 
@@ -78,6 +92,11 @@ function fieldColumn(name, messages) {
   };
 }
 
+const deviceCell = (key) => [
+  link('devices', key, deviceName(key) || key),
+  deviceName(key) && h('span', { class: 'muted' }, ` ${key}`),
+];
+
 function columnsOf({ messages, device }) {
   const rank = (name) => (leading.includes(name) ? leading.indexOf(name) : name === 'extra' ? 99 : 50);
   const names = [...new Set(messages.flatMap((m) => [...(m.fields?.keys() ?? [])]))].sort((a, b) => rank(a) - rank(b));
@@ -93,7 +112,7 @@ function columnsOf({ messages, device }) {
         ],
       },
       device && messages.some((m) => m.key !== device) && { name: 'Part', cell: (m) => m.key?.slice(device.length + 1) },
-      !device && { name: 'Device', narrow: 'wide', cell: (m) => (m.key?.includes('/') ? link('devices', m.key) : m.key) },
+      !device && { name: 'Device', narrow: 'wide', cell: (m) => (m.key?.includes('/') ? deviceCell(m.key) : m.key) },
       ...names.slice(0, columnsMax).map((name) => fieldColumn(name, messages)),
       messages.some((m) => !m.fields) && {
         name: 'Value',
@@ -104,27 +123,32 @@ function columnsOf({ messages, device }) {
   };
 }
 
-function summary(s, hidden, { route: { query }, set, reload }) {
-  const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
+const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
+
+const turns = (s, { set }) => [
+  s.before > 0 && button('Newest', () => set({ before: '', skip: '' }, { push: true })),
+  s.whole && s.found.length > s.skip + page && button('Older', () => set(olderPage(s), { push: true })),
+];
+
+function summary(s, hidden, context) {
   if (s.running)
     return [
       button('Stop', () => {
-        s.running = false;
-        reload();
+        Object.assign(s, { running: false, stopped: true });
+        context.reload();
       }),
       progress(s),
     ];
   return [
     button('Refresh', () => {
       search = null;
-      reload();
+      context.reload();
     }),
-    query.cursor && button('Newest', () => set({ cursor: '' }, { push: true })),
-    s.next && button('Older', () => set({ cursor: s.next }, { push: true })),
+    turns(s, context),
     h(
       'span',
       { role: 'status' },
-      `${plural(s.messages.length, 'event')}, newest first`,
+      `${plural(s.messages.length, 'event')}, ${s.whole ? 'newest first' : 'found before you stopped'}`,
       hidden > 0 && `; the download has ${plural(hidden, 'more column')}`,
     ),
   ];
@@ -138,7 +162,7 @@ export function render({ name: topic, entries: s, failure, device_topics = [] },
       redraw,
     } = context,
     { columns, hidden } = columnsOf(s);
-  const change = (id) => (value) => set({ [id]: value, cursor: '' });
+  const change = (id) => (value) => set({ [id]: value, before: '', skip: '' });
   return h(
     'div',
     {},
@@ -161,15 +185,16 @@ export function render({ name: topic, entries: s, failure, device_topics = [] },
       'p',
       { class: 'pages' },
       h('span', { class: 'steps' }, summary(s, hidden, context)),
-      download([topic, s.filter.key?.replace(/\/$/, '')].filter(Boolean).join('-'), fetchSheet(topic, s.filter), redraw),
+      downloadWithTimes([topic, s.filter.key?.replace(/\/$/, '')].filter(Boolean).join('-'), fetchSheet(topic, s.filter), redraw),
     ),
-    s.missing && h('p', { role: 'status' }, status('warning', s.missing)),
+    missingNotes(s.missing),
     table({
       caption: 'Events',
       columns,
       rows: s.messages,
       key: (m) => m.id,
-      empty: s.running ? 'Nothing yet.' : 'No matching events in this period.',
+      empty: !s.whole ? 'Nothing yet.' : none(`No matching events in ${s.missing?.length ? 'the rest of ' : ''}this period.`),
     }),
+    h('p', { class: 'pages' }, s.messages.length > 10 && turns(s, context)),
   );
 }

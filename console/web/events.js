@@ -1,5 +1,7 @@
 // A topic's events: search and live tail. The console scans for a moment and returns a cursor; each load takes one such
 // step, until the page is full or the topic ends.
+import { missingNotes, withMissing } from './missing.js';
+import { none } from './sources.js';
 import { count, facts, field, fromLocal, h, link, plural, progress, size, status, time, zoneOffset } from './ui.js';
 
 const page = 50,
@@ -15,7 +17,7 @@ export function start(from = '') {
   if (/^\d*$/.test(text)) return { from_offset: text };
   const [, age, unit] = /^(\d+)\s*([smhd])$/.exec(text) ?? [];
   if (age) return { from_ms: Math.max(0, Date.now() - age * units[unit]) };
-  const [, hour, minute] = /^(\d{1,2}):(\d{2})$/.exec(text) ?? [];
+  const [, hour, minute] = /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(text) ?? [];
   if (hour) return { from_ms: fromLocal(new Date(Date.now() - zoneOffset(Date.now())).setUTCHours(hour, minute, 0, 0)) };
   const iso = text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'),
     hasOffset = /(Z|[+-]\d\d:?\d\d)$/.test(iso);
@@ -32,7 +34,7 @@ async function searchOn(s, api) {
     remaining: step.remaining,
     next: step.next,
   });
-  s.missing ??= step.missing?.text;
+  s.missing = withMissing(s.missing, step);
   s.running &&= step.next !== '' && s.messages.length < page;
 }
 
@@ -94,7 +96,7 @@ const readable = (value) =>
         return /[\p{C}\p{Zl}\p{Zp}"\\]/u.test(character) ? sequence : character;
       });
 
-const content = (m, part, none) => (m[`${part}_base64`] ? `(base64) ${m[`${part}_base64`]}` : (m[part] ?? none));
+const content = (m, part, absent) => (m[`${part}_base64`] ? `(base64) ${m[`${part}_base64`]}` : (m[part] ?? absent));
 const header = ([name, text]) => [
   name,
   /^edgelog\.(time|taken)$/.test(name) && /^\d+$/.test(text) ? time.full(Number(text)) : text,
@@ -145,7 +147,7 @@ function event(topic, m, redraw) {
   return [row, open && more()];
 }
 
-export const eventTable = (topic, messages, none, redraw) =>
+export const eventTable = (topic, messages, empty, redraw) =>
   h(
     'div',
     { class: 'scroll', role: 'region', 'aria-label': 'Events', tabindex: '0' },
@@ -167,7 +169,7 @@ export const eventTable = (topic, messages, none, redraw) =>
         {},
         messages.length
           ? messages.map((m) => event(topic, m, redraw))
-          : h('tr', {}, h('td', { class: 'none', colspan: '4' }, none)),
+          : h('tr', {}, h('td', { class: 'none', colspan: '4' }, empty)),
       ),
     ),
   );
@@ -197,6 +199,7 @@ function summary(found, { route: { query }, set, reload }) {
       { role: 'status' },
       found.scanned && (query.key || query.text) ? `${events} found, ${count(found.scanned)} scanned` : events,
       query.from ? ', oldest first' : ', newest first',
+      ' in the log',
     ),
   ];
 }
@@ -216,18 +219,18 @@ export function render({ name, found, failure }, context) {
     h(
       'div',
       { class: 'tools' },
-      filter('key', 'Key begins with', 'site/device'),
+      filter('key', 'Site or device', 'site/device or site/room*'),
       filter('text', 'Text', 'Search'),
       filter('partition', 'Partition', 'All'),
       filter('from', 'From time or offset', '2h, 09:30', { follow: '' }),
       h('button', { type: 'button', class: 'follow', 'aria-pressed': String(!!query.follow), onclick: toggle }, 'Follow'),
     ),
     h('p', { class: 'pages' }, found && summary(found, context)),
-    found?.missing && h('p', { role: 'status' }, status('warning', found.missing)),
+    missingNotes(found?.missing),
     eventTable(
       name,
       found?.messages ?? [],
-      failure ?? (found.running || query.follow ? 'Nothing yet.' : 'No matching events.'),
+      failure ?? (found.running || query.follow ? 'Nothing yet.' : none('No matching events.')),
       redraw,
     ),
   );

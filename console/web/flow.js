@@ -1,5 +1,6 @@
 // The flow: sites, topics, queries, services, connectors and the lake, with what has a fault and what may be stale.
 import { layOut } from './flow_layout.js';
+import { isDown, none } from './sources.js';
 import { commands, count, duration, field, h, label, link, links, plural, rate, status, word } from './ui.js';
 
 export const load = (_, api) => api('flow');
@@ -40,7 +41,7 @@ function lagOf({ kind, lag, lag_ms }) {
 }
 
 function card({ part, x, y, width, height }, parts) {
-  const detail = isFolded(part) ? firstOf(part.topics) : part.detail;
+  const detail = isFolded(part) ? firstOf(part.topics) : isDown() && part.kind === 'sites' ? 'Not known' : part.detail;
   const named = (ids) => firstOf(ids.map((id) => titleOf(parts.get(id))));
   const box = document.createElementNS('http://www.w3.org/2000/svg', 'foreignObject');
   for (const [name, value] of Object.entries({ x, y, width, height, 'data-key': part.id })) box.setAttribute(name, value);
@@ -104,7 +105,7 @@ function problem(part, flow) {
 function problems(flow) {
   const shownMax = 10;
   const all = flow.parts.filter((part) => part.reason).toSorted((a, b) => (b.state === 'fault') - (a.state === 'fault'));
-  if (all.length + flow.silent_workers.length === 0) return h('p', { class: 'lead' }, 'No part has a fault.');
+  if (all.length + flow.silent_workers.length === 0) return h('p', { class: 'lead' }, none('No part has a fault.'));
   return h(
     'ul',
     { class: 'causes' },
@@ -150,7 +151,7 @@ export function render(flow, { route: { query }, set }) {
   const parts = byId(flow);
   const shown = query.text ? matching(flow, parts, query.text) : flow.parts;
   const undeclared = shown.find((part) => part.kind === 'service' && part.to.length === 0);
-  const none = query.text ? 'Nothing matches.' : 'No site, connector, query or consumer has appeared yet.';
+  const empty = none(query.text ? 'Nothing matches.' : 'No site, connector, query or consumer has appeared yet.', 'workers');
   return h(
     'div',
     {},
@@ -161,7 +162,7 @@ export function render(flow, { route: { query }, set }) {
       { class: 'tools' },
       field('search', 'Name', query.text, 'Search', (text) => set({ text })),
     ),
-    shown.length > 0 ? drawing(shown, parts) : h('p', { class: 'note' }, none),
+    shown.length > 0 ? drawing(shown, parts) : h('p', { class: 'note' }, empty),
     notes(flow),
     commands('edgelog flow', ...(undeclared ? [`edgelog group set ${word(undeclared.name)} --writes TOPIC`] : [])),
   );

@@ -1,17 +1,23 @@
 // Consumer groups and their lag, in events and in time.
 import { historyChart } from './chart.js';
 import { list, loader } from './list.js';
+import { stateMark } from './sources.js';
+import { faultsOfFlow } from './topics.js';
 import { commands, count, duration, h, heading, label, link, links, plural, section, status, table, word } from './ui.js';
 
-export const load = loader('-time_lag');
+// A service whose group the log has dropped is known only to the flow.
+export const load = async (route, api) => ({
+  ...(await loader('-time_lag')(route, api)),
+  flow: !route.name && (await api('flow')),
+});
 
 const behindMs = 300_000; // as for the filter "Problems" and the alert
 const trends = { growing: ['warning', 'Lag growing'], shrinking: ['ok', 'Catching up'], steady: ['ok', 'Stable'] };
 function state(g) {
   if (g.expired) return status('critical', `${count(g.expired)} deleted unread`);
-  if (g.state === 'empty') return status(g.lag_ms > behindMs ? 'warning' : 'ok', 'No consumers');
+  if (g.state === 'empty') return stateMark(g.fault ? 'critical' : g.lag_ms > behindMs ? 'warning' : 'ok', 'No consumers');
   if (g.state !== 'stable') return status('warning', label(g.state));
-  return g.trend === 'steady' && g.lag_ms > behindMs ? status('warning', 'Behind') : status(...trends[g.trend]);
+  return g.trend === 'steady' && g.lag_ms > behindMs ? status('warning', 'Behind') : stateMark(...trends[g.trend]);
 }
 
 const filters = { consumers: 'Groups', attention: 'Problems', empty: 'No consumers', all: 'Include internal' };
@@ -67,7 +73,7 @@ const details = (g, { redraw }) =>
     'div',
     {},
     heading('groups', 'Consumer groups', g.name),
-    h('p', { class: 'lead' }, state(g)),
+    h('p', { class: 'lead' }, state(g), g.fault && `: ${g.fault}`),
     h('p', {}, g.assignor ? `Protocol: ${g.type}. Assignor: ${g.assignor}.` : `Protocol: ${g.type}.`),
     h(
       'div',
@@ -97,4 +103,10 @@ const details = (g, { redraw }) =>
 export const render = (data, context) =>
   context.route.name
     ? details(data, context)
-    : list(data, context, { title: 'Consumer groups', filters, columns, none: 'No consumer has joined a group yet.' });
+    : list(data, context, {
+        title: 'Consumer groups',
+        filters,
+        columns,
+        more: faultsOfFlow(data.flow),
+        none: 'No consumer has joined a group yet.',
+      });

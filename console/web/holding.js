@@ -6,8 +6,8 @@ const hourMs = 36e5;
 // The times in which the site is known to have missed events of this topic.
 export function outagesOf(site, topic, { from_ms, to_ms }, redraw) {
   if (!site) return [];
-  const asked = { from_ms: Math.max(0, Math.floor((from_ms || 0) / hourMs) * hourMs), to_ms };
-  const periods = follow('outages', `losses/${encodeURIComponent(site)}`, asked, redraw, 300_000).answer?.periods ?? [];
+  const asked = { from_ms: Math.max(0, Math.floor((from_ms || 0) / hourMs) * hourMs), to_ms: to_ms < Date.now() ? to_ms : '' };
+  const periods = follow(`outages ${site}`, `losses/${encodeURIComponent(site)}`, asked, redraw, 300_000).answer?.periods ?? [];
   return periods.filter((p) => p.state === 'unheard' || (p.state === 'lost' && [topic, ''].includes(p.subject)));
 }
 

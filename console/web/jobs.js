@@ -1,10 +1,11 @@
 // The connectors of edgelog-connect and the queries of edgelog-streams.
 import { eventTable } from './events.js';
 import { list, loader } from './list.js';
+import { none, stateMark } from './sources.js';
 import { commands, count, facts, h, heading, label, link, links, rate, section, status, time, word } from './ui.js';
 
-const levels = { running: 'ok', standby: 'ok', starting: 'ok', stopped: 'critical', failed: 'critical' };
-const state = (job) => status(levels[job.state] ?? 'warning', label(job.state));
+const levels = { running: 'ok', standby: 'ok', starting: 'ok', stopped: 'critical', failed: 'critical', unknown: 'critical' };
+export const state = (job) => stateMark(levels[job.state] ?? 'warning', label(job.state));
 
 const jobList = (data, context, { title, program, name, from, to }) =>
   h(
@@ -13,6 +14,7 @@ const jobList = (data, context, { title, program, name, from, to }) =>
     list(data, context, {
       title,
       filters: { all: 'All', attention: 'Problems' },
+      sources: ['workers'],
       key: (job) => `${job.worker} ${job.kind} ${job.name}`,
       none: [
         'None. Each ',
@@ -82,8 +84,18 @@ const query = (q, { redraw }) =>
       ['Late events', count(q.late)],
       ['Dead letters', count(q.dead_letters)],
     ]),
-    section('SQL', q.sql ? h('pre', { tabindex: '0' }, q.sql) : noSql()),
-    section('Latest results', eventTable(q.output, q.results.messages ?? [], q.results.message ?? 'No results yet.', redraw)),
+    section(
+      'SQL',
+      q.sql
+        ? h('pre', { tabindex: '0' }, q.sql)
+        : q.state === 'unknown'
+          ? h('p', { class: 'muted' }, 'Only its worker has it.')
+          : noSql(),
+    ),
+    section(
+      'Latest results',
+      eventTable(q.output, q.results.messages ?? [], q.results.message ?? none('No results yet.'), redraw),
+    ),
     commands(`edgelog consume ${word(q.output)} --follow`),
   );
 

@@ -1,4 +1,7 @@
 // The lake: how current its tables are, which sites still owe events, and how an analyst begins.
+import { withCode } from './faults.js';
+import { state } from './jobs.js';
+import { none, stateMark } from './sources.js';
 import { ago, count, h, link, plural, section, size, status, table, time } from './ui.js';
 
 export const load = (_, api) => api('lake');
@@ -7,7 +10,7 @@ export const load = (_, api) => api('lake');
 function currency(row, lake, now) {
   if (!row.current_until_ms) return status('warning', 'Catching up');
   const late = now - row.current_until_ms > 3 * lake.commit_every_ms + 30_000;
-  return status(late ? 'warning' : 'ok', ago(row.current_until_ms, now));
+  return stateMark(late ? 'warning' : 'ok', ago(row.current_until_ms, now));
 }
 
 const tables = (lake, now) =>
@@ -76,19 +79,31 @@ function start(lake, data) {
   );
 }
 
+// A lake that the log knows of, and whose worker has not told of its tables.
+const unreported = (job) =>
+  h(
+    'p',
+    { class: 'lead' },
+    `The lake ${job.name}: `,
+    state(job),
+    job.state === 'running'
+      ? ['. To see its tables, add its worker’s admin address to ', h('code', {}, 'workers'), '.']
+      : [', ', withCode(job.reason)],
+  );
+
+const advice = () => [
+  'No worker reports a lake. A lake keeps topics as tables for years, for SQL with DuckDB or Spark. ',
+  'To turn it on: ',
+  h('code', {}, 'sudo edgelog setup HOST --lake doors,climate'),
+];
+
 export const render = (data, { now }) =>
   h(
     'div',
     {},
     h('h1', {}, 'Lake'),
-    !data.lakes.length &&
-      h(
-        'p',
-        { class: 'lead' },
-        'No worker reports a lake. A lake keeps topics as tables for years, for SQL with DuckDB or Spark. ',
-        'To turn it on: ',
-        h('code', {}, 'sudo edgelog setup HOST --lake doors,climate'),
-      ),
+    data.lakes.length + data.jobs.length === 0 && h('p', { class: 'lead' }, none(advice(), 'workers')),
+    data.jobs.filter((job) => !data.lakes.some((lake) => lake.name === job.name)).map(unreported),
     data.lakes.map((lake) => [
       section(data.lakes.length > 1 ? `Tables of ${lake.name}` : 'Tables', tables(lake, now)),
       start(lake, data),

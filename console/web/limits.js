@@ -1,7 +1,7 @@
 // The limits and door rules of one device: their list, their lines in a chart, and the forms for a door.
-import { button, input, removeLimit, select } from './acts.js';
+import { button, input, limit, removeLimit, select, withTime } from './acts.js';
 import { h, zoneName } from './ui.js';
-import { hasContact, plainCondition } from './values.js';
+import { devicePlace, hasContact, plainCondition } from './values.js';
 
 const minute = 60_000;
 const openTimes = [
@@ -14,36 +14,59 @@ const openTimes = [
   [240, '4 hours'],
 ].map(([minutes, text]) => [minutes * minute, text]);
 
-const leftOpen = (device, context) =>
-  button(
-    'Alarm if left open',
-    () => ({
-      title: 'Alarm if left open',
-      text: 'The alarm ends when the door closes.',
-      confirm: 'Save',
-      fields: [select('Open for more than', 'for_ms', openTimes, 10 * minute)],
-      act: ({ for_ms }) => ['limit', { key: device.key, test: 'open', for_ms: Number(for_ms) }],
-    }),
-    context,
-  );
+// The form of a door that has such a rule opens with it, and asks what becomes of it.
+const fateOf = (old) =>
+  old &&
+  select(`The rule “${old.condition}”, set by ${old.by}`, 'replaces', [
+    [old.id, 'Change it'],
+    ['', 'Keep it, and add this one'],
+  ]);
 
-const atNight = (device, context) =>
-  button(
-    'Alarm at night',
-    () => ({
-      title: 'Alarm at night',
-      confirm: 'Save',
-      text: `Any entry during these hours raises an alarm. Times are in ${zoneName()}.`,
-      fields: [
-        input('From', { name: 'from', type: 'time', value: '22:00', required: true }),
-        input('Until', { name: 'to', type: 'time', value: '06:00', required: true }),
-      ],
-      act: ({ from, to }) => ['limit', { key: device.key, test: 'entry', hours: `${from}-${to}`, zone: zoneName() }],
-    }),
-    context,
-  );
+const leftOpen = ({ device }, old) => ({
+  title: `Alarm if ${devicePlace(device)} is left open`,
+  text: 'The alarm ends when the door closes.',
+  confirm: 'Save',
+  fields: [select('Open for more than', 'for_ms', withTime(openTimes, old?.for_ms), old?.for_ms ?? 10 * minute), fateOf(old)],
+  act: ({ for_ms, replaces }) => ['limit', { key: device.key, test: 'open', for_ms: Number(for_ms), replaces }],
+});
 
-export const doorRules = (device, context) => [hasContact(device) && leftOpen(device, context), atNight(device, context)];
+function atNight({ device, zone: siteZone }, old) {
+  const [from, to] = (old?.limit ?? '22:00-06:00').split('-'),
+    chosen = old?.zone || zoneName();
+  const zones = [...new Set([chosen, ...Intl.supportedValuesOf('timeZone')])].sort().map((one) => [one, one]);
+  return {
+    title: `Alarm at night for ${devicePlace(device)}`,
+    confirm: 'Save',
+    text: `Any entry during these hours raises an alarm. ${siteZone ? `Times are in ${siteZone}.` : 'Check the building’s time zone.'}`,
+    fields: [
+      input('From', { name: 'from', type: 'time', value: from.padStart(5, '0'), required: true }),
+      input('Until', { name: 'to', type: 'time', value: to.padStart(5, '0').replace('24:', '00:'), required: true }),
+      !siteZone && select('Time zone', 'zone', zones, chosen),
+      fateOf(old),
+    ],
+    act: ({ from: first, to: last, zone = old?.zone ?? siteZone, replaces }) => [
+      'limit',
+      { key: device.key, test: 'entry', hours: `${first}-${last === '00:00' ? '24:00' : last}`, zone, replaces },
+    ],
+  };
+}
+
+const doorForms = { when: leftOpen, entry: atNight };
+
+export function doorRules(data, context) {
+  const form = (test) => () =>
+    doorForms[test](
+      data,
+      data.limits.find((rule) => rule.test === test),
+    );
+  return [
+    hasContact(data.device) && button('Alarm if left open', form('when'), context),
+    button('Alarm at night', form('entry'), context),
+  ];
+}
+
+const change = (data, rule, context) =>
+  doorForms[rule.test] ? button('Change', () => doorForms[rule.test](data, rule), context) : limit(data.device, context, rule);
 
 const rulesOf = (data) => [...data.limits, ...data.operator_limits];
 
@@ -63,7 +86,9 @@ export const limitList = (data, context) =>
           rule.test === 'entry' && !data.zone && ` in ${rule.zone || 'UTC'}`,
           `, set by ${rule.id ? '' : 'the operator '}${rule.by}`,
         ),
-        data.acts && rule.id && removeLimit(data.device, rule, context),
+        data.acts &&
+          rule.id &&
+          h('span', { class: 'steps' }, change(data, rule, context), removeLimit(data.device, rule, context)),
       ),
     ),
   );

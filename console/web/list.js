@@ -1,4 +1,6 @@
 // A list that may have thousands of rows: the console filters, sorts and pages it.
+import { listDownload } from './sheet.js';
+import { doubtOf, none as noneKnown } from './sources.js';
 import { choices, count, field, firstOrder, h, menu, table } from './ui.js';
 
 const page = 100;
@@ -15,12 +17,18 @@ export const loader =
 export const list = (data, context, options) =>
   h('div', {}, h('h1', {}, options.title), listBody(data, context, { rows: data[context.route.view], ...options }));
 
-// The same without its heading. `more` stands at the end of the filters.
+// The same without its heading. `more` stands at the end of the filters. `sources` are those that its rows rest on.
+// `sheet` replaces the download of all rows.
 export function listBody(
   data,
-  { route: { query }, set },
-  { title, rows, filters, columns, none, more, search = 'Name', key = (row) => row.name },
+  { route: { view, query }, set, redraw },
+  { title, rows, filters, columns, none, more, sheet, sources = [], search = 'Name', key = (row) => row.name },
 ) {
+  const readPage = async (api, page) => {
+    const answer = await api(view, { ...query, sort: data.sort, ...page });
+    return { rows: answer[view], next: answer.next };
+  };
+  const matches = (id) => (doubtOf(...sources) && !data.counts[id] ? undefined : data.counts[id]);
   const from = Number(query.cursor ?? 0);
   const change = (changes) => set({ ...changes, cursor: '' });
   const turn = (name, cursor) =>
@@ -38,7 +46,7 @@ export function listBody(
       field('search', search, query.text, 'Search', (text) => change({ text })),
       choices(
         'Filter',
-        Object.entries(filters).map(([id, name]) => [id, name, data.counts[id]]),
+        Object.entries(filters).map(([id, name]) => [id, name, matches(id)]),
         query.show ?? Object.keys(filters)[0],
         (show) => change({ show }),
       ),
@@ -51,6 +59,7 @@ export function listBody(
           (sort) => change({ sort }),
         ),
       more,
+      sheet ?? (rows.length > 0 && listDownload(view, readPage, redraw)),
     ),
     table({
       caption: title,
@@ -59,7 +68,7 @@ export function listBody(
       key,
       sort: data.sort,
       onsort: (sort) => change({ sort }),
-      empty: query.text || query.show || query.label ? 'Nothing matches.' : none,
+      empty: noneKnown(query.text || query.show || query.label ? 'Nothing matches.' : none, ...sources),
     }),
     (from > 0 || data.next) &&
       h(

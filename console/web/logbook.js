@@ -1,13 +1,15 @@
 // What happened at a door, or at all doors of a building, in sentences and by the time at which it happened.
 import { get } from './api.js';
 import { doorBar } from './door_bar.js';
-import { download } from './download.js';
-import { periodOf, periodTools, picker } from './period.js';
+import { downloadWithTimes } from './download.js';
+import { withMissing } from './missing.js';
+import { periodOf, periodParts, periodTools, touchesNight, usualNight } from './period.js';
+import { none } from './sources.js';
 import { choices, count, field, h, link, menu, plural, status, time, timeNote, zoneName } from './ui.js';
 
 const page = 100,
   refreshMs = 5000,
-  lossesRefreshMs = 300_000,
+  lossesRefreshMs = 60_000,
   usualDelayMs = 900_000;
 // For each question: its button, and what an empty answer says.
 const questions = {
@@ -25,7 +27,7 @@ const openTimes = [
   ['600000', '10 minutes'],
   ['3600000', '1 hour'],
 ];
-const defaults = { open_ms: '120000', dusk: '22:00', dawn: '06:00' };
+const defaults = { open_ms: '120000', ...usualNight };
 const levels = new Map([
   ['forced', 'critical'],
   ['duress', 'critical'],
@@ -98,7 +100,7 @@ function remarks(row) {
 function line(row, withDoor, query) {
   const level = row.result === 'denied' ? 'warning' : levels.get(row.event);
   const routine = !['badge', 'stood_open', 'exit_button', 'doorbell'].includes(row.event);
-  const period = Object.entries(query).filter(([name]) => ['period', 'since', 'until'].includes(name));
+  const question = Object.entries(query).filter(([name, value]) => name === 'show' && value === 'night');
   const door = [row.door, row.room].filter(Boolean).join(', ');
   return h(
     'li',
@@ -110,7 +112,7 @@ function line(row, withDoor, query) {
       level ? status(level, row.sentence) : h('span', { class: routine && 'muted' }, row.sentence),
       remarks(row) && h('small', {}, remarks(row)),
     ),
-    withDoor && link('devices', row.key, door, [['tab', 'logbook'], ...period]),
+    withDoor && link('devices', row.key, door, [['tab', 'logbook'], ...question, ...periodParts(query)]),
   );
 }
 
@@ -130,7 +132,10 @@ function days(rows, withDoor, query) {
   );
 }
 
-function missedText({ periods }) {
+// What a site missed by day is not missing from its nights.
+function missedText(answer, { show, night }) {
+  const [dusk, dawn] = night.split('-'),
+    periods = answer.periods.filter((period) => show !== 'night' || touchesNight(period, { dusk, dawn }));
   const sentence = (state, text, shortestMs = 0) => {
     const found = periods.filter((period) => period.state === state && period.to_ms - period.from_ms > shortestMs);
     if (found.length === 0) return '';
@@ -147,12 +152,13 @@ function missedText({ periods }) {
 
 // It asks once the lines are on the page, so that they do not wait for it.
 function followLosses(b, redraw) {
-  if (!b.answer || b.cursor || Date.now() < b.lossesDue || Number(b.filter.from_ms) >= Date.now()) return;
+  if (!b.answer || b.cursor || Date.now() < b.lossesDue || Number(b.filter.from_ms) >= b.answer.updated_ms) return;
   b.lossesDue = Infinity;
   const note = (missed, waitMs) => Object.assign(b, { missed, lossesDue: Date.now() + waitMs });
-  get(`losses/${encodeURIComponent(b.site)}`, { from_ms: b.filter.from_ms || 0, to_ms: b.filter.to_ms })
+  const to_ms = b.filter.to_ms < b.answer.updated_ms ? b.filter.to_ms : ''; // Nothing is missing from the future.
+  get(`losses/${encodeURIComponent(b.site)}`, { from_ms: b.filter.from_ms || 0, to_ms })
     .then(
-      (answer) => note(missedText(answer), lossesRefreshMs),
+      (answer) => note(missedText(answer, b.filter), lossesRefreshMs),
       (error) => note([`It is not known whether this site lost events: ${error.message}`], refreshMs),
     )
     .then(() => book === b && redraw());
@@ -165,30 +171,36 @@ function caveats({ answer, filter, failure, missed = [] }) {
     failure,
     ...missed,
     answer?.lacks_rights && 'This login may not read the events of every door, so entries are missing here.',
-    answer?.missing?.text,
-    beyondRetention && `Events that arrived before ${time.date(answer.kept_from_ms)} may have been deleted.`,
+    ...(answer ? withMissing([], answer).map(({ text }) => text) : []),
+    beyondRetention &&
+      answer.missing?.kind !== 'expired' &&
+      `Events that arrived before ${time.date(answer.kept_from_ms)} may have been deleted.`,
   ].filter(Boolean);
 }
 
-function emptyText({ answer, filter }) {
-  if (answer.matching > 0 || answer.next || answer.lacks_rights || answer.missing) return '';
+function emptyText({ answer, filter, failure }) {
+  if (failure || answer.matching > 0 || answer.next || answer.lacks_rights || answer.missing) return '';
   if (answer.topics.length === 0) return 'This login sees no topic with door events.';
-  return `${filter.text ? 'Nothing matches' : questions[filter.show][1]} in this period.`;
+  return none(`${filter.text ? 'Nothing matches' : questions[filter.show][1]} in this period.`);
+}
+
+const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
+
+function turns({ skip, answer }, { set }) {
+  const turn = (name, to) => button(name, () => set({ skip: Math.max(0, to) || '' }, { push: true }));
+  return [skip > 0 && turn('Newer', skip - page), skip + page < answer.matching && turn('Older', skip + page)];
 }
 
 function summary(b, { set, reload }) {
   const { matching, rows, next } = b.answer;
   if (next) return h('span', {}, `Searching; ${count(matching)} so far`);
-  const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
-  const turn = (name, skip) => button(name, () => set({ skip: Math.max(0, skip) || '' }, { push: true }));
   const part = matching > rows.length ? `${count(b.skip + 1)}–${count(b.skip + rows.length)} of ` : '';
   return [
     button('Refresh', () => {
       book = null;
       reload();
     }),
-    b.skip > 0 && turn('Newer', b.skip - page),
-    b.skip + page < matching && turn('Older', b.skip + page),
+    turns(b, { set }),
     h('span', { role: 'status' }, part, plural(matching, 'line')),
   ];
 }
@@ -210,10 +222,6 @@ function tools({ answer, filter }, { route, set }) {
       field('text', filter.key ? 'Person or card' : 'Person, card or door', query.text, 'Search', change('text')),
       periodTools(query, change),
       filter.show === 'open' && menu('open_ms', 'Open for at least', openTimes, query.open_ms, change('open_ms')),
-      filter.show === 'night' && [
-        picker('time', 'dusk', 'Night begins', query.dusk, change),
-        picker('time', 'dawn', 'Night ends', query.dawn, change),
-      ],
     ),
   ];
 }
@@ -235,13 +243,14 @@ export function render({ book: b }, context) {
         'p',
         { class: 'pages' },
         h('span', { class: 'steps' }, summary(b, context)),
-        download(`logbook-${filter.key ?? b.site}-${filter.show}`, fetchSheet(b), context.redraw),
+        downloadWithTimes(`logbook-${filter.key ?? b.site}-${filter.show}`, fetchSheet(b), context.redraw),
       ),
       h(
         'div',
         {},
         h('div', { class: 'days' }, days(answer.rows, !filter.key, context.route.query)),
         h('p', { class: 'empty' }, emptyText(b)),
+        h('p', { class: 'pages' }, !answer.next && turns(b, context)),
         answer.bar && !answer.next && doorBar(answer.bar),
       ),
     ],

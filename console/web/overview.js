@@ -1,11 +1,14 @@
 // Overview: open alarms, active alerts, the pipeline from sites to consumers, its history, and the brokers.
-import { alarmList, classMark, loadAlarms } from './alerts.js';
+import { alarmList, loadAlarms, loadOverview } from './alerts.js';
 import { historyChart } from './chart.js';
+import { faultList, withCode } from './faults.js';
+import { muteSentence } from './mutes.js';
 import { siteName } from './names.js';
-import { count, duration, h, plural, rate, section, size, status, table, time } from './ui.js';
+import { doubtOf, isDown } from './sources.js';
+import { count, duration, h, plural, rate, section, size, status, table } from './ui.js';
 
 export async function load(_, api) {
-  const data = await api('overview');
+  const data = await loadOverview(api);
   if (data.role === 'caretaker') {
     const { sites } = await api('sites', { limit: 2 });
     location.replace(sites.length === 1 ? `#/sites/${encodeURIComponent(sites[0].name)}` : '#/sites');
@@ -13,23 +16,6 @@ export async function load(_, api) {
   }
   return { ...data, open: data.alarm_count > 0 ? await loadAlarms(api, { limit: 10 }) : { matching: 0 } };
 }
-
-const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
-const alert = (a, now) =>
-  h(
-    'li',
-    { 'data-key': a.kind },
-    classMark(a),
-    h(
-      'p',
-      {},
-      h('a', { href: a.link }, a.title),
-      ' ',
-      h('span', { class: 'detail' }, a.detail),
-      h('span', { class: 'remedy' }, withCode(a.remedy)),
-    ),
-    h('span', { class: 'since' }, a.since_ms && `for ${duration(now - a.since_ms)}`),
-  );
 
 const stage = (name, view, figure, unit, ...details) =>
   h(
@@ -44,8 +30,8 @@ const pipeline = ({ devices, sites, log, consumers, losses, role }, now) =>
   h(
     'ol',
     { class: 'pipeline' },
-    devices.devices === null
-      ? stage('Devices', 'devices', count(null), 'not watched')
+    devices.devices === null || isDown('watcher')
+      ? stage('Devices', 'devices', count(devices.devices), 'known', status('warning', 'Not watched'))
       : stage(
           'Devices',
           'devices',
@@ -58,7 +44,7 @@ const pipeline = ({ devices, sites, log, consumers, losses, role }, now) =>
       'Agents',
       'agents',
       `${count(sites.online)} of ${count(sites.agents)}`,
-      'online',
+      isDown() ? 'were online' : 'online',
       `${plural(sites.backlog, 'event')} in backlog`,
       sites.oldest_ms && `Oldest: ${duration(now - sites.oldest_ms)}`,
     ),
@@ -97,14 +83,13 @@ const nodes = (data) =>
   });
 
 const active = (alerts) => alerts.filter((a) => a.class !== 'record').length;
-const headline = ({ open, alerts }) =>
-  [open.matching > 0 && plural(open.matching, 'open alarm'), active(alerts) > 0 && plural(active(alerts), 'active alert')]
+const headline = ({ open, faults }) =>
+  [open.matching > 0 && plural(open.matching, 'open alarm'), active(faults) > 0 && plural(active(faults), 'active alert')]
     .filter(Boolean)
-    .join(', ') || 'No active alerts';
+    .join(', ') || (doubtOf() ? 'Alerts are not known now' : 'No active alerts');
 
 const more = (shown, all) => (all > shown ? ` and ${count(all - shown)} more` : '');
-const muted = (m) =>
-  `${m.alarm && `${m.alarm} of one device at `}${siteName(m.site)}${m.alarms ? ' and its alarms are' : ' is'} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`;
+const muted = (m) => muteSentence(m, `${m.alarm && 'a device of '}${siteName(m.site)}`);
 
 // Who will not be told.
 const coverage = ({ devices, uncovered, mutes, mute_count }) =>
@@ -131,11 +116,7 @@ export const render = (data, context, { now, redraw } = context) =>
     {},
     h('h1', {}, headline(data)),
     h('div', {}, alarmList(data.open, context)),
-    h(
-      'ul',
-      { class: 'alerts', hidden: !data.alerts.length },
-      data.alerts.map((a) => alert(a, data.now_ms)),
-    ),
+    faultList(data.faults, data),
     coverage(data),
     section('Pipeline', pipeline(data, now)),
     data.role !== 'viewer' &&

@@ -1,9 +1,12 @@
 // A building's temperatures as a table. Rooms that are well below their setpoint stand first, and raise no alarm.
-import { alarming, alarmMark, deviceState } from './devices.js';
+import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
+import { listDownload } from './sheet.js';
 import { ago, h, link, plural, section, status, table, tenths } from './ui.js';
 import { deviceTitle, isMinor, presentValues, shown } from './values.js';
 
-const coldDegrees = 2;
+const coldDegrees = 2,
+  fridgeDegrees = 8,
+  tilesMax = 4;
 const climate = [
   'temperature_c',
   'setpoint_c',
@@ -28,16 +31,27 @@ export const beside = (d, temperature, field) =>
   d.values.find((v) => v.field === field && v.key === temperature.key) ??
   (numbers(d, 'temperature_c').length === 1 ? d.values.find((v) => v.field === field) : undefined);
 
-function rowOf(d, temperature) {
+const heats = (d, v) => !/^(off|cool|dry|fan)/i.test(beside(d, v, 'mode')?.text ?? '');
+
+// A sensor goes by the lowest setpoint of its room. A fridge there is far colder than the room's other thermometers.
+function roomSetpoint(d, temperature, room) {
+  const warmest = Math.max(...room.flatMap((other) => numbers(other, 'temperature_c')).map((v) => v.value));
+  if (!d.room || temperature.value <= 0 || warmest - temperature.value > fridgeDegrees) return undefined;
+  return room
+    .flatMap((other) => numbers(other, 'setpoint_c').filter((v) => heats(other, v)))
+    .sort((a, b) => a.value - b.value)[0];
+}
+
+function rowOf(d, temperature, room) {
   const part = numbers(d, 'temperature_c').length > 1 ? temperature.key.slice(d.key.length) : '';
-  const setpoint = beside(d, temperature, 'setpoint_c')?.value,
-    heats = !/^(off|cool|dry|fan)/i.test(beside(d, temperature, 'mode')?.text ?? '');
-  const difference = typeof setpoint === 'number' ? Number((temperature.value - setpoint).toFixed(1)) : undefined;
-  return { d, temperature, difference, title: deviceTitle(d) + part, cold: heats && difference <= -coldDegrees };
+  const setpoint = beside(d, temperature, 'setpoint_c') ?? roomSetpoint(d, temperature, room);
+  const difference = typeof setpoint?.value === 'number' ? Number((temperature.value - setpoint.value).toFixed(1)) : undefined;
+  const cold = heats(d, temperature) && difference <= -coldDegrees;
+  return { d, temperature, setpoint, difference, cold, title: deviceTitle(d) + part };
 }
 
 function measured(id, name, narrow) {
-  const reading = (row) => beside(row.d, row.temperature, id);
+  const reading = (row) => (id === 'setpoint_c' ? row.setpoint : beside(row.d, row.temperature, id));
   const text = (v) =>
     id.endsWith('_c') && typeof v.value === 'number' ? degrees(v.value) : shown(id, v.value, v.text).slice(0, 40);
   const cell = (row, v = reading(row)) => v && (alarming(row.d, v) ? alarmMark(row.d, v, text(v)) : text(v));
@@ -49,7 +63,8 @@ const byName = (a, b) => nameOf(a).localeCompare(nameOf(b), undefined, { numeric
 const nameCell = ({ d, title, temperature }) => [
   link('devices', d.key, d.room || title, { tab: 'chart', field: temperature.name }),
   d.room && h('span', { class: 'muted' }, ` ${title}`),
-  !['ok', 'learning'].includes(d.state) && [' ', deviceState(d)],
+  h('span', { class: 'muted' }, valueAge(d, temperature, Date.now())),
+  (!['ok', 'learning'].includes(d.state) || d.mutes.length > 0) && [' ', deviceState(d)],
 ];
 const differenceCell = ({ cold, difference }) =>
   difference !== undefined &&
@@ -92,13 +107,17 @@ function order(column, sign) {
   return (a, b) => lacks(a) - lacks(b) || sign * (column.of(a) - column.of(b)) || 0;
 }
 
-const rowsOf = (devices) => devices.flatMap((d) => numbers(d, 'temperature_c').map((v) => rowOf(d, v))).sort(byName);
+function rowsOf(devices) {
+  const rooms = Map.groupBy(devices, (d) => d.room || d);
+  return devices.flatMap((d) => numbers(d, 'temperature_c').map((v) => rowOf(d, v, rooms.get(d.room || d)))).sort(byName);
+}
 
-// The coldest few, for the top of the page: on a phone, the table is some screens further down.
+// For the top of the page: on a phone, the table is some screens further down. A room shows its coldest reading.
 export function coldRooms(devices) {
-  const cold = rowsOf(devices)
+  const rows = rowsOf(devices)
     .filter((row) => row.cold)
     .sort(order());
+  const cold = [...Map.groupBy(rows, (row) => row.d.room || row).values()].map(([coldest]) => coldest);
   const tile = ({ d, title, temperature, difference }) =>
     h(
       'li',
@@ -110,16 +129,25 @@ export function coldRooms(devices) {
       status('warning', `${degrees(-difference)} below setpoint`),
       !['ok', 'learning'].includes(d.state) && deviceState(d),
     );
+  const tiles = (some) => h('div', { class: 'totals' }, h('ul', { class: 'readings large' }, some.map(tile)));
   return (
     cold.length > 0 &&
     section(
       plural(cold.length, 'cold room'),
-      h('div', { class: 'totals' }, h('ul', { class: 'readings large' }, cold.slice(0, 4).map(tile))),
+      tiles(cold.slice(0, tilesMax)),
+      cold.length > tilesMax && h('details', {}, h('summary', {}, `${cold.length - tilesMax} more`), tiles(cold.slice(tilesMax))),
     )
   );
 }
 
-export function render(devices, now, { route: { query }, set }) {
+const sheetRow = (row, used) => ({
+  room: row.d.room,
+  device: row.title,
+  key: row.temperature.key,
+  ...Object.fromEntries(used.slice(1).map(({ id, of }) => [id === 'seen' ? 'measured_ms' : id, of(row)])),
+});
+
+export function render(site, devices, now, { route: { query }, set, redraw }) {
   const rows = rowsOf(devices);
   if (!rows.length) return false;
   const used = columns(now).filter((column) => rows.some((row) => column.of(row) !== undefined)),
@@ -141,5 +169,10 @@ export function render(devices, now, { route: { query }, set }) {
       key: (row) => row.temperature.key,
       onsort: (rooms) => set({ rooms }),
     }),
+    h(
+      'p',
+      { class: 'pages' },
+      listDownload(`rooms-${site}`, async () => ({ rows: rows.map((row) => sheetRow(row, used)), next: null }), redraw),
+    ),
   );
 }

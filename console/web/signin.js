@@ -1,5 +1,5 @@
 // Signing in with a personal login or a shared token, and signing out.
-import { notice, post, proof, session, token } from './api.js';
+import { lastSeen, notice, post, proof, session, token } from './api.js';
 import { announce, h, showLoading } from './ui.js';
 
 const input = (title, props) => h('label', {}, h('span', {}, title), h('input', { required: true, ...props }));
@@ -16,6 +16,9 @@ function personForm(ended, offersToStay) {
       const answer = await post('login', { user: user.value.trim(), password: password.value, stay: stay?.checked });
       session.set(answer.token);
       if (stay?.checked && !answer.stays) notice.set('This login cannot stay signed in. It lasts 12 hours.');
+      // The address of a link stays, but not the page on which another user has left off.
+      if (lastSeen.get().endsWith(` ${location.hash}`) && lastSeen.get() !== `${user.value.trim()} ${location.hash}`)
+        history.replaceState(null, '', '#/');
       location.reload();
     } catch (error) {
       showLoading(false);
@@ -98,5 +101,6 @@ export async function signOut() {
     return announce(`You are still signed in. ${failure.message}`);
   }
   session.set('');
+  history.replaceState(null, '', '#/');
   location.reload();
 }

@@ -20,14 +20,6 @@ export function pausesIn(points, limitMs) {
   return pauses;
 }
 
-// The times that are in both lists.
-export const shared = (some, others) =>
-  some.flatMap((a) =>
-    others
-      .map((b) => ({ from_ms: Math.max(a.from_ms, b.from_ms), to_ms: Math.min(a.to_ms, b.to_ms) }))
-      .filter((both) => both.from_ms < both.to_ms),
-  );
-
 // What is left of a pause, if the device was heard at these points.
 function without(pause, points, limitMs) {
   const left = [];

@@ -4,14 +4,17 @@ import { alarmList, labelText, loadAlarms } from './alerts.js';
 import { follow } from './background.js';
 import * as compare from './compare.js';
 import * as coverage from './coverage.js';
-import { alarming, alarmMark, deviceState } from './devices.js';
+import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
+import { faultList } from './faults.js';
 import { list, loader } from './list.js';
 import * as meters from './meters.js';
 import * as temperatures from './rooms.js';
 import * as thermometers from './thermometers.js';
+import { mutedMark, muteList } from './mutes.js';
 import { siteName } from './names.js';
-import { ago, commands, count, h, heading, label, link, number, plural, section, status, table, time, word } from './ui.js';
-import { deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
+import { doubtOf, none, stateMark } from './sources.js';
+import { ago, commands, count, h, heading, label, link, number, plural, section, status, table, word } from './ui.js';
+import { devicePlace, deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
 
 const devicesMax = 500,
   valuesMax = 3;
@@ -73,7 +76,14 @@ const states = {
   log_full: ['critical', 'Log full'],
 };
 const hasNoAgent = (s) => s.state === 'closed' && s.former_agents?.length === 0;
-const state = (s) => (hasNoAgent(s) ? status('ok', 'No agent') : status(...(states[s.state] ?? ['warning', label(s.state)])));
+const state = (s) => (hasNoAgent(s) ? status('ok', 'No agent') : stateMark(...(states[s.state] ?? ['warning', label(s.state)])));
+// Why a site is among the problems.
+const siteState = (s) => [
+  state(s),
+  s.away_since_ms && h('span', { class: 'muted' }, ' heard ', ago(s.away_since_ms, Date.now())),
+  s.gaps > 0 && h('div', {}, status('critical', s.lost ? `${plural(s.lost, 'event')} lost` : 'Events lost')),
+  s.muted_until_ms && h('div', {}, mutedMark()),
+];
 const deviceProblems = (s) =>
   [s.silent_devices > 0 && `${count(s.silent_devices)} silent`, s.low_batteries > 0 && `${count(s.low_batteries)} low on battery`]
     .filter(Boolean)
@@ -103,9 +113,9 @@ const columns = [
     cell: (s) =>
       deviceProblems(s)
         ? status('warning', deviceProblems(s))
-        : s.devices !== null && h('span', { class: 'muted' }, count(s.devices)),
+        : s.devices !== null && stateMark('ok', count(s.devices), 'watcher'),
   },
-  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
+  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: siteState },
   { name: 'Agents', narrow: 'hide', cell: (s) => s.agents.map((name, i) => [i > 0 && ', ', link('agents', name)]) },
 ];
 
@@ -121,14 +131,18 @@ function mainValues(d) {
   return main.toSorted((a, b) => rank(a) - rank(b)).slice(0, valuesMax);
 }
 
-const isProblem = (d) => d.alarms.length > 0 || d.battery_low || ['silent', 'offline', 'site_silent'].includes(d.state);
+const isProblem = (d) =>
+  d.alarms.length > 0 ||
+  d.battery_low ||
+  d.values.some((v) => v.missing) ||
+  ['silent', 'offline', 'site_silent'].includes(d.state);
 
 function device(d, now, withRoom) {
   const value = (v) => {
     const text = shown(v.field, v.value, v.text).slice(0, 40);
     // A happening without its time would read as the door's present state.
     const when = v.time_uncertain ? 'time uncertain' : ago(v.event_ms, now);
-    const title = v.field === 'event' ? ['Last event, ', when] : plainTitle(v);
+    const title = v.field === 'event' ? ['Last event, ', when] : [plainTitle(v), valueAge(d, v, now)];
     return h('li', {}, h('span', { class: 'muted' }, title), alarming(d, v) ? alarmMark(d, v, text) : h('b', {}, text));
   };
   const old = !['ok', 'learning'].includes(d.state);
@@ -140,7 +154,7 @@ function device(d, now, withRoom) {
       {},
       link('devices', d.key, deviceTitle(d)),
       withRoom && d.room && h('span', { class: 'muted' }, d.room),
-      (old || d.alarms.length > 0) && deviceState(d),
+      (old || d.alarms.length > 0 || d.mutes.length > 0) && deviceState(d),
       d.battery_low && status('warning', d.battery_percent === null ? 'Low battery' : `Battery ${number(d.battery_percent)} %`),
       old && h('span', { class: 'muted' }, ago(d.last_ms, now)),
     ),
@@ -175,34 +189,17 @@ function rooms({ devices, matching, watched }, site, now) {
     h(
       'p',
       { class: 'pages' },
-      matching === 0 && (watched ? 'No device has sent an event yet.' : 'Devices are not watched yet.'),
+      matching === 0 && (watched ? none('No device has sent an event yet.', 'watcher') : 'Devices are not watched yet.'),
       matching > devices.length && `These are ${count(devices.length)} of ${count(matching)} devices.`,
       matching > 0 && h('a', { href: `#/devices?${new URLSearchParams({ site })}` }, 'All devices as a table'),
     ),
   ];
 }
 
-const muteText = (m, device) =>
-  m.alarm
-    ? `“${m.alarm}” of ${device || 'one device'} is`
-    : m.caretaker
-      ? 'All alarms but duress and forced doors are'
-      : m.alarms
-        ? 'All alarms are'
-        : 'Faults are';
-const mutes = (s, context) =>
-  h(
-    'ul',
-    { class: 'mutes' },
-    s.mutes.map((m) =>
-      h(
-        'li',
-        { 'data-key': m.id },
-        h('span', {}, `${muteText(m, s.open.muted_devices?.[m.id])} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`),
-        s.acts && m.caretaker && acts.unmute(m, context),
-      ),
-    ),
-  );
+function mutedDevice(mute, devices) {
+  const d = mute.alarm && devices.find((one) => one.mutes.some(({ id }) => id === mute.id));
+  return d ? link('devices', d.key, devicePlace(d)) : mute.alarm && 'a device that is not listed here';
+}
 
 const agents = (s) =>
   table({
@@ -257,15 +254,20 @@ function building(s, context) {
       { class: 'troubles' },
       [
         doubt(s),
-        trouble,
+        !s.down.watcher && trouble,
         values_error && `Some values are missing: ${values_error}`,
         ...s.claimed_by.map((name) => `The agent ${name} reports this site without serving it.`),
       ].map((line) => line && h('li', {}, line)),
     ),
     section(
-      s.open.matching ? plural(s.open.matching, 'open alarm') : 'No open alarms',
+      s.open.matching
+        ? plural(s.open.matching, 'open alarm')
+        : doubtOf('watcher')
+          ? 'Alarms are not known now'
+          : 'No open alarms',
       h('div', {}, alarmList(s.open, context, s.name, devices)),
-      mutes(s, context),
+      muteList(s.mutes, s.acts, context, (mute) => mutedDevice(mute, devices)),
+      faultList(s.faults, s),
       h(
         'p',
         { class: 'buttons' },
@@ -298,9 +300,13 @@ function building(s, context) {
       'div',
       {},
       (devices.length > 0 || !hasNoAgent(s)) && [
-        section('Rooms', h('div', {}, temperatures.render(devices, s.now_ms, context)), rooms(s.listed, s.name, s.now_ms)),
+        section(
+          'Rooms',
+          h('div', {}, temperatures.render(s.name, devices, s.now_ms, context)),
+          rooms(s.listed, s.name, s.now_ms),
+        ),
         section('Compare', compare.render(devices, context)),
-        section('Is it all there?', coverage.render(s.name, context)),
+        section('Is it all there?', coverage.render(s, context)),
       ],
     ),
     section('Connection', agents(s)),
@@ -360,6 +366,7 @@ function siteList(data, context) {
     columns: byUse ? ranking() : hasUse ? columns.toSpliced(4, 0, use) : columns,
     more: [hasUse && rank, note && status('warning', note)],
     none: 'No agent has connected to a gateway yet.',
+    sources: query.show === 'alarms' || data.down.watcher ? ['watcher'] : [],
   });
 }
 

@@ -121,7 +121,13 @@ const isViewer = ({ role }) => ['viewer', 'caretaker'].includes(role);
 function details(t, context) {
   const selected = tabOf(context.route),
     path = `#/topics/${encodeURIComponent(t.name)}`;
-  const tab = ([id, [name]]) => h('a', { href: `${path}?tab=${id}`, 'aria-current': id === selected && 'page' }, name);
+  const { key } = context.route.query;
+  const tab = ([id, [name]]) =>
+    h(
+      'a',
+      { href: `${path}?${new URLSearchParams({ tab: id, ...(key && { key }) })}`, 'aria-current': id === selected && 'page' },
+      name,
+    );
   const viewer = isViewer(t); // Sizes and partitions concern all sites.
   return h(
     'div',
@@ -151,7 +157,7 @@ function details(t, context) {
   );
 }
 
-function faultsOfFlow({ parts }) {
+export function faultsOfFlow({ parts }) {
   const faults = parts.filter((part) => part.state === 'fault').length;
   return faults > 0 && status('critical', h('a', { href: '#/flow' }, `${plural(faults, 'fault')} in the flow`));
 }

@@ -2,7 +2,7 @@
 
 const SVG = 'http://www.w3.org/2000/svg';
 const svgTags = new Set(['svg', 'path', 'line', 'text']);
-const handlers = ['onclick', 'onchange', 'oninput', 'onsubmit', 'onpointermove', 'onpointerleave', 'onkeydown', 'onblur'];
+const handlers = ['onclick', 'onchange', 'oninput', 'onsubmit', 'onpointermove', 'onpointerleave', 'onkeydown'];
 
 // h('td', {class: 'num'}, 'text', element) creates an element. It skips null, undefined, false and ''.
 // Devices write topics, keys and values, so text is only ever added as text nodes, never as HTML.
@@ -14,7 +14,7 @@ export function h(tag, props = {}, ...children) {
     if (name.startsWith('on') || name === 'value') element[name] = value;
     else element.setAttribute(name, value === true ? '' : value);
   }
-  for (const child of children.flat(3)) {
+  for (const child of children.flat(Infinity)) {
     if (child === null || child === undefined || child === false || child === '') continue;
     element.append(child instanceof Node ? child : String(child));
   }
@@ -125,15 +125,28 @@ export function duration(ms) {
   return hours < 72 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
 }
 
-// A page about one site shows its times in that site's zone. Others use the browser's.
-let timeZone;
-export function useZone(name) {
+// A page about one site shows its times in that site's zone. Others use that of their link, or the browser's.
+let timeZone, linkedZone;
+export function useLinkedZone(name) {
+  linkedZone = name;
+}
+
+export function useZone(own) {
+  const name = own || linkedZone;
   if (name === timeZone) return;
   try {
     timeZone = name ? new Intl.DateTimeFormat('en-GB', { timeZone: name }) && name : undefined;
   } catch {
     timeZone = undefined; // The browser is older than the zone.
   }
+}
+
+export function inZone(name, format) {
+  const before = timeZone;
+  useZone(name);
+  const text = format();
+  timeZone = before;
+  return text;
 }
 
 export const zoneName = () => timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -168,7 +181,9 @@ const dated = (options) => {
 };
 const minute = { hour: '2-digit', minute: '2-digit' },
   second = { ...minute, second: '2-digit' };
+const withZone = formatter({ year: 'numeric', timeZoneName: 'short' }, 'en-GB');
 export const time = {
+  zone: (ms) => withZone(ms).split(', ').at(-1),
   minute: formatter(minute),
   second: formatter(second),
   millisecond: dated({ ...second, fractionalSecondDigits: 3 }),
@@ -263,6 +278,20 @@ export const menu = (id, name, options, selected, onchange) =>
       options.map(([value, text]) => h('option', { value, selected: value === selected }, text)),
     ),
   );
+
+// A search field with suggestions: [[value, text], ...].
+export function suggesting(labelled, values) {
+  const input = labelled.querySelector('input');
+  input.setAttribute('list', `${input.name}-values`);
+  labelled.append(
+    h(
+      'datalist',
+      { id: `${input.name}-values` },
+      values.map(([value, text]) => h('option', { value }, text)),
+    ),
+  );
+  return labelled;
+}
 
 // A viewer is not told how much was scanned.
 export const progress = ({ scanned, remaining }) =>

@@ -1,5 +1,5 @@
 // Fields of events as people read them. The shipped mappings end a field's name with its unit.
-import { label, written } from './ui.js';
+import { label, number, written } from './ui.js';
 
 const units = {
   c: '°C',
@@ -49,8 +49,8 @@ export const plainTitle = (v) =>
 
 // The condition of a limit, which is also the title of its alarm: "temperature_c above 28" is "Temperature above 28 °C".
 export const plainCondition = (text) =>
-  text.replace(/^(?:decoded\.)?(\w+) (above|below) (-?[\d.]+)/, (_, name, test, limit) =>
-    `${fieldOf(name).title} ${test} ${written(limit)}\u00a0${fieldOf(name).unit}`.trim(),
+  text.replace(/(?<=^|\s)(?:decoded\.)?(\w+) (above|below) (-?[\d.]+(?:e[+-]?\d+)?)/i, (_, name, test, limit) =>
+    `${fieldOf(name).title} ${test} ${/e/i.test(limit) ? number(Number(limit)) : written(limit)}\u00a0${fieldOf(name).unit}`.trim(),
   );
 
 // What a device measures comes before what its maker adds.
@@ -103,6 +103,9 @@ export function presentValues(d) {
 const namesItself = (v) => ['dev_eui', 'extra.event_object_id'].includes(v.field) || v.field.startsWith('decoded.');
 export const deviceTitle = (d) =>
   d.given_name || (d.values.some(namesItself) && d.values.findLast((v) => v.field === 'name')?.text) || d.name;
+
+// "Freezer, Kitchen"
+export const devicePlace = (d) => [deviceTitle(d), d.room].filter(Boolean).join(', ');
 
 export const chartable = (value) => typeof value === 'number' || typeof value === 'boolean';
 

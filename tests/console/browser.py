@@ -54,9 +54,9 @@ class Browser:
         for setting in ({}, {'locale': name}):  # Chromium refuses to replace an override.
             self.driver.execute_cdp_cmd('Emulation.setLocaleOverride', setting)
 
-    def resize(self, width, theme='light'):
+    def resize(self, width, theme='light', height=800):
         self.driver.execute_cdp_cmd(
-            'Emulation.setDeviceMetricsOverride', {'width': width, 'height': 800, 'deviceScaleFactor': 1, 'mobile': False}
+            'Emulation.setDeviceMetricsOverride', {'width': width, 'height': height, 'deviceScaleFactor': 1, 'mobile': False}
         )
         self.driver.execute_cdp_cmd(
             'Emulation.setEmulatedMedia', {'features': [{'name': 'prefers-color-scheme', 'value': theme}]}

@@ -49,7 +49,7 @@ BUILDING = {
     'sites/rotterdam-hq': r'2 open alarms[^]*Problems[^]*Rooms',
     'alerts': r'Water leak\s+Over\s+Coolsingel 40[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
     'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Danger',
-    '': r'2 open alarms[^]*Smoke at kitchen-smoke \(Cool[^]*Trouble at 1 agent[^]*utrecht is muted[^]*1 silent',
+    '': r'2 open alarms[^]*Smoke at kitchen-smoke \(Cool[^]*Trouble at 1 agent[^]*Faults at utrecht are muted[^]*1 silent',
 }
 
 
@@ -105,8 +105,7 @@ class Devices(InBrowser):
 
     def downloaded(self, name):
         self.browser.tab_to('[name=download]')
-        file = world.folder / 'downloads' / name
-        until(file.exists, f'{name} is saved')
+        file = until(lambda: next(world.folder.glob(f'downloads/{name.removesuffix(".csv")}-*.csv'), None), f'{name} is saved')
         with file.open(encoding='utf-8-sig', newline='') as text:
             return list(csv.DictReader(text))
 

@@ -10,7 +10,7 @@ from tests.console import school
 from tests.console.browser import Browser, Keys, require_browser
 from tests.console.school import BACK, DAY, FRONT, GYM
 from tests.support import harness
-from tests.support.estate import estate, password_of
+from tests.support.estate import basic, bearer, estate, password_of
 from tests.support.world import until
 
 pytestmark = [pytest.mark.full, pytest.mark.needs('axe_core')]
@@ -93,7 +93,7 @@ def test_chosen_days_limit_the_answer_and_its_download(page):
     page.open(f'logbook/school?show=entries&period=dates&since={DAY}&until={DAY}', 390)
     page.shows(r'^(?![^]*Coach)[^]*6 lines')
     page.tap('Download CSV')
-    file = estate.folder / 'profile/logbook-school-entries.csv'
+    file = estate.folder / 'profile/logbook-school-entries-Europe-Amsterdam.csv'
     until(file.exists, 'the file is saved')
     assert [line[:10] for line in file.read_text().splitlines()[1:]] == [str(DAY)] * 6
 
@@ -104,8 +104,13 @@ def test_a_forced_door_names_nobody_outside_their_own_entry(page, width):
     page.shows(r'Door forced[^]*forced open[^]*17:05:00\s+Staff Two was let in[^]*Open 3 times, 1 h 36 min')
     text = page.run('return document.body.innerText')
     assert (text.count('Staff Two'), text.count('192.0.2.4'), page.each('.readings .status', '1')) == (1, 0, [])
-    assert page.each('.days li', 'one.getBoundingClientRect().bottom < innerHeight')[0]
+    in_sight = 'one.getBoundingClientRect().bottom < innerHeight'
+    assert page.each('.alarms .primary', in_sight) == [True]
+    page.resize(width, height=960)
     page.examine('door')
+    page.open_device(FRONT, width=width)
+    page.shows('Cleaner')
+    assert page.each('.days li', in_sight)[0]
 
 
 def test_raw_fields_stay_unfolded_while_the_page_refreshes(page):
@@ -136,6 +141,62 @@ def test_a_caretaker_sets_both_rules_of_a_door(page):
         page.examine('rule')
         page.tap('Save')
         page.shows(f'Rule: {rule}, set by office')
+
+
+def test_a_door_rule_reopens_with_its_hours(page):
+    assert estate.post('acts/limit', basic('office'), key=BACK, test='entry', hours='23:15-04:00')[0] == 200
+    page.open_device(BACK, width=390)
+    page.shows('Rule: any entry between 23:15 and 04:00')
+    page.tap('Alarm at night')
+    assert page.each('dialog input', 'one.value') == ['23:15', '04:00']
+    page.examine('rule-again')
+    page.run('document.querySelector("[name=to]").value = "05:00"')
+    page.tap('Save')
+    page.shows('^(?![^]*04:00, set)[^]*Rule: any entry between 23:15 and 05:00')
+
+
+def test_a_second_limit_leaves_the_first_and_a_removed_one_takes_its_mute(page):
+    def set_limit(value):
+        page.tap('Set a limit')
+        page.driver.find_element('name', 'limit').send_keys(value)
+        page.tap('Save')
+
+    def is_in_alarm():
+        estate.send('school', {'stream': 'climate', 'device': 't2', 'temperature_c': 23.4})
+        return estate.api('devices', 'office', key='school/t2')['devices'][0]['alarms']
+
+    page.open_device('school/t2', width=390)
+    set_limit('20')
+    page.shows('Limit: Temperature above 20')
+    alarms = until(is_in_alarm, 'the first limit raises its alarm')
+    set_limit('1e3')
+    page.shows(r'^(?=[^]*Limit: Temperature above 20)(?=[^]*I am on it)[^]*Limit: Temperature above 1000\s°C')
+    assert is_in_alarm() == alarms
+    page.tap('Mute')
+    page.shows(r'Mute “Temperature above 20\s°C” at Thermostat, Kitchen')
+    page.driver.find_element('name', 'why').send_keys(' ', Keys.ENTER)
+    page.shows('Reason: expected a reason')
+    page.driver.find_element('name', 'why').send_keys('Defrosting', Keys.ENTER)
+    page.shows(r'“Temperature above 20\s°C” is muted until .* by office: Defrosting')
+    page.examine('two-limits')
+    page.run(
+        '[...document.querySelectorAll(".limits li")].find((one) => /above 20/.test(one.innerText)).lastChild.lastChild.click()'
+    )
+    page.run('document.querySelector("dialog [type=submit]").click()')
+    page.shows(r'^(?![^]*(Defrosting|Limit: Temperature above 20))[^]*Limit: Temperature above 1000')
+
+
+def test_an_ended_session_leaves_nothing_for_the_next_user(page):
+    page.open_device(FRONT)
+    page.shows('Cleaner')
+    page.run('document.getElementById("pause").click()')
+    page.tap('Name and room')
+    estate.post('logout', bearer(page.run('return localStorage["edgelog.session"]')))
+    page.shows('^(?![^]*(Cleaner|Front door))[^]*Your session has ended')
+    assert page.driver.title == 'edgelog'
+    page.tab_to('input[name=user]', 'admin', Keys.TAB, password_of('admin'), Keys.ENTER)
+    page.user = 'admin'
+    page.shows('Pipeline')
 
 
 def test_an_operators_quiet_limit_is_listed_and_drawn(page):

@@ -151,7 +151,7 @@ class Phone(unittest.TestCase):
         self.browser.shows(r'^(?![^]*Partitions)[^]*\d events, newest first')
         self.examine('table')
         self.tap('Download CSV')
-        file = estate.folder / 'profile/climate-north-0x00158d01.csv'
+        file = estate.folder / 'profile/climate-north-0x00158d01-Europe-Amsterdam.csv'
         until(file.exists, 'the file is saved')
         self.assertEqual([line[:19] for line in file.read_text().splitlines()[1:]], [at for at in times if at.startswith(day)])
 

@@ -59,9 +59,9 @@ class Answers(UnionTest):
         require_browser()
         self.archive(readings(range(3))).process.stop()
         self.world.produce('climate', readings([3]))
-        page, file = Browser(self.folder / 'profile', self.folder), self.folder / 'climate-incomplete.csv'
+        page, file = Browser(self.folder / 'profile', self.folder), self.folder / 'climate-UTC-incomplete.csv'
         self.addCleanup(page.driver.quit)
-        page.driver.get(f'{self.world.console.url}/#/topics/climate?tab=table')
+        page.driver.get(f'{self.world.console.url}/#/topics/climate?tab=table&tz=UTC')
         page.tab_to('input[name=user]', f'admin\t{password_of("admin")}\n')
         page.shows('are missing')
         page.tab_to('[name=download]')
