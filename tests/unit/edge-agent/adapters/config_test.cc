@@ -113,7 +113,7 @@ TEST(AgentConfig, WhatCanNeverWorkIsRefusedByItsKey) {
   refused("[[input]]\nkind = 'stdin'\n[[input]]\nkind = 'stdin'\nname = 'b'\n", "kind: expected one input at most");
   refused("stdin = 'nordwijk'\n", "stdin: expected one with a rule for the topic 'line'");
   refused("[[input]]\nhost = ''\n", "host: expected the host");
-  refused("[[input]]\nmapping = 'zigbee'\n", "zigbee2mqtt-2, or the path of a file, got \"zigbee\"");
+  refused("[[input]]\nmapping = 'zigbee'\n", "zigbee2mqtt, or the path of a file, got \"zigbee\"");
   refused(
       "[[input]]\nmapping = 'zigbee2mqtt'\nfilters = ['z2m/#']\n",
       "filters: expected filters for topics that the mapping 'zigbee2mqtt' has rules for (zigbee2mqtt/#), not 'z2m/#'");

@@ -128,7 +128,7 @@ TEST(Mapping, FiltersCoverThePatterns) {
   // A server sends a message once for each filter that fits it.
   EXPECT_EQ(Fixture("tasmota").mapping.filters(), (std::vector<std::string>{"tele/#", "stat/#"}));
   EXPECT_EQ(Fixture("shelly").mapping.filters(),
-            (std::vector<std::string>{"shellies/+/#", "+/events/rpc", "+/online"}));
+            (std::vector<std::string>{"+/online", "+/events/rpc", "shellies/+/#"}));
   EXPECT_EQ(without_covered({"a/+", "a/b", "a/#", "a", "b/+/c", "b/#", "c/", "c", "$SYS/x", "a/#"}),
             (std::vector<std::string>{"a/#", "b/#", "c/", "c", "$SYS/x"}));
   EXPECT_EQ(without_covered({"a/+", "#", "$SYS/x"}), (std::vector<std::string>{"#", "$SYS/x"}));

@@ -132,10 +132,11 @@ TEST(PostedBody, AKeptQueryJoinsEveryMessage) {
 }
 
 TEST(PostedBody, HoweverABodyIsGarbledEveryEventIsJsonOnOneLine) {
-  const std::string batch = "{\"a\":[1],\"metrics\":[{\"fields\":{\"v\":\n\"\\\"\"}},\n{\"fields\":[]}]}";
+  const std::string batch =
+      "{\"a\":[1],\"metrics\":[{\"name\":1,\"fields\":{\"v\":\n\"\\\"\"}},\n{\"name\":2,\"fields\":[]}]}";
   const std::pair<std::string, std::string> samples[] = {
       {"", batch + "\n[" + batch + "]"},
-      {form_type, "fields=%41+b&fields=2"},
+      {form_type, "name=3&fields=%41+b&fields=2"},
       {"multipart/mixed; boundary=b", "--b\r\n\r\n" + batch + "\r\n--b\r\nContent-Type: image/png\r\n\r\nx\r\n--b--"}};
   JsonParser parser(1000);
   JsonObject value;

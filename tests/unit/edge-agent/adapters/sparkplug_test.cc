@@ -205,8 +205,8 @@ TEST(Sparkplug, BirthsSurviveARestartUntilTheNodeIsBornAgain) {
   };
   b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
   b.deliver("spBv1.0/g/DBIRTH/n/d", holding(metric("Temp", 3, int32)).bytes);
-  EXPECT_THAT(after_restart(1), testing::AllOf(HasSubstr(R"("birthRestored":true)"),
-                                               HasSubstr(R"(metric/Temp {"state":"-5","value":-5)")));
+  EXPECT_THAT(after_restart(1), ::testing::AllOf(HasSubstr(R"("birthRestored":true)"),
+                                                 HasSubstr(R"(metric/Temp {"state":"-5","value":-5)")));
   b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
   EXPECT_THAT(after_restart(2), HasSubstr("rawValue"));
 }
