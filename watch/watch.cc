@@ -35,7 +35,7 @@ constexpr const char* notify_sample = R"(# Where alerts go. Write one table for 
 # format = "ntfy"                    # default: by the URL. json, slack, mattermost, teams, google-chat, discord, ntfy, alertmanager
 # labels = { region = "north" }      # only the sites with these labels; default: all, and the pipeline itself
 # level = "alarm"                    # only this and above: warning (the default), critical, alarm; or by class: today, danger
-# personal = true                    # messages may say who was involved; default: they leave out person, name and card
+# personal = true                    # messages have all fields but secrets, such as who was involved; default: only the alarm and readings
 # reminders = true                   # repeat urgent alarms until somebody takes them; default: only to mail and chat
 )";
 

@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include "common/text/personal.h"
+#include "common/text/secrets.h"
 #include "common/text/strings.h"
+#include "ops/devices/flags.h"
 #include "ops/model/object.h"
 
 namespace edgelog::ops::watch {
@@ -18,6 +20,27 @@ bool may_name_a_person(const json::Field& field, const Notice& alarm) {
   return alarm.alarm.personal &&
          (field.value.kind == json::Kind::string ||
           (field.value.kind == json::Kind::number && std::ranges::none_of(alarm.event->headers, spares_numbers)));
+}
+
+// A device may send anything beside its alarm, such as the code that was typed, so only known fields pass: the event
+// model's alarms and what qualifies them, readings, and the field of the alarm's rule, with which its title begins.
+bool explains_alarm(const json::Field& field, const Notice& alarm) {
+  constexpr std::string_view circumstances[] = {"event",  "open",        "locked",    "occupied",
+                                                "result", "method",      "test",      "direction",
+                                                "online", "age_unknown", "momentary", "battery_low"};
+  constexpr std::string_view units[] = {"_c",  "_percent", "_hpa", "_ppm", "_lux", "_w",
+                                        "_wh", "_v",       "_a",   "_hz",  "_m3",  "_m3h"};
+  const std::string_view name = field.name;
+  const auto is_its_unit = [&](std::string_view unit) { return name.ends_with(unit); };
+  return alarm_name_of(name).kind != nullptr || std::ranges::count(circumstances, name) > 0 ||
+         (field.value.kind == json::Kind::number && std::ranges::any_of(units, is_its_unit)) ||
+         alarm.subject.starts_with(std::string(name) + ' ');
+}
+
+// The author of a query has chosen its columns.
+bool may_tell(const json::Field& field, const Notice& alarm, bool personal) {
+  if (text::is_common_secret(field.name)) return false;
+  return personal || (!may_name_a_person(field, alarm) && (alarm.alarm.from_query || explains_alarm(field, alarm)));
 }
 
 }  // namespace
@@ -52,7 +75,7 @@ AlarmDetails details_of(const Notice& alarm, bool personal) {
     const bool bookkeeping =
         alarm.alarm.from_query && (field.name == "alarm" || field.name == "window_start_ms" || field.name == "final");
     if (bookkeeping || field.value.raw.size() > value_bytes_max || details.values.size() == values_max) continue;
-    if (personal || !may_name_a_person(field, alarm)) details.values.emplace_back(field.name, field.value.raw);
+    if (may_tell(field, alarm, personal)) details.values.emplace_back(field.name, field.value.raw);
   }
   return details;
 }
