@@ -8,6 +8,12 @@ fail() { echo "edgelog-bacnet: $*" >&2; exit 1; }
 [ -n "$root" ] || [ "$(id -u)" = 0 ] || fail "the installation needs root; run: sudo $0"
 python3 -c 'import ensurepip' 2>/dev/null || fail "Python cannot make environments; run: sudo apt install python3-venv"
 umask 022
+points=$root/etc/edgelog/points.csv installed=$root/opt/edgelog-bacnet/bin/python
+if [ -f "$points" ] && "$installed" -I -c 'import edgelog_bacnet' 2>/dev/null; then
+  flags=
+  [ -n "$root" ] || flags=$(systemctl show -p Environment -p ExecStart edgelog-bacnet 2>/dev/null) || true
+  "$installed" -I "$here/keep_keys.py" "$points" "$flags"
+fi
 # pip builds inside the folder that it is given.
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT

@@ -6,12 +6,15 @@ import gzip
 import io
 import itertools
 import json
+import runpy
 import socket
 import struct
 import subprocess
 import sys
+import tempfile
 import unittest
 from collections import Counter
+from pathlib import Path
 from unittest import mock
 
 from tests.compat import kafka, packages
@@ -42,7 +45,7 @@ class Files(unittest.TestCase):
             FILE.encode('utf-8-sig'),
             FILE.replace(',', '\t').encode('utf-16'),
             FILE.replace('ü', 'u\u0308').encode(),
-            ('sep=;\nEast wing;;\n\n' + FILE.replace(',', ' ; ') + ';;;\nchecked in May\n').encode('cp1252'),
+            ('sep=;\nEast wing;;\n\n' + FILE.replace(',', ' ; ') + ';;;\nchecked in May\n').encode(),
             FILE.replace('\n', '\r').replace('device_id', 'Device ID').replace('1001', '"1,001"').encode(),
             FILE.replace('1001', '1001.0').replace(':47808', '').replace('analog-input:1', 'AI 1').encode(),
         ):
@@ -86,7 +89,24 @@ class Files(unittest.TestCase):
 
     def test_names_in_another_encoding_are_read_with_it(self):
         self.assertEqual(read_points(FILE.replace('Büro', '机房').encode('gbk'), 'gb18030')[0].name, '机房')
-        self.assertEqual([network.mislabelled_text('机房'.encode(sent), 'gb18030') for sent in ('gbk', 'utf-8')], ['机房'] * 2)
+        self.assertEqual(read_points(FILE.encode('utf-8-sig'), 'gb18030'), DEVICES)
+        self.assertEqual(network.mislabelled_text('郑伟'.encode('gbk'), 'gb18030'), '郑伟')  # valid UTF-8 too
+        self.assertEqual(network.mislabelled_text('Büro'.encode('cp1252'), ''), 'B\ufffdro')
+
+    def test_a_file_in_an_encoding_that_nothing_names_is_refused(self):
+        for encoding in ('cp1252', 'utf-16-le', 'utf-16-be'):
+            with self.assertRaisesRegex(BadFile, '--charset'):
+                read_points(FILE.encode(encoding))
+            self.assertEqual(read_points(FILE.encode(encoding), encoding), DEVICES)
+
+    def test_an_upgrade_keeps_the_names_that_the_installed_version_has_read(self):
+        script = runpy.run_path(str(Path(network.__file__).parents[1] / 'keep_keys.py'))['keep_keys']
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / 'points.csv'
+        for sent, flags, saved in (('cp1252', '', 'utf-8-sig'), ('utf-8', '--charset gbk', 'utf-8-sig'), ('utf-8', '', 'utf-8')):
+            file.write_bytes(FILE.encode(sent))
+            script.__globals__['decoded'] = lambda data, _, sent=sent: data.decode(sent)
+            script(file, flags)
+            self.assertEqual(file.read_bytes(), FILE.encode(saved))
 
     def test_the_service_takes_a_file_above_the_size_of_a_credential(self):
         unit = (harness.ROOT / 'edge-agent/bacnet/edgelog-bacnet.service').read_text()

@@ -225,7 +225,7 @@ class Bacnet(DeviceCase):
     def edit_in_a_spreadsheet(self, rows):
         next(row for row in rows if row['device'] == 'Boiler' and row['point'] == 'Detector')['field'] = 'smoke'
         rows.append({**rows[0], 'point': 'Removed', 'object': 'AI 99'})
-        with open(self.folder / 'points.csv', 'w', encoding='cp1252', newline='') as file:
+        with open(self.folder / 'points.csv', 'w', encoding='utf-8-sig', newline='') as file:
             writer = csv.DictWriter(file, sorted(rows[0]), delimiter=';')
             writer.writeheader()
             writer.writerows(rows)

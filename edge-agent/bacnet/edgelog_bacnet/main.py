@@ -114,7 +114,10 @@ def arguments() -> argparse.Namespace:
         )
     for command in (finding, checking, running):
         command.add_argument(
-            '--charset', type=charset, default='', help='the encoding of names, in devices and in the file, that are not UTF-8'
+            '--charset',
+            type=charset,
+            default='',
+            help='of names in devices, and of a file without a byte-order mark (default: UTF-8)',
         )
     args, unknown = parser.parse_known_args()
     if unknown:

@@ -90,21 +90,20 @@ def shortest_float32(value: float) -> float:
 
 
 @functools.cache
-def suggest_charset() -> None:
+def suggest_charset(encoding: str) -> None:
     log.warning(
-        'a device sends names that are not UTF-8, and they are read as Latin-1; '
-        'if they look wrong, name their encoding, as in --charset gb18030'
+        'a device sends names that are not %s, so some of their characters became U+FFFD; '
+        'name their encoding, as in --charset gb18030',
+        encoding,
     )
 
 
 def mislabelled_text(data: bytes, charset: str) -> str:
     """Many devices call their text UTF-8, and send it in the code page of the tool that has set them up."""
-    try:
-        return data.decode()
-    except UnicodeDecodeError:
-        if not charset:
-            suggest_charset()
-        return data.decode(charset or 'latin-1', errors='replace')
+    text = data.decode(charset or 'utf-8', errors='replace')
+    if '\ufffd' in text:
+        suggest_charset(charset or 'UTF-8')
+    return text
 
 
 def tag_value(tag: Any, charset: str) -> object:

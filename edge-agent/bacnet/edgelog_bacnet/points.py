@@ -22,6 +22,8 @@ INSTANCE_MAX = 4_194_302
 NAME_BYTES_MAX = 256  # the agent's limit for the name of a device
 ONLINE = 'online'  # the point under which a device's own state is sent
 FORMULA_STARTS = ('=', '+', '-', '@')
+BYTE_ORDER_MARKS = {codecs.BOM_UTF8: 'utf-8', codecs.BOM_UTF16_LE: 'utf-16-le', codecs.BOM_UTF16_BE: 'utf-16-be'}
+ENCODING_ADVICE = 'save the file as "CSV UTF-8", or name its encoding, as in --charset windows-1252'
 
 NUMERIC_TYPES = {
     'analog-input': 'ai',
@@ -133,16 +135,18 @@ def parse_point(row: dict[str, str]) -> Point:
 
 
 def decoded(data: bytes, charset: str) -> str:
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data.decode('utf-16', errors='replace')
+    """Reads the encoding that a byte-order mark names, or else `charset`, or else UTF-8."""
     if data.startswith((b'PK\x03\x04', b'\xd0\xcf\x11\xe0')):
         raise BadFile('this is a workbook; save it as "CSV UTF-8"')
-    if 0 in data[:2]:
-        return data.decode('utf-16-be' if data[0] == 0 else 'utf-16-le', errors='replace')
+    encoding = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), charset or 'utf-8')
     try:
-        return data.decode('utf-8-sig')
-    except UnicodeDecodeError:
-        return data.decode(charset or 'cp1252', errors='replace')  # what Excel's plain "CSV" is in western countries
+        text = data.decode(encoding)
+    except UnicodeDecodeError as misfit:
+        line = len(data[: misfit.start + 1].splitlines())
+        raise BadFile(f'line {line}: the text is not {encoding}; {ENCODING_ADVICE}') from None
+    if '\0' in text[:2]:
+        raise BadFile(f'line 1: the text begins with a NUL, as UTF-16 without a byte-order mark does; {ENCODING_ADVICE}')
+    return text.removeprefix('\ufeff')
 
 
 def cleaned(cell: str) -> str:
